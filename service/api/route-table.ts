@@ -11,6 +11,7 @@ import type { QueueContext } from '../queues/context.ts'
 import { hierarchyRoute } from './cloud-eye/hierarchy.ts'
 import { cloudEyeRoutes } from './cloud-eye/routes.ts'
 import { ctsRoutes } from './cts/routes.ts'
+import { instanceErrors } from './dms/instances/errors.ts'
 import { instanceRoutes } from './dms/instances/table.ts'
 import { withAuditedNames } from './dms/queues/audited-names.ts'
 import { queueErrors } from './dms/queues/errors.ts'
@@ -24,6 +25,7 @@ import { secretRoutes } from './keystone/secrets.ts'
 import { tokenRoutes } from './keystone/tokens.ts'
 import { userRoutes } from './keystone/users.ts'
 import { dataKeyRoutes } from './kms/data-key-routes.ts'
+import { keyErrors } from './kms/errors.ts'
 import { keyRoutes } from './kms/key-routes.ts'
 import { auditRoutes } from './milena/audit/routes.ts'
 import { brokerRoutes } from './milena/cluster/brokers.ts'
@@ -81,5 +83,9 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]
-  return new RestDispatcher(queues, withOpenApi(routes, API_NAMES), authenticator, counts, [queueErrors])
+  return new RestDispatcher(queues, withOpenApi(routes, API_NAMES), authenticator, counts, [
+    instanceErrors,
+    keyErrors,
+    queueErrors,
+  ])
 }

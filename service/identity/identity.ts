@@ -51,7 +51,7 @@ export class Identity {
     return this.#setup.generatedPassword()
   }
 
-  /** Resolves when credentials can be checked. Rejects with ApiFailure, CatalogUnavailable or KeyUnavailable. */
+  /** Resolves when credentials can be checked. Rejects with CommonError, CatalogUnavailable or KeyUnavailable. */
   async ready(): Promise<void> {
     const { clock, timers } = this.services.host
     if (!this.#isSetUp) await Promise.race([this.#setupEnded, sleep(timers, SETUP_WAIT_MS)])

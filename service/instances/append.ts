@@ -8,9 +8,8 @@ import { encodeBatch } from '../../client/records/encode.ts'
 import type { OutgoingRecord } from '../../client/records/record.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeHeaders } from '../../protocol/records/headers.ts'
-import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
-import { unavailable } from '../errors.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import { CommonError, throttled, unavailable } from '../errors.ts'
+import { InstanceError } from './errors.ts'
 
 const REPLICATION_TIMEOUT_MS = 25_000
 const NO_LIMITS = { maxSize: Number.POSITIVE_INFINITY, maxCount: Number.POSITIVE_INFINITY }
@@ -45,11 +44,11 @@ export async function append(
 function failureOf(error: ClientError): Error {
   switch (error.errorCode) {
     case ErrorCode.MESSAGE_TOO_LARGE:
-      return badRequest(DMS_ERROR.tooLarge, "The messages exceed the topic's max.message.bytes.")
+      return new CommonError('too-large', "The messages exceed the topic's max.message.bytes.")
     case ErrorCode.POLICY_VIOLATION:
-      return badRequest(INSTANCE_ERROR.diskSpace, error.message)
+      return new InstanceError('disk-full', error.message)
     case ErrorCode.THROTTLING_QUOTA_EXCEEDED:
-      return new ApiFailure(429, DMS_ERROR.flowControl, "The instance's bandwidth is used up.", { 'Retry-After': '1' })
+      return throttled("The instance's bandwidth is used up.")
     default:
       return error
   }

@@ -1,10 +1,10 @@
 // Changes of an instance that its brokers have to carry out. An instance has one at a time.
 
-import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
 import type { InstanceContext } from './context.ts'
 import type { Instance, InstanceState } from './definition.ts'
+import { InstanceError } from './errors.ts'
 import { statusOf } from './status.ts'
 import { newTask, withTask } from './tasks.ts'
 
@@ -14,7 +14,7 @@ export interface InstanceChange {
   readonly state: Extract<InstanceState, 'restarting' | 'extending' | 'updating'>
   readonly taskName: string
   readonly params: object
-  /** Runs again after a conflict. Throws ApiFailure. */
+  /** Runs again after a conflict. Throws ServiceError. */
   readonly change?: (current: Instance) => Instance
 }
 
@@ -45,7 +45,7 @@ export async function beginChange(
     // A restart may cure an instance that is not well. Other changes need a broker that takes them.
     if (current.state !== 'running' || (state !== 'restarting' && status !== 'RUNNING')) {
       const why = current.state === 'updating' ? 'another change is under way' : `its status is ${status}`
-      throw badRequest(INSTANCE_ERROR.statusForbids, `The instance cannot be changed: ${why}.`)
+      throw new InstanceError('status-forbids', `The instance cannot be changed: ${why}.`)
     }
     const generation = current.generation + (state === 'restarting' ? 1 : 0)
     return { ...withTask(change(current), task), state, generation, taskId: task.id }

@@ -4,11 +4,11 @@ import { fencedClientId, type ServicePort } from '../../broker/api/service-port.
 import type { Entry } from '../../broker/coordinator/catalog/entries.ts'
 import { WireClient } from '../../client/connection/wire-client.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { badRequest, INSTANCE_ERROR, needsSasl } from '../api/dms/instances/errors.ts'
 import { readSecret } from '../identity/stored-secrets.ts'
 import type { Authority } from './authority.ts'
 import { boundedForOperation, boundedForSession } from './bounded-client.ts'
 import { INSTANCES, type Instance, isEnding, SERVICE_USER, serviceSecretContext } from './definition.ts'
+import { InstanceError, needsSasl } from './errors.ts'
 import { statusOf } from './status.ts'
 import type { InstanceStore } from './store.ts'
 
@@ -32,7 +32,7 @@ export class InstanceClients {
     })
   }
 
-  /** For one operation on the internal listener, which no ACL restricts. Rejects with a 400 if no broker runs. */
+  /** For one operation on the internal listener, which no ACL restricts. Rejects if no broker runs. */
   async service(instance: Instance): Promise<KafkaClient> {
     const { bootstrap, security } = await this.#internalListener(instance)
     const addresses = JSON.stringify(bootstrap)
@@ -83,7 +83,7 @@ export class InstanceClients {
     if (isEnding(instance) || instance.state === 'creating' || brokers.every(({ state }) => state !== 'running')) {
       const { status, reason } = statusOf(instance, brokers)
       const message = `The instance does not serve: its status is ${status}${reason === null ? '' : ` (${reason})`}.`
-      throw badRequest(INSTANCE_ERROR.statusForbids, message)
+      throw new InstanceError('status-forbids', message)
     }
     return brokers.flatMap(({ report, ...broker }) => (report?.hasServed ? { ...broker, report } : []))
   }

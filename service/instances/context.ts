@@ -24,8 +24,8 @@ export function createInstanceContext(parts: ServiceParts): InstanceContext {
 }
 
 /**
- * The caller's instance, and a client with the service's rights in it, which the caller must not close. Rejects with a
- * 404 for an instance of another project, and with a 400 if none of its brokers runs.
+ * The caller's instance, and a client with the service's rights in it, which the caller must not close. Rejects with
+ * InstanceError for an instance of another project, and if none of its brokers runs.
  */
 export async function openInstance(
   { store, clients }: InstanceContext,

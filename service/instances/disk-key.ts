@@ -3,11 +3,9 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { KEY_SIZE } from '../../host/aes-gcm.ts'
-import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
-import { KMS_ERROR } from '../api/kms/errors.ts'
-import { ApiFailure } from '../http/failure.ts'
-import { Keys } from '../keys/keys.ts'
+import { KeyError, Keys } from '../keys/keys.ts'
 import type { DiskKey, Instance } from './definition.ts'
+import { InstanceError } from './errors.ts'
 
 type Owner = Pick<Instance, 'id' | 'projectId'>
 
@@ -23,19 +21,18 @@ export async function newDiskKey(services: ServicePort, owner: Owner, orderedKey
   return { keyId, isDefault, wrapped: await keys.encrypt(owner.projectId, keyId, masterKey, contextOf(owner)) }
 }
 
-/** Throws ApiFailure unless the project has the key, and it is enabled. */
+/** Throws InstanceError unless the project has the key, and it is enabled. */
 export function requireKey(services: ServicePort, projectId: string, keyId: string): void {
   try {
     new Keys(services).require(projectId, keyId)
   } catch (error) {
-    if (!(error instanceof ApiFailure)) throw error
-    const isUnknown = error.code === KMS_ERROR.unknownKey
-    const code = isUnknown ? INSTANCE_ERROR.unknownDiskKey : INSTANCE_ERROR.disabledDiskKey
-    throw badRequest(code, `The disk key cannot be used. ${error.message}`)
+    if (!(error instanceof KeyError)) throw error
+    const reason = error.reason === 'unknown-key' ? 'unknown-disk-key' : 'disabled-disk-key'
+    throw new InstanceError(reason, `The disk key cannot be used. ${error.message}`)
   }
 }
 
-/** In base64. Rejects with ApiFailure while the project's key is disabled. */
+/** In base64. Rejects with KeyError while the project's key is disabled. */
 export async function masterKeyOf(services: ServicePort, owner: Owner, { keyId, wrapped }: DiskKey): Promise<string> {
   return (await new Keys(services).decrypt(owner.projectId, keyId, wrapped, contextOf(owner))).toString('base64')
 }

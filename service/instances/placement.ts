@@ -3,8 +3,8 @@
 import { brokerNotes, isMilena, parsePortRange, privateCall, type ServicePort } from '../../broker/api/service-port.ts'
 import type { BrokerImage } from '../../broker/metadata/image.ts'
 import { versions } from '../../protocol/schema.ts'
-import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
 import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
+import { InstanceError } from './errors.ts'
 
 interface PlacementServices extends Pick<ServicePort, 'config' | 'metadata' | 'host'> {
   /** Nodes that are down, but may not be fenced yet. */
@@ -70,7 +70,7 @@ export function availableBrokerCount(services: PlacementServices, zones: readonl
   return Math.max(1, Math.min(count, maxBrokerCount(services, zones)))
 }
 
-/** Throws ApiFailure. */
+/** Throws InstanceError. */
 export function place(services: PlacementServices, all: readonly Instance[], demand: Demand): InstanceBroker[] {
   const { zones, count, existing, leaving = [] } = demand
   const brokers = [...existing]
@@ -79,7 +79,7 @@ export function place(services: PlacementServices, all: readonly Instance[], dem
     if (added === null) {
       const quota = services.config.get('milena.instances.max.per.node')
       const found = `The instance needs ${count} nodes in its zones, and only ${brokers.length} can take it`
-      throw badRequest(INSTANCE_ERROR.quota, `${found}: the others are down, or run ${quota} instances each.`)
+      throw new InstanceError('no-capacity', `${found}: the others are down, or run ${quota} instances each.`)
     }
     brokers.push(added)
   }
@@ -88,7 +88,7 @@ export function place(services: PlacementServices, all: readonly Instance[], dem
 
 /**
  * A broker in the zone with the fewest of `staying`, and there on the least used node; null if no node can take it. A
- * node has one directory for an instance, so it has at most one of its brokers. Throws ApiFailure if no port is free.
+ * node has one directory for an instance, so it has at most one of its brokers. Throws if no port is free.
  */
 export function placeOneMore(
   services: PlacementServices,
@@ -119,7 +119,7 @@ function sharedPorts({ metadata }: PlacementServices, brokers: readonly Instance
   return { port: first.port, internalPort: first.internalPort }
 }
 
-/** At random, so that the clients of a deleted instance are unlikely to reach a new one. Throws ApiFailure. */
+/** At random, so that the clients of a deleted instance are unlikely to reach a new one. Throws InstanceError. */
 export function freePorts(
   { config, host }: PlacementServices,
   brokers: readonly InstanceBroker[],
@@ -129,7 +129,7 @@ export function freePorts(
   const { first, last } = parsePortRange(range)!
   const used = new Set([...taken, ...brokers.flatMap(({ port, internalPort }) => [port, internalPort])])
   const free = Array.from({ length: last - first + 1 }, (_, index) => first + index).filter((port) => !used.has(port))
-  if (free.length < 2) throw badRequest(INSTANCE_ERROR.quota, `All ports for instances (${range}) are taken.`)
+  if (free.length < 2) throw new InstanceError('no-capacity', `All ports for instances (${range}) are taken.`)
   const take = () => free.splice(host.random.below(free.length), 1)[0]!
   return { port: take(), internalPort: take() }
 }

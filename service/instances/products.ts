@@ -1,6 +1,6 @@
 // What can be ordered. A product is a set of limits, under the names that DMS clients know. It reserves no hardware.
 
-import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
+import { InstanceError } from './errors.ts'
 
 export const ENGINE_VERSIONS = ['1.1.0', '2.3.0', '2.7', '3.x'] as const
 export const MAX_BROKERS = 30
@@ -55,11 +55,11 @@ export const PRODUCTS: readonly Product[] = [
   flavor('c6.16u32g.cluster', 16, { bandwidthMb: 750, partitions: 2000, storageGb: 100, tps: 250_000 }),
 ]
 
-/** Throws ApiFailure. */
+/** Throws InstanceError. */
 export function productOf(id: string): Product {
   const product = PRODUCTS.find((one) => one.id === id)
   if (product !== undefined) return product
-  throw badRequest(INSTANCE_ERROR.productId, `The product must be one of ${PRODUCTS.map((one) => one.id).join(', ')}.`)
+  throw new InstanceError('unknown-product', `The product must be one of ${PRODUCTS.map((one) => one.id).join(', ')}.`)
 }
 
 /** The limits of a whole instance. */

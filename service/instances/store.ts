@@ -3,9 +3,7 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { Address } from '../../host/network.ts'
-import { unknownInstance } from '../api/dms/instances/errors.ts'
-import { unavailable } from '../errors.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import { projectDeleted, unavailable } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import {
   BROKER_REPORTS,
@@ -18,6 +16,7 @@ import {
   leavingOf,
   reportKey,
 } from './definition.ts'
+import { unknownInstance } from './errors.ts'
 
 /** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
 const MAX_ATTEMPTS = 1000
@@ -44,7 +43,7 @@ export class InstanceStore {
     return instance?.state === 'deleted' ? undefined : instance
   }
 
-  /** The current definition. Rejects with a 404, also for an instance of another project. */
+  /** The current definition. An instance of another project counts as unknown. */
   async require(projectId: string, id: string): Promise<Instance> {
     await this.#services.catalog.sync()
     const instance = this.get(id)
@@ -102,7 +101,7 @@ export class InstanceStore {
     await catalog.sync()
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const project = catalog.get(PROJECTS, projectId)
-      if (project === undefined) throw new ApiFailure(403, DMS_ERROR.denied, 'The project has been deleted.')
+      if (project === undefined) throw projectDeleted()
       const instance = define()
       // Rewriting the project serializes this with its deletion.
       const ofProject = put(PROJECTS, projectId, project.value, project.revision)

@@ -4,11 +4,9 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, type Change, catalogKind, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
 import { decrypt, encrypt, KEY_SIZE } from '../../host/aes-gcm.ts'
-import { KMS_ERROR, keyFailure } from '../api/kms/errors.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { changeCatalog } from '../catalog-changes.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { Tag } from '../http/tags.ts'
+import { projectDeleted, ResourceError } from '../errors.ts'
 import { isSealed, readSecret, storeSecret } from '../identity/stored-secrets.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { newUuid } from '../uuid.ts'
@@ -26,7 +24,7 @@ export interface Key {
   readonly deleteAtMs: number | null
   /** A label that clients read back; without it, the service's region. */
   readonly realm?: string
-  readonly tags?: readonly Tag[]
+  readonly tags?: readonly { readonly key: string; readonly value: string }[]
 }
 
 /** By `PROJECT-ID/KEY-ID`. */
@@ -34,6 +32,10 @@ export const KEYS = catalogKind<Key>('kms-key')
 /** No client can choose this alias. */
 export const DEFAULT_ALIAS = 'dms/default'
 export const MAX_KEYS_PER_PROJECT = 100
+
+export class KeyError extends ResourceError<
+  'unknown-key' | 'disabled' | 'pending-deletion' | 'default-key' | 'alias-exists' | 'too-many-keys' | 'cipher-text'
+> {}
 
 const nameOf = (projectId: string, id: string): string => `${projectId}/${id}`
 
@@ -52,16 +54,16 @@ export class Keys {
     return keys.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1))
   }
 
-  /** Throws ApiFailure. */
+  /** Throws KeyError. */
   get(projectId: string, id: string): Key {
     return this.#entry(projectId, id).value
   }
 
-  /** Throws ApiFailure unless the key exists and is enabled. */
+  /** Throws KeyError unless the key exists and is enabled. */
   require(projectId: string, id: string): Key {
     const key = this.get(projectId, id)
     checkNotPendingDeletion(key)
-    if (!key.isEnabled) throw keyFailure(KMS_ERROR.keyDisabled, `The key ${id} is disabled.`)
+    if (!key.isEnabled) throw new KeyError('disabled', `The key ${id} is disabled.`)
     return key
   }
 
@@ -72,7 +74,7 @@ export class Keys {
       caller.confirm()
       const others = this.list(projectId).filter((other) => other.alias !== DEFAULT_ALIAS)
       if (others.length >= MAX_KEYS_PER_PROJECT) {
-        throw keyFailure(KMS_ERROR.tooManyKeys, `A project may have ${MAX_KEYS_PER_PROJECT} keys.`)
+        throw new KeyError('too-many-keys', `A project may have ${MAX_KEYS_PER_PROJECT} keys.`)
       }
       return this.#write(projectId, key, ABSENT)
     })
@@ -95,7 +97,7 @@ export class Keys {
     await this.#change(() => {
       caller.confirm()
       const { value, revision } = this.#entry(projectId, id)
-      if (value.alias === DEFAULT_ALIAS) throw keyFailure(KMS_ERROR.defaultKey, 'The default key cannot be changed.')
+      if (value.alias === DEFAULT_ALIAS) throw new KeyError('default-key', 'The default key cannot be changed.')
       return this.#write(projectId, change(value), revision)
     })
     return this.get(projectId, id)
@@ -105,16 +107,16 @@ export class Keys {
     return this.deletionGuards.flatMap((guard) => guard(projectId, id) ?? [])[0]
   }
 
-  /** `context` is authenticated. Resolves to base64. Rejects with ApiFailure or KeyUnavailable. */
+  /** `context` is authenticated. Resolves to base64. Rejects with KeyError or KeyUnavailable. */
   async encrypt(projectId: string, id: string, clear: Uint8Array, context = ''): Promise<string> {
     return encrypt(await this.#material(projectId, id), clear, context, this.#services.host.random)
   }
 
-  /** Rejects with ApiFailure or KeyUnavailable. */
+  /** Rejects with KeyError or KeyUnavailable. */
   async decrypt(projectId: string, id: string, text: string, context = ''): Promise<Buffer> {
     const clear = decrypt(await this.#material(projectId, id), text, context)
     if (clear !== null) return clear
-    throw keyFailure(KMS_ERROR.cipherText, 'The cipher text was changed, or made with another key or context.')
+    throw new KeyError('cipher-text', 'The cipher text was changed, or made with another key or context.')
   }
 
   async #change(plan: () => readonly Change[]): Promise<void> {
@@ -124,7 +126,7 @@ export class Keys {
 
   #entry(projectId: string, id: string): Entry<Key> {
     const entry = this.#services.catalog.get(KEYS, nameOf(projectId, id))
-    if (entry === undefined) throw keyFailure(KMS_ERROR.unknownKey, 'The key does not exist.')
+    if (entry === undefined) throw new KeyError('unknown-key', 'The key does not exist.')
     return entry
   }
 
@@ -146,7 +148,7 @@ export class Keys {
 
   #write(projectId: string, key: Key, revision: number): Change[] {
     const project = this.#services.catalog.get(PROJECTS, projectId)
-    if (project === undefined) throw new ApiFailure(403, DMS_ERROR.denied, 'The project has been deleted.')
+    if (project === undefined) throw projectDeleted()
     const namesake = this.list(projectId).find(({ id, alias }) => alias === key.alias && id !== key.id)
     if (namesake !== undefined) throw aliasTaken(namesake)
     // Rewriting the project serializes this with changes of its other keys, and with its deletion.
@@ -157,11 +159,11 @@ export class Keys {
   }
 }
 
-function aliasTaken({ id, alias, deleteAtMs }: Key): ApiFailure {
+function aliasTaken({ id, alias, deleteAtMs }: Key): KeyError {
   const advice = `: ${id}, which is scheduled for deletion. Cancel that to use it again, or choose another alias`
-  return keyFailure(KMS_ERROR.aliasExists, `A key with the alias ${alias} exists already${deleteAtMs ? advice : ''}.`)
+  return new KeyError('alias-exists', `A key with the alias ${alias} exists already${deleteAtMs ? advice : ''}.`)
 }
 
 export function checkNotPendingDeletion({ id, deleteAtMs }: Key): void {
-  if (deleteAtMs !== null) throw keyFailure(KMS_ERROR.keyPendingDeletion, `The key ${id} is scheduled for deletion.`)
+  if (deleteAtMs !== null) throw new KeyError('pending-deletion', `The key ${id} is scheduled for deletion.`)
 }

@@ -14,7 +14,6 @@ export interface NamedSeries {
 const noSampler = () =>
   unavailable(`The metrics are at the leader of ${CATALOG_TOPIC}, which does not respond or has no service listener.`)
 
-/** Rejects with a 503. */
 export async function listSeries({ privateCalls }: ServicePort, projectId: string): Promise<NamedSeries[]> {
   const response = await privateCalls.toLeader(CATALOG_TOPIC, 0, ListSeries, { projectId })
   if (!response?.isLeader) throw noSampler()
@@ -22,7 +21,7 @@ export async function listSeries({ privateCalls }: ServicePort, projectId: strin
   return response.series.flatMap(({ metric, labels }) => (isMetricName(metric) ? { metric, labels } : []))
 }
 
-/** Oldest first. Rejects with a 503. */
+/** Oldest first. */
 export async function readSeries({ privateCalls }: ServicePort, projectId: string, { metric, labels }: NamedSeries) {
   const response = await privateCalls.toLeader(CATALOG_TOPIC, 0, ReadSeries, { projectId, metric, labels: [...labels] })
   if (!response?.isLeader) throw noSampler()

@@ -31,10 +31,6 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   // The service serves the console's files.
   ['service/api/console', 'console/bundle.mjs'],
   ['service/identity', 'service/http'],
-  ['service/instances', 'service/api'],
-  ['service/instances', 'service/http'],
-  ['service/keys', 'service/api'],
-  ['service/keys', 'service/http'],
 ]
 
 /** All that a folder above the broker may import from it. Each is a folder or a file in broker/. */

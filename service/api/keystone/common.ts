@@ -4,7 +4,7 @@ import * as Type from 'typebox'
 import { type Change, check, type Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 import type { ActiveCaller, Caller } from '../../caller.ts'
-import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
+import { ApiFailure, badRequest, DMS_ERROR } from '../../http/failure.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { PasswordChecks } from '../../identity/password-checks.ts'
 import { DOMAIN, type Project, USERS, type User } from '../../identity/user-store.ts'
@@ -35,10 +35,9 @@ export const ONE_PAGE = { links: { previous: null, next: null } }
 
 export const notFound = (what: string) => new ApiFailure(404, DMS_ERROR.unknownUrl, `The ${what} does not exist.`)
 export const conflict = (message: string) => new ApiFailure(409, DMS_ERROR.invalidField, message)
-export const badRequest = (message: string) => new ApiFailure(400, DMS_ERROR.invalidField, message)
 
 export function checkLimit(count: number, limit: number, what: string): void {
-  if (count >= limit) throw new ApiFailure(400, DMS_ERROR.quotaExceeded, `The limit of ${limit} ${what} is reached.`)
+  if (count >= limit) throw badRequest(DMS_ERROR.quotaExceeded, `The limit of ${limit} ${what} is reached.`)
 }
 
 export function checkSelfOrAdmin(caller: ActiveCaller, userId: string): void {
@@ -91,5 +90,5 @@ export function baseUrl({ services }: Pick<Identity, 'services'>, { headers, use
   if (configured !== null) return configured.replace(/\/$/, '')
   const host = headers['host'] ?? ''
   if (/^([\w.-]{1,253}|\[[0-9a-fA-F:.]+\])(:\d{1,5})?$/.test(host)) return `${usesTls ? 'https' : 'http'}://${host}`
-  throw new ApiFailure(400, DMS_ERROR.requestFormat, 'The Host header is not HOST or HOST:PORT.')
+  throw badRequest(DMS_ERROR.requestFormat, 'The Host header is not HOST or HOST:PORT.')
 }

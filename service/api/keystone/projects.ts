@@ -2,13 +2,13 @@
 
 import * as Type from 'typebox'
 import { ABSENT, ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { invalid } from '../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { DOMAIN, newId, PROJECT_NAMES, PROJECTS, type Project, roleOf } from '../../identity/user-store.ts'
 import {
   ById,
-  badRequest,
   changeAs,
   checkLimit,
   checkSelfOrAdmin,
@@ -126,7 +126,7 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
       await changeAs(identity, caller, () => {
         const { value, revision } = existingProject(identity, id)
         const { name = value.name, description = value.description, enabled = value.isEnabled } = body.project
-        if (name !== value.name) throw badRequest('The name of a project cannot be changed.')
+        if (name !== value.name) throw invalid('The name of a project cannot be changed.')
         return [put(PROJECTS, id, { ...value, description, isEnabled: enabled }, revision)]
       })
       return jsonResponse(200, { project: viewOf(existingProject(identity, id)) })

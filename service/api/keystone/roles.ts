@@ -3,13 +3,13 @@
 import * as Type from 'typebox'
 import { put } from '../../../broker/coordinator/catalog/entries.ts'
 import { ROLES } from '../../caller.ts'
+import { invalid } from '../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { DOMAIN, USERS, type User } from '../../identity/user-store.ts'
 import {
   ById,
-  badRequest,
   changeAs,
   conflict,
   existingUser,
@@ -121,7 +121,7 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
     handle: async ({ caller, params }) => {
       const { id: target, role_id: role } = params
       if (role === 'admin' && target !== DOMAIN.id) {
-        throw badRequest('The role admin exists only on the domain; the highest role in a project is full.')
+        throw invalid('The role admin exists only on the domain; the highest role in a project is full.')
       }
       await changeAs(identity, caller, () => {
         const { user, others } = lookUp(identity, params)

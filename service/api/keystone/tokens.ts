@@ -4,6 +4,7 @@ import * as Type from 'typebox'
 import { put } from '../../../broker/coordinator/catalog/entries.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 import type { ActiveCaller } from '../../caller.ts'
+import { invalid } from '../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
@@ -11,16 +12,7 @@ import { auditFailedLogin } from '../../identity/password-checks.ts'
 import type { Claims } from '../../identity/tokens.ts'
 import { DOMAIN, newId, USERS } from '../../identity/user-store.ts'
 import type { ScopedUser } from './authenticator.ts'
-import {
-  badRequest,
-  baseUrl,
-  changeAs,
-  checkSelfOrAdmin,
-  type IdentityContext,
-  NamedView,
-  notFound,
-  Text,
-} from './common.ts'
+import { baseUrl, changeAs, checkSelfOrAdmin, type IdentityContext, NamedView, notFound, Text } from './common.ts'
 import { ServiceCatalog, serviceCatalog } from './discovery.ts'
 
 /** A user who revokes more unexpired tokens than this loses all of them. */
@@ -126,7 +118,7 @@ type Proven = Omit<Claims, 'scope' | 'issuedAtMs'>
 
 async function byPassword({ identity, passwordChecks }: IdentityContext, auth: Auth, request: HttpRequest) {
   const given = auth.identity.password?.user
-  if (given === undefined) throw badRequest('The method password needs auth.identity.password.')
+  if (given === undefined) throw invalid('The method password needs auth.identity.password.')
   const { userStore, services } = identity
   const user = given.id ? userStore.user(given.id) : userStore.userNamed(given.name ?? '')
   const hash = user?.value.isEnabled && isOurDomain(given.domain) ? user.value.passwordHash : null

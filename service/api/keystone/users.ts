@@ -3,6 +3,7 @@
 import * as Type from 'typebox'
 import { ABSENT, ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import type { Caller } from '../../caller.ts'
+import { invalid } from '../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
@@ -19,7 +20,6 @@ import {
 } from '../../identity/user-store.ts'
 import {
   ById,
-  badRequest,
   changeAs,
   checkLimit,
   checkSelfOrAdmin,
@@ -100,7 +100,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     handle: async ({ caller, body: { user } }) => {
       const { catalog, host } = identity.services
       const { name } = user
-      if (name === 'ANONYMOUS') throw badRequest('ANONYMOUS is the name of Kafka clients that have not logged in.')
+      if (name === 'ANONYMOUS') throw invalid('ANONYMOUS is the name of Kafka clients that have not logged in.')
       checkNoEscalation(identity, caller, name)
       const id = newId(host.random)
       const hash = await hashOf(identity, user)
@@ -205,7 +205,7 @@ const hashOf = async ({ passwords }: Identity, { password }: UserChange): Promis
 
 function changed(identity: Identity, user: User, change: UserChange, newHash: string | null): User {
   const { name = user.name, description = user.description, enabled = user.isEnabled } = change
-  if (name !== user.name) throw badRequest('The name of a user cannot be changed, because ACLs refer to it.')
+  if (name !== user.name) throw invalid('The name of a user cannot be changed, because ACLs refer to it.')
   const projectId = change.default_project_id
   return {
     ...user,

@@ -3,11 +3,12 @@
 import { createHash } from 'node:crypto'
 import * as Type from 'typebox'
 import type { ProjectCaller } from '../../caller.ts'
+import { badRequest } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { Keys } from '../../keys/keys.ts'
-import { KMS_ERROR, keyFailure } from './errors.ts'
+import { KMS_ERROR } from './errors.ts'
 import { auditOfKey, Digits, KeyId, numberWithin, pathOf } from './schemas.ts'
 
 const MAX_DATA_KEY_SIZE = 1024
@@ -43,7 +44,7 @@ export function dataKeyRoutes(identity: Identity, keys: Keys): Route[] {
   }
   const generate = ({ datakey_length: length = 256 }: Type.Static<typeof NewDataKey>): Buffer => {
     const bits = numberWithin(length, 'datakey_length', 8, 8 * MAX_DATA_KEY_SIZE, KMS_ERROR.dataKeyLength)
-    if (bits % 8 !== 0) throw keyFailure(KMS_ERROR.dataKeyLength, 'datakey_length must be a multiple of 8.')
+    if (bits % 8 !== 0) throw badRequest(KMS_ERROR.dataKeyLength, 'datakey_length must be a multiple of 8.')
     return Buffer.from(identity.services.host.random.fill(new Uint8Array(bits / 8)))
   }
   return [
@@ -85,7 +86,7 @@ export function dataKeyRoutes(identity: Identity, keys: Keys): Route[] {
         numberWithin(size, 'The size of the data key', 1, MAX_DATA_KEY_SIZE, KMS_ERROR.plainText)
         const dataKey = bytes.subarray(0, size)
         if (!sha256(dataKey).equals(bytes.subarray(size))) {
-          throw keyFailure(KMS_ERROR.plainTextDigest, 'plain_text must end with the SHA-256 of the data key.')
+          throw badRequest(KMS_ERROR.plainTextDigest, 'plain_text must end with the SHA-256 of the data key.')
         }
         return jsonResponse(200, { ...(await wrap(caller, body, dataKey)), datakey_length: String(size) })
       },

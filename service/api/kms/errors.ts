@@ -1,6 +1,7 @@
 // The errors of the key management API. Clients see the codes as `KMS.0205`.
 
-import { ApiFailure } from '../../http/failure.ts'
+import { errorTable } from '../../http/failure.ts'
+import { KeyError } from '../../keys/keys.ts'
 
 export const KMS_ERROR = {
   unknownKey: 205,
@@ -24,4 +25,12 @@ export const KMS_ERROR = {
   notSupported: 400800,
 } as const
 
-export const keyFailure = (code: number, message: string): ApiFailure => new ApiFailure(400, code, message)
+export const keyErrors = errorTable(KeyError, {
+  disabled: [400, KMS_ERROR.keyDisabled],
+  'too-many-keys': [400, KMS_ERROR.tooManyKeys],
+  'default-key': [400, KMS_ERROR.defaultKey],
+  'cipher-text': [400, KMS_ERROR.cipherText],
+  'unknown-key': [400, KMS_ERROR.unknownKey],
+  'alias-exists': [400, KMS_ERROR.aliasExists],
+  'pending-deletion': [400, KMS_ERROR.keyPendingDeletion],
+})

@@ -2,12 +2,13 @@
 
 import * as Type from 'typebox'
 import type { ProjectCaller } from '../../caller.ts'
+import { badRequest } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { DOMAIN } from '../../identity/user-store.ts'
 import { checkNotPendingDeletion, DEFAULT_ALIAS, type Key, type Keys, MAX_KEYS_PER_PROJECT } from '../../keys/keys.ts'
-import { KMS_ERROR, keyFailure } from './errors.ts'
+import { KMS_ERROR } from './errors.ts'
 import { auditOfKey, Digits, KeyId, numberWithin, pathOf } from './schemas.ts'
 import { keyTagRoutes } from './tag-routes.ts'
 import { unsupportedKeyRoutes } from './unsupported.ts'
@@ -178,7 +179,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
         const changed = await keys.update(caller, body.key_id, (key) => {
           checkNotPendingDeletion(key)
           const user = keys.userOf(caller.project.id, key.id)
-          if (user !== undefined) throw keyFailure(KMS_ERROR.keyInUse, `The key is in use by ${user}.`)
+          if (user !== undefined) throw badRequest(KMS_ERROR.keyInUse, `The key is in use by ${user}.`)
           return { ...key, isEnabled: false, deleteAtMs: host.clock.now() + days * DAY_MS }
         })
         return jsonResponse(200, viewOf(changed))
@@ -195,7 +196,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       handle: async ({ caller, body }) => {
         const changed = await keys.update(caller, body.key_id, (key) => {
           if (key.deleteAtMs !== null) return { ...key, deleteAtMs: null }
-          throw keyFailure(KMS_ERROR.notPendingDeletion, 'The key is not scheduled for deletion.')
+          throw badRequest(KMS_ERROR.notPendingDeletion, 'The key is not scheduled for deletion.')
         })
         return jsonResponse(200, viewOf(changed))
       },

@@ -1,8 +1,9 @@
 // What the routes of keys and of data keys share.
 
 import * as Type from 'typebox'
+import { badRequest } from '../../http/failure.ts'
 import { failsWith } from '../../http/route.ts'
-import { KMS_ERROR, keyFailure } from './errors.ts'
+import { KMS_ERROR } from './errors.ts'
 
 export const pathOf = (action: string): string[] => [`/v1.0/{project_id}/kms/${action}`]
 
@@ -14,7 +15,7 @@ export const Digits = (code: number) =>
 
 export function numberWithin(value: string | number, name: string, min: number, max: number, code: number): number {
   const number = Number(value)
-  if (number < min || number > max) throw keyFailure(code, `${name} must be from ${min} to ${max}.`)
+  if (number < min || number > max) throw badRequest(code, `${name} must be from ${min} to ${max}.`)
   return number
 }
 

@@ -1,11 +1,12 @@
 // The vendor's rotation and grants, which these keys lack. The routes say so, and change nothing.
 
 import * as Type from 'typebox'
+import { badRequest } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { Keys } from '../../keys/keys.ts'
-import { KMS_ERROR, keyFailure } from './errors.ts'
+import { KMS_ERROR } from './errors.ts'
 import { KeyId, pathOf } from './schemas.ts'
 
 const FEATURES = [
@@ -46,7 +47,7 @@ export const unsupportedKeyRoutes = (identity: Identity, keys: Keys): Route[] =>
       responses: {},
       audit: null,
       handle: () => {
-        throw keyFailure(KMS_ERROR.notSupported, `${name} is not supported: ${advice}.`)
+        throw badRequest(KMS_ERROR.notSupported, `${name} is not supported: ${advice}.`)
       },
     }),
   ),

@@ -1,9 +1,9 @@
 // The certificate that the clients of an instance have to trust.
 
-import { ApiFailure } from '../../../http/failure.ts'
+import { ApiFailure, badRequest } from '../../../http/failure.ts'
 import { type Route, route } from '../../../http/route.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
+import { INSTANCE_ERROR } from './errors.ts'
 import { allPaths, INSTANCE, InstanceParams } from './schemas.ts'
 
 const PEM = 'application/x-pem-file'

@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import type { ProjectCaller } from '../../../caller.ts'
+import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
@@ -33,7 +34,7 @@ import {
   sizesOf,
 } from '../../../instances/products.ts'
 import { newUuid } from '../../../uuid.ts'
-import { badRequest, INSTANCE_ERROR, notSupported } from './errors.ts'
+import { INSTANCE_ERROR, notSupported } from './errors.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
 import { allPaths, checkPassword, Description, InstanceName, Label, Password, UserName } from './schemas.ts'
 import { Tags, withTags } from './tags.ts'

@@ -1,6 +1,7 @@
-// The DMS error codes of instances.
+// The DMS error codes of instances, and the response for each reason of an InstanceError.
 
-import { ApiFailure } from '../../../http/failure.ts'
+import { type ApiFailure, badRequest, errorTable } from '../../../http/failure.ts'
+import { InstanceError } from '../../../instances/errors.ts'
 
 export const INSTANCE_ERROR = {
   engine: 400007,
@@ -42,14 +43,17 @@ export const INSTANCE_ERROR = {
   unknownInstance: 404022,
 } as const
 
-export const badRequest = (code: number, message: string): ApiFailure => new ApiFailure(400, code, message)
-
-export const unknownInstance = (id: string): ApiFailure =>
-  new ApiFailure(404, INSTANCE_ERROR.unknownInstance, `The instance ${id} does not exist.`)
-
 /** A 400, because SDKs retry a 501. `what` begins the message. */
 export const notSupported = (what: string, advice: string): ApiFailure =>
   badRequest(INSTANCE_ERROR.notSupported, `${what} is not supported: ${advice}.`)
 
-export const needsSasl = (): ApiFailure =>
-  badRequest(INSTANCE_ERROR.saslOff, 'The instance has no users, because it was created without ssl_enable.')
+export const instanceErrors = errorTable(InstanceError, {
+  'unknown-instance': [404, INSTANCE_ERROR.unknownInstance],
+  'unknown-product': [400, INSTANCE_ERROR.productId],
+  'no-capacity': [400, INSTANCE_ERROR.quota],
+  'status-forbids': [400, INSTANCE_ERROR.statusForbids],
+  'sasl-off': [400, INSTANCE_ERROR.saslOff],
+  'disk-full': [400, INSTANCE_ERROR.diskSpace],
+  'unknown-disk-key': [400, INSTANCE_ERROR.unknownDiskKey],
+  'disabled-disk-key': [400, INSTANCE_ERROR.disabledDiskKey],
+})

@@ -1,6 +1,7 @@
 // Gives an instance more storage, more brokers or a larger product. Its brokers keep running.
 
 import { type Static, Type } from 'typebox'
+import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
@@ -9,7 +10,7 @@ import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, leavingOf } from '../../../instances/definition.ts'
 import { maxBrokerCount, place } from '../../../instances/placement.ts'
 import { MAX_BROKERS, MAX_STORAGE_GB, PRODUCTS, productOf, sizesOf } from '../../../instances/products.ts'
-import { badRequest, INSTANCE_ERROR, notSupported } from './errors.ts'
+import { INSTANCE_ERROR, notSupported } from './errors.ts'
 import { allPaths, auditedInstance, INSTANCE, InstanceParams, Label } from './schemas.ts'
 
 const MAX_STORAGE_EXTENSIONS = 20

@@ -3,6 +3,7 @@
 import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
+import { pageOf } from '../../../http/paging.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { awaitChange, beginChange, deleteInstance, updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
@@ -126,8 +127,7 @@ const listRoute = (context: InstanceContext, paths: readonly string[], pageSize:
     handle: async ({ caller, query, request }) => {
       await context.services.catalog.sync()
       const found = context.store.ofProject(caller.project.id).filter((one) => matches(context, one, query))
-      const { offset = 0, limit = pageSize } = query
-      const page = found.slice(offset, offset + limit)
+      const page = pageOf(found, { limit: pageSize, ...query })
       const instances = await Promise.all(page.map((one) => showInstance(context, one, baseUrl(context, request))))
       return jsonResponse(200, { instance_num: found.length, instances })
     },

@@ -1,9 +1,10 @@
 // The members that both the creation and the update of an instance take.
 
 import { type TObject, Type } from 'typebox'
+import { badRequest } from '../../../http/failure.ts'
 import type { Instance } from '../../../instances/definition.ts'
 import type { InstanceStore } from '../../../instances/store.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
+import { INSTANCE_ERROR } from './errors.ts'
 import { Label, TimeOfDay } from './schemas.ts'
 
 export const UpdatableLabels = Type.Object({

@@ -1,8 +1,9 @@
 // The paths and the schemas that several routes of instances share.
 
 import { type Static, Type } from 'typebox'
+import { badRequest } from '../../../http/failure.ts'
 import { failsWith } from '../../../http/route.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
+import { INSTANCE_ERROR } from './errors.ts'
 
 export const INSTANCE = '/instances/{instance_id}'
 

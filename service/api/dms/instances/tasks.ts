@@ -2,13 +2,13 @@
 
 import { type Static, Type } from 'typebox'
 import type { ProjectCaller } from '../../../caller.ts'
-import { ApiFailure } from '../../../http/failure.ts'
+import { ApiFailure, badRequest } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Task } from '../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
+import { INSTANCE_ERROR } from './errors.ts'
 import { settleReassignments } from './kafka/reassignment-tasks.ts'
 import { allPaths, auditedInstance, INSTANCE, InstanceParams } from './schemas.ts'
 

@@ -12,9 +12,10 @@ import { comparePartitions } from '../../../../client/partitions.ts'
 import { addedReplicas, type Move } from '../../../../client/planner/layout.ts'
 import { Retries } from '../../../../client/retries.ts'
 import type { Caller } from '../../../caller.ts'
+import { invalid } from '../../../errors.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { badRequest, conflict, notFound } from '../../keystone/common.ts'
+import { conflict, notFound } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
 import { partitionsOf } from './layout.ts'
 import { BrokerIds, failuresView, REASSIGNMENTS, Result } from './reassignments.ts'
@@ -121,7 +122,7 @@ function isTarget({ fenced, inControlledShutdown, logDirs, cordonedLogDirs }: Br
 async function plan(context: AdminContext, caller: Caller, { goal, broker_id: brokerId }: Static<typeof Goal>) {
   // Whoever may alter the cluster can grant themselves any ACL, so the names of all topics are no secret from them.
   authorize(context, caller, 'alter', 'cluster')
-  if ((goal === 'drain') !== (brokerId !== undefined)) throw badRequest('A drain, and only a drain, needs broker_id.')
+  if ((goal === 'drain') !== (brokerId !== undefined)) throw invalid('A drain, and only a drain, needs broker_id.')
   await catchUp(context)
   const { image } = context.services.metadata
   if (brokerId !== undefined && !image.brokers.has(brokerId)) throw notFound('broker')

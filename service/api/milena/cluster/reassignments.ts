@@ -9,10 +9,10 @@ import {
   reassignmentProgress,
 } from '../../../../client/admin/reassignments.ts'
 import { partitionKey } from '../../../../client/partitions.ts'
+import { invalid } from '../../../errors.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
 import { partitionsOf } from './layout.ts'
 import { THROTTLE_KEY, THROTTLES } from './throttle-cleaner.ts'
@@ -89,7 +89,7 @@ export const reassignmentRoutes = (context: AdminContext): Route[] => [
     isAuditedByHandler: true,
     handle: async ({ caller, body: { all = false, partitions } }) => {
       authorize(context, caller, 'alter', 'cluster')
-      if (all === (partitions !== undefined)) throw badRequest('Give either partitions, or all as true.')
+      if (all === (partitions !== undefined)) throw invalid('Give either partitions, or all as true.')
       const client = context.localClient.as(caller)
       const named = new Set(partitions?.map(partitionKey))
       const chosen = (await listReassignments(client)).filter((one) => all || named.has(partitionKey(one)))

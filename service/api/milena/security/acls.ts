@@ -13,11 +13,11 @@ import {
   PERMISSION,
   RESOURCE_TYPE,
 } from '../../../../protocol/acl.ts'
+import { invalid } from '../../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, explanationOf, nullable } from '../context.ts'
 
 const ACLS = '/milena/v1/acls'
@@ -105,7 +105,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
       const entries = acls.map(entryOf)
       // The controller accepts any text, but a deny that matches nobody would look like protection.
       const [mistake] = force ? [] : entries.flatMap((entry) => aclMistake(entry) ?? [])
-      if (mistake !== undefined) throw badRequest(`The ACL would have no effect: ${mistake}.`)
+      if (mistake !== undefined) throw invalid(`The ACL would have no effect: ${mistake}.`)
       await createAcls(context.localClient.as(caller), entries)
       await catchUp(context)
       return NO_CONTENT
@@ -139,7 +139,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     handle: ({ caller, query }) => {
       authorize(context, caller, 'describe', 'cluster')
       const { principal, host: clientHost = '127.0.0.1', operation, resource_type: type, resource_name: name } = query
-      if (!isAddress(clientHost)) throw badRequest(`The host ${clientHost} is not an IP address.`)
+      if (!isAddress(clientHost)) throw invalid(`The host ${clientHost} is not an IP address.`)
       const access = new Access(context.services, { ...caller, principal, clientHost }, 'REST')
       const decision =
         operation === 'create' && type === 'topic'

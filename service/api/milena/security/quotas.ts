@@ -3,10 +3,10 @@
 import { Type } from 'typebox'
 import { quotaMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { alterQuotas, describeEntity, listQuotas } from '../../../../client/admin/quotas.ts'
+import { invalid } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
 
 const QUOTAS = '/milena/v1/quotas'
@@ -65,10 +65,10 @@ export const quotaRoutes = (context: AdminContext): Route[] => [
     handle: async ({ caller, body }) => {
       authorize(context, caller, 'alterConfigs', 'cluster')
       const entity = Object.fromEntries(body.entity.map(({ type, name }) => [MEMBERS[type], name]))
-      if (Object.keys(entity).length < body.entity.length) throw badRequest('The entity has the same type twice.')
+      if (Object.keys(entity).length < body.entity.length) throw invalid('The entity has the same type twice.')
       const isRemoval = Object.values(body.values).every((value) => value === null)
       const mistake = body.force || isRemoval ? null : quotaMistake(entity)
-      if (mistake !== null) throw badRequest(`The quota would have no effect: ${mistake}.`)
+      if (mistake !== null) throw invalid(`The quota would have no effect: ${mistake}.`)
       await alterQuotas(context.localClient.as(caller), entity, body.values)
       await catchUp(context)
       return NO_CONTENT

@@ -3,9 +3,9 @@
 import { type Static, Type } from 'typebox'
 import { findTopics, type TopicDescription } from '../../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
-import { ApiFailure } from '../../../../http/failure.ts'
+import { ApiFailure, badRequest } from '../../../../http/failure.ts'
 import { failsWith } from '../../../../http/route.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { InstanceId, type InstanceParams } from '../schemas.ts'
 
 const MAX_PAGE_SIZE = 1000

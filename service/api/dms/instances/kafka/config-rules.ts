@@ -1,8 +1,9 @@
 // The values that the API accepts for a config, and how it describes them.
 
 import { Type } from 'typebox'
+import { badRequest } from '../../../../http/failure.ts'
 import { failsWith } from '../../../../http/route.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { checkDistinct } from './common.ts'
 
 export const MAX_MESSAGE_SIZE = 10_485_760

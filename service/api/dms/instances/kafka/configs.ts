@@ -4,11 +4,12 @@
 import { Type } from 'typebox'
 import { liveBrokerIds } from '../../../../../client/admin/cluster.ts'
 import { alterConfigs, type ConfigEntry, describeConfigs } from '../../../../../client/admin/configs.ts'
+import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse } from '../../../../http/json-response.ts'
 import { type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import { type Instance, TENANT_PROPERTIES } from '../../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { auditedInstance, INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   ConfigChanges,

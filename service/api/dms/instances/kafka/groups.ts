@@ -7,10 +7,11 @@ import { hasCode } from '../../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { ServiceError } from '../../../../errors.ts'
+import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   audited,

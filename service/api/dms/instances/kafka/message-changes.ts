@@ -3,11 +3,12 @@
 import { type Static, Type } from 'typebox'
 import { deleteRecords } from '../../../../../client/admin/offsets.ts'
 import { partitionOfKey } from '../../../../../client/records/partitioner.ts'
+import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { anyPartition, append } from '../../../../instances/append.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   audited,

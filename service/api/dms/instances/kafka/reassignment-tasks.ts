@@ -17,11 +17,11 @@ import type { Move } from '../../../../../client/planner/layout.ts'
 import { holdAndSleep } from '../../../../../client/retries.ts'
 import type { Named } from '../../../../caller.ts'
 import { ServiceError } from '../../../../errors.ts'
-import type { ApiFailure } from '../../../../http/failure.ts'
+import { type ApiFailure, badRequest } from '../../../../http/failure.ts'
 import type { InstanceContext } from '../../../../instances/context.ts'
 import { type Instance, isEnding, type Task } from '../../../../instances/definition.ts'
 import { newTask, withTask, withTaskEnded } from '../../../../instances/tasks.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 
 const TASK_NAME = 'kafkaReassignment'
 const POLL_INTERVAL_MS = 1000

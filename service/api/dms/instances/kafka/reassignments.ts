@@ -8,11 +8,12 @@ import { listUserReassignments } from '../../../../../client/admin/reassignments
 import type { TopicDescription } from '../../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { addedReplicas, type Layout, type Move } from '../../../../../client/planner/layout.ts'
+import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import type { Instance } from '../../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR, notSupported } from '../errors.ts'
+import { INSTANCE_ERROR, notSupported } from '../errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   audited,

@@ -4,8 +4,9 @@
 import { type Static, Type } from 'typebox'
 import type { ConfigEntry } from '../../../../../client/admin/configs.ts'
 import type { TopicDescription } from '../../../../../client/admin/topics.ts'
+import { badRequest } from '../../../../http/failure.ts'
 import { failsWith } from '../../../../http/route.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { ANNOTATIONS, annotationsOf, overrideOf } from './annotations.ts'
 import { integer, ShortDescription } from './common.ts'
 import {
