@@ -5,11 +5,11 @@
 
 import type { Host, Timer } from '../../host/host.ts'
 import { type Address, type Connection, NetworkError } from '../../host/network.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
 import type { BrokerImage, BrokersImage } from '../metadata/image.ts'
 
 /** The delay between attempts doubles, so that a broker at its connection limit is not flooded. */
-const FIRST_RETRY_MS = 5
-const MAX_RETRY_MS = 2000
+const RETRY = { firstMs: 5, maxMs: 2000 }
 
 export interface ProbesOptions {
   readonly host: Host
@@ -64,7 +64,7 @@ export class Probe {
   readonly #onRefused: () => void
   /** False until a connection has succeeded: the advertised address may not be valid on the controller's machine. */
   #trustsRefusal: boolean
-  #retryMs = FIRST_RETRY_MS
+  readonly #backoff = new Backoff(RETRY)
   #connection: Connection | null = null
   #timer: Timer | null = null
   #isStopped = false
@@ -107,7 +107,7 @@ export class Probe {
     this.#connection = connection
     this.#trustsRefusal = true
     const onClose = () => {
-      if (clock.monotonic() - sinceMs >= MAX_RETRY_MS) this.#retryMs = FIRST_RETRY_MS
+      if (clock.monotonic() - sinceMs >= RETRY.maxMs) this.#backoff.reset()
       this.#retry()
     }
     connection.start({ onBytes: () => {}, onDrain: () => {}, onClose })
@@ -115,7 +115,6 @@ export class Probe {
 
   #retry(): void {
     if (this.#isStopped) return
-    this.#timer = this.#host.timers.after(this.#retryMs, () => this.#connect())
-    this.#retryMs = Math.min(this.#retryMs * 2, MAX_RETRY_MS)
+    this.#timer = this.#host.timers.after(this.#backoff.next(), () => this.#connect())
   }
 }

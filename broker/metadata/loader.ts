@@ -3,6 +3,7 @@
 // broker goes on serving from the last image meanwhile.
 
 import type { Host } from '../../host/host.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
 import type { MetadataDelta } from './delta.ts'
@@ -12,9 +13,8 @@ import { OutageLog } from './outage-log.ts'
 
 export type MetadataSubscriber = (image: MetadataImage, delta: MetadataDelta) => void
 
-const FIRST_RETRY_MS = 20
-/** Short, because a broker sends no heartbeats until a fetch has found the controller. */
-const MAX_RETRY_MS = 100
+/** The maximum is short, because a broker sends no heartbeats until a fetch has found the controller. */
+const RETRY = { firstMs: 20, maxMs: 100 }
 
 interface Waiting {
   readonly offset: number
@@ -44,7 +44,7 @@ export class MetadataLoader {
   readonly #subscribers: MetadataSubscriber[] = []
   readonly #waiting = new Set<Waiting>()
   #image = MetadataImage.empty
-  #retryMs = FIRST_RETRY_MS
+  readonly #backoff = new Backoff(RETRY)
   #haltReason: string | null = null
   #hasLostRecords = false
   #isStopped = false
@@ -144,7 +144,7 @@ export class MetadataLoader {
         offset = await this.#observer.askCommittedOffset()
       } catch (error) {
         if (!(error instanceof NotCommitted)) throw error
-        await sleep(this.#host.timers, MAX_RETRY_MS)
+        await sleep(this.#host.timers, RETRY.maxMs)
       }
     }
     return this.whenApplied(offset, Math.max(0, deadline - clock.monotonic()))
@@ -164,7 +164,7 @@ export class MetadataLoader {
     try {
       await this.#observer.fetch()
       this.#outage.succeeded()
-      this.#retryMs = FIRST_RETRY_MS
+      this.#backoff.reset()
     } catch (error) {
       if (this.#isStopped) return
       this.#hasLostRecords = error instanceof MetadataLost
@@ -174,8 +174,7 @@ export class MetadataLoader {
       if (reason !== formerRefusal) this.#host.logger.error('the controller is not followed', { reason })
       // A controller in this process has logged its own failure.
       if (this.#channel.fault === null) this.#outage.failed(error.message)
-      await sleep(this.#host.timers, this.#retryMs)
-      this.#retryMs = Math.min(MAX_RETRY_MS, this.#retryMs * 2)
+      await sleep(this.#host.timers, this.#backoff.next())
     }
   }
 

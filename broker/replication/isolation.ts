@@ -6,6 +6,7 @@
 // connects again and is served as before.
 
 import type { Host, Timer } from '../../host/host.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
 import { every } from '../../host/scheduling/every.ts'
 import type { Partition } from './partition.ts'
 
@@ -13,8 +14,7 @@ const CHECK_INTERVAL_MS = 1000
 /** Beyond the time for which an idle follower's fetch waits. Longer than a failover takes. */
 const SILENCE_MS = 4000
 /** The pause between two disconnections doubles, because the last broker alive looks the same. */
-const FIRST_PAUSE_MS = 4000
-const MAX_PAUSE_MS = 30_000
+const PAUSE = { firstMs: 4000, maxMs: 30_000 }
 
 export interface IsolationOptions {
   readonly host: Host
@@ -27,12 +27,12 @@ export interface IsolationOptions {
 
 export function watchIsolation(options: IsolationOptions): Timer {
   const { host, reachesController, partitions, fetchWaitMs, disconnectClients } = options
-  let pauseMs = FIRST_PAUSE_MS
+  const backoff = new Backoff(PAUSE)
   let notBeforeMs = 0
   return every(host.timers, CHECK_INTERVAL_MS, () => {
     const nowMs = host.clock.monotonic()
     if (reachesController() || !areFollowersSilent(partitions(), nowMs - fetchWaitMs - SILENCE_MS)) {
-      pauseMs = FIRST_PAUSE_MS
+      backoff.reset()
       return
     }
     if (nowMs < notBeforeMs) return
@@ -40,8 +40,7 @@ export function watchIsolation(options: IsolationOptions): Timer {
       'this broker reaches no controller and no follower; disconnecting clients, so that they ask others',
     )
     disconnectClients()
-    notBeforeMs = nowMs + pauseMs
-    pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)
+    notBeforeMs = nowMs + backoff.next()
   })
 }
 

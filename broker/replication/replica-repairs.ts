@@ -16,6 +16,7 @@ import type { PeerClient } from '../../client/connection/peer-client.ts'
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
 import { CleaningAborted, Pace } from '../../storage/cleaner/pace.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
@@ -31,8 +32,7 @@ import { type OffsetRange, ReplicaUnavailable, readReplica } from './read-replic
 
 /** A patch is held in memory, and written on the event loop. */
 const MAX_PATCH_SIZE = 16 * 1024 * 1024
-const FIRST_RETRY_MS = 1000
-const MAX_RETRY_MS = 16_000
+const RETRY = { firstMs: 1000, maxMs: 16_000 }
 const POLL_MS = 50
 /** For the metadata to show that the replica has left the ISR, or for the fsync of a rolled segment. */
 const MAX_POLLS = 100
@@ -67,7 +67,7 @@ export class ReplicaRepairs {
   /** The damage for which a log has been rolled: a repair that keeps failing must not roll it each time. */
   readonly #rolledFor = new WeakSet<Damage>()
   readonly #warnings: LogRateLimiter
-  #retryMs = FIRST_RETRY_MS
+  readonly #backoff = new Backoff(RETRY)
   #isRunning = false
   #timer: Timer | null = null
   #client: PeerClient | undefined
@@ -82,7 +82,7 @@ export class ReplicaRepairs {
   consider(partition: Partition): void {
     if (this.#isStopped || this.#damaged.has(partition) || !this.#needsRepair(partition)) return
     this.#damaged.add(partition)
-    this.#retryMs = FIRST_RETRY_MS
+    this.#backoff.reset()
     if (!this.#isRunning) this.#schedule(0)
   }
 
@@ -112,8 +112,8 @@ export class ReplicaRepairs {
     }
     this.#isRunning = false
     if (this.#damaged.size === 0 || this.#isStopped) return
-    this.#schedule(hasAdvanced ? 0 : this.#retryMs)
-    this.#retryMs = hasAdvanced ? FIRST_RETRY_MS : Math.min(MAX_RETRY_MS, this.#retryMs * 2)
+    if (hasAdvanced) this.#backoff.reset()
+    this.#schedule(hasAdvanced ? 0 : this.#backoff.next())
   }
 
   #needsRepair(partition: Partition): boolean {
@@ -138,7 +138,7 @@ export class ReplicaRepairs {
     }
     if (this.#isStopped || log.isEnding) return false
     if (!log.damage.some(({ damage }) => damage.offset === firstOffset)) return true
-    if (this.#retryMs > FIRST_RETRY_MS && this.#warnings.take()) {
+    if (this.#backoff.failureCount > 0 && this.#warnings.take()) {
       const error = Array.from(repair.reasons, ([id, reason]) => `broker ${id}: ${reason}`).join('; ')
       const fields = { ...about(partition), firstOffset, lastOffset: nextOffset - 1, error }
       host.logger.warn('a damaged replica cannot be repaired', fields)

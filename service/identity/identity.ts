@@ -3,6 +3,7 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable, type Change } from '../../broker/coordinator/catalog/entries.ts'
 import { DiskError } from '../../host/disk.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { changeCatalog } from '../catalog-changes.ts'
@@ -12,8 +13,7 @@ import { Setup } from './setup.ts'
 import { SigningKeys } from './signing-keys.ts'
 import { UserStore } from './user-store.ts'
 
-const FIRST_RETRY_MS = 100
-const MAX_RETRY_MS = 5_000
+const RETRY = { firstMs: 100, maxMs: 5_000 }
 const SETUP_WAIT_MS = 10_000
 /** The view follows the catalog by itself. A sync only proves that it does, and starts at this age of the last. */
 const SYNC_AFTER_MS = 5_000
@@ -98,7 +98,7 @@ export class Identity {
   async #runSetup(onAttempted: () => void): Promise<void> {
     const { logger, timers } = this.services.host
     let problem = ''
-    for (let retryMs = FIRST_RETRY_MS; !this.#isClosed; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+    for (const backoff = new Backoff(RETRY); !this.#isClosed; ) {
       try {
         await this.#setup.run()
         await this.keys.open()
@@ -115,7 +115,7 @@ export class Identity {
       } finally {
         onAttempted()
       }
-      await sleep(timers, retryMs)
+      await sleep(timers, backoff.next())
     }
   }
 }

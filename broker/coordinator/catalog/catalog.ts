@@ -9,6 +9,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -29,8 +30,7 @@ import { Term } from './term.ts'
 import type { EntryName } from './view.ts'
 
 const DEFAULT_TIMEOUT_MS = 10_000
-const FIRST_RETRY_MS = 2
-const MAX_RETRY_MS = 200
+const RETRY = { firstMs: 2, maxMs: 200 }
 const WANTED_REPLICAS = 3
 const MAX_KEY_LENGTH = 1024
 
@@ -201,12 +201,11 @@ export class Catalog {
   #retries(timeoutMs: number): (problem: string) => Promise<void> {
     const { clock, timers } = this.#options.host
     const deadline = clock.monotonic() + timeoutMs
-    let retryMs = FIRST_RETRY_MS
+    const backoff = new Backoff(RETRY)
     return async (problem) => {
       if (this.#follower.isEnded) throw new CatalogUnavailable(this.problem)
       if (clock.monotonic() >= deadline) throw new CatalogUnavailable(`the catalog is unavailable: ${problem}`)
-      await sleep(timers, retryMs)
-      retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)
+      await sleep(timers, backoff.next())
     }
   }
 

@@ -7,6 +7,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -24,8 +25,7 @@ const RELOAD_AFTER_MS = CATALOG_TOMBSTONE_RETENTION_MS / 4
 const POLL_MS = 10_000
 /** For a response, beyond the time that the leader is asked to wait. */
 const RESPONSE_TIMEOUT_MS = 5_000
-const FIRST_RETRY_MS = 5
-const MAX_RETRY_MS = 500
+const RETRY = { firstMs: 5, maxMs: 500 }
 /** About ten seconds. A start or a failover explains shorter outages. */
 const WARN_FROM_FAILURES = 25
 
@@ -114,13 +114,13 @@ export class CatalogFollower {
 
   async #follow(): Promise<void> {
     const { logger, timers } = this.#options.host
-    for (let failures = 0; !this.isEnded; ) {
-      if ((await this.pull(POLL_MS)) !== 'failed') failures = 0
+    for (const backoff = new Backoff(RETRY); !this.isEnded; ) {
+      if ((await this.pull(POLL_MS)) !== 'failed') backoff.reset()
       else if (!this.isEnded) {
-        if (failures >= WARN_FROM_FAILURES && this.#errors.take()) {
+        if (backoff.failureCount >= WARN_FROM_FAILURES && this.#errors.take()) {
           logger.warn('catalog: it cannot be read; retrying', { problem: this.problem })
         }
-        await sleep(timers, Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** failures++))
+        await sleep(timers, backoff.next())
       }
     }
   }

@@ -12,6 +12,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { type Codec, NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
@@ -64,8 +65,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
   #machine: M
   /** Incremented by every reset, so that callbacks from before it can tell that they are stale. */
   #incarnation = 0
-  /** The number of failed loads since the last successful one. */
-  #loadAttempts = 0
+  readonly #loadBackoff = new Backoff(LOAD_RETRY)
   /** Where the log ended after our last append, and up to where it is known to be committed. */
   #endOffset = 0
   #committedOffset = 0
@@ -319,7 +319,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
   #onLoaded(incarnation: number, { endOffset, recordCount }: LoadResult, tookMs: number): void {
     const { host, partition, name } = this.#options
     this.#phase = 'active'
-    this.#loadAttempts = 0
+    this.#loadBackoff.reset()
     this.#endOffset = endOffset
     this.#committedOffset = partition.logStartOffset
     partition.whenCommitted(endOffset, (errorCode) => this.#onCommitted(incarnation, endOffset, errorCode))
@@ -345,7 +345,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
       logger.error('coordinator: its log is damaged, its groups are not served', fields)
       return
     }
-    const delayMs = Math.min(MAX_LOAD_PAUSE_MS, MIN_LOAD_PAUSE_MS * 2 ** this.#loadAttempts++)
+    const delayMs = this.#loadBackoff.next()
     logger.error('coordinator: its log cannot be loaded yet', { ...fields, retryInMs: delayMs })
     this.#timers.schedule(LOAD_TIMER, delayMs, () => {
       this.#machine = this.#createMachine()
@@ -368,8 +368,6 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
 
 const COMMIT_TIMER = 'commit'
 const LOAD_TIMER = 'load'
-/** The backoff between load attempts, doubled each time. */
-const MIN_LOAD_PAUSE_MS = 100
-const MAX_LOAD_PAUSE_MS = 10_000
+const LOAD_RETRY = { firstMs: 100, maxMs: 10_000 }
 /** A load that takes this long is logged, since clients may have noticed it. */
 const SLOW_LOAD_MS = 1000

@@ -2,6 +2,7 @@
 // with acks=all to any leader. A partition has one batch in flight, and the sends that arrive meanwhile share the next
 // one, so they also share its fsync. The caller authorizes.
 
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { BatchBuilder, buildBatchWithin, type RecordInput } from '../../../protocol/records/builder.ts'
@@ -29,8 +30,7 @@ const MAX_PENDING_SIZE = 32 * 1024 * 1024
 const MAX_BATCH_SIZE = 1024 * 1024
 /** In a shared batch, a record's offset delta, timestamp delta and length may take this many more bytes. */
 const DELTA_SIZE = 12
-const FIRST_RETRY_MS = 5
-const MAX_RETRY_MS = 250
+const RETRY = { firstMs: 5, maxMs: 250 }
 /** A new producer id is taken before the sequence could wrap. */
 const MAX_SEQUENCE = 2 ** 30
 
@@ -167,7 +167,7 @@ export class BrokerProducer {
     const deadline = sends.reduce((latest, send) => Math.max(latest, deadlineOf(send)), 0)
     let result: Appended = failure(ErrorCode.REQUEST_TIMED_OUT, null)
     let mayBeAppended = false
-    for (let retryMs = FIRST_RETRY_MS; !this.#isClosed; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+    for (const backoff = new Backoff(RETRY); !this.#isClosed; ) {
       const leftMs = Math.ceil(deadline - host.clock.monotonic())
       if (leftMs <= 0) break
       result = await this.#attempt(queue, records, leftMs).catch((error: unknown) => this.#onBug(error))
@@ -175,7 +175,7 @@ export class BrokerProducer {
       // The log gives a reason when it refuses a batch. Any other error may have come after the append.
       mayBeAppended ||= result.errorMessage === null
       if (!RETRIED.has(result.errorCode) || metadata.image.topics.byId(queue.topicId) === undefined) break
-      await sleep(host.timers, retryMs)
+      await sleep(host.timers, backoff.next())
     }
     // Under the same sequence, the next batch could be dropped as a duplicate of this one.
     if (mayBeAppended) queue.producerId = null

@@ -11,6 +11,7 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -31,8 +32,7 @@ const CHECKPOINT_MS = 1_000
 /** Timers run on the monotonic clock, so a step of the wall clock is noticed after this long. */
 const MAX_SLEEP_MS = 1_000
 const CALL_TIMEOUT_MS = 7_000
-const FIRST_RETRY_MS = 5
-const MAX_RETRY_MS = 1_000
+const RETRY = { firstMs: 5, maxMs: 1_000 }
 /** A new producer id is taken before the sequence could wrap. */
 const MAX_SEQUENCE = 2 ** 30
 
@@ -89,15 +89,15 @@ export class Mover implements PartitionWatcher {
 
   /** After a failure the selector may be ahead of what is stored, so the mover starts again from the claim. */
   async #run(): Promise<void> {
-    for (let retryMs = FIRST_RETRY_MS; !this.#isStopped; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+    for (const backoff = new Backoff(RETRY); !this.#isStopped; ) {
       try {
         await this.#resume()
         await this.#moveRecords()
       } catch (error) {
         if (this.#isStopped) return
-        this.#onFailure(error instanceof Error ? error.message : String(error), retryMs)
+        this.#onFailure(error instanceof Error ? error.message : String(error), backoff.delayMs)
         this.selector = this.move.newSelector()
-        await sleep(this.#parts.host.timers, retryMs)
+        await sleep(this.#parts.host.timers, backoff.next())
       }
     }
   }
@@ -206,14 +206,14 @@ export class Mover implements PartitionWatcher {
 
   /** Repeats a call until it succeeds. Throws if the mover is fenced or stopped. */
   async #untilDone<Response extends { errorCode: number }>(what: string, call: () => Promise<Response | null>) {
-    for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+    for (const backoff = new Backoff(RETRY); ; ) {
       this.#checkRunning()
       const response = await call()
       if (response?.errorCode === ErrorCode.NONE) return response
       const problem = `${what}: ${response === null ? 'no leader responds' : errorName(response.errorCode)}`
       if (response?.errorCode === ErrorCode.FENCED_LEADER_EPOCH) throw new Error(problem)
-      this.#onFailure(problem, retryMs)
-      await sleep(this.#parts.host.timers, retryMs)
+      this.#onFailure(problem, backoff.delayMs)
+      await sleep(this.#parts.host.timers, backoff.next())
     }
   }
 
@@ -256,7 +256,7 @@ export class Mover implements PartitionWatcher {
   /** A change of leader explains short failures, so only lasting ones are logged. */
   #onFailure(problem: string, retryMs: number): void {
     this.isRetrying = true
-    if (retryMs < MAX_RETRY_MS || !this.#warnings.take()) return
+    if (retryMs < RETRY.maxMs || !this.#warnings.take()) return
     const { source, target } = this.move
     const fields = { source: source.topic, partition: source.index, target: target.name, problem }
     this.#parts.host.logger.warn('delay: records cannot be moved; retrying', fields)

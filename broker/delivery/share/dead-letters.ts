@@ -8,6 +8,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
@@ -55,10 +56,9 @@ export interface DeadLetterDependencies {
   readonly createTopics: (request: RequestOf<'CreateTopics'>) => Promise<ResponseInputOf<'CreateTopics'>>
 }
 
-const FIRST_PAUSE_MS = 100
+const RETRY = { firstMs: 100, maxMs: 10_000 }
 /** A new topic or a change of leader explains shorter failures. */
 const LOG_FROM_PAUSE_MS = 1_000
-const MAX_PAUSE_MS = 10_000
 const CREATE_TIMEOUT_MS = 30_000
 const DEFAULT = -1
 const encoder = new TextEncoder()
@@ -79,7 +79,7 @@ export class DeadLetters {
     const fields = { group: groupId, topic: partition.topic, partition: partition.index }
     const sources = new SourceRecords(partition, letters)
     let next: Position | null = { letter: 0, offset: letters[0]!.firstOffset }
-    for (let pauseMs = FIRST_PAUSE_MS; next !== null && !isCancelled(); ) {
+    for (const backoff = new Backoff(RETRY); next !== null && !isCancelled(); ) {
       const settings = this.#dependencies.settings(groupId)
       if (settings.topic === '') {
         logger.warn('share: the group no longer has a dead letter topic; records are archived without a copy', fields)
@@ -91,9 +91,9 @@ export class DeadLetters {
         const target = await this.#target(settings.topic, partition.index)
         await this.#dependencies.inheritEncryption(partition.topic, target.topic, target.index)
         next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target, settings)
-        pauseMs = FIRST_PAUSE_MS
+        backoff.reset()
       } catch (error) {
-        if (pauseMs >= LOG_FROM_PAUSE_MS && this.#errors.take()) {
+        if (backoff.delayMs >= LOG_FROM_PAUSE_MS && this.#errors.take()) {
           const text = error instanceof Error ? error.message : String(error)
           logger.error('share: dead letters cannot be written; retrying', {
             ...fields,
@@ -101,8 +101,7 @@ export class DeadLetters {
             error: text,
           })
         }
-        await sleep(timers, pauseMs)
-        pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)
+        await sleep(timers, backoff.next())
       }
     }
   }

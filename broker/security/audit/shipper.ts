@@ -2,6 +2,7 @@
 // topic has one partition, so that its offsets and its time index order the records of all nodes.
 
 import type { Timer } from '../../../host/host.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { AUDIT_TOPIC } from '../../../protocol/internal-topics.ts'
 import { BatchBuilder } from '../../../protocol/records/builder.ts'
@@ -18,10 +19,9 @@ export interface AuditRoute extends ProduceRoute {
 }
 
 const MAX_BATCH_SIZE = 512 * 1024
-const FIRST_RETRY_MS = 50
+const RETRY = { firstMs: 50, maxMs: 10_000 }
 /** A new topic or a change of leader explains shorter failures. */
 const LOG_FROM_RETRY_MS = 1000
-const MAX_RETRY_MS = 10_000
 /** What has not reached the topic by then waits in the spool file for the next start. */
 const STOP_TIMEOUT_MS = 2000
 
@@ -33,7 +33,7 @@ export class Shipper {
   readonly #outage: OutageLog
   #shipping: Promise<void> | null = null
   #retry: Timer | null = null
-  #retryMs = FIRST_RETRY_MS
+  readonly #backoff = new Backoff(RETRY)
   #isStopped = false
 
   constructor(route: AuditRoute, spool: Spool, onProgress: () => void) {
@@ -55,7 +55,7 @@ export class Shipper {
 
   /** Resolves when the batch in flight has ended. Null if there is none, or if the previous one failed. */
   get progress(): Promise<void> | null {
-    return this.#retryMs === FIRST_RETRY_MS ? this.#shipping : null
+    return this.#backoff.failureCount === 0 ? this.#shipping : null
   }
 
   /** The spool has new records. */
@@ -64,7 +64,7 @@ export class Shipper {
     this.#shipping = this.#shipBatch().then((errorCode) => {
       this.#shipping = null
       if (errorCode !== ErrorCode.NONE) return this.#retryLater(errorCode)
-      this.#retryMs = FIRST_RETRY_MS
+      this.#backoff.reset()
       this.#outage.succeeded()
       this.#onProgress()
       this.wake()
@@ -105,11 +105,10 @@ export class Shipper {
 
   #retryLater(errorCode: number): void {
     if (this.#isStopped) return
-    if (this.#retryMs >= LOG_FROM_RETRY_MS) this.#outage.failed(errorName(errorCode))
-    this.#retry = this.#route.host.timers.after(this.#retryMs, () => {
+    if (this.#backoff.delayMs >= LOG_FROM_RETRY_MS) this.#outage.failed(errorName(errorCode))
+    this.#retry = this.#route.host.timers.after(this.#backoff.next(), () => {
       this.#retry = null
       this.wake()
     })
-    this.#retryMs = Math.min(MAX_RETRY_MS, 2 * this.#retryMs)
   }
 }

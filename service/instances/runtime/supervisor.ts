@@ -4,6 +4,7 @@
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
 import { NetworkError } from '../../../host/network.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
 import type { Authority } from '../authority.ts'
@@ -28,9 +29,8 @@ import { type BrokerHosts, brokerHosts, brokerProperties, tlsProperties } from '
 import { type Finding, Vitals } from './vitals.ts'
 import { instanceWorker } from './worker.ts'
 
-const FIRST_BACKOFF_MS = 100
-/** A broker that has run for this long starts again from the first back-off. */
-const MAX_BACKOFF_MS = 30_000
+/** A broker that has run for the maximum starts again from the first delay. */
+const RESTART = { firstMs: 100, maxMs: 30_000 }
 /** A rotation's overlap is longer than a timer can wait, and the clock may be corrected during it. */
 const MAX_ROTATION_WAIT_MS = 3_600_000
 /** A broker that has served for this long has loaded its stored state. */
@@ -69,7 +69,7 @@ export class Supervisor {
   #hasServed = false
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
-  #failureCount = 0
+  readonly #backoff = new Backoff(RESTART)
   /** The processes in a row that have run out of memory before, or soon after, they began to serve. */
   #shortageCount = 0
   #lockPollCount = 0
@@ -117,11 +117,11 @@ export class Supervisor {
     if (instance.generation > this.#generation && (this.#child === null || this.#isItsTurn(instance, broker))) {
       await this.#end('stop')
       this.#problem = null
-      this.#failureCount = 0
+      this.#backoff.reset()
       this.#retryAtMs = 0
     }
     if (this.#child === null && clock.monotonic() >= this.#retryAtMs) await this.#attemptStart(instance, broker)
-    if (instance.state === 'creating' && this.#failureCount >= MAX_CREATION_ATTEMPTS) {
+    if (instance.state === 'creating' && this.#backoff.failureCount >= MAX_CREATION_ATTEMPTS) {
       await failCreation(this.#store, this.#id, `broker ${broker.id} on node ${broker.nodeId}: ${this.#problem}`)
       return null
     }
@@ -231,14 +231,14 @@ export class Supervisor {
     this.#directory.closeLog()
     if (child.isStopping) return
     const ranMs = this.#node.services.host.clock.monotonic() - child.startedAtMs
-    if (child.isReady && ranMs >= MAX_BACKOFF_MS) this.#failureCount = 0
+    if (child.isReady && ranMs >= RESTART.maxMs) this.#backoff.reset()
     this.#onFailure(reason)
     this.worker.wake()
   }
 
   #onFailure(problem: string): void {
     const { clock, logger } = this.#node.services.host
-    const retryInMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** this.#failureCount++)
+    const retryInMs = this.#backoff.next()
     if (problem !== this.#problem) {
       const fields = { instance: this.#id, problem, log: this.#directory.logPath }
       logger.warn('instances: a broker is down, and is started again', fields)

@@ -5,13 +5,13 @@ import type { LocalClient, ServicePort } from '../../../broker/api/service-port.
 import { CatalogUnavailable, type Kind } from '../../../broker/coordinator/catalog/entries.ts'
 import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { PROJECTS, USERS } from '../../identity/user-store.ts'
 import { QUEUES, topicOf } from '../definition.ts'
 import { Admin, AdminFailure } from './admin.ts'
 import { type ApplyContext, applyQueue } from './apply.ts'
 
-const FIRST_RETRY_MS = 20
-const MAX_RETRY_MS = 5000
+const RETRY = { firstMs: 20, maxMs: 5000 }
 /** A coordinator that is still loading explains shorter failures. */
 const LOG_FROM_RETRY_MS = 1000
 /** Changes of users and of the metadata come in bursts, and each look at all queues has a cost. */
@@ -27,7 +27,7 @@ export class Reconciler {
   readonly #changed = new Set<string>()
   readonly #unchecked = new Set<string>()
   readonly #running = new Set<string>()
-  readonly #retries = new Map<string, { readonly delayMs: number; readonly timer: Timer }>()
+  readonly #retries = new Map<string, { readonly backoff: Backoff; readonly timer: Timer }>()
   /** By their delays. */
   readonly #checkTimers = new Map<number, Timer>()
   /** The controller refuses this node's requests of earlier attempts. */
@@ -114,7 +114,8 @@ export class Reconciler {
     const last = this.#retries.get(id)
     last?.timer.cancel()
     this.#retries.delete(id)
-    const delayMs = last === undefined ? FIRST_RETRY_MS : Math.min(MAX_RETRY_MS, last.delayMs * 2)
+    const backoff = last?.backoff ?? new Backoff(RETRY)
+    const delayMs = backoff.next()
     let isDone = false
     try {
       isDone = await this.#apply(id)
@@ -126,7 +127,7 @@ export class Reconciler {
       }
     }
     if (!isDone && this.#isActive) {
-      this.#retries.set(id, { delayMs, timer: host.timers.after(delayMs, () => this.#enqueue(id)) })
+      this.#retries.set(id, { backoff, timer: host.timers.after(delayMs, () => this.#enqueue(id)) })
     }
     this.#running.delete(id)
     this.#startWorkers()
