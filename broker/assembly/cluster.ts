@@ -6,6 +6,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { realHost } from '../../host/real/host.ts'
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { SimulatedDisk } from '../../host/simulated/disk.ts'
 import { type KillableHost, killableHost } from '../../host/simulated/killable-host.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
@@ -128,7 +129,7 @@ class ClusterNode {
   readonly #disk = new SimulatedDisk(new SeededRandom(1))
   #properties: Properties
   #running: { readonly broker: Broker; readonly machine: KillableHost } | null = null
-  #operations: Promise<unknown> = Promise.resolve()
+  readonly #operations = new Semaphore(1)
 
   constructor(id: number, properties: Properties) {
     this.id = id
@@ -136,18 +137,18 @@ class ClusterNode {
   }
 
   stop(): Promise<void> {
-    return this.#enqueue(() => this.#stop())
+    return this.#operations.run(() => this.#stop())
   }
 
   crash(): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#operations.run(async () => {
       await this.#running?.machine.kill()
       this.#running = null
     })
   }
 
   restart(): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#operations.run(async () => {
       await this.#stop()
       const machine = killableHost(realHost({ logLevel: 'error' }), this.#disk)
       const broker = await Broker.start({ host: machine.host, properties: this.#properties })
@@ -164,12 +165,6 @@ class ClusterNode {
     const running = this.#running
     this.#running = null
     await running?.broker.stop()
-  }
-
-  #enqueue(operation: () => Promise<void>): Promise<void> {
-    const done = this.#operations.then(operation)
-    this.#operations = Promise.allSettled([done])
-    return done
   }
 }
 

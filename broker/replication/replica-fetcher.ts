@@ -11,13 +11,13 @@ import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { release } from '../../host/memory/slab.ts'
+import type { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { FollowerSession, type Position } from './follower-session.ts'
-import type { TruncationQueue } from './truncation-queue.ts'
 
 type FetchedPartition = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
 
@@ -60,7 +60,7 @@ export interface ReplicaFetcherOptions {
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
   readonly settings: () => FetchSettings
   readonly throttle: ReplicationThrottle
-  readonly truncations: TruncationQueue
+  readonly truncations: Semaphore
   readonly onFetched: (size: number) => void
 }
 

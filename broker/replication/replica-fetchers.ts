@@ -2,12 +2,18 @@
 // and stopped with the last. With more than one, a fetcher's request travels while another's fsync runs.
 
 import type { Host } from '../../host/host.ts'
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { type FetchSettings, ReplicaFetcher, type ReplicaFetcherOptions } from './replica-fetcher.ts'
-import { TruncationQueue } from './truncation-queue.ts'
+
+/**
+ * Bounds the truncations that run at one time. After a failover thousands of logs may have diverged, and each
+ * truncation holds a file descriptor, a thread of the pool and a read buffer.
+ */
+const MAX_TRUNCATIONS = 16
 
 export interface ReplicaFetchersOptions extends Pick<ReplicaFetcherOptions, 'sender'> {
   readonly host: Host
@@ -23,7 +29,7 @@ export class ReplicaFetchers {
   readonly #byLeader = new Map<number, Map<number, ReplicaFetcher>>()
   readonly #numbers = new Map<Follower, number>()
   readonly #throttle: ReplicationThrottle
-  readonly #truncations = new TruncationQueue()
+  readonly #truncations = new Semaphore(MAX_TRUNCATIONS)
   #nextNumber = 0
 
   constructor(options: ReplicaFetchersOptions) {

@@ -13,6 +13,7 @@
 //   runBlocking(loading())         nothing else runs, and I/O blocks the event loop
 
 import type { Host } from '../host.ts'
+import { Semaphore } from './semaphore.ts'
 import { sleep } from './sleep.ts'
 
 /** An I/O operation that can run inline or in the thread pool. Its error is thrown at the `yield`. */
@@ -108,17 +109,13 @@ export class TimeBudget {
 /** Runs coroutines one at a time, for work that takes memory and that any number of clients may request. */
 export class CoroutineQueue {
   readonly #host: Pick<Host, 'clock' | 'timers'>
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #jobs = new Semaphore(1)
 
   constructor(host: Pick<Host, 'clock' | 'timers'>) {
     this.#host = host
   }
 
   run<Result>(steps: Coroutine<Result>): Promise<Result> {
-    const start = () => new TimeBudget(this.#host).run(steps)
-    // An error rejects only the promise of the coroutine that threw it.
-    const result = this.#last.then(start, start)
-    this.#last = result
-    return result
+    return this.#jobs.run(() => new TimeBudget(this.#host).run(steps))
   }
 }

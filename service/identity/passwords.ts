@@ -4,6 +4,7 @@
 
 import { scrypt, scryptSync, timingSafeEqual } from 'node:crypto'
 import type { Host } from '../../host/host.ts'
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
 
 /** The thread pool has four threads, and fsyncs need it too. A hash takes 32 MiB at the default cost. */
 const MAX_CONCURRENT = 2
@@ -16,8 +17,7 @@ export class Passwords {
   readonly #host: Host
   readonly #cost: number
   /** The pool of password checks bounds it, because only an administrator sets a password without a check. */
-  readonly #waiting = new Set<{ readonly rank: () => number; readonly start: () => void }>()
-  #runningCount = 0
+  readonly #hashes = new Semaphore(MAX_CONCURRENT)
 
   /** `cost` is the binary logarithm of scrypt's N. */
   constructor(host: Host, cost: number) {
@@ -39,21 +39,8 @@ export class Passwords {
   }
 
   /** Runs `work` when fewer than MAX_CONCURRENT others run. The oldest of the lowest rank is next. */
-  async inTurn<Result>(work: () => Promise<Result>, rank = () => 0): Promise<Result> {
-    if (this.#runningCount < MAX_CONCURRENT) this.#runningCount++
-    else await new Promise<void>((start) => this.#waiting.add({ rank, start }))
-    try {
-      return await work()
-    } finally {
-      if (this.#waiting.size === 0) this.#runningCount--
-      else this.#startNext()
-    }
-  }
-
-  #startNext(): void {
-    const next = [...this.#waiting].reduce((best, other) => (other.rank() < best.rank() ? other : best))
-    this.#waiting.delete(next)
-    next.start()
+  inTurn<Result>(work: () => Promise<Result>, rank?: () => number): Promise<Result> {
+    return this.#hashes.run(work, rank)
   }
 
   #derive(password: string, salt: Uint8Array, cost: number): Promise<Buffer> {

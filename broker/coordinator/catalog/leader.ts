@@ -5,6 +5,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { releaseAll } from '../../../host/memory/slab.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { batchSize, producedBatchFault, viewOf } from '../../../protocol/records/batch.ts'
@@ -40,8 +41,7 @@ export class CatalogLeader {
   readonly #waiting = new Set<() => void>()
   /** The leadership and offset for which the partition will report the commit. */
   #watched: { readonly leader: Leader | null; readonly endOffset: number } | null = null
-  #lastWrite: Promise<unknown> = Promise.resolve()
-  #queuedWrites = 0
+  readonly #writes = new Semaphore(1)
 
   constructor(options: CatalogLeaderOptions) {
     this.#options = options
@@ -84,14 +84,11 @@ export class CatalogLeader {
 
   async write(request: WriteRequest): Promise<WriteResponse> {
     if (request.batch !== null && !isCatalogBatch(request.batch)) return failedWrite(ErrorCode.INVALID_RECORD)
-    if (this.#queuedWrites >= MAX_QUEUED_WRITES) return failedWrite(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
+    if (this.#writes.pendingCount >= MAX_QUEUED_WRITES) return failedWrite(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
     // The log keeps the batch and writes its offsets into it.
     const owned = { ...request, batch: request.batch && new Uint8Array(request.batch) }
     const deadline = this.#options.host.clock.monotonic() + Math.min(request.timeoutMs, MAX_WAIT_MS)
-    this.#queuedWrites++
-    const result = this.#lastWrite.then(() => this.#decide(owned, deadline)).finally(() => this.#queuedWrites--)
-    this.#lastWrite = Promise.allSettled([result])
-    return await result
+    return await this.#writes.run(() => this.#decide(owned, deadline))
   }
 
   /** A write has succeeded once the view holds its id, which also covers one that is repeated after a lost response. */

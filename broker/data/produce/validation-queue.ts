@@ -11,6 +11,7 @@
 import type { Host } from '../../../host/host.ts'
 import { release, retain } from '../../../host/memory/slab.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import type { UnwrittenMemory } from '../../../storage/durability/commit/write-coalescer.ts'
@@ -30,10 +31,8 @@ export class ValidationQueue {
   readonly #memory: UnwrittenMemory
   /** The last pending append of each partition that has any. It never rejects. */
   readonly #last = new Map<Partition, Promise<void>>()
-  #inPoolCount = 0
-  readonly #waitingForPool: (() => void)[] = []
-  /** The last validation that waits for a slice. It never rejects. */
-  #lastInSlices: Promise<unknown> = Promise.resolve()
+  readonly #poolJobs = new Semaphore(MAX_IN_POOL)
+  readonly #sliceJobs = new Semaphore(1)
   readonly #slices: TimeBudget
 
   constructor(host: Host, memory: UnwrittenMemory) {
@@ -104,28 +103,19 @@ export class ValidationQueue {
   }
 
   #inSlice<Result>(run: () => Result): Promise<Result> {
-    const result = this.#lastInSlices.then(async () => {
+    return this.#sliceJobs.run(async () => {
       if (this.#slices.isOver) await this.#slices.next()
       return run()
     })
-    this.#lastInSlices = Promise.allSettled([result])
-    return result
   }
 
-  async #inPool(batch: Uint8Array, config: LogConfig, now: number): Promise<Acceptance> {
-    // A finished validation hands its slot to the first waiting one.
-    if (this.#inPoolCount < MAX_IN_POOL) this.#inPoolCount++
-    else await new Promise<void>((resolve) => this.#waitingForPool.push(resolve))
-    try {
+  #inPool(batch: Uint8Array, config: LogConfig, now: number): Promise<Acceptance> {
+    return this.#poolJobs.run(() => {
       const view = viewOf(batch)
-      return await this.#host.offload(
+      return this.#host.offload(
         (nextTurn) => acceptInPool(batch, view, config, now, nextTurn),
         () => acceptProduced(batch, view, config, now),
       )
-    } finally {
-      const next = this.#waitingForPool.shift()
-      if (next === undefined) this.#inPoolCount--
-      else next()
-    }
+    })
   }
 }

@@ -8,6 +8,7 @@ import { bodySize, type HttpRequest, type HttpResponse, textResponse } from '../
 import type { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
 import { type Family, lines } from '../../../host/metrics/exposition.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 
 const HEADERS = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8', 'Cache-Control': 'no-store' }
 /** Bytes of the broker's own metrics in one response: about 500,000 committed offsets. */
@@ -29,7 +30,7 @@ export class Scrapes {
   /** By the families that they exclude. Requests that arrive while one is pending share its response. */
   readonly #pending = new Map<string, Promise<HttpResponse>>()
   /** Responses are rendered one at a time, which bounds their memory. */
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #renders = new Semaphore(1)
   /** Responses that are being sent, and to how many clients. */
   readonly #readerCounts = new Map<HttpResponse, number>()
   #isStopped = false
@@ -57,10 +58,8 @@ export class Scrapes {
     const key = JSON.stringify(excluded)
     let pending = this.#pending.get(key)
     if (pending === undefined) {
-      pending = this.#last.then(() => this.#render(new Set(excluded))).finally(() => this.#pending.delete(key))
+      pending = this.#renders.run(() => this.#render(new Set(excluded))).finally(() => this.#pending.delete(key))
       this.#pending.set(key, pending)
-      // The queue retains neither the response nor the error: both belong to the requests.
-      this.#last = Promise.allSettled([pending]).then(() => {})
     }
     return pending
   }

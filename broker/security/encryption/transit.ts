@@ -5,6 +5,7 @@
 //   POST URL/v1/MOUNT/decrypt/KEY  { ciphertext }  ──▶  { data: { plaintext } }
 
 import type { Host } from '../../../host/host.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { readSmallFile } from './small-file.ts'
@@ -29,9 +30,7 @@ export class Transit {
   readonly #host: Host
   readonly #config: BrokerConfig
   readonly #url: string
-  /** Requests are chained onto these in turn. They never reject. */
-  readonly #lanes: Promise<unknown>[] = Array.from({ length: MAX_IN_FLIGHT }, () => Promise.resolve())
-  #requestCount = 0
+  readonly #requests = new Semaphore(MAX_IN_FLIGHT)
 
   /** Throws KeyUnavailable if the token cannot be read. It does not contact the service. */
   constructor(host: Host, config: BrokerConfig, url: string) {
@@ -42,18 +41,13 @@ export class Transit {
   }
 
   wrap(clear: Uint8Array): Promise<string> {
-    return this.#inTurn(() => this.#post('encrypt', { plaintext: Buffer.from(clear).toString('base64') }, 'ciphertext'))
+    return this.#requests.run(() =>
+      this.#post('encrypt', { plaintext: Buffer.from(clear).toString('base64') }, 'ciphertext'),
+    )
   }
 
   async unwrap(ciphertext: string): Promise<Uint8Array> {
-    return Buffer.from(await this.#inTurn(() => this.#post('decrypt', { ciphertext }, 'plaintext')), 'base64')
-  }
-
-  #inTurn(send: () => Promise<string>): Promise<string> {
-    const lane = this.#requestCount++ % MAX_IN_FLIGHT
-    const result = this.#lanes[lane]!.then(send)
-    this.#lanes[lane] = Promise.allSettled([result])
-    return result
+    return Buffer.from(await this.#requests.run(() => this.#post('decrypt', { ciphertext }, 'plaintext')), 'base64')
   }
 
   async #post(operation: 'encrypt' | 'decrypt', body: object, field: string): Promise<string> {

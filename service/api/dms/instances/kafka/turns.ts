@@ -1,6 +1,7 @@
 // Runs the changes of one instance one after the other on this node. Most consist of several requests to the instance,
 // which must not interleave with those of another change.
 
+import { Semaphore } from '../../../../../host/scheduling/semaphore.ts'
 import type { Caller } from '../../../../caller.ts'
 import { holderOf } from '../../../../http/admission.ts'
 import type { Pool } from '../../../../shares/pool.ts'
@@ -9,7 +10,7 @@ import type { Shares } from '../../../../shares/shares.ts'
 export class Turns {
   readonly #shares: Shares
   /** By instance id. */
-  readonly #queues = new Map<string, { last: Promise<unknown>; readonly pool: Pool }>()
+  readonly #queues = new Map<string, { readonly changes: Semaphore; readonly pool: Pool }>()
 
   constructor(shares: Shares) {
     this.#shares = shares
@@ -18,23 +19,19 @@ export class Turns {
   /** `confirm` is the call's: the caller may have lost its rights when its turn comes. Rejects with ShareExceeded. */
   async run<Result>(instanceId: string, confirm: () => Caller, change: () => Promise<Result>): Promise<Result> {
     const queue = this.#queues.get(instanceId) ?? {
-      last: Promise.resolve(),
+      changes: new Semaphore(1),
       pool: this.#shares.newPool('instance_changes'),
     }
     const release = queue.pool.take(holderOf(confirm()))
     this.#queues.set(instanceId, queue)
-    const confirmed = () => {
-      confirm()
-      return change()
-    }
-    // The failure of an earlier change has gone to its own caller.
-    const result = queue.last.then(confirmed, confirmed)
-    queue.last = result
     try {
-      return await result
+      return await queue.changes.run(() => {
+        confirm()
+        return change()
+      })
     } finally {
       release()
-      if (queue.last === result) this.#queues.delete(instanceId)
+      if (queue.changes.pendingCount === 0) this.#queues.delete(instanceId)
     }
   }
 }
