@@ -1,26 +1,32 @@
 // Limits failed logins by client network. Nothing is counted by user alone, so a stranger cannot lock a user out from
 // another address. Many users can share an address, as behind a proxy. The limit for a whole address therefore spares
 // administrators, and users who have logged in from it before; the limit for each user applies to them too.
+// That limit is a token bucket: five failures at once, and then five a minute.
 
 import type { Clock } from '../../host/host.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 
 const WINDOW_MS = 60_000
 const MAX_FAILURES_PER_USER = 5
+const MS_PER_FAILURE = WINDOW_MS / MAX_FAILURES_PER_USER
 const MAX_FAILURES_PER_ADDRESS = 30
 /** These two bound the memory. Beyond them, the oldest entries are forgotten. */
 const MAX_TRACKED_ADDRESSES = 10_000
 const MAX_FAMILIAR = 20_000
 
 interface Failures {
-  readonly untilMs: number
+  /** The end of the window in which `count` counts. */
+  untilMs: number
   count: number
+  /** The time at which each user's bucket is full again. */
   readonly byUser: Map<string, number>
+  /** From this time on, the entry has no effect. */
+  expiresAtMs: number
 }
 
 export class LoginFailures {
   readonly #clock: Clock
-  /** By network, oldest first. */
+  /** By network, in the order of their last failures. */
   readonly #failures = new Map<string, Failures>()
   /** The networks and users of successful logins, oldest first. */
   readonly #familiar = new Set<string>()
@@ -33,12 +39,25 @@ export class LoginFailures {
     return this.#familiar.has(`${network} ${userName}`)
   }
 
-  /** Throws a 429 if the network has used up its attempts. */
-  admit(network: string, userName: string, isAdmin = false): void {
+  hasFailedLately(network: string): boolean {
+    return (this.#failures.get(network)?.expiresAtMs ?? 0) > this.#clock.monotonic()
+  }
+
+  /** The time until the network has another attempt for this user. Throws a 429 if the whole network is blocked. */
+  waitMs(network: string, userName: string, isAdmin = false): number {
     const failures = this.#failures.get(network)
-    if (failures === undefined || failures.untilMs <= this.#clock.monotonic()) return
-    const isBlocked = failures.count >= MAX_FAILURES_PER_ADDRESS && !isAdmin && !this.isFamiliar(network, userName)
-    if (isBlocked || (failures.byUser.get(userName) ?? 0) >= MAX_FAILURES_PER_USER) throw this.#tooMany(failures)
+    if (failures === undefined) return 0
+    const nowMs = this.#clock.monotonic()
+    const isBlocked = failures.count >= MAX_FAILURES_PER_ADDRESS && failures.untilMs > nowMs
+    if (isBlocked && !isAdmin && !this.isFamiliar(network, userName)) throw tooManyFailures(failures.untilMs - nowMs)
+    const fullAtMs = failures.byUser.get(userName) ?? nowMs
+    return Math.max(0, Math.ceil(fullAtMs - nowMs - (WINDOW_MS - MS_PER_FAILURE)))
+  }
+
+  /** Throws a 429 if the network has no attempt now. */
+  admit(network: string, userName: string): void {
+    const waitMs = this.waitMs(network, userName)
+    if (waitMs > 0) throw tooManyFailures(waitMs)
   }
 
   succeed(network: string, userName: string): void {
@@ -51,19 +70,28 @@ export class LoginFailures {
   /** Throws the 429 that other names get from a blocked network, so that the response does not show who is spared. */
   fail(network: string, userName: string): void {
     const nowMs = this.#clock.monotonic()
-    for (const [oldest, { untilMs }] of this.#failures) {
-      if (untilMs > nowMs && this.#failures.size < MAX_TRACKED_ADDRESSES) break
+    const failures = this.#failures.get(network) ?? { untilMs: nowMs, count: 0, byUser: new Map(), expiresAtMs: 0 }
+    this.#failures.delete(network)
+    for (const [oldest, { expiresAtMs }] of this.#failures) {
+      if (expiresAtMs > nowMs && this.#failures.size < MAX_TRACKED_ADDRESSES) break
       this.#failures.delete(oldest)
     }
-    const failures = this.#failures.get(network) ?? { untilMs: nowMs + WINDOW_MS, count: 0, byUser: new Map() }
     this.#failures.set(network, failures)
-    failures.byUser.set(userName, (failures.byUser.get(userName) ?? 0) + 1)
-    if (++failures.count > MAX_FAILURES_PER_ADDRESS) throw this.#tooMany(failures)
+    const { byUser } = failures
+    if (failures.untilMs <= nowMs) {
+      failures.untilMs = nowMs + WINDOW_MS
+      failures.count = 0
+      for (const [name, fullAtMs] of byUser) if (fullAtMs <= nowMs) byUser.delete(name)
+    }
+    const fullAtMs = Math.max(nowMs, byUser.get(userName) ?? nowMs) + MS_PER_FAILURE
+    byUser.set(userName, fullAtMs)
+    failures.expiresAtMs = Math.max(failures.expiresAtMs, failures.untilMs, fullAtMs)
+    if (++failures.count > MAX_FAILURES_PER_ADDRESS) throw tooManyFailures(failures.untilMs - nowMs)
   }
+}
 
-  #tooMany({ untilMs }: Failures): ApiFailure {
-    const seconds = String(Math.ceil((untilMs - this.#clock.monotonic()) / 1000))
-    const message = `Too many logins have failed from this address; try again in ${seconds} s.`
-    return new ApiFailure(429, DMS_ERROR.flowControl, message, { 'Retry-After': seconds })
-  }
+export function tooManyFailures(waitMs: number): ApiFailure {
+  const seconds = String(Math.max(1, Math.ceil(waitMs / 1000)))
+  const message = `Too many logins have failed from this address; try again in ${seconds} s.`
+  return new ApiFailure(429, DMS_ERROR.flowControl, message, { 'Retry-After': seconds })
 }

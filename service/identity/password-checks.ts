@@ -1,69 +1,163 @@
 // Checks passwords, within the limits on failed and on pending logins.
+//
+// A guesser may share its victim's address, so an attempt beyond the limit for a user waits in a line instead of being
+// refused. A guesser can still fill that line. An administrator gets past it with a proof that a guesser cannot have:
+// that of a device (device-proofs.ts), or the node's generated password, which is too long to guess.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import type { HttpRequest } from '../../host/http.ts'
+import { abortable, sleep } from '../../host/scheduling/sleep.ts'
 import { ServiceError } from '../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import { LISTENER_NAME } from '../listeners.ts'
 import { networkOf } from '../shares/client-network.ts'
-import { type Pool, ShareExceeded } from '../shares/pool.ts'
+import { type Holder, type Pool, ShareExceeded } from '../shares/pool.ts'
 import type { Shares } from '../shares/shares.ts'
+import { deviceOf, isSameSecret } from './device-proofs.ts'
 import type { Identity } from './identity.ts'
-import { LoginFailures } from './login-failures.ts'
+import { LoginFailures, tooManyFailures } from './login-failures.ts'
+import { mayBeGenerated } from './setup.ts'
 import { roleOf } from './user-store.ts'
+
+/** The last in a line waits for 96 s, and a response may take 120 s. */
+const MAX_LINE_LENGTH = 8
+
+export interface PasswordAttempt {
+  readonly userName: string
+  readonly password: string
+  /** Null for a user who cannot log in. */
+  readonly hash: string | null
+  readonly deviceProof?: string | undefined
+}
+
+interface Claim extends PasswordAttempt {
+  /** Whose failures the attempt counts for: a network, or what a proof names. */
+  readonly source: string
+  readonly isAdmin: boolean
+  readonly isProven: boolean
+}
+
+interface Line {
+  length: number
+  /** Resolves when all that are in the line have left it. */
+  emptied: Promise<unknown>
+}
 
 export class PasswordChecks {
   readonly #identity: Identity
   readonly #failures: LoginFailures
-  readonly #pool: Pool
-  /** The networks with a pending check that was entitled to the administrators' reserve. */
+  readonly #checks: Pool
+  readonly #delayed: Pool
+  /** The sources with a pending check that was entitled to the administrators' reserve. */
   readonly #reserveUsers = new Set<string>()
+  /** By source and user. */
+  readonly #lines = new Map<string, Line>()
 
   constructor(identity: Identity, shares: Shares) {
     this.#identity = identity
     this.#failures = new LoginFailures(identity.services.host.clock)
-    this.#pool = shares.pool('password_checks')
+    this.#checks = shares.pool('password_checks')
+    this.#delayed = shares.pool('delayed_logins')
   }
 
-  /** `hash` is null for a user who cannot log in. Rejects with ApiFailure or ShareExceeded, and audits that. */
-  async check(request: HttpRequest, userName: string, password: string, hash: string | null): Promise<void> {
+  /** Rejects with ApiFailure or ShareExceeded, and audits that. */
+  async check(request: HttpRequest, attempt: PasswordAttempt): Promise<void> {
     try {
-      await this.#check(networkOf(request.peer.host), userName, password, hash)
+      const claim = this.#claimOf(networkOf(request.peer.host), attempt)
+      const isDone = !this.#lines.has(keyOf(claim)) && (await this.#verifyIfAllowed(claim))
+      if (!isDone) await this.#verifyInLine(claim, request.signal)
     } catch (error) {
       if (error instanceof ServiceError || error instanceof ShareExceeded) {
-        auditFailedLogin(this.#identity.services, request, 'password', userName, error)
+        auditFailedLogin(this.#identity.services, request, 'password', attempt.userName, error)
       }
       throw error
     }
   }
 
-  async #check(network: string, userName: string, password: string, hash: string | null): Promise<void> {
-    const { userStore, passwords } = this.#identity
-    const claimed = userStore.userNamed(userName)?.value
+  #claimOf(network: string, attempt: PasswordAttempt): Claim {
+    const claimed = this.#identity.userStore.userNamed(attempt.userName)?.value
     const isAdmin = claimed !== undefined && roleOf(claimed, null) === 'admin'
-    this.#failures.admit(network, userName, isAdmin)
-    // Names cost a stranger nothing, so those that are new at an address have one share together.
-    const user = `${network} ${userName}`
-    const project = isAdmin || this.#failures.isFamiliar(network, userName) ? user : network
-    // Anybody can give an administrator's name, so a network gets only one place of the reserve.
-    const holder = { user, project, isAdmin: isAdmin && !this.#reserveUsers.has(network) }
-    const verify = async () => {
-      // Again, since the attempts that were ahead in the queue may have failed.
-      this.#failures.admit(network, userName, isAdmin)
-      if (await passwords.matches(password, hash)) return this.#failures.succeed(network, userName)
-      this.#failures.fail(network, userName)
-      throw new ApiFailure(401, DMS_ERROR.invalidToken, 'The user name or the password is wrong.')
-    }
-    const release = this.#pool.take(holder)
-    if (holder.isAdmin) this.#reserveUsers.add(network)
+    const proven = isAdmin ? this.#provenSource(attempt) : null
+    return { ...attempt, source: proven ?? network, isAdmin, isProven: proven !== null }
+  }
+
+  #provenSource({ password, hash, deviceProof }: PasswordAttempt): string | null {
+    const generated = mayBeGenerated(password) ? this.#identity.generatedPassword() : null
+    if (generated !== null && isSameSecret(password, generated)) return 'owner'
+    const device = hash === null || deviceProof === undefined ? null : deviceOf(this.#identity, deviceProof, hash)
+    return device === null ? null : `device-${device}`
+  }
+
+  async #verifyInLine(claim: Claim, signal: AbortSignal): Promise<void> {
+    const key = keyOf(claim)
+    const waitMs = this.#waitMs(claim)
+    const line = this.#lines.get(key) ?? { length: 0, emptied: Promise.resolve() }
+    if (line.length >= MAX_LINE_LENGTH) throw tooManyFailures(waitMs)
+    const release = this.#delayed.take(this.#holderOf(claim, this.#isKnown(claim)))
+    const ahead = line.emptied
+    const left = Promise.withResolvers<void>()
+    line.emptied = ahead.then(() => left.promise)
+    line.length++
+    this.#lines.set(key, line)
     try {
-      await passwords.inTurn(verify, () => this.#pool.heldBy(holder))
+      await abortable(ahead, signal)
+      const { timers } = this.#identity.services.host
+      while (!(await this.#verifyIfAllowed(claim))) await sleep(timers, this.#waitMs(claim), signal)
     } finally {
       release()
-      if (holder.isAdmin) this.#reserveUsers.delete(network)
+      left.resolve()
+      if (--line.length === 0) this.#lines.delete(key)
     }
   }
+
+  /** Resolves to true if the password is right, and to false if the source has no attempt left for now. */
+  async #verifyIfAllowed(claim: Claim): Promise<boolean> {
+    if (this.#waitMs(claim) > 0) return false
+    const { source, userName, password, hash } = claim
+    const { passwords } = this.#identity
+    // Anybody can give an administrator's name, so a source gets only one place of the reserve, and a stranger gets
+    // none after a failure.
+    const isTrusted = this.#isKnown(claim) || !this.#failures.hasFailedLately(source)
+    const holder = this.#holderOf(claim, isTrusted && !this.#reserveUsers.has(source))
+    const verify = async () => {
+      // Again, since the attempts that were ahead in the queue may have failed.
+      if (this.#waitMs(claim) > 0) return false
+      if (await passwords.matches(password, hash)) {
+        this.#failures.succeed(source, userName)
+        return true
+      }
+      this.#failures.fail(source, userName)
+      throw new ApiFailure(401, DMS_ERROR.invalidToken, 'The user name or the password is wrong.')
+    }
+    // However many addresses strangers have, they can neither refuse a proven administrator nor get ahead of one.
+    const isFirst = claim.isProven && holder.isAdmin
+    const release = isFirst ? this.#checks.charge(holder, 1) : this.#checks.take(holder)
+    if (holder.isAdmin) this.#reserveUsers.add(source)
+    try {
+      return await passwords.inTurn(verify, () => (isFirst ? -1 : this.#checks.heldBy(holder)))
+    } finally {
+      release()
+      if (holder.isAdmin) this.#reserveUsers.delete(source)
+    }
+  }
+
+  #waitMs({ source, userName, isAdmin }: Claim): number {
+    return this.#failures.waitMs(source, userName, isAdmin)
+  }
+
+  #isKnown({ source, userName, isProven }: Claim): boolean {
+    return isProven || this.#failures.isFamiliar(source, userName)
+  }
+
+  #holderOf(claim: Claim, mayUseReserve: boolean): Holder {
+    const user = keyOf(claim)
+    // Names cost a stranger nothing, so those that are new at an address have one share together.
+    const project = claim.isAdmin || this.#isKnown(claim) ? user : claim.source
+    return { user, project, isAdmin: claim.isAdmin && mayUseReserve }
+  }
 }
+
+const keyOf = ({ source, userName }: Claim): string => `${source} ${userName}`
 
 export function auditFailedLogin(
   { audit }: Pick<ServicePort, 'audit'>,

@@ -29,6 +29,9 @@ const ADMIN = 'admin'
 const DEFAULT_PROJECT = 'default'
 /** 24 random bytes in hexadecimal, and a newline. */
 const PASSWORD_LINE = /^[0-9a-f]{48}\n$/
+
+export const mayBeGenerated = (password: string): boolean => PASSWORD_LINE.test(`${password}\n`)
+
 const MAX_FILE_SIZE = 4096
 
 export class Setup {

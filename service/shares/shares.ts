@@ -9,7 +9,7 @@ import { Scheduler } from './scheduler.ts'
 const MIB = 1024 * 1024
 
 /**
- * Requests and password checks keep their connections from being replaced. With their reserves they stay below the
+ * Requests and logins keep their connections from being replaced. With their reserves they stay below the
  * limit of connections, so a new connection always finds room. Long polls stay below the requests, so that whoever has
  * used up its share of them can still send and acknowledge.
  */
@@ -19,6 +19,7 @@ const POOLS = {
   // Each of these asks its instance four times a second.
   instance_polls: { what: 'waiting requests', capacity: (connections) => Math.min(2000, 0.6 * connections) },
   password_checks: { what: 'password checks', capacity: (connections) => Math.min(256, connections / 8) },
+  delayed_logins: { what: 'logins that wait after failures', capacity: (connections) => connections / 100 },
   bodies: { what: 'memory for request bodies', capacity: () => 64 * MIB },
   unverified_bodies: { what: 'memory for signed request bodies', capacity: () => 32 * MIB },
   responses: { what: 'memory for unread responses', capacity: () => 64 * MIB },

@@ -198,14 +198,64 @@ t.test('roles and projects decide, and denials, failed logins and changes are au
 t.test('failed logins are limited by address, also when they arrive together', async (t) => {
   const { nodes } = await start()
   const guess = () => new RestClient(nodes).send('POST', TOKENS, loginBody('admin', 'guess'), { from: '10.6.6.6' })
-  const guesses = await nodes.simulation.complete(Promise.all(Array.from({ length: 100 }, guess)))
-  const checkedCount = guesses.filter(({ status }) => status === 401).length
-  t.ok(checkedCount === 5 || checkedCount === 6, `${checkedCount} are checked, two at a time`)
-  t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.6.6.6')), '429 DMS.10240407')
+  const statuses: number[] = []
+  for (let count = 0; count < 100; count++) void guess().then(({ status }) => statuses.push(status))
+  const checkedCount = () => statuses.filter((status) => status === 401).length
+  await nodes.simulation.run(11_000)
+  const atOnce = checkedCount()
+  t.ok(atOnce === 5 || atOnce === 6, `${atOnce} are checked, two at a time`)
+  t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.6.6.6')), '429 DMS.10240407', 'the line is full')
   t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.0.0.2')), '201')
   await nodes.simulation.run(60_000)
+  t.equal(checkedCount(), 10, 'five more in a minute')
   t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.6.6.6')), '201')
   t.strictSame(['1:2:3:4:5:6:7:8', '1::8', '::ffff:1.2.3.4'].map(networkOf), ['1:2:3:4', '1:0:0:0', '::ffff:1.2.3.4'])
+})
+
+t.test('the right password gets its turn at an address from which somebody keeps guessing', async (t) => {
+  const { nodes } = await start()
+  const { clock } = nodes.node(1).host
+  const leaving = new AbortController()
+  const guess = (signal?: AbortSignal) =>
+    new RestClient(nodes).send('POST', TOKENS, loginBody('admin', 'guess'), signal && { signal })
+  const guessing = async () => {
+    for (let count = 0; count < 12; count++) await guess()
+  }
+  void guessing()
+  await nodes.simulation.run(1000)
+  const abandoned = Promise.allSettled(Array.from({ length: 7 }, () => guess(leaving.signal)))
+  await nodes.simulation.run(100)
+  leaving.abort()
+  await nodes.simulation.complete(abandoned)
+  const startMs = clock.monotonic()
+  t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD)), '201')
+  t.ok(clock.monotonic() - startMs <= 24_000)
+})
+
+t.test('a device cookie or the generated password gets an administrator past a full line', async (t) => {
+  const nodes = await Nodes.start(1, GENERATED_PASSWORD)
+  await nodes.simulation.run(15_000)
+  const send = (name: string, password: string, cookie = '') =>
+    new RestClient(nodes).send('POST', TOKENS, loginBody(name, password), { headers: { cookie } })
+  const attempt = (...login: Parameters<typeof send>) => nodes.simulation.complete(send(...login))
+  const cookieOf = ({ headers }: RestResponse) => headers['Set-Cookie']!.split(';')[0]!
+  const fillLine = async () => {
+    for (let count = 0; count < 20; count++) void send('admin', 'guess')
+    await nodes.simulation.run(500)
+  }
+  await fillLine()
+  t.equal((await attempt('admin', 'a'.repeat(48))).status, 429)
+  const first = await attempt('admin', passwordAt(nodes, 1))
+  t.equal(first.status, 201)
+
+  const admin = await RestClient.logIn(nodes, 'admin', passwordAt(nodes, 1))
+  await admin.expect(200, 'PATCH', `/v3/users/${admin.userId}`, { user: { password: ADMIN_PASSWORD } })
+  const cookie = cookieOf(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.0.0.2'))
+  await fillLine()
+  t.equal((await attempt('admin', ADMIN_PASSWORD, `other=1; ${cookie}`)).status, 201)
+  t.equal((await attempt('admin', 'guess', cookie)).status, 401, 'the cookie is no credential')
+  t.equal((await attempt('admin', ADMIN_PASSWORD, cookie.replace('=', '=0'))).status, 429, 'an altered cookie')
+  t.equal((await attempt('admin', ADMIN_PASSWORD, cookieOf(first))).status, 429, 'one of the previous password')
 })
 
 t.test('the signatures of real clients verify, and no longer after any change', async (t) => {

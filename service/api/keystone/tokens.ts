@@ -2,15 +2,16 @@
 
 import * as Type from 'typebox'
 import { put } from '../../../broker/coordinator/catalog/entries.ts'
-import type { HttpRequest } from '../../../host/http.ts'
+import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
 import type { ActiveCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
+import { newDeviceProof } from '../../identity/device-proofs.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import type { Claims } from '../../identity/tokens.ts'
-import { DOMAIN, newId, USERS } from '../../identity/user-store.ts'
+import { DOMAIN, newId, roleOf, USERS } from '../../identity/user-store.ts'
 import type { ScopedUser } from './authenticator.ts'
 import { baseUrl, changeAs, checkSelfOrAdmin, type IdentityContext, NamedView, notFound, Text } from './common.ts'
 import { ServiceCatalog, serviceCatalog } from './discovery.ts'
@@ -96,16 +97,20 @@ export const tokenRoutes = (context: IdentityContext): Route[] => [
 const isOurDomain = (domain: Type.Static<typeof DomainReference> | undefined): boolean =>
   (domain?.id || domain?.name || DOMAIN.id).toLowerCase() === DOMAIN.id
 
-async function logIn(context: IdentityContext, auth: Auth, request: HttpRequest) {
+async function logIn(context: IdentityContext, auth: Auth, request: HttpRequest): Promise<HttpResponse> {
   const { identity, authenticator } = context
   await identity.ready()
   await identity.sync()
   const isByPassword = auth.identity.methods[0] === 'password'
-  const proven = isByPassword ? await byPassword(context, auth, request) : byToken(context, auth, request)
+  const { proven, headers } = isByPassword
+    ? await byPassword(context, auth, request)
+    : { proven: byToken(context, auth, request), headers: {} }
   for (const scope of scopesFor(context, auth, proven.userId)) {
     const claims = { ...proven, scope, issuedAtMs: identity.services.host.clock.now() }
     const session = authenticator.sessionOf(claims)
-    if (session !== null) return tokenResponse(context, 201, claims, session, request)
+    if (session === null) continue
+    const response = tokenResponse(context, 201, claims, session, request)
+    return { ...response, headers: { ...response.headers, ...headers } }
   }
   const message = 'The project or domain does not exist, or the user has no role there.'
   const failure = new ApiFailure(401, DMS_ERROR.otherProject, message)
@@ -122,13 +127,27 @@ async function byPassword({ identity, passwordChecks }: IdentityContext, auth: A
   const { userStore, services } = identity
   const user = given.id ? userStore.user(given.id) : userStore.userNamed(given.name ?? '')
   const hash = user?.value.isEnabled && isOurDomain(given.domain) ? user.value.passwordHash : null
-  await passwordChecks.check(request, user?.value.name ?? (given.id || given.name || ''), given.password, hash)
+  const userName = user?.value.name ?? (given.id || given.name || '')
+  const deviceProof = DEVICE_COOKIE.exec(request.headers['cookie'] ?? '')?.[1]
+  await passwordChecks.check(request, { userName, password: given.password, hash, deviceProof })
   // The epoch is the one that went with the hash, so a password change during the check ends this token too.
   const { key: userId, value } = user!
   const expiresAtMs = services.host.clock.now() + services.config.get('milena.service.token.lifetime.ms')
   const id = newId(services.host.random)
-  return { id, userId, epoch: value.tokenEpoch, method: 'password', expiresAtMs } satisfies Proven
+  const proven: Proven = { id, userId, epoch: value.tokenEpoch, method: 'password', expiresAtMs }
+  const isAdmin = roleOf(value, null) === 'admin'
+  const headers: HttpResponse['headers'] = isAdmin
+    ? { 'Set-Cookie': deviceCookie(newDeviceProof(identity, hash!), request) }
+    : {}
+  return { proven, headers }
 }
+
+const DEVICE_COOKIE = /(?:^|; *)milena_device=([^;]*)/
+const DEVICE_COOKIE_SECONDS = 365 * 24 * 3600
+
+/** Without a path, the cookie goes to the folder of the login route only, also where a proxy adds a prefix. */
+const deviceCookie = (proof: string, { usesTls }: HttpRequest): string =>
+  `milena_device=${proof}; Max-Age=${DEVICE_COOKIE_SECONDS}; HttpOnly; SameSite=Strict${usesTls ? '; Secure' : ''}`
 
 /** The new token ends when the old one does. */
 function byToken({ identity, authenticator }: IdentityContext, auth: Auth, request: HttpRequest): Proven {

@@ -160,7 +160,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       checkSelfOrAdmin(caller, id)
       await identity.sync()
       const { name, passwordHash: oldHash } = existingUser(identity, id).value
-      await passwordChecks.check(request, name, user.original_password, oldHash)
+      await passwordChecks.check(request, { userName: name, password: user.original_password, hash: oldHash })
       const hash = await hashOf(identity, user)
       await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)

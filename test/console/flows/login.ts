@@ -44,13 +44,14 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await ada.sees('The user name or the password is wrong.')
   })
 
-  await step('the URL survives the login and a reload, and no cookie is set', async () => {
+  await step('the URL survives the login and a reload, and no cookie is a credential', async () => {
     await ada.logIn('login-ada')
     await ada.sees('Page not found')
     await page.reload()
     await ada.sees('Page not found')
     assert.equal(new URL(page.url()).hash, '#/no/such/page?kept=1')
-    assert.deepEqual(await page.context().cookies(), [])
+    const others = (await page.context().cookies()).filter(({ name }) => name !== 'milena_device')
+    assert.deepEqual(others, [])
   })
 
   await step('the chosen theme and project survive a reload', async () => {
