@@ -3,8 +3,11 @@
 export interface AppendLimit {
   /** Why this topic's logs take no more records, as leaders or as followers; null if they do. */
   refusal(topic: string): string | null
-  /** Coordinators must refuse the requests that add to their state. */
-  refusesState(): boolean
+  /**
+   * Why the coordinators of this topic must refuse a request that adds to their state; null if they need not. `isNew`:
+   * the request would create a group or the like. Those are refused whenever the others are.
+   */
+  stateRefusal(topic: string, isNew: boolean): string | null
   /** Called for every append. */
   charge(topic: string, size: number): void
 }

@@ -16,6 +16,7 @@ import {
   ADDS_STATE,
   CoordinatorRuntime,
   coordinatorPartition,
+  type OnError,
   type RunOptions,
 } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
@@ -136,18 +137,18 @@ export class GroupCoordinator implements GroupShards {
     partition: number | undefined,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
     onError: (errorCode: number) => T,
-    options?: RunOptions,
   ): Promise<T> {
-    return this.#runtime.run(partition, event, (errorCode) => onError(coordinatorErrorOf(errorCode)), options)
+    return this.#runtime.run(partition, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
   }
 
   run<T>(
     groupId: string,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
-    onError: (errorCode: number) => T,
+    onError: OnError<T>,
     options?: RunOptions,
   ): Promise<T> {
-    return this.runOn(this.partitionOf(groupId), event, onError, options)
+    const fail: OnError<T> = (errorCode, message) => onError(coordinatorErrorOf(errorCode), message)
+    return this.#runtime.run(this.partitionOf(groupId), event, fail, options, ({ groups }) => groups.has(groupId))
   }
 
   joinGroup(context: GroupRequestContext, request: RequestOf<'JoinGroup'>): Promise<ResponseInputOf<'JoinGroup'>> {

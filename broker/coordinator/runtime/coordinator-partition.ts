@@ -16,8 +16,8 @@ export interface CoordinatorPartition {
   readonly logEndOffset: number
   /** Largest batch that the log takes, in bytes. */
   readonly maxBatchSize: number
-  /** The broker has no room for more state. Appends still succeed, so that state can be removed. */
-  readonly isFull?: boolean
+  /** As in AppendLimit. Appends still succeed, so that state can be removed. */
+  stateRefusal?(isNew: boolean): string | null
   /** Appends one batch; its offsets are assigned at once, its bytes belong to the log from now on. */
   append(batch: Uint8Array): CoordinatorAppend
   /**

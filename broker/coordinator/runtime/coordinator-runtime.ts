@@ -27,6 +27,9 @@ export interface RunOptions {
   readonly addsState?: boolean
 }
 
+/** `message` is for the responses that can carry one. */
+export type OnError<T> = (errorCode: number, message?: string) => T
+
 export const ADDS_STATE: RunOptions = { addsState: true }
 
 export class CoordinatorRuntime<M extends StateMachine<R>, R> {
@@ -89,17 +92,26 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
     this.#shards.delete(index)
   }
 
-  /** An event that `addsState` gets a retriable error while the broker has no room, since compaction may make some. */
+  /**
+   * An event that `addsState` is refused while the broker has no room. If its group or id `exists`, the error is
+   * retriable, since compaction may make room. Otherwise it is the one that producers get for a full storage.
+   */
   run<T>(
     partition: number | undefined,
     event: (machine: M, reply: Reply<T>) => Outcome<R>,
-    onError: (errorCode: number) => T,
+    onError: OnError<T>,
     { addsState = false }: RunOptions = {},
+    exists: (machine: M) => boolean = () => true,
   ): Promise<T> {
     // The internal topic is created by the first FindCoordinator request.
     const shard = partition === undefined ? undefined : this.#shards.get(partition)
     if (shard === undefined) return Promise.resolve(onError(ErrorCode.NOT_COORDINATOR))
-    if (addsState && shard.isFull) return Promise.resolve(onError(ErrorCode.COORDINATOR_NOT_AVAILABLE))
+    if (addsState && shard.machine !== undefined) {
+      const isNew = !exists(shard.machine)
+      const refusal = shard.stateRefusal(isNew)
+      const errorCode = isNew ? ErrorCode.POLICY_VIOLATION : ErrorCode.COORDINATOR_NOT_AVAILABLE
+      if (refusal !== null) return Promise.resolve(onError(errorCode, refusal))
+    }
     return shard.run(event, onError)
   }
 

@@ -26,8 +26,8 @@ export class ReplicaPartition implements CoordinatorPartition {
     return Math.min(maxMessageBytes, segmentBytes)
   }
 
-  get isFull(): boolean {
-    return this.#partition.log.appendLimit?.refusesState() === true
+  stateRefusal(isNew: boolean): string | null {
+    return this.#partition.log.appendLimit?.stateRefusal(this.#partition.topic, isNew) ?? null
   }
 
   append(batch: Uint8Array): CoordinatorAppend {

@@ -94,8 +94,8 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     return this.#options.partition.leaderEpoch
   }
 
-  get isFull(): boolean {
-    return this.#options.partition.isFull === true
+  stateRefusal(isNew: boolean): string | null {
+    return this.#options.partition.stateRefusal?.(isNew) ?? null
   }
 
   /** The state, once it is fully loaded. */

@@ -132,7 +132,7 @@ export class ShareCoordinator {
     const { hasPartition, epochs } = this.#options
     const asked = { stateEpoch, startOffset, offsetsEpoch: startOffset > 0 ? await epochs.current(key) : UNKNOWN_EPOCH }
     const event: Event<StateResponse> = (machine, reply) => initializeState(machine, key, asked, hasPartition, reply)
-    return this.#run(key, event, stateError)
+    return this.#run(key, event, stateError, ADDS_STATE)
   }
 
   read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse> {
@@ -189,7 +189,8 @@ export class ShareCoordinator {
     options?: RunOptions,
   ): Promise<T> {
     const index = this.partitionOf(coordinatorKey(key))
-    return this.#runtime.run(index, event, (errorCode) => onError(coordinatorErrorOf(errorCode)), options)
+    const fail = (errorCode: number) => onError(coordinatorErrorOf(errorCode))
+    return this.#runtime.run(index, event, fail, options, (machine) => machine.get(key) !== undefined)
   }
 }
 

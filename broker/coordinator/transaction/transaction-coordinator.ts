@@ -230,6 +230,7 @@ export class TransactionCoordinator {
       event,
       (errorCode) => onError(coordinatorErrorOf(errorCode)),
       options,
+      ({ transactions }) => transactions.has(transactionalId),
     )
   }
 }

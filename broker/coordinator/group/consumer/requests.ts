@@ -26,7 +26,7 @@ export async function consumerGroupHeartbeat(
   return groups.run<HeartbeatResponse>(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),
-    (errorCode) => heartbeatError(errorCode),
+    heartbeatError,
     // A member can always leave.
     { addsState: request.memberEpoch >= 0 },
   )

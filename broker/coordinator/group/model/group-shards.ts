@@ -3,7 +3,7 @@
 import { mapDistinct } from '../../../../host/scheduling/in-windows.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import type { RunOptions } from '../../runtime/coordinator-runtime.ts'
+import type { OnError, RunOptions } from '../../runtime/coordinator-runtime.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupConfig } from './group-config.ts'
@@ -19,7 +19,7 @@ export interface GroupShards {
   run<T>(
     groupId: string,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
-    onError: (errorCode: number) => T,
+    onError: OnError<T>,
     options?: RunOptions,
   ): Promise<T>
   /** Runs an event on the shard of a partition of `__consumer_offsets`; undefined: there is none. */

@@ -36,7 +36,7 @@ export async function shareGroupHeartbeat(
     groups.run<ShareHeartbeat>(
       request.groupId,
       (machine, reply) => shareHeartbeat(machine, { ...withClient, memberEpoch: epoch }, reply),
-      (errorCode) => shareHeartbeatError(errorCode),
+      shareHeartbeatError,
       // A member can always leave.
       { addsState: epoch >= 0 },
     )

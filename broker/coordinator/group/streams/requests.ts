@@ -24,7 +24,7 @@ export async function streamsGroupHeartbeat(
   return groups.run<HeartbeatResult>(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),
-    (errorCode) => heartbeatError(errorCode),
+    heartbeatError,
     // A member can always leave.
     { addsState: request.memberEpoch >= 0 },
   )

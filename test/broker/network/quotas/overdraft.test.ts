@@ -6,7 +6,7 @@ import { createReplicated, Nodes } from '../../../harness/nodes.ts'
 const MEBIBYTE = 1024 * 1024
 const LIMIT = 8 * MEBIBYTE
 const LIMITED = { 'milena.limit.storage.bytes': String(LIMIT) }
-const { NONE, COORDINATOR_NOT_AVAILABLE: NO_ROOM } = ErrorCode
+const { NONE, POLICY_VIOLATION: NO_ROOM, COORDINATOR_NOT_AVAILABLE } = ErrorCode
 
 const logsOf = (nodes: Nodes, id: number) => [...nodes.services(id).replicas.directories[0]!.logs()]
 const sizeOn = (nodes: Nodes, id = 1) => logsOf(nodes, id).reduce((sum, { size }) => sum + size, 0)
@@ -48,27 +48,40 @@ async function untilRefused(write: (index: number) => Promise<number>, most = 20
   return { count: most, errorCode: NONE }
 }
 
-t.test('groups and transactions take half of the storage at most, and deleting them makes room', async (t) => {
+const initialize = async (client: Client, transactionalId: string) =>
+  (await client.request('InitProducerId', 2, { transactionalId, transactionTimeoutMs: 1000 })).errorCode
+
+t.test('transactional ids that have used up their room stall no group, and no id that exists', async (t) => {
   const { nodes, client } = await start()
+  t.strictSame([await commit(client, 'old'), await initialize(client, 'old')], [NONE, NONE])
+  t.equal((await untilRefused((index) => initialize(client, longId(index)))).errorCode, NO_ROOM)
+  await nodes.simulation.run(5000)
+  t.strictSame([await commit(client, 'old'), await commit(client, 'new')], [NONE, NONE])
+  t.strictSame([await initialize(client, 'old'), await initialize(client, 'new')], [NONE, NO_ROOM])
+  t.match(nodes.log(1), /transactional ids have used up their \d+ bytes/)
+})
+
+t.test('groups take a quarter of the storage at most, and deleting them makes room', async (t) => {
+  const { nodes, client } = await start()
+  await commit(client, 'old')
   const { count, errorCode } = await untilRefused((index) => commit(client, longId(index)))
   t.equal(errorCode, NO_ROOM)
-  t.ok(sizeOn(nodes) < 0.55 * LIMIT)
+  t.ok(sizeOn(nodes) < 0.25 * LIMIT)
   const groupId = 'another'
   const protocols = [{ name: 'range', metadata: new Uint8Array(0) }]
   const join = { groupId, sessionTimeoutMs: 10_000, memberId: '', protocolType: 'consumer', protocols }
   const beat = { groupId, memberId: 'm', memberEpoch: 0, subscribedTopicNames: ['a'] }
-  const others = [
-    await client.request('JoinGroup', 5, join),
-    await client.request('InitProducerId', 2, { transactionalId: 'another', transactionTimeoutMs: 1000 }),
-  ]
-  t.strictSame(
-    others.map((one) => one.errorCode),
-    [NO_ROOM, NO_ROOM],
-  )
+  t.equal((await client.request('JoinGroup', 5, join)).errorCode, NO_ROOM)
+  const full = { ...beat, rebalanceTimeoutMs: 1000, topicPartitions: [] }
+  t.match(await client.request('ConsumerGroupHeartbeat', 1, full), {
+    errorCode: NO_ROOM,
+    errorMessage: /groups and their offsets have used up/,
+  })
   t.not((await client.request('ShareGroupHeartbeat', 1, beat)).errorCode, NONE)
+  t.strictSame([await commit(client, 'old'), await initialize(client, 'another')], [NONE, NONE])
   t.equal(await produce(client, 'a', 10), NONE)
 
-  const groupsNames = Array.from({ length: count / 2 }, (_, index) => longId(index))
+  const groupsNames = Array.from({ length: Math.floor(count / 2) }, (_, index) => longId(index))
   const { results } = await client.request('DeleteGroups', 2, { groupsNames })
   t.strictSame([...new Set(results.map((one) => one.errorCode))], [NONE])
   await nodes.simulation.run(120_000)
@@ -120,16 +133,22 @@ t.test('a full heap refuses records and state, but garbage does not', async (t) 
   const heap = { liveSize: 0, garbageSize: 0 }
   const collect = () => Object.assign(heap, { garbageSize: 0 })
   Object.assign(nodes.node(1).host, { heap: { oldSize: () => heap.liveSize + heap.garbageSize, collect } })
-  await nodes.start(1, { ...LIMITED, 'milena.limit.heap.bytes': '1000', 'offsets.topic.replication.factor': '1' })
+  await nodes.start(1, { ...LIMITED, 'milena.limit.heap.bytes': '1000000', 'offsets.topic.replication.factor': '1' })
   const client = await nodes.connect(1)
   await client.createTopic('a')
   await client.request('FindCoordinator', 3, { key: 'any', keyType: 0 })
   const errorsWith = async (liveSize: number, garbageSize: number, afterMs = 35_000) => {
-    Object.assign(heap, { liveSize, garbageSize })
+    Object.assign(heap, { liveSize: liveSize * 1000, garbageSize: garbageSize * 1000 })
     await nodes.simulation.run(afterMs)
     return [await commit(client, 'group'), await produce(client, 'a', 10)]
   }
-  t.strictSame(await errorsWith(1000, 0), [NO_ROOM, ErrorCode.KAFKA_STORAGE_ERROR])
+  const { KAFKA_STORAGE_ERROR } = ErrorCode
+  t.strictSame(await errorsWith(1000, 0), [NONE, KAFKA_STORAGE_ERROR], 'the groups are not what has filled it')
+  t.strictSame(await errorsWith(1200, 0), [COORDINATOR_NOT_AVAILABLE, KAFKA_STORAGE_ERROR])
+  t.strictSame(await errorsWith(800, 0), [NONE, NONE])
+  t.strictSame([await commit(client, longId(0)), await commit(client, 'new')], [NONE, NO_ROOM])
+  t.strictSame(await errorsWith(800, 400, 2000), [NONE, NONE], 'a group that exists goes on')
+  t.strictSame(await errorsWith(1000, 0), [COORDINATOR_NOT_AVAILABLE, KAFKA_STORAGE_ERROR])
   t.strictSame(await errorsWith(500, 500), [NONE, NONE])
   for (const round of [1, 2]) t.strictSame(await errorsWith(500, 500, 2000), [NONE, NONE], `more garbage ${round}`)
 })
