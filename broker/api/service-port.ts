@@ -12,6 +12,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
 import type { BrokerProducer } from '../data/produce/broker-producer.ts'
+import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
@@ -34,7 +35,10 @@ export { parseServiceListener } from '../config/tables/service.ts'
 export { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 export { loadOnDemand } from '../coordinator/catalog/on-demand.ts'
 export type { Term } from '../coordinator/catalog/term.ts'
+export type { SendResult } from '../data/produce/broker-producer.ts'
 export type { TopicQuota } from '../data/produce/produce.ts'
+export type { Outcome as UniqueOutcome } from '../delivery/deduplication/calls.ts'
+export { fingerprintOf } from '../delivery/deduplication/stamp.ts'
 export { holderOf } from '../delivery/sessionless/holders.ts'
 export { faultTextsOf } from '../metadata/broker-health.ts'
 export { automaticMoves, brokerNotes } from '../metadata/controller-notes.ts'
@@ -74,6 +78,8 @@ export interface ServicePort {
 
   /** Writes records to any partition, and resolves when they are replicated. */
   readonly producer: Pick<BrokerProducer, 'send'>
+  /** Writes the messages of a queue whose de-duplication ids are new. */
+  readonly deduplication: Pick<Deduplication, 'sender'>
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
   readonly sessionless: SessionlessDelivery
   /** Gives the settings that are in force for a share group. */

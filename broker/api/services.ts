@@ -22,6 +22,7 @@ import type { BrokerProducer } from '../data/produce/broker-producer.ts'
 import type { TopicQuota } from '../data/produce/produce.ts'
 import type { StorageLimit } from '../data/produce/storage-limit.ts'
 import type { ValidationQueue } from '../data/produce/validation-queue.ts'
+import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
@@ -92,6 +93,7 @@ export interface Services {
   readonly sessionless: SessionlessDelivery
   /** Writes records that did not come in a Produce request. */
   readonly producer: BrokerProducer
+  readonly deduplication: Deduplication
   readonly delay: Delay
   readonly coordinators: CoordinatorFinder
   /** null if no listener uses SASL. */

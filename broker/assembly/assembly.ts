@@ -40,6 +40,7 @@ import { FetchSessions } from '../data/fetch/fetch-sessions.ts'
 import { BrokerProducer } from '../data/produce/broker-producer.ts'
 import { StorageLimit } from '../data/produce/storage-limit.ts'
 import { ValidationQueue } from '../data/produce/validation-queue.ts'
+import { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import { Delay } from '../delivery/delay/delay.ts'
 import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import { createSharePartitions } from '../delivery/share/share-services.ts'
@@ -597,6 +598,8 @@ function createServices(
   const { producerIds } = coordinators
   const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
   shutdownHooks.push(() => producer.close())
+  const deduplication = new Deduplication({ host, config, metadata, replicas, calls, queueStorage })
+  shutdownHooks.push(() => deduplication.close())
   const { encryption } = cataloged
   const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, createTopics })
   shutdownHooks.push(() => delay.close())
@@ -614,6 +617,7 @@ function createServices(
     servedApis: servedApis(clientHandlers(control.sharedListener)),
     sessionless,
     producer,
+    deduplication,
     delay,
     storageLimit,
   }

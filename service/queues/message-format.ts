@@ -3,15 +3,19 @@
 //   value     the body's JSON text, as it was sent
 //   headers   dms.attributes   the attributes' JSON text
 //             dms.tag          one for each label
-//             dms.id           the message's id, if the sender asked for one
+//             dms.id           the message's id, if the sender asked for one or gave a de-duplication id
+//             dms.deduplication.id      the sender's de-duplication id, only to be shown
+//             dms.deduplication.stamp   what the broker recognizes a duplicate by
 
 import { beginningOf, bufferOf } from '../../client/records/text-writer.ts'
 import type { Headers } from '../../protocol/records/headers.ts'
 import type { Header } from '../../protocol/records/log-record.ts'
-import { CAUSE_HEADER, LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
+import { CAUSE_HEADER, ID_HEADER, LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
 
+export { ID_HEADER }
 export const ATTRIBUTES_HEADER = 'dms.attributes'
-export const ID_HEADER = 'dms.id'
+export const DEDUPLICATION_ID_HEADER = 'dms.deduplication.id'
+export const MAX_DEDUPLICATION_ID_LENGTH = 128
 /** Longer than any label, group id or number that Milena compares a header with. */
 const MAX_HEADER_TEXT_SIZE = 1024
 

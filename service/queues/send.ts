@@ -1,57 +1,113 @@
-// Appends the messages of one request to one partition of a queue: delayed ones to its inlet, the others to its topic.
+// Appends the messages of one request to a queue: delayed ones to its inlet, the others to its topic.
 
+import { hash } from 'node:crypto'
+import type { SendResult } from '../../broker/api/service-port.ts'
 import { inletName } from '../../broker/metadata/derived-topics.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
+import { partitionOfKey } from '../../client/records/partitioner.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { DELAY_HEADER } from '../../protocol/records/queue-headers.ts'
+import { DELAY_HEADER, ID_HEADER } from '../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { isKafkaMode, topicOf } from './definition.ts'
+import { isKafkaMode, type Queue, topicOf } from './definition.ts'
 import { MAX_PAYLOAD_SIZE } from './delivery.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
-import { type MessageRecord, payloadSize, textHeader } from './message-format.ts'
+import { headerText, type MessageRecord, payloadSize, textHeader } from './message-format.ts'
+import type { Outgoing, Prepared, SendOutcome } from './outgoing.ts'
+import { deduplicationSecret, sendUnique } from './send-unique.ts'
+import { type QueueSettings, settingsOf } from './settings.ts'
 
 /** Sends go to one partition for this long, so that concurrent ones share a batch and an fsync. */
 const STICKY_MS = 7
 
-export interface Outgoing {
-  readonly record: MessageRecord
-  readonly delayMs: number
-}
-
 /**
- * Resolves to null for each message that is stored. Those with a delay succeed or fail together, as do the others.
- * `compose` runs once the caller is authorized. All messages are checked before any is stored.
+ * Resolves to an outcome for each message. `compose` runs once the caller is authorized, and all messages are checked
+ * before any is stored. `maxSize` replaces the queue's limit for all messages together.
  */
 export async function send(
   context: QueueContext,
   caller: ProjectCaller,
   queueId: string,
-  compose: () => readonly Outgoing[],
-) {
+  compose: (queue: Queue) => readonly Outgoing[],
+  maxSize?: number,
+): Promise<SendOutcome[]> {
   const queue = await context.access.queue(caller, 'ProduceMessages', queueId)
-  const messages = compose()
-  const size = messages.reduce((sum, { record }) => sum + payloadSize(record), 0)
-  if (size > MAX_PAYLOAD_SIZE) {
-    throw new CommonError('too-large', `The messages have ${size} bytes; the limit is ${MAX_PAYLOAD_SIZE}.`)
-  }
+  const settings = settingsOf(queue)
+  const composed = compose(queue)
+  checkSizes(composed, settings.maxMessageSize, maxSize ?? Math.max(MAX_PAYLOAD_SIZE, settings.maxMessageSize))
+  const messages = composed.map((message) => prepare(message, settings))
   if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) throw new QueueError('delay-not-allowed')
   await context.access.whenReady(queue)
+  const secret = messages.some(hasDeduplicationId) ? await deduplicationSecret(context) : ''
   caller.confirm()
   const topic = topicImage(context, topicOf(queue))
-  const index = choosePartition(context, topic)
-  const immediate = messages.filter(({ delayMs }) => delayMs === 0).map(({ record }) => record)
-  const delayed = messages
-    .filter(({ delayMs }) => delayMs > 0)
-    .map(({ record, delayMs }) => ({ ...record, headers: [...record.headers, textHeader(DELAY_HEADER, `${delayMs}`)] }))
-  const [immediateFailure, delayedFailure] = await Promise.all([
-    append(context, topic.name, index, immediate),
-    append(context, inletName(topic.name), index, delayed),
-  ])
-  return messages.map(({ delayMs }) => (delayMs === 0 ? immediateFailure : delayedFailure))
+  const sticky = choosePartition(context, topic)
+  const positions = Map.groupBy(messages.keys(), (at) => fixedPartition(queue, topic, messages[at]!) ?? sticky)
+  const outcomes: SendOutcome[] = []
+  await Promise.all(
+    [...positions].map(async ([index, ats]) => {
+      const part = ats.map((at) => messages[at]!)
+      const results = part.some(hasDeduplicationId)
+        ? await sendUnique(context, { queue, topicId: topic.id, secret, projectId: caller.project.id }, index, part)
+        : await sendPlain(context, topic.name, index, part)
+      for (const [position, at] of ats.entries()) outcomes[at] = results[position]!
+    }),
+  )
+  return outcomes
 }
 
+const hasDeduplicationId = ({ deduplicationId }: Outgoing): boolean => deduplicationId !== undefined
+
+function checkSizes(messages: readonly Outgoing[], maxMessageSize: number, maxSize: number): void {
+  const sizes = messages.map(({ record, size }) => size ?? payloadSize(record))
+  const sum = sizes.reduce((a, b) => a + b, 0)
+  if (sum > maxSize) throw new CommonError('too-large', `The messages have ${sum} bytes; the limit is ${maxSize}.`)
+  const largest = Math.max(...sizes)
+  if (largest > maxMessageSize) {
+    throw new CommonError('too-large', `A message has ${largest} bytes; the queue's limit is ${maxMessageSize}.`)
+  }
+}
+
+function prepare(message: Outgoing, settings: QueueSettings): Prepared {
+  const { record, delayMs = settings.delayMs } = message
+  const contentId = () => (settings.deduplicatesByContent ? hash('sha256', record.value ?? '') : undefined)
+  const headers = delayMs === 0 ? record.headers : [...record.headers, textHeader(DELAY_HEADER, `${delayMs}`)]
+  return {
+    ...message,
+    record: { ...record, headers },
+    delayMs,
+    deduplicationId: message.deduplicationId ?? contentId(),
+  }
+}
+
+/** A partition's leader finds duplicates, so the id comes first, except where Kafka consumers rely on order per key. */
+function fixedPartition({ mode }: Queue, { partitions }: TopicImage, { record, deduplicationId }: Prepared) {
+  const id = deduplicationId === undefined ? null : Buffer.from(deduplicationId)
+  const chooser = isKafkaMode(mode) ? (record.key ?? id) : (id ?? record.key)
+  return chooser === null ? null : partitionOfKey(chooser, partitions.length)
+}
+
+/** The messages with a delay succeed or fail together, as do the others. */
+async function sendPlain({ services }: QueueContext, topic: string, index: number, messages: readonly Prepared[]) {
+  const outcomes: SendOutcome[] = []
+  const positions = Map.groupBy(messages.keys(), (at) => (messages[at]!.delayMs > 0 ? inletName(topic) : topic))
+  await Promise.all(
+    [...positions].map(async ([name, ats]) => {
+      const records = ats.map((at) => messages[at]!.record)
+      const result = await services.producer.send(name, index, records)
+      const failure = failureOf(result)
+      for (const [position, at] of ats.entries()) {
+        const id = headerText(records[position]!.headers, ID_HEADER) ?? null
+        const offset = result.baseOffset + position
+        outcomes[at] = failure === null ? { failure, id, partition: index, offset, isDuplicate: false } : { failure }
+      }
+    }),
+  )
+  return outcomes
+}
+
+/** For copies of messages, which are never taken for duplicates. */
 export async function append(
   { services }: QueueContext,
   topic: string,
@@ -59,7 +115,10 @@ export async function append(
   records: readonly MessageRecord[],
 ): Promise<QueueError | CommonError | null> {
   if (records.length === 0) return null
-  const { errorCode, errorMessage, mayBeAppended } = await services.producer.send(topic, index, records)
+  return failureOf(await services.producer.send(topic, index, records))
+}
+
+function failureOf({ errorCode, errorMessage, mayBeAppended }: SendResult): QueueError | CommonError | null {
   if (errorCode === ErrorCode.NONE) return null
   const what = mayBeAppended ? 'The messages may not be stored' : 'The messages cannot be stored'
   return kafkaFailure(what, errorCode, errorMessage)

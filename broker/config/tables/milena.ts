@@ -130,6 +130,12 @@ export const milenaConfigs = {
     max: 134_217_728,
     doc: 'Largest batch that a Kafka producer may send to a queue, decompressed. Each receive decompresses a batch.',
   }),
+  // An id takes 36 to 72 bytes. One project gets half of these, enough for 13,000 sends per second for 300 s.
+  'milena.queues.max.deduplication.ids': int(8_000_000, {
+    min: 100,
+    dynamic: 'cluster',
+    doc: 'De-duplication ids that a node holds for the queues it leads. A project may hold as many as it leaves free.',
+  }),
   'milena.queues.max.groups': int(3, { min: 1, max: 10, doc: 'Consumer groups that one queue may have.' }),
   'milena.queues.partitions': int(3, { min: 1, max: 100, doc: 'Partitions of a new queue, unless it is FIFO.' }),
   'milena.log.levels': list('', {

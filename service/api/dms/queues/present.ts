@@ -11,6 +11,7 @@ import { RawJson } from '../../../http/json-response.ts'
 import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
 import {
   ATTRIBUTES_HEADER,
+  DEDUPLICATION_ID_HEADER,
   headerText,
   ID_HEADER,
   lastValue,
@@ -37,6 +38,7 @@ export function toMessage(record: MessageRecord) {
     body_encoding: encoding === 'base64' ? encoding : undefined,
     attributes: attributesOf(headers),
     tags: headers.flatMap(({ key, value }) => (key === LABEL_HEADER && value ? jsonString(value, 'utf8') : [])),
+    deduplication_id: headerText(headers, DEDUPLICATION_ID_HEADER),
     truncated: isTooLarge || headerCountOf(record) > headers.length || undefined,
   }
 }

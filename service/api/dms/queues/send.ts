@@ -8,16 +8,17 @@ import { commonErrors, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
-import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
-import { toRecord } from '../../../queues/message-format.ts'
-import { type Outgoing, send } from '../../../queues/send.ts'
+import { MAX_DEDUPLICATION_ID_LENGTH, toRecord } from '../../../queues/message-format.ts'
+import type { Outgoing } from '../../../queues/outgoing.ts'
+import { send } from '../../../queues/send.ts'
+import { MAX_MESSAGE_SIZE } from '../../../queues/settings.ts'
 import { newUuid } from '../../../uuid.ts'
 import { queueErrors } from './errors.ts'
 import { Labels, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_MESSAGES = 10
 /** The payload and the JSON around it. */
-const MAX_REQUEST_SIZE = MAX_PAYLOAD_SIZE + 64 * 1024
+const MAX_REQUEST_SIZE = MAX_MESSAGE_SIZE + 64 * 1024
 
 /** A fraction is cut off. */
 const Delay = Type.Optional(
@@ -30,6 +31,14 @@ const Message = Type.Object({
   tags: Type.Optional(Labels),
   delayTime: Delay,
   delay_time: Delay,
+  deduplication_id: Type.Optional(
+    Type.String({
+      minLength: 1,
+      maxLength: MAX_DEDUPLICATION_ID_LENGTH,
+      description: "Within the queue's window, a second message with this id is not stored",
+      ...failsWith(DMS_ERROR.requestFormat),
+    }),
+  ),
 })
 
 const SendRequest = Type.Object({
@@ -41,6 +50,7 @@ const SendRequest = Type.Object({
 const SendResult = Type.Object({
   state: Type.Integer({ description: '0: stored; 1: failed' }),
   id: Type.Optional(Type.String()),
+  duplicate: Type.Optional(Type.Boolean({ description: 'A message with this de-duplication id was stored before' })),
   error: Type.Optional(Type.String()),
   error_code: Type.Optional(Type.Integer()),
 })
@@ -59,16 +69,17 @@ export const sendRoute = (context: QueueContext): Route =>
     handle: async ({ caller, params, body, source }) => {
       const needsIds = body.returnId === true || body.return_id === true
       const ids = body.messages.map(() => (needsIds ? newUuid(context.services.host.random) : null))
-      const failures = await send(context, caller, params.queue_id, () => {
+      const outcomes = await send(context, caller, params.queue_id, () => {
         const sources = source.member('messages')!.items()
         return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!))
       })
-      if (!failures.includes(null)) throw failures[0]
-      const results = failures.map((error, at) => {
-        const failure = queueErrors(error) ?? commonErrors(error)
-        return failure === null
-          ? { state: 0, id: ids[at] ?? undefined }
-          : { state: 1, error: failure.message, error_code: failure.code }
+      if (outcomes.every(({ failure }) => failure !== null)) throw outcomes[0]!.failure
+      const results = outcomes.map((outcome) => {
+        if (outcome.failure === null) {
+          return { state: 0, id: needsIds ? outcome.id : undefined, duplicate: outcome.isDuplicate || undefined }
+        }
+        const failure = queueErrors(outcome.failure) ?? commonErrors(outcome.failure)
+        return { state: 1, error: failure?.message, error_code: failure?.code }
       })
       return jsonResponse(201, new RawJson(JSON.stringify({ messages: results })))
     },
@@ -81,6 +92,7 @@ function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: str
   if (new Set(names).size < names.length) {
     throw invalid('The attributes of a message must have different names.')
   }
+  const delayMs = message.delayTime ?? message.delay_time
   return {
     record: toRecord({
       body: members.get('body')!.text,
@@ -88,6 +100,7 @@ function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: str
       labels: message.tags ?? [],
       id,
     }),
-    delayMs: Math.trunc(message.delayTime ?? message.delay_time ?? 0),
+    delayMs: delayMs === undefined ? undefined : Math.trunc(delayMs),
+    deduplicationId: message.deduplication_id,
   }
 }

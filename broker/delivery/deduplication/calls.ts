@@ -1,0 +1,77 @@
+// The calls of de-duplication: from the sending node to a partition's leader, and from there to its inlet's leader.
+
+import { array, bool, bytes, float64, int16, int32, string, uuid, versions } from '../../../protocol/schema.ts'
+import { type Body, privateCall } from '../../network/peers/private-calls.ts'
+
+const V0 = versions(0, 0, { flexible: 0 })
+
+/** How long a leader waits for its index, and for a commit. */
+export const WAIT_MS = 5_000
+export const CALL_TIMEOUT_MS = 3 * WAIT_MS
+
+const MESSAGE = {
+  fingerprint: string(),
+  /** The message goes to the inlet, and its headers have the delay. */
+  isDelayed: bool(),
+  key: bytes({ nullable: true }),
+  value: bytes({ nullable: true }),
+  encodedHeaders: bytes(),
+}
+export type UniqueMessage = Body<typeof MESSAGE>
+
+/** For a duplicate, the id and the offset are those of the first message. */
+const OUTCOME = {
+  errorCode: int16(),
+  errorMessage: string({ nullable: true }),
+  isDuplicate: bool(),
+  messageId: string(),
+  offset: float64(),
+}
+export type Outcome = Body<typeof OUTCOME>
+
+export const failed = (errorCode: number, errorMessage: string | null = null): Outcome => ({
+  errorCode,
+  errorMessage,
+  isDuplicate: false,
+  messageId: '',
+  offset: -1,
+})
+
+/** `owner` is the project whose share of the memory the ids take. */
+const TARGET = { topicId: uuid(), index: int32(), owner: string(), secret: string(), windowMs: int32() }
+export type Target = Body<typeof TARGET>
+
+/** Stores the messages whose fingerprints are new. Repeating the call is harmless. */
+export const AppendUnique = privateCall(
+  'AppendUnique',
+  V0,
+  { ...TARGET, messages: array(MESSAGE) },
+  { outcomes: array(OUTCOME) },
+)
+
+/** `topicId` is that of the inlet. */
+const SESSION = { topicId: uuid(), index: int32(), sessionId: string() }
+export type InletSession = Body<typeof SESSION>
+
+/** Ends the inlet's previous session, and returns the range of its offsets from `sinceMs` on, all committed. */
+export const OpenInlet = privateCall(
+  'OpenInlet',
+  V0,
+  { ...SESSION, targetLeaderEpoch: int32(), sinceMs: float64() },
+  { errorCode: int16(), from: float64(), end: float64() },
+)
+
+export const ReadInletStamps = privateCall(
+  'ReadInletStamps',
+  V0,
+  { ...SESSION, from: float64(), end: float64() },
+  { errorCode: int16(), next: float64(), stamps: array({ text: string(), offset: float64() }) },
+)
+
+/** `isRefused`: the batch is certainly not in the log. */
+export const AppendToInlet = privateCall(
+  'AppendToInlet',
+  V0,
+  { ...SESSION, batch: bytes() },
+  { errorCode: int16(), errorMessage: string({ nullable: true }), isRefused: bool(), baseOffset: float64() },
+)

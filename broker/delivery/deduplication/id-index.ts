@@ -1,0 +1,98 @@
+// The de-duplication ids of one partition: a ring of entries in the order of their addition, with a chained hash table
+// over it. An entry takes 36 bytes, and the ring has room for up to twice its entries while it grows.
+//
+// A link is the distance back to the previous entry of the same bucket. Entries leave only at the ring's old end, so a
+// chain simply ends where it reaches past that, and removing an entry changes no link but that of its bucket.
+
+import type { Stamp } from './stamp.ts'
+
+const MIN_CAPACITY = 16
+/** The three words of a fingerprint, and the link. */
+const WORDS = 4
+const LINK = 3
+/** The time and the offset. */
+const NUMBERS = 2
+const NONE = -1
+
+export interface First {
+  readonly sentAtMs: number
+  readonly offset: number
+}
+
+const wordOf = (fingerprint: string, index: number): number =>
+  Number.parseInt(fingerprint.slice(index * 8, index * 8 + 8), 16)
+
+export class IdIndex {
+  count = 0
+  /** The slot of the oldest entry. */
+  #start = 0
+  #words = new Uint32Array(MIN_CAPACITY * WORDS)
+  #numbers = new Float64Array(MIN_CAPACITY * NUMBERS)
+  /** The slot of each bucket's newest entry. There are as many buckets as slots, a power of two. */
+  #buckets = new Int32Array(MIN_CAPACITY).fill(NONE)
+
+  /** The entry that was added last for the fingerprint. */
+  find(fingerprint: string): First | null {
+    const words = this.#words
+    const mask = this.#buckets.length - 1
+    const [a, b, c] = [wordOf(fingerprint, 0), wordOf(fingerprint, 1), wordOf(fingerprint, 2)]
+    let slot = this.#buckets[a & mask]!
+    while (slot !== NONE) {
+      const at = slot * WORDS
+      if (words[at] === a && words[at + 1] === b && words[at + 2] === c) {
+        return { sentAtMs: this.#numbers[slot * NUMBERS]!, offset: this.#numbers[slot * NUMBERS + 1]! }
+      }
+      const link = words[at + LINK]!
+      slot = link === 0 || link > ((slot - this.#start) & mask) ? NONE : (slot - link) & mask
+    }
+    return null
+  }
+
+  add({ fingerprint, sentAtMs }: Stamp, offset: number): void {
+    if (this.count === this.#buckets.length) this.#resize(this.count * 2)
+    this.#push(wordOf(fingerprint, 0), wordOf(fingerprint, 1), wordOf(fingerprint, 2), sentAtMs, offset)
+  }
+
+  /** Removes entries from the old end, up to the first that was sent after `untilMs`. */
+  expire(untilMs: number): void {
+    const mask = this.#buckets.length - 1
+    while (this.count > 0 && this.#numbers[this.#start * NUMBERS]! <= untilMs) {
+      const bucket = this.#words[this.#start * WORDS]! & mask
+      if (this.#buckets[bucket] === this.#start) this.#buckets[bucket] = NONE
+      this.#start = (this.#start + 1) & mask
+      this.count--
+    }
+    let capacity = this.#buckets.length
+    while (capacity > MIN_CAPACITY && this.count <= capacity / 4) capacity /= 2
+    if (capacity < this.#buckets.length) this.#resize(capacity)
+  }
+
+  #push(a: number, b: number, c: number, sentAtMs: number, offset: number): void {
+    const words = this.#words
+    const mask = this.#buckets.length - 1
+    const slot = (this.#start + this.count++) & mask
+    const previous = this.#buckets[a & mask]!
+    words[slot * WORDS] = a
+    words[slot * WORDS + 1] = b
+    words[slot * WORDS + 2] = c
+    words[slot * WORDS + LINK] = previous === NONE ? 0 : (slot - previous) & mask
+    this.#numbers[slot * NUMBERS] = sentAtMs
+    this.#numbers[slot * NUMBERS + 1] = offset
+    this.#buckets[a & mask] = slot
+  }
+
+  #resize(capacity: number): void {
+    const [words, numbers, start, count] = [this.#words, this.#numbers, this.#start, this.count]
+    const mask = this.#buckets.length - 1
+    this.#words = new Uint32Array(capacity * WORDS)
+    this.#numbers = new Float64Array(capacity * NUMBERS)
+    this.#buckets = new Int32Array(capacity).fill(NONE)
+    this.#start = 0
+    this.count = 0
+    for (let index = 0; index < count; index++) {
+      const slot = (start + index) & mask
+      const at = slot * WORDS
+      this.#push(words[at]!, words[at + 1]!, words[at + 2]!, numbers[slot * NUMBERS]!, numbers[slot * NUMBERS + 1]!)
+    }
+  }
+}

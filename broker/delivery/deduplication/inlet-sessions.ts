@@ -1,0 +1,59 @@
+// The inlet's side of de-duplication. The leader of the target partition decides on delayed messages too, and the inlet
+// may be led elsewhere. That leader opens a session, reads the inlet's stamps, and appends only within the session.
+// Opening a session ends the one before, so no append that was decided earlier can arrive after the stamps were read.
+//
+// Only the target's leader in this broker's metadata can open a session. A later leader of the inlet has later
+// metadata, so a deposed leader of the target cannot open one there either.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { delayTargetOf } from '../../metadata/derived-topics.ts'
+import type { Partition } from '../../replication/partition.ts'
+import { AppendToInlet, type InletSession, OpenInlet, ReadInletStamps } from './calls.ts'
+import type { DeduplicationParts } from './parts.ts'
+import { append, ledPartition, readStamps, recentRange, unreadable, whenCommitted } from './stamped-log.ts'
+
+const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+export function serveInletSessions(parts: DeduplicationParts): void {
+  const { calls, metadata } = parts
+  const sessions = new WeakMap<Partition, { readonly sessionId: string; readonly leaderEpoch: number }>()
+
+  /** null if the session has ended. */
+  const partitionOf = ({ topicId, index, sessionId }: InletSession): Partition | null => {
+    const partition = ledPartition(parts, topicId, index)
+    const session = partition && sessions.get(partition)
+    return session?.sessionId === sessionId && session.leaderEpoch === partition?.leaderEpoch ? partition : null
+  }
+
+  calls.serve(OpenInlet, async ({ topicId, index, sessionId, targetLeaderEpoch, sinceMs }) => {
+    const refusal = (errorCode: number) => ({ errorCode, from: 0, end: 0 })
+    const { configs, topics } = metadata.image
+    const partition = ledPartition(parts, topicId, index)
+    const target = partition && topics.byName(delayTargetOf(configs, partition.topic) ?? '')
+    if (partition === null || target?.partitions[index]?.leaderEpoch !== targetLeaderEpoch) return refusal(NOT_LEADER)
+    sessions.set(partition, { sessionId, leaderEpoch: partition.leaderEpoch })
+    return await recentRange(parts, partition, sinceMs).catch((error) => refusal(unreadable(parts, partition, error)))
+  })
+
+  calls.serve(ReadInletStamps, async (request) => {
+    const refusal = (errorCode: number) => ({ errorCode, next: 0, stamps: [] })
+    const partition = partitionOf(request)
+    if (partition === null) return refusal(NOT_LEADER)
+    try {
+      const read = await readStamps(parts, partition, request.from, request.end)
+      return partitionOf(request) === null ? refusal(NOT_LEADER) : { errorCode: ErrorCode.NONE, ...read }
+    } catch (error) {
+      return refusal(unreadable(parts, partition, error))
+    }
+  })
+
+  calls.serve(AppendToInlet, async (request) => {
+    const partition = partitionOf(request)
+    if (partition === null) return { errorCode: NOT_LEADER, errorMessage: null, isRefused: true, baseOffset: -1 }
+    // The log keeps the bytes, and those of a request are reused.
+    const { errorCode, errorMessage, baseOffset, lastOffset } = append(parts, partition, new Uint8Array(request.batch))
+    if (errorCode !== ErrorCode.NONE) return { errorCode, errorMessage, isRefused: true, baseOffset: -1 }
+    const committed = await whenCommitted(parts, partition, lastOffset + 1)
+    return { errorCode: committed, errorMessage: null, isRefused: false, baseOffset }
+  })
+}

@@ -1,0 +1,73 @@
+// Appends stamped records to a partition that this broker leads, and reads their stamps back. It serves both a queue's
+// topic and its inlet.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
+import type { Partition } from '../../replication/partition.ts'
+import { scan } from '../delay/source-log.ts'
+import { WAIT_MS } from './calls.ts'
+import type { DeduplicationParts } from './parts.ts'
+import { readStamp } from './stamp.ts'
+
+export interface StoredStamp {
+  readonly text: string
+  readonly offset: number
+}
+
+export function ledPartition({ metadata, replicas }: DeduplicationParts, topicId: string, index: number) {
+  const name = metadata.image.topics.byId(topicId)?.name
+  const partition = name === undefined ? undefined : replicas.partition(name, index)
+  return partition?.isLeader && partition.topicId === topicId ? partition : null
+}
+
+/** Does not wait, so that a decision and the append that follows from it are one step. */
+export function append({ queueStorage }: DeduplicationParts, partition: Partition, batch: Uint8Array): AppendResult {
+  const overQuota = queueStorage.admit(partition.topic, batch.length)
+  if (overQuota !== null) return appendError(ErrorCode.POLICY_VIOLATION, overQuota)
+  return partition.appendAsLeader(batch, 'client')
+}
+
+/** Resolves to the error code of `work`, or to REQUEST_TIMED_OUT. The work goes on. */
+export function inTime({ host }: DeduplicationParts, work: Promise<number>): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const timer = host.timers.after(WAIT_MS, () => resolve(ErrorCode.REQUEST_TIMED_OUT))
+    work.then(resolve, reject).finally(() => timer.cancel())
+  })
+}
+
+export function whenCommitted(parts: DeduplicationParts, partition: Partition, end: number): Promise<number> {
+  return inTime(parts, new Promise((onOffset) => partition.whenCommitted(end, { onOffset })))
+}
+
+/**
+ * Waits until all that the log holds now is committed, since a record that could still be lost must not count as a
+ * first. Resolves to the offsets among which all records with a timestamp from `sinceMs` on are.
+ */
+export async function recentRange(parts: DeduplicationParts, partition: Partition, sinceMs: number) {
+  const end = partition.log.logEndOffset
+  partition.requestSync()
+  const errorCode = await whenCommitted(parts, partition, end)
+  const first = errorCode === ErrorCode.NONE ? await partition.log.offsetForTimestamp(Math.max(0, sinceMs)) : null
+  return { errorCode, from: Math.min(end, first?.offset ?? end), end }
+}
+
+/** The stamps of one read, and the offset at which to continue. Rejects if the log cannot be read. */
+export async function readStamps({ host }: DeduplicationParts, partition: Partition, from: number, end: number) {
+  // Reads from the cache would otherwise keep the event loop from turning.
+  await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+  const stamps: StoredStamp[] = []
+  const start = Math.max(from, partition.log.logStartOffset)
+  if (start >= end) return { next: end, stamps }
+  const next = await scan(partition, start, end, ({ offset }, headers) => {
+    const text = readStamp(headers)
+    if (text !== null) stamps.push({ text, offset })
+    return true
+  })
+  return { next, stamps }
+}
+
+/** For a `catch` around reads. They fail when the leadership ends or retention passes them, and are then repeated. */
+export function unreadable({ host }: DeduplicationParts, { topic, index }: Partition, error: unknown): number {
+  host.logger.warn('the de-duplication ids cannot be read', { topic, partition: index, error: String(error) })
+  return ErrorCode.OFFSET_NOT_AVAILABLE
+}
