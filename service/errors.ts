@@ -19,7 +19,7 @@ export abstract class ResourceError<Reason extends string> extends ServiceError 
 
 /** The reasons that all resources share. */
 export class CommonError extends ResourceError<
-  'invalid' | 'too-large' | 'quota-exceeded' | 'denied' | 'throttled' | 'unavailable'
+  'invalid' | 'too-large' | 'quota-exceeded' | 'unauthenticated' | 'denied' | 'throttled' | 'unavailable'
 > {}
 
 const RETRY_AFTER_MS = 1000

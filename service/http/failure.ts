@@ -67,6 +67,7 @@ export const commonErrors = errorTable(CommonError, {
   invalid: [400, DMS_ERROR.invalidField],
   'too-large': [400, DMS_ERROR.tooLarge],
   'quota-exceeded': [400, DMS_ERROR.quotaExceeded],
+  unauthenticated: [401, DMS_ERROR.invalidToken],
   denied: [403, DMS_ERROR.denied],
   throttled: [429, DMS_ERROR.flowControl],
   unavailable: [503, DMS_ERROR.unavailable],

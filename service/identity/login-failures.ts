@@ -4,7 +4,7 @@
 // That limit is a token bucket: five failures at once, and then five a minute.
 
 import type { Clock } from '../../host/host.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import { type CommonError, throttled } from '../errors.ts'
 
 const WINDOW_MS = 60_000
 const MAX_FAILURES_PER_USER = 5
@@ -43,7 +43,7 @@ export class LoginFailures {
     return (this.#failures.get(network)?.expiresAtMs ?? 0) > this.#clock.monotonic()
   }
 
-  /** The time until the network has another attempt for this user. Throws a 429 if the whole network is blocked. */
+  /** The time until the network has another attempt for this user. Throws if the whole network is blocked. */
   waitMs(network: string, userName: string, isAdmin = false): number {
     const failures = this.#failures.get(network)
     if (failures === undefined) return 0
@@ -54,7 +54,7 @@ export class LoginFailures {
     return Math.max(0, Math.ceil(fullAtMs - nowMs - (WINDOW_MS - MS_PER_FAILURE)))
   }
 
-  /** Throws a 429 if the network has no attempt now. */
+  /** Throws if the network has no attempt now. */
   admit(network: string, userName: string): void {
     const waitMs = this.waitMs(network, userName)
     if (waitMs > 0) throw tooManyFailures(waitMs)
@@ -67,7 +67,7 @@ export class LoginFailures {
     if (this.#familiar.size > MAX_FAMILIAR) this.#familiar.delete(this.#familiar.values().next().value!)
   }
 
-  /** Throws the 429 that other names get from a blocked network, so that the response does not show who is spared. */
+  /** Throws the error that other names get from a blocked network, so that the response does not show who is spared. */
   fail(network: string, userName: string): void {
     const nowMs = this.#clock.monotonic()
     const failures = this.#failures.get(network) ?? { untilMs: nowMs, count: 0, byUser: new Map(), expiresAtMs: 0 }
@@ -90,8 +90,7 @@ export class LoginFailures {
   }
 }
 
-export function tooManyFailures(waitMs: number): ApiFailure {
-  const seconds = String(Math.max(1, Math.ceil(waitMs / 1000)))
-  const message = `Too many logins have failed from this address; try again in ${seconds} s.`
-  return new ApiFailure(429, DMS_ERROR.flowControl, message, { 'Retry-After': seconds })
+export function tooManyFailures(waitMs: number): CommonError {
+  const seconds = Math.max(1, Math.ceil(waitMs / 1000))
+  return throttled(`Too many logins have failed from this address; try again in ${seconds} s.`, seconds * 1000)
 }

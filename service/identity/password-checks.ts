@@ -7,8 +7,7 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import type { HttpRequest } from '../../host/http.ts'
 import { abortable, sleep } from '../../host/scheduling/sleep.ts'
-import { ServiceError } from '../errors.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import { CommonError, ServiceError } from '../errors.ts'
 import { LISTENER_NAME } from '../listeners.ts'
 import { networkOf } from '../shares/client-network.ts'
 import { type Holder, type Pool, ShareExceeded } from '../shares/pool.ts'
@@ -60,7 +59,7 @@ export class PasswordChecks {
     this.#delayed = shares.pool('delayed_logins')
   }
 
-  /** Rejects with ApiFailure or ShareExceeded, and audits that. */
+  /** Rejects with CommonError or ShareExceeded, and audits that. */
   async check(request: HttpRequest, attempt: PasswordAttempt): Promise<void> {
     try {
       const claim = this.#claimOf(networkOf(request.peer.host), attempt)
@@ -127,7 +126,7 @@ export class PasswordChecks {
         return true
       }
       this.#failures.fail(source, userName)
-      throw new ApiFailure(401, DMS_ERROR.invalidToken, 'The user name or the password is wrong.')
+      throw new CommonError('unauthenticated', 'The user name or the password is wrong.')
     }
     // However many addresses strangers have, they can neither refuse a proven administrator nor get ahead of one.
     const isFirst = claim.isProven && holder.isAdmin

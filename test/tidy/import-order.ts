@@ -2,7 +2,7 @@
 // do not import each other.
 
 import { isWithin, type Rule } from './rules.ts'
-import { importsOf, type SourceFile } from './source-files.ts'
+import { importsOf, linesWith, type SourceFile } from './source-files.ts'
 
 /** By the parent folder. */
 const ORDERS: Readonly<Record<string, readonly string[]>> = {
@@ -30,7 +30,6 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   ['broker/assembly', 'service'],
   // The service serves the console's files.
   ['service/api/console', 'console/bundle.mjs'],
-  ['service/identity', 'service/http'],
 ]
 
 /** All that a folder above the broker may import from it. Each is a folder or a file in broker/. */
@@ -69,6 +68,16 @@ export const brokerInterfaces: Rule = (file) => {
     .filter(({ target }) => isWithin(target, 'broker') && !allowed.some((one) => isWithin(target, `broker/${one}`)))
     .map(({ target, line }) => `${file.path}:${line}: ${target} is not in the broker's interface for this folder`)
 }
+
+/** The error class of routes, DMS's codes, and statuses in code or in prose. */
+const HTTP_TERMS = /\b(ApiFailure|DMS_ERROR|10[25]\d{5}|40[04]\d{3}|(an?|HTTP|status:?|status ===) (40\d|429|50[37]))\b/
+
+/** The logic below the APIs throws reasons, so that any API can use it. */
+export const httpOnlyInApis: Rule = ({ path, text }) =>
+  isWithin(path, 'service') &&
+  !['service/http', 'service/api', 'service/listeners.ts'].some((one) => isWithin(path, one))
+    ? linesWith(text, HTTP_TERMS).map((line) => `${path}:${line}: only an API names an HTTP status or a DMS code`)
+    : []
 
 function isAgainstOrder(path: string, target: string): boolean {
   return Object.entries(ORDERS).some(([parent, order]) => {

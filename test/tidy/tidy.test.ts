@@ -1,7 +1,7 @@
 // The rules of the house hold; and each rule does complain where it should.
 
 import t from 'tap'
-import { brokerInterfaces, importOrder, unusedExceptions } from './import-order.ts'
+import { brokerInterfaces, httpOnlyInApis, importOrder, unusedExceptions } from './import-order.ts'
 import {
   circles,
   coordinatorLayers,
@@ -32,6 +32,7 @@ function holds(name: string, rule: Rule, among = source): void {
 
 holds('imports point one way', importOrder)
 holds('the service and the command use the broker through their interfaces', brokerInterfaces)
+holds('only the APIs name an HTTP status or a DMS code', httpOnlyInApis)
 holds('the coordinators lie in layers', coordinatorLayers)
 holds('so does the storage', storageLayers)
 holds('packages and node modules are imported only where they belong', importedModules)
@@ -79,6 +80,9 @@ t.test('the rules see what they forbid', async (t) => {
   t.notOk(complains(importOrder, 'broker/api/a.ts', importOf('../network/a.ts')))
   t.ok(complains(brokerInterfaces, 'service/a.ts', importOf('../broker/replication/partition.ts')))
   t.notOk(complains(brokerInterfaces, 'service/a.ts', importOf('../broker/api/service-port.ts')))
+  t.ok(complains(httpOnlyInApis, 'service/keys/a.ts', 'return { status: 404 }'))
+  t.ok(complains(httpOnlyInApis, 'service/queues/a.ts', 'const code = 10240401'))
+  t.notOk(complains(httpOnlyInApis, 'service/api/a.ts', 'return { status: 404 }'))
   const group = 'broker/coordinator/group'
   t.ok(complains(coordinatorLayers, `${group}/classic/a.ts`, "import { x } from '../consumer/leave.ts'"))
   t.ok(complains(coordinatorLayers, `${group}/model/a.ts`, "import type { x } from '../group-coordinator.ts'"))

@@ -77,7 +77,7 @@ export class Delivery {
       if (!session.isValid()) throw wrongCredentials()
       const result = await acquire(client, source, maxRecords, lockDurationMs)
       const leftMs = endMs - client.host.clock.monotonic()
-      if (result.records.length > 0 || leftMs <= 0 || !isPassing(result.errorCode)) {
+      if (result.records.length > 0 || leftMs <= 0 || !isRetriable(result.errorCode)) {
         return checked(result, subjectOf(source)).records
       }
       await client.sleep(Math.ceil(Math.min(leftMs, intervalMs)), signal)
@@ -113,7 +113,7 @@ export class Delivery {
 }
 
 /** Whether asking again can help: there were no messages, or a leader or a coordinator is changing. */
-const isPassing = (errorCode: number): boolean =>
+const isRetriable = (errorCode: number): boolean =>
   errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED &&
   errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED &&
   errorCode !== ErrorCode.UNKNOWN_TOPIC_ID
