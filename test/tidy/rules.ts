@@ -103,6 +103,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'node:zlib': ['protocol/records', 'service/api/console'],
   'node:buffer': ['service', 'client/records'],
   'node:crypto': [
+    'client/aws',
     'client/connection/sasl',
     'broker/metadata/delegation-tokens.ts',
     'broker/controller',

@@ -1,0 +1,99 @@
+// AWS Signature Version 4, for those who sign requests and for those who verify them.
+//
+//   canonical request   METHOD \n path \n sorted query \n name:value\n … \n name;name \n SHA-256 of the body
+//   string to sign      AWS4-HMAC-SHA256 \n time \n DAY/REGION/SERVICE/aws4_request \n SHA-256 of the canonical request
+//   key                 the secret, passed through one HMAC for each part of that scope
+
+import { createHmac, hash } from 'node:crypto'
+
+export const ALGORITHM = 'AWS4-HMAC-SHA256'
+
+const CREDENTIAL = String.raw`Credential=([\w.-]{1,128})/(\d{8})/([\w.-]{1,64})/([\w.-]{1,64})/aws4_request`
+const AUTHORIZATION = new RegExp(
+  String.raw`^${ALGORITHM} ${CREDENTIAL}, *SignedHeaders=([\w;.-]+), *Signature=([0-9a-f]{64})$`,
+)
+const TIME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/
+
+type Pair = readonly [name: string, value: string]
+
+/** What a signature is valid for. */
+export interface Scope {
+  /** As in X-Amz-Date: yyyyMMddTHHmmssZ. */
+  readonly time: string
+  readonly region: string
+  readonly service: string
+}
+
+export interface SignedParts {
+  readonly method: string
+  /** Percent-encoded, as in the request line. */
+  readonly path: string
+  /** Decoded. */
+  readonly query: Iterable<Pair>
+  /** The signed headers, with names in lower case. Each character of a value stands for one byte. */
+  readonly headers: Iterable<Pair>
+  /** `sha256Hex` of the body. */
+  readonly bodyHash: string
+}
+
+export interface Authorization {
+  readonly accessKey: string
+  readonly day: string
+  readonly region: string
+  readonly service: string
+  readonly signedHeaders: readonly string[]
+  /** 64 hexadecimal digits. */
+  readonly signature: string
+}
+
+export const sha256Hex = (data: string | Uint8Array): string => hash('sha256', data)
+
+export const formatTime = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')
+
+/** Epoch milliseconds; NaN if the text is no time. */
+export const parseTime = (text: string): number =>
+  TIME.test(text) ? Date.parse(text.replace(TIME, '$1-$2-$3T$4:$5:$6Z')) : Number.NaN
+
+/** The value of the Authorization header. */
+export function authorizationOf(accessKey: string, secret: string, scope: Scope, parts: SignedParts): string {
+  const headers = sorted(parts.headers)
+  const names = headers.map(([name]) => name).join(';')
+  const signature = signatureOf(secret, scope, { ...parts, headers })
+  const credential = [accessKey, ...scopeParts(scope)].join('/')
+  return `${ALGORITHM} Credential=${credential}, SignedHeaders=${names}, Signature=${signature}`
+}
+
+export function parseAuthorization(header: string): Authorization | null {
+  const [, accessKey, day = '', region = '', service = '', names = '', signature = ''] =
+    AUTHORIZATION.exec(header) ?? []
+  if (accessKey === undefined) return null
+  return { accessKey, day, region, service, signedHeaders: names.split(';'), signature }
+}
+
+/** 64 hexadecimal digits. */
+export function signatureOf(secret: string, scope: Scope, parts: SignedParts): string {
+  const headers = sorted(parts.headers)
+  const query = sorted(Array.from(parts.query, ([name, value]): Pair => [percentEncode(name), percentEncode(value)]))
+  const canonical = [
+    parts.method,
+    // Every service but S3 encodes the path a second time.
+    scope.service === 's3' ? parts.path : parts.path.split('/').map(percentEncode).join('/'),
+    query.map((pair) => pair.join('=')).join('&'),
+    headers.map(([name, value]) => `${name}:${value.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '')}\n`).join(''),
+    headers.map(([name]) => name).join(';'),
+    parts.bodyHash,
+  ].join('\n')
+  const names = scopeParts(scope)
+  const toSign = [ALGORITHM, scope.time, names.join('/'), sha256Hex(Buffer.from(canonical, 'latin1'))].join('\n')
+  return hmac(names.reduce<string | Buffer>(hmac, `AWS4${secret}`), toSign).toString('hex')
+}
+
+/** Encodes all but the unreserved characters of RFC 3986. */
+export function percentEncode(text: string): string {
+  return encodeURIComponent(text).replace(/[!'()*]/g, (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`)
+}
+
+const scopeParts = ({ time, region, service }: Scope): string[] => [time.slice(0, 8), region, service, 'aws4_request']
+const hmac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
+const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
+const sorted = (pairs: Iterable<Pair>): Pair[] => [...pairs].sort(([a, x], [b, y]) => compare(a, b) || compare(x, y))
