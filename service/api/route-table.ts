@@ -1,8 +1,10 @@
 // All routes of the REST API. This module, and with it the router and the validators, is loaded by the first request.
 
 import type { CallCounts } from '../http/call-counts.ts'
-import { RestDispatcher } from '../http/dispatcher.ts'
+import { type Protocol, RestDispatcher } from '../http/dispatcher.ts'
+import { failureResponse } from '../http/failure.ts'
 import { withOpenApi } from '../http/openapi.ts'
+import { RestRouter } from '../http/router.ts'
 import type { Identity } from '../identity/identity.ts'
 import { PasswordChecks } from '../identity/password-checks.ts'
 import { createInstanceContext } from '../instances/context.ts'
@@ -83,9 +85,12 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]
-  return new RestDispatcher(queues, withOpenApi(routes, API_NAMES), authenticator, counts, [
-    instanceErrors,
-    keyErrors,
-    queueErrors,
-  ])
+  const router = new RestRouter(withOpenApi(routes, API_NAMES))
+  const protocol: Protocol = {
+    find: (request) => router.find(request),
+    authentication: authenticator,
+    errorTables: [instanceErrors, keyErrors, queueErrors],
+    failureResponse: (failure, { path }) => failureResponse(failure, path),
+  }
+  return new RestDispatcher(queues, protocol, counts)
 }

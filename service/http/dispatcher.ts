@@ -19,15 +19,7 @@ import type { Shares } from '../shares/shares.ts'
 import { Admission, guestHolder, holderOf } from './admission.ts'
 import type { CallCounts } from './call-counts.ts'
 import { clientFailure } from './client-failure.ts'
-import {
-  ApiFailure,
-  commonErrors,
-  DMS_ERROR,
-  type ErrorTable,
-  failureResponse,
-  shareFailure,
-  unavailableFailure,
-} from './failure.ts'
+import { ApiFailure, commonErrors, DMS_ERROR, type ErrorTable, shareFailure, unavailableFailure } from './failure.ts'
 import {
   type Call,
   type Claimant,
@@ -38,7 +30,7 @@ import {
   type ReadBody,
   type Route,
 } from './route.ts'
-import { type Match, RestRouter } from './router.ts'
+import type { Match } from './router.ts'
 import { checkParams, parseBody, parseQuery } from './validation.ts'
 
 /** Denials with these codes are decided by roles. Those by ACLs are audited where they are decided. */
@@ -58,43 +50,47 @@ export interface Authentication {
   ): Promise<() => Caller>
 }
 
+/** What differs between the APIs of the listener: the REST routes, and the operations of Amazon SQS. */
+export interface Protocol {
+  /** Throws ApiFailure. */
+  find(request: HttpRequest): Match
+  readonly authentication: Authentication
+  /** They are asked before the table of the common errors. */
+  readonly errorTables: readonly ErrorTable[]
+  failureResponse(failure: ApiFailure, request: HttpRequest): HttpResponse
+}
+
 export class RestDispatcher {
   readonly #services: Pick<ServicePort, 'host' | 'audit'>
-  readonly #router: RestRouter
-  readonly #authentication: Authentication
+  readonly #protocol: Protocol
   readonly #counts: CallCounts
   readonly #shares: Shares
   readonly #errorTables: readonly ErrorTable[]
 
-  constructor(
-    { services, shares }: Pick<ServiceParts, 'services' | 'shares'>,
-    routes: readonly Route[],
-    authentication: Authentication,
-    counts: CallCounts,
-    errorTables: readonly ErrorTable[],
-  ) {
+  constructor({ services, shares }: Pick<ServiceParts, 'services' | 'shares'>, protocol: Protocol, counts: CallCounts) {
     this.#services = services
-    this.#router = new RestRouter(routes)
-    this.#authentication = authentication
+    this.#protocol = protocol
     this.#counts = counts
     this.#shares = shares
-    this.#errorTables = [commonErrors, ...errorTables]
+    this.#errorTables = [...protocol.errorTables, commonErrors]
   }
 
   /** Never rejects. */
   async handle(request: HttpRequest): Promise<HttpResponse> {
     // Assigned in a closure, which type narrowing does not follow.
     let caller = null as Caller | null
+    let found: Match | null = null
     let response: HttpResponse
     const admission = new Admission(this.#shares, request)
     try {
-      const match = this.#router.find(request.method, request.path)
+      const match = this.#protocol.find(request)
+      found = match
       const { route, params } = match
       let body: Promise<Uint8Array> | undefined
       const readOnce = (claimant?: Claimant) => (body ??= readBody(admission, route, claimant))
       const isSufficient = (known: Caller) => denialOf(known, match) === null
       const authenticate = () =>
-        this.#authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
+        this.#protocol.authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
       const currentCaller = route.access === 'public' ? null : await authenticate()
       const guest = route.authenticate === undefined ? null : await route.authenticate(request, params, readOnce)
       const conditions: ((current: Caller) => void)[] = []
@@ -117,11 +113,11 @@ export class RestDispatcher {
       response = await this.#run(route, call)
       // During a long poll this node may have lost the catalog, and missed a revocation.
       if (route.pool === 'polls') await authenticate()
-      if (route.method === 'GET' || route.pool === 'searches') confirm()
+      if (match.isRead || route.pool === 'searches') confirm()
     } catch (error) {
       const failure = this.#failureOf(error, request)
-      if (caller !== null && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, request, failure)
-      response = failureResponse(failure, request.path)
+      if (caller && found && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, found, request, failure)
+      response = this.#protocol.failureResponse(failure, request)
     }
     admission.end(response)
     this.#counts.add(caller?.project ?? null, response.status)
@@ -168,10 +164,10 @@ export class RestDispatcher {
     return new ApiFailure(500, DMS_ERROR.internal, "Internal error; see the broker's log.")
   }
 
-  #auditDenial(caller: Caller, { method, path }: HttpRequest, { message }: ApiFailure): void {
+  #auditDenial(caller: Caller, { api, isRead }: Match, { path }: HttpRequest, { message }: ApiFailure): void {
     this.#services.audit.denied(caller, {
-      api: `REST ${method}`,
-      operation: method === 'GET' || method === 'HEAD' ? 'describe' : 'alter',
+      api,
+      operation: isRead ? 'describe' : 'alter',
       resourceType: 'cluster',
       resourceName: path,
       reason: message,

@@ -1,6 +1,7 @@
 // Finds the route of a request.
 
 import FindMyWay from 'find-my-way'
+import type { HttpRequest } from '../../host/http.ts'
 import { ApiFailure, DMS_ERROR } from './failure.ts'
 import type { Route } from './route.ts'
 
@@ -11,6 +12,10 @@ const MAX_PARAM_LENGTH = 16 * 1024
 export interface Match {
   readonly route: Route
   readonly params: Readonly<Record<string, string | undefined>>
+  /** Names the call in the audit record of a denial. */
+  readonly api: string
+  /** The call changes nothing that its handler would check the caller's rights for. */
+  readonly isRead: boolean
 }
 
 export class RestRouter {
@@ -27,12 +32,14 @@ export class RestRouter {
   }
 
   /** Throws ApiFailure. */
-  find(method: string, path: string): Match {
+  find({ method, path }: Pick<HttpRequest, 'method' | 'path'>): Match {
     const known = method === 'HEAD' ? 'GET' : METHODS.find((one) => one === method)
     const found = known && this.#tree.find(known, path)
     // In a project a GET may lock messages, which a HEAD would never deliver.
     const isRefused = method === 'HEAD' && found?.params['project_id'] !== undefined
-    if (found && !isRefused) return { route: found.store, params: found.params }
+    if (found && !isRefused) {
+      return { route: found.store, params: found.params, api: `REST ${method}`, isRead: known === 'GET' }
+    }
     const allowed = METHODS.filter((other) => this.#tree.find(other, path) !== null).join(', ')
     if (allowed === '') throw new ApiFailure(404, DMS_ERROR.unknownUrl, 'The URL does not exist; see /openapi.json.')
     throw new ApiFailure(405, DMS_ERROR.unknownUrl, `The URL takes only ${allowed}.`, { Allow: allowed })

@@ -15,13 +15,35 @@ import { ACCESS_KEYS, DOMAIN, principalOf, roleOf, type User } from '../../ident
 import { LISTENER_NAME } from '../../listeners.ts'
 import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from './signatures.ts'
 
-const MAX_CLOCK_SKEW_MS = 15 * 60_000
+export const MAX_CLOCK_SKEW_MS = 15 * 60_000
 
 /** A user within a scope. */
 export interface ScopedUser {
   readonly user: Entry<User>
   readonly project: Named | null
   readonly role: Role | null
+}
+
+/** What a request presents. A refusal with the status 401 is audited as a failed login. */
+export interface Credentials {
+  /** Both for the audit log. */
+  readonly mechanism: string
+  readonly accessKey: string | null
+  /** Rejects with ApiFailure. The result returns the user as it is then, or null if the credentials have ended. */
+  verify(): Promise<() => ScopedUser | null>
+  ended(): ApiFailure
+  /** Whether the call belongs to the traces of the caller's project. */
+  isAuditedIn(project: Named): boolean
+}
+
+/** A request that claims to be signed with an access key. */
+export interface SignedRequest {
+  readonly accessKey: string
+  unknownKey(): ApiFailure
+  /** Throws ApiFailure unless the signature matches. */
+  check(secret: string, body: Uint8Array): void
+  /** The id of a project or of the domain; null for no scope. */
+  scopeOf(user: User): string | null
 }
 
 const invalid = (message: string) => new ApiFailure(401, DMS_ERROR.invalidToken, message)
@@ -49,27 +71,39 @@ export class Authenticator implements Authentication {
       const message = 'The request has no X-Auth-Token and no signature; POST /v3/auth/tokens gives a token.'
       throw new ApiFailure(401, DMS_ERROR.missingToken, message)
     }
-    await this.#identity.ready()
     const signature = token ? null : parseAuthorization(authorization ?? '')
+    const scope = projectId ?? (request.headers['x-project-id'] || DOMAIN.id)
+    return this.accept(request, isSufficient, {
+      mechanism: token ? 'token' : 'signature',
+      accessKey: signature?.accessKey ?? null,
+      verify: () => (token ? this.#byToken(token) : this.#bySignature(signature, request, scope, readBody)),
+      ended: () => (token ? invalid('The token is no longer valid.') : wrongSignature()),
+      isAuditedIn: (project) => project.id === projectId,
+    })
+  }
+
+  /** The steps of `authenticate` that all kinds of credentials share. */
+  async accept(
+    request: HttpRequest,
+    isSufficient: (caller: Caller) => boolean,
+    credentials: Credentials,
+  ): Promise<() => Caller> {
+    await this.#identity.ready()
     const audited = (error: unknown): unknown => {
       if (error instanceof ApiFailure && error.status === 401) {
-        const mechanism = token ? 'token' : 'signature'
-        auditFailedLogin(this.#identity.services, request, mechanism, signature?.accessKey ?? null, error)
+        auditFailedLogin(this.#identity.services, request, credentials.mechanism, credentials.accessKey, error)
       }
       return error
     }
     try {
-      const scope = projectId ?? (request.headers['x-project-id'] || DOMAIN.id)
-      // The key may have been rotated at another node a moment ago.
-      if (token && this.tokens.verify(token) === null) await this.#identity.sync()
-      const lookUp = token ? this.#byToken(token) : await this.#bySignature(signature, request, scope, readBody)
-      const known = callerOf(lookUp(), request, projectId)
+      const lookUp = await credentials.verify()
+      const known = callerOf(lookUp(), request, credentials)
       // The user or the role may have been created at another node a moment ago.
       if (known === null || !isSufficient(known)) await this.#identity.sync()
       return () => {
         try {
-          const caller = callerOf(lookUp(), request, projectId)
-          if (caller === null) throw token ? invalid('The token is no longer valid.') : wrongSignature()
+          const caller = callerOf(lookUp(), request, credentials)
+          if (caller === null) throw credentials.ended()
           return caller
         } catch (error) {
           throw audited(error)
@@ -77,6 +111,30 @@ export class Authenticator implements Authentication {
       }
     } catch (error) {
       throw audited(error)
+    }
+  }
+
+  /** As `Credentials.verify`. The body is read only for a key that is active. */
+  async byAccessKey(signed: SignedRequest, readBody: ReadBody): Promise<() => ScopedUser | null> {
+    const { services, userStore } = this.#identity
+    const activeKey = () => {
+      const key = services.catalog.get(ACCESS_KEYS, signed.accessKey)?.value
+      return key?.isActive ? key : null
+    }
+    if (activeKey() === null) await this.#identity.sync()
+    const key = activeKey()
+    if (key === null) throw signed.unknownKey()
+    const secret = await readSecret(services, key.secret, accessKeyContext(signed.accessKey))
+    const user = () => userStore.user(key.userId)?.value
+    const claimed = user()
+    const isAdmin = claimed !== undefined && roleOf(claimed, null) === 'admin'
+    signed.check(secret, await readBody({ id: key.userId, isAdmin }))
+    // A call stays in the first scope that it has had.
+    let scope: string | null = null
+    return () => {
+      const current = user()
+      if (current !== undefined) scope ??= signed.scopeOf(current)
+      return activeKey() && this.#session(key.userId, scope)
     }
   }
 
@@ -110,7 +168,9 @@ export class Authenticator implements Authentication {
     return this.#identity.services.host.clock.now() >= expiresAtMs
   }
 
-  #byToken(token: string): () => ScopedUser | null {
+  async #byToken(token: string): Promise<() => ScopedUser | null> {
+    // The key may have been rotated at another node a moment ago.
+    if (this.tokens.verify(token) === null) await this.#identity.sync()
     return () => {
       const claims = this.tokens.verify(token)
       if (claims === null) throw invalid('The token is invalid.')
@@ -132,22 +192,15 @@ export class Authenticator implements Authentication {
     if (skewMs > MAX_CLOCK_SKEW_MS) {
       throw new ApiFailure(401, DMS_ERROR.expiredToken, "X-Sdk-Date is more than 15 minutes from the server's time.")
     }
-    const activeKey = () => {
-      const key = services.catalog.get(ACCESS_KEYS, signature.accessKey)?.value
-      return key?.isActive ? key : null
+    const check = (secret: string, body: Uint8Array): void => {
+      if (!isSignedBy(secret, signature, request, body)) throw wrongSignature()
     }
-    if (activeKey() === null) await this.#identity.sync()
-    const key = activeKey()
-    if (key === null) throw wrongSignature()
-    const secret = await readSecret(services, key.secret, accessKeyContext(signature.accessKey))
-    const user = this.#identity.userStore.user(key.userId)?.value
-    const body = await readBody({ id: key.userId, isAdmin: user !== undefined && roleOf(user, null) === 'admin' })
-    if (!isSignedBy(secret, signature, request, body)) throw wrongSignature()
-    return () => activeKey() && this.#session(key.userId, scope)
+    const { accessKey } = signature
+    return this.byAccessKey({ accessKey, unknownKey: wrongSignature, check, scopeOf: () => scope }, readBody)
   }
 }
 
-function callerOf(session: ScopedUser | null, { peer }: HttpRequest, pathProjectId: string | undefined): Caller | null {
+function callerOf(session: ScopedUser | null, { peer }: HttpRequest, credentials: Credentials): Caller | null {
   if (session === null) return null
   const { user, project, role } = session
   return {
@@ -156,7 +209,7 @@ function callerOf(session: ScopedUser | null, { peer }: HttpRequest, pathProject
     clientPort: peer.port,
     listener: LISTENER_NAME,
     clientId: null,
-    auditProjectId: pathProjectId === project?.id ? pathProjectId : undefined,
+    auditProjectId: project !== null && credentials.isAuditedIn(project) ? project.id : undefined,
     user: { id: user.key, name: user.value.name },
     project,
     role,
