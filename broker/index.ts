@@ -13,11 +13,10 @@ import { ConfigError } from './assembly/options.ts'
 
 export type { DiskErrorReason } from '../host/disk.ts'
 export type { Address } from '../host/network.ts'
-export type { OpenListener as BrokerListener } from './assembly/assembly.ts'
 export { Broker } from './assembly/broker.ts'
 export { Cluster, type ClusterOptions } from './assembly/cluster.ts'
 export type { BrokerOptions, PropertyValue } from './assembly/options.ts'
-export type { ListenerAddress as Listener } from './network/listeners.ts'
+export type { ListenerAddress as Listener, OpenListener as BrokerListener } from './network/listeners.ts'
 export { type AuditChain, type AuditReport, verifyAuditLog } from './security/audit/verify.ts'
 export { ConfigError, DiskError, NetworkError, StorageFault }
 

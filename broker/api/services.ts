@@ -1,4 +1,4 @@
-// The parts of a broker that handlers use, in the order in which assembly.ts creates them.
+// The parts of a broker that handlers use, which assembly/ creates.
 
 import type { Host } from '../../host/host.ts'
 import type { Loggers, NamedLogger } from '../../host/logging/loggers.ts'
@@ -48,7 +48,8 @@ export interface ServedApi {
   readonly maxVersion: number
 }
 
-export interface Services {
+/** The parts that exist before the replicas are started. The controller's listener needs no others. */
+export interface ControlServices {
   readonly host: Host
   readonly loggers: Loggers
   /** Logs one line per request, at DEBUG. */
@@ -62,6 +63,21 @@ export interface Services {
   readonly metadata: MetadataLoader
   /** null if no listener uses TLS. */
   readonly tls: NodeTls | null
+  /** null if no listener uses SASL. */
+  readonly sasl: Sasl | null
+  readonly logins: ListenerLogins
+  readonly authorizer: Authorizer
+  readonly audit: Audit
+  readonly quotas: Quotas
+  readonly telemetry: ClientTelemetry
+  readonly requestMetrics: RequestMetrics
+  /** The listener on which tools reach the controller directly; null if there is none. */
+  readonly controllerListener: { readonly name: string; readonly host: string; readonly port: number } | null
+  /** What ApiVersions lists. */
+  readonly servedApis: readonly ServedApi[]
+}
+
+export interface Services extends ControlServices {
   readonly router: PeerRouter
   readonly privateCalls: PrivateCalls
   readonly replicas: ReplicaManager
@@ -96,40 +112,4 @@ export interface Services {
   readonly deduplication: Deduplication
   readonly delay: Delay
   readonly coordinators: CoordinatorFinder
-  /** null if no listener uses SASL. */
-  readonly sasl: Sasl | null
-  readonly logins: ListenerLogins
-  readonly authorizer: Authorizer
-  readonly audit: Audit
-  readonly quotas: Quotas
-  readonly telemetry: ClientTelemetry
-  readonly requestMetrics: RequestMetrics
-  /** The listener on which tools reach the controller directly; null if there is none. */
-  readonly controllerListener: { readonly name: string; readonly host: string; readonly port: number } | null
-  /** What ApiVersions lists. */
-  readonly servedApis: readonly ServedApi[]
 }
-
-/** The parts that exist before the replicas are started. The controller's listener needs no others. */
-export type ControlServices = Pick<
-  Services,
-  | 'host'
-  | 'loggers'
-  | 'requestLogger'
-  | 'config'
-  | 'clusterId'
-  | 'nodeId'
-  | 'controller'
-  | 'activeController'
-  | 'metadata'
-  | 'sasl'
-  | 'tls'
-  | 'logins'
-  | 'authorizer'
-  | 'audit'
-  | 'quotas'
-  | 'telemetry'
-  | 'requestMetrics'
-  | 'controllerListener'
-  | 'servedApis'
->

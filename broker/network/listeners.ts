@@ -14,6 +14,13 @@ export interface ListenerAddress extends Address {
   readonly name: string
 }
 
+export interface OpenListener {
+  /** The address that is bound. */
+  readonly address: ListenerAddress
+  /** The address given to clients; null if advertised.listeners omits this listener. */
+  readonly advertised: ListenerAddress | null
+}
+
 /** An invalid listener setting. The message is one line and says how to correct it. */
 export class ListenerError extends Error {}
 

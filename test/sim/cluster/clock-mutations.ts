@@ -28,7 +28,7 @@ export const CLOCK_MUTATIONS = {
     ...by(CLOCKS),
   },
   'a restarted node checks its clock against the saved time': {
-    file: 'broker/assembly/assembly.ts',
+    file: 'broker/assembly/storage.ts',
     original: 'if (savedMs !== null) clock.resume(savedMs)',
     broken: '',
     ...by(CLOCKS),

@@ -1,0 +1,119 @@
+// Creates the replicas, the coordinators and the catalog, registers the broker, and starts the replicas.
+
+import type { Services } from '../api/services.ts'
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { Catalog } from '../coordinator/catalog/catalog.ts'
+import { type Coordinators, createCoordinators } from '../coordinator/coordinators.ts'
+import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
+import { ClockWatch } from '../network/peers/clock/clock-watch.ts'
+import { PrivateCalls } from '../network/peers/private-calls.ts'
+import { PeerRouter } from '../network/peers/router.ts'
+import { createReplicaManager } from '../replication/create-replicas.ts'
+import type { ReplicaManager } from '../replication/replica-manager.ts'
+import { appliesRetention } from '../replication/retention-role.ts'
+import { startUrgentRetention } from '../replication/urgent-retention.ts'
+import { Encryption } from '../security/encryption/encryption.ts'
+import type { NodeSetup } from './setup.ts'
+import type { LogStorage } from './storage.ts'
+
+export interface Replication {
+  readonly replicas: ReplicaManager
+  readonly router: PeerRouter
+  readonly calls: PrivateCalls
+  readonly coordinators: Coordinators
+  readonly createTopics: CreateTopics
+}
+
+export type CatalogAndKeys = Pick<Services, 'catalog' | 'encryption'>
+
+/** Replicas follow the image, and coordinators the replicas: all of them are there before the first image is. */
+export function createReplicas(
+  { config, nodeId, hostOf, shutdownHooks, listeners, peerSecurity }: NodeSetup,
+  storage: LogStorage,
+  control: ControlPlane,
+): Replication {
+  const { channel, metadata, sender } = control
+  const host = hostOf('replicas')
+  const listener = listeners.interBroker
+  const router = new PeerRouter({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
+  shutdownHooks.push(() => router.close())
+  metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
+  const calls = new PrivateCalls({ router, metadata, listener })
+  control.usePeers(calls)
+  const { directories, offlinePaths } = storage
+  const peers = { channel, router, calls, sender }
+  const replicas = createReplicaManager({ host, config, metadata, ...peers, directories, offlinePaths })
+  shutdownHooks.push(() => replicas.stop())
+  const retaining = { clock: host.clock, config, replicas, space: storage.environment.space }
+  storage.environment.appliesRetention = (log) => appliesRetention(retaining, log)
+  const createTopics: CreateTopics = (request) => channel.send('CreateTopics', request)
+  const coordinators = createCoordinators(
+    (part) => ({ host: hostOf(part), config, metadata, replicas, router, createTopics }),
+    () => channel.send('AllocateProducerIds', sender()),
+  )
+  shutdownHooks.push(() => coordinators.shareCoordinator.close())
+  shutdownHooks.push(() => coordinators.groups.close())
+  shutdownHooks.push(() => coordinators.transactions.close())
+  return { replicas, router, calls, coordinators, createTopics }
+}
+
+/** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */
+export async function register(storage: LogStorage, control: ControlPlane, { replicas }: Replication) {
+  const { lifecycle } = control
+  replicas.onDirectoryOffline = () => lifecycle.report()
+  const registeredEpoch = Number(control.metadata.image.brokers.get(control.sender().brokerId)?.epoch)
+  replicas.recovery.wasCleanRestart = storage.directories.every((one) => one.previousBrokerEpoch === registeredEpoch)
+  await control.register()
+  // Read at the stop, because the broker may have registered again by then.
+  storage.life.brokerEpoch = () => (replicas.isInDoubt ? -1 : Number(lifecycle.brokerEpoch))
+}
+
+/** The catalog and the keys in it, both idle until their first use. Needs a current image; logs need the ciphers. */
+export function createCatalog(
+  node: NodeSetup,
+  storage: LogStorage,
+  { channel: controller, metadata }: ControlPlane,
+  replication: Replication,
+): CatalogAndKeys {
+  const { config, hostOf, masterKey: master, shutdownHooks } = node
+  const { replicas, calls, createTopics } = replication
+  const catalog = new Catalog({ host: hostOf('catalog'), config, metadata, replicas, calls, createTopics })
+  shutdownHooks.push(() => catalog.close())
+  const host = hostOf('encryption')
+  const directories = storage.directories.filter(({ isOffline }) => !isOffline).map(({ path }) => path)
+  const encryption = new Encryption({ host, config, metadata, controller, catalog, calls, master, directories })
+  shutdownHooks.push(() => encryption.stop())
+  storage.environment.ciphers = encryption
+  return { catalog, encryption }
+}
+
+/** Needs the registration. The assembly awaits its `check` before the broker is unfenced, and so before it leads. */
+export function watchClock(node: NodeSetup, { first }: LogStorage, { metadata }: ControlPlane, { calls }: Replication) {
+  const { host, clock, nodeId, shutdownHooks } = node
+  const watch = new ClockWatch({ host, clock, nodeId, metadata, calls, directory: first.path })
+  shutdownHooks.push(() => watch.stop())
+  return watch
+}
+
+/**
+ * Runs after the registration, which moves every leader epoch: coordinators would otherwise load their logs twice.
+ * Resolves when all recovered records are on disk; no client may see them earlier.
+ */
+export async function startReplicas(
+  { directories }: LogStorage,
+  { metadata }: ControlPlane,
+  { replicas }: Replication,
+) {
+  metadata.subscribe((image, delta) => replicas.apply(image, delta))
+  await replicas.start(metadata.image)
+  for (const directory of directories) await directory.whenRecovered()
+}
+
+export function freeFullFollowers(
+  node: NodeSetup,
+  { environment }: LogStorage,
+  { replicas, calls }: Replication,
+): void {
+  const timer = startUrgentRetention({ host: node.host, replicas, space: environment.space, calls })
+  node.shutdownHooks.push(() => timer.cancel())
+}

@@ -1,0 +1,89 @@
+// Creates the parts that produce, fetch and deliver records, and collects all that handlers use.
+
+import { StorageQuota } from '../../service/queues/storage-quota.ts'
+import { servedApis } from '../api/handlers/handler.ts'
+import { clientHandlers } from '../api/handlers/table.ts'
+import type { ControlServices, Services } from '../api/services.ts'
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { FetchService } from '../data/fetch/fetch-service.ts'
+import { FetchSessions } from '../data/fetch/fetch-sessions.ts'
+import { BrokerProducer } from '../data/produce/broker-producer.ts'
+import { StorageLimit } from '../data/produce/storage-limit.ts'
+import { ValidationQueue } from '../data/produce/validation-queue.ts'
+import { Deduplication } from '../delivery/deduplication/deduplication.ts'
+import { Delay } from '../delivery/delay/delay.ts'
+import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
+import { createSharePartitions } from '../delivery/share/share-services.ts'
+import { MemoryBudget } from '../network/memory-budget.ts'
+import type { CatalogAndKeys, Replication } from './replication.ts'
+import type { NodeSetup } from './setup.ts'
+
+/** For the reads of all followers together: six fetches of the default replica.fetch.response.max.bytes. */
+const FOLLOWER_FETCH_MEMORY = 64 * 1024 * 1024
+
+export function createServices(
+  node: NodeSetup,
+  controlServices: ControlServices,
+  control: ControlPlane,
+  replication: Replication,
+  { catalog, encryption }: CatalogAndKeys,
+): Services {
+  const { host, config, nodeId, hostOf, shutdownHooks } = node
+  const { metadata } = controlServices
+  const { replicas, router, calls, coordinators, createTopics } = replication
+  const { shareState, verifier } = coordinators
+  const { requests: requestMemory, responses: consumerMemory } = node.budgets
+  const queueStorage = new StorageQuota({ host: hostOf('service'), nodeId, config, metadata, replicas, catalog, calls })
+  shutdownHooks.push(() => queueStorage.stop())
+  const validations = new ValidationQueue(host, requestMemory)
+  const producing = { replicas, router, verifier, requestMemory, validations, queueStorage }
+  const shares = createSharePartitions({
+    ...producing,
+    host: hostOf('shares'),
+    config,
+    metadata,
+    shareState,
+    calls,
+    encryption,
+    createTopics,
+  })
+  const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
+  shutdownHooks.push(() => shares.close())
+  const sessionless = new SessionlessDelivery({
+    host,
+    nodeId,
+    metadata,
+    replicas,
+    responseMemory: consumerMemory,
+    calls,
+    shares,
+  })
+  shutdownHooks.push(() => sessionless.close())
+  const { producerIds } = coordinators
+  const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
+  shutdownHooks.push(() => producer.close())
+  const deduplication = new Deduplication({ host, config, metadata, replicas, calls, queueStorage })
+  shutdownHooks.push(() => deduplication.close())
+  const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, createTopics })
+  shutdownHooks.push(() => delay.close())
+  const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas, calls })
+  shutdownHooks.push(() => storageLimit.stop())
+  return {
+    ...controlServices,
+    ...producing,
+    responseMemory: consumerMemory,
+    fetches: new FetchService({ clock: host.clock, replicas, metadata, consumerMemory, followerMemory }),
+    fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
+    ...coordinators,
+    privateCalls: calls,
+    catalog,
+    encryption,
+    shares,
+    servedApis: servedApis(clientHandlers(control.sharedListener)),
+    sessionless,
+    producer,
+    deduplication,
+    delay,
+    storageLimit,
+  }
+}

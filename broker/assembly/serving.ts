@@ -1,0 +1,157 @@
+// Starts to serve: the Kafka listeners, the watches on the broker's health, the message service and the HTTP endpoints.
+
+import type { Family } from '../../host/metrics/exposition.ts'
+import { runInstancesOnDemand } from '../../service/instances/runtime/on-demand.ts'
+import { ClosedQueues } from '../../service/queues/closed-queues.ts'
+import { reconcileOnDemand } from '../../service/queues/reconcile/on-demand.ts'
+import { Dispatch } from '../api/dispatch.ts'
+import { clientHandlers, privateHandlers } from '../api/handlers/table.ts'
+import type { LocalClient } from '../api/local-client/local-client.ts'
+import type { Services } from '../api/services.ts'
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { OperatorHttp } from '../metrics/endpoints/operator-http.ts'
+import type { MetricSources } from '../metrics/sources.ts'
+import { Health } from '../replication/health/health.ts'
+import { watchIsolation } from '../replication/isolation.ts'
+import type { BoundPorts } from './control.ts'
+import type { Replication } from './replication.ts'
+import type { NodeSetup } from './setup.ts'
+import type { LogStorage } from './storage.ts'
+
+const OTHER_BROKERS_GRACE_MS = 10_000
+
+/** Opened first and closed last: /readyz reports the whole of start-up and shutdown. */
+export async function openHttp({ config, hostOf, shutdownHooks, startup }: NodeSetup) {
+  const http = new OperatorHttp(hostOf('http'))
+  http.waitingFor = () => startup.waitingFor
+  shutdownHooks.push(() => http.close())
+  const httpListeners = await http.listen(config.get('milena.http.listeners') ?? [])
+  return { http, httpListeners }
+}
+
+/** On every node, with or without a REST listener. */
+export function authorizeClosedQueues({ shutdownHooks }: NodeSetup, services: Services): void {
+  if (!services.authorizer.isEnabled) return
+  const closedQueues = new ClosedQueues(services)
+  services.authorizer.source = closedQueues
+  shutdownHooks.push(() => closedQueues.stop())
+}
+
+/** The listeners open last and close first, so that no request meets a part that is stopping. */
+export function serve(
+  { shutdownHooks }: NodeSetup,
+  { clients }: BoundPorts,
+  { sharedListener }: ControlPlane,
+  services: Services,
+): void {
+  clients.serve(new Dispatch(services, [...clientHandlers(sharedListener), ...privateHandlers]))
+  shutdownHooks.push(() => clients.close())
+}
+
+/** Before the broker is unfenced, when it could be elected. */
+export function watchHealth(
+  node: NodeSetup,
+  { environment }: LogStorage,
+  { channel, lifecycle }: ControlPlane,
+  services: Services,
+) {
+  const { config, metadata, router, replicas, privateCalls: calls } = services
+  const { space, commits } = environment
+  const [host, keys] = [node.hostOf('lifecycle'), services.encryption.keyWatch]
+  const cluster = { metadata, channel, lifecycle, router, calls }
+  const health = new Health({ host, config, starvation: node.starvation, ...cluster, replicas, space, commits, keys })
+  node.shutdownHooks.push(() => health.stop())
+  return health
+}
+
+export function sendClientsAwayWhenIsolated(
+  node: NodeSetup,
+  { clients }: BoundPorts,
+  { lifecycle }: ControlPlane,
+  { replicas }: Replication,
+): void {
+  const timer = watchIsolation({
+    host: node.hostOf('replicas'),
+    reachesController: () => lifecycle.problem === null,
+    partitions: () => replicas.partitions(),
+    fetchWaitMs: node.config.get('replica.fetch.wait.max.ms'),
+    disconnectClients: () => clients.disconnectAll(),
+  })
+  node.shutdownHooks.push(() => timer.cancel())
+}
+
+/** Brokers that start together do not warn of each other's absence. */
+export function logSettingProblems(
+  { host, shutdownHooks }: NodeSetup,
+  problems: () => string[],
+  isSingleNode: boolean,
+): void {
+  const log = () => {
+    for (const problem of problems()) host.logger.warn(problem)
+  }
+  if (isSingleNode) log()
+  else {
+    const timer = host.timers.after(OTHER_BROKERS_GRACE_MS, log)
+    shutdownHooks.push(() => timer.cancel())
+  }
+}
+
+/** On every node, with or without a REST listener. Their brokers stop while the catalog still works. */
+export function runInstances(
+  node: NodeSetup,
+  { listeners }: BoundPorts,
+  control: ControlPlane,
+  services: Services,
+  logDir: string,
+): void {
+  const stop = runInstancesOnDemand({
+    services: { ...services, host: node.hostOf('service') },
+    listeners,
+    interBrokerListener: node.listeners.interBroker,
+    logDir,
+    starvation: node.starvation,
+    removeEtcdCluster: control.removeEtcdCluster,
+  })
+  node.shutdownHooks.push(stop)
+}
+
+/** After the Kafka listeners, whose start it must not delay. */
+export async function openRestService(
+  { config, hostOf, shutdownHooks }: NodeSetup,
+  { isAlone }: ControlPlane,
+  { services, localClient }: { services: Services; localClient: LocalClient },
+  logDir: string,
+) {
+  const serviceFamilies: (Family | (() => Promise<Family[]>))[] = []
+  if ((config.get('milena.service.listeners') ?? []).length === 0) {
+    shutdownHooks.push(reconcileOnDemand({ ...services, host: hostOf('service') }, localClient))
+    return { serviceUrls: [], serviceFamilies }
+  }
+  const { openService } = await import('../../service/service.ts')
+  const serviceUrls = await openService({
+    services: { ...services, host: hostOf('service') },
+    localClient,
+    metrics: serviceFamilies,
+    shutdownHooks,
+    logDir,
+    isSingleNode: isAlone && config.get('offsets.topic.replication.factor') === 1,
+  })
+  return { serviceUrls, serviceFamilies }
+}
+
+/** /readyz reports ready from here on, and stops doing so before any other part shuts down. */
+export function serveHttp(
+  { budgets, shutdownHooks }: NodeSetup,
+  http: OperatorHttp,
+  sources: Omit<MetricSources, 'budgets'>,
+): void {
+  // The keys are released values of the metrics' `kind` label.
+  http.serve({
+    ...sources,
+    budgets: new Map([
+      ['requests', budgets.requests],
+      ['answers', budgets.responses],
+    ]),
+  })
+  shutdownHooks.push(() => http.stopping())
+}

@@ -1,0 +1,93 @@
+// Opens the log directories, and starts the background work on them.
+
+import { LogCleaner } from '../../storage/cleaner/log-cleaner.ts'
+import { createStorageEnvironment } from '../../storage/environment.ts'
+import { Scrubber } from '../../storage/scrub/scrubber.ts'
+import { cleanerSettings } from '../config/cleaner-settings.ts'
+import { scrubSettings } from '../config/scrub-settings.ts'
+import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
+import { readSavedTime } from '../network/peers/clock/saved-time.ts'
+import { openLogDirs } from '../replication/log-dirs/open-log-dirs.ts'
+import type { AuditLog } from '../security/audit/audit-log.ts'
+import type { NodeSetup } from './setup.ts'
+
+export interface LogStorage extends NodeStorage {
+  readonly offlinePaths: readonly string[]
+  /** Gives the broker epoch for the clean-shutdown marker; -1 while the broker is not registered. */
+  readonly life: { brokerEpoch: () => number }
+}
+
+/** The log directories, locked: from here on no other process has them. */
+export function openStorage(
+  { config, hostOf, budgets, shutdownHooks }: NodeSetup,
+  { isLocal }: MetadataBackend,
+  newClusterId: string | null,
+): LogStorage {
+  const options = {
+    producerIdExpirationMs: config.get('producer.id.expiration.ms'),
+    journalSize: config.get('milena.journal.size'),
+    journalAfterSyncs: config.get('milena.journal.after.syncs'),
+    journalConcurrentFromSize: config.get('milena.journal.beside.size'),
+  }
+  const environment = createStorageEnvironment(hostOf('storage'), options, budgets.requests)
+  shutdownHooks.push(() => environment.space.stop())
+  const { descriptors } = environment.host
+  if (descriptors !== undefined) shutdownHooks.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
+  const life = { brokerEpoch: () => -1 }
+  const { online, offlinePaths, first, metadata } = openLogDirs(
+    environment,
+    config,
+    { isLocal, newClusterId },
+    (directory) => {
+      // A start that ends while it waits for a controller has lost nothing, and leaves the previous epoch in place.
+      const unregistered = isLocal ? -1 : directory.previousBrokerEpoch
+      shutdownHooks.push(() => directory.close(life.brokerEpoch() < 0 ? unregistered : life.brokerEpoch()))
+    },
+  )
+  shutdownHooks.push(() => metadata?.lock?.release())
+  return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
+}
+
+/** Before the controller or a log acts on the time. */
+export function resumeClock({ host, clock }: NodeSetup, { first }: LogStorage): void {
+  const savedMs = readSavedTime(host, first.path)
+  if (savedMs !== null) clock.resume(savedMs)
+}
+
+/** Before any listener opens. Records wait in a local file until the replicas run. */
+export async function openAudit(
+  { host, config, logins, shutdownHooks }: NodeSetup,
+  storage: LogStorage,
+): Promise<AuditLog | null> {
+  if (!config.get('milena.audit.enable')) return null
+  const loaded = await import('../security/audit/audit-log.ts')
+  const paths = storage.directories.map(({ path }) => path)
+  const audit = new loaded.AuditLog(host, config, paths)
+  shutdownHooks.push(() => audit.close())
+  logins.subscribe(
+    ({ isAccepted, peer: { host: clientHost, port: clientPort, listener }, user, mechanism, reason }) => {
+      if (!isAccepted) audit.loginFailed({ user, clientHost, clientPort, listener, mechanism, reason })
+    },
+  )
+  return audit
+}
+
+/** Compaction in the background, now that the logs are open. */
+export function startCleaner(
+  { config, hostOf, shutdownHooks }: NodeSetup,
+  { environment, directories }: LogStorage,
+): LogCleaner {
+  const settings = () => cleanerSettings(config)
+  const cleaner = new LogCleaner({ ...environment, host: hostOf('cleaner') }, directories, settings)
+  cleaner.start()
+  shutdownHooks.push(() => cleaner.stop())
+  return cleaner
+}
+
+/** The scrub touches no file until some seconds after the start. */
+export function startScrubber({ config, hostOf, shutdownHooks }: NodeSetup, { directories }: LogStorage): Scrubber {
+  const scrubber = new Scrubber(hostOf('storage'), directories, () => scrubSettings(config))
+  scrubber.start()
+  shutdownHooks.push(() => scrubber.stop())
+  return scrubber
+}
