@@ -30,7 +30,7 @@ type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'produ
 
 /** A log without the means to append, truncate or move an offset. */
 export type ReadableLog = Readonly<
-  Pick<Log, Offsets | 'purgedOffset' | 'recoveryReport' | Reads | Copies | Epochs | Facts | DiskState>
+  Pick<Log, Offsets | 'purgedOffset' | 'recoveryReport' | 'isRetry' | Reads | Copies | Epochs | Facts | DiskState>
 >
 
 /** The state that a Partition shares with its role, and with nobody else. */

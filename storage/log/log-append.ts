@@ -50,6 +50,19 @@ export function appendAsLeader(
   }
 }
 
+/** Whether a client's batch, which need not be valid, is the retry of one that the log holds. */
+export function isRetry(log: LogState, records: Uint8Array): boolean {
+  const view = batch.viewOf(records)
+  if (records.length < RECORDS || !batch.hasProducerId(view, 0) || batch.isControl(view, 0)) return false
+  if (log.gate.check() !== null) return false
+  try {
+    return log.producers.checkSequence(records, view, 'client')?.duplicate === true
+  } catch (error) {
+    appendFailed(log, error)
+    return false
+  }
+}
+
 export function appendAsFollower(log: LogState, records: Uint8Array): AppendResult {
   const rejection = log.gate.check() ?? limitError(log, null)
   if (rejection !== null) return rejection

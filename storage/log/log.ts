@@ -23,7 +23,7 @@ import type { AppendResult } from './append-result.ts'
 import type { AppendOrigin } from './append-validator.ts'
 import { readInClear, withKeys } from './clear-read.ts'
 import type { LocalLog } from './local-log.ts'
-import { appendAsFollower, appendAsLeader, roll } from './log-append.ts'
+import { appendAsFollower, appendAsLeader, isRetry, roll } from './log-append.ts'
 import { abandon, closeNow, finishClose, type PreparedClose, prepareClose } from './log-close.ts'
 import type { LogConfig } from './log-config.ts'
 import { LogIntegrity } from './log-integrity.ts'
@@ -184,6 +184,10 @@ export class Log {
   /** Takes ownership of `records`: offsets and the epoch are written into them, and they are retained. */
   append(records: Uint8Array, leaderEpoch: number, origin: AppendOrigin): AppendResult {
     return appendAsLeader(this.#state, records, leaderEpoch, origin)
+  }
+
+  isRetry(records: Uint8Array): boolean {
+    return isRetry(this.#state, records)
   }
 
   /** Appends the leader's batches, which keep their offsets and epochs. */

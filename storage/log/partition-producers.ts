@@ -102,6 +102,14 @@ export class PartitionProducers {
    * Returns an error, the offsets of a duplicate, or null if the append may proceed. The first batch has a producer id.
    */
   check(bytes: Uint8Array, view: DataView, origin: AppendOrigin): AppendResult | null {
+    const response = this.checkSequence(bytes, view, origin)
+    if (response !== null || this.#awaited === null || !this.#isAhead(view, origin, this.#awaited)) return response
+    const text = `producer ${producerKey(view, 0)}: the previous batch was rejected and must be resent first`
+    return appendError(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, text)
+  }
+
+  /** As `check`, but only against the batches that are stored. */
+  checkSequence(bytes: Uint8Array, view: DataView, origin: AppendOrigin): AppendResult | null {
     const { state } = this
     let response = producerResponse(state, bytes, view, origin)
     const isOutOfOrder = response?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -113,9 +121,7 @@ export class PartitionProducers {
       state.complete(this.#snapshots.recent(this.#local.segments))
       response = producerResponse(state, bytes, view, origin)
     }
-    if (response !== null || this.#awaited === null || !this.#isAhead(view, origin, this.#awaited)) return response
-    const text = `producer ${producerKey(view, 0)}: the previous batch was rejected and must be resent first`
-    return appendError(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, text)
+    return response
   }
 
   /** Notes a batch that was rejected because of a disk failure. The batch has not been validated. */

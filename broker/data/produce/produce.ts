@@ -126,7 +126,8 @@ export abstract class Produce extends DelayedProduce {
     }
     const { storageLimit, queueStorage } = this.#context
     const overLimit = queueStorage?.admit(partition.topic, batch.length) ?? storageLimit?.admit(batch.length) ?? null
-    if (overLimit !== null) {
+    // An error for a batch that is stored would tell its producer that it is not.
+    if (overLimit !== null && !partition.log.isRetry(batch)) {
       produced.errorCode = ErrorCode.POLICY_VIOLATION
       produced.errorMessage = overLimit
       return

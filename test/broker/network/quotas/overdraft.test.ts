@@ -99,6 +99,23 @@ t.test('consumers go on committing when producers have filled the storage', asyn
   t.ok(sizeOn(nodes) < 1.5 * LIMIT)
 })
 
+t.test('the retry of a batch that has filled the storage succeeds', async (t) => {
+  const { client } = await start({ 'milena.limit.storage.bytes': String(MEBIBYTE) })
+  const send = async (baseSequence: number) => {
+    const records = batchOf(['x'.repeat(600_000)], { producerId: 7n, producerEpoch: 0, baseSequence })
+    const { errorCode, baseOffset } = await client.produce('a', records)
+    return [errorCode, Number(baseOffset)]
+  }
+  const results: number[][] = []
+  for (const sequence of [0, 1, 2, 1]) results.push(await send(sequence))
+  t.strictSame(results, [
+    [NONE, 0],
+    [NONE, 1],
+    [NO_ROOM, -1],
+    [NONE, 1],
+  ])
+})
+
 t.test('small segments count with their files', async (t) => {
   const { nodes, client } = await start({ 'milena.limit.storage.bytes': String(MEBIBYTE) })
   await client.createTopic('small', 1, { 'segment.ms': '1', 'index.interval.bytes': '0' })
