@@ -3,7 +3,7 @@
 
 import { addAbortSignal, type Readable } from 'node:stream'
 import { CommandFailure } from '../failure.ts'
-import { checkStart, lineCheck, type TextRules } from './not-lines.ts'
+import { checkStart, lineCheck, notLines, type TextRules } from './not-lines.ts'
 
 export interface Line {
   /** From 1; blank lines count. */
@@ -37,11 +37,13 @@ export async function* readLines(input: Readable, options: LineOptions = {}): As
   /** The pieces of a line whose end has not arrived. */
   let open: Buffer[] = []
   let openSize = 0
+  let startsWithLf = false
   for await (const chunk of isRaw ? chunks : asUtf8(chunks, () => number + 1, options)) {
     const pieces = split(chunk, LF)
     const rest = pieces.pop()!
     if (pieces.length > 0) {
       if (openSize > 0) pieces[0] = Buffer.concat([...open, pieces[0]!])
+      if (number === 0) startsWithLf = pieces[0]!.length === 0
       open = []
       openSize = 0
       yield linesOf(pieces)
@@ -53,6 +55,10 @@ export async function* readLines(input: Readable, options: LineOptions = {}): As
   if (openSize === 0) return
   const last = Buffer.concat(open)
   if (isRaw) return yield linesOf([last])
+  // Text hardly has its only line feed at the start, but in a short binary message that byte is common.
+  if (startsWithLf && number === 1 && !options.isAnyText && !isBlank(last)) {
+    throw notLines('the only line feed of the input is its first byte, so it may be binary')
+  }
   // DOS tools end a file with Ctrl-Z. A lone CR ends a line only in an input without any line feed.
   const text = last.at(-1) === CTRL_Z ? last.subarray(0, -1) : last
   yield linesOf(number === 0 ? split(text, CR) : [text])

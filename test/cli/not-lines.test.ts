@@ -16,6 +16,8 @@ t.test('binary data and documents of several lines are refused with advice, unle
     `\n$${'a'.repeat(36)}`,
     '\n\tbegonia-1\n\nbegonia-12',
     `\n\x80\x01${'a'.repeat(128)}`,
+    '\n\x01a 7',
+    '\n*7',
     '\x81\xa2id\n',
     '\xa1bid\n',
     '\x1f\x8b\x08\0',
