@@ -6,7 +6,7 @@ import { versions } from '../../protocol/schema.ts'
 import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
 import { InstanceError } from './errors.ts'
 
-interface PlacementServices extends Pick<ServicePort, 'config' | 'metadata' | 'host'> {
+export interface PlacementServices extends Pick<ServicePort, 'config' | 'metadata' | 'host'> {
   /** Nodes that are down, but may not be fenced yet. */
   readonly silentNodeIds?: readonly number[]
 }
@@ -37,7 +37,7 @@ export const isDrained = ({ metadata }: PlacementServices, nodeId: number): bool
 const isUsable = (services: PlacementServices, { id, fenced, inControlledShutdown }: BrokerImage): boolean =>
   !fenced && !inControlledShutdown && !isDrained(services, id) && !services.silentNodeIds?.includes(id)
 
-export const responds = async ({ privateCalls, nodeId }: ServicePort, id: number): Promise<boolean> =>
+const responds = async ({ privateCalls, nodeId }: ServicePort, id: number): Promise<boolean> =>
   id === nodeId || (await privateCalls.attempt(id, ProbeNode, {}, PROBE_TIMEOUT_MS)) !== null
 
 /** A node that has died stays unfenced until its session ends, and a broker that is placed there would never start. */

@@ -14,7 +14,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
 import type { InstanceClients } from '../clients.ts'
 import { BROKER_REPORTS, INSTANCES, type Instance, type LeavingBroker, leavingOf, reportKey } from '../definition.ts'
-import { isDrained, placeOneMore, responds } from '../placement.ts'
+import { isDrained, placeOneMore, withoutSilentNodes } from '../placement.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { type Contents, evacuationMoves, problemWithout } from './evacuation.ts'
 import type { InstanceNode } from './node.ts'
@@ -83,8 +83,8 @@ export class Relocation {
     const old = instance.brokers.find((one) => one.id === id)!
     const staying = instance.brokers.filter((one) => one !== old)
     const successorId = Math.max(FIRST_SUCCESSOR_ID, ...instance.brokers.map((one) => one.id + 1))
-    const place = () => placeOneMore(services, this.#store.all(), instance, staying, successorId)
-    if (place() === null) return
+    const place = await this.#placement(instance, staying, successorId)
+    if (place === null) return
     await this.#update(instance, () => {
       const successor = place()
       if (successor === null) return null
@@ -99,13 +99,21 @@ export class Relocation {
   /** Adds a broker that the order did not get because a node was down. */
   async #grow(instance: Instance): Promise<void> {
     const { brokers } = instance
-    const place = () => placeOneMore(this.#node.services, this.#store.all(), instance, brokers, brokers.length)
-    const planned = place()
-    if (planned === null || !(await responds(this.#node.services, planned.nodeId))) return
+    const place = await this.#placement(instance, brokers, brokers.length)
+    if (place === null) return
     await this.#update(instance, () => {
       const added = place()
       return added && { ...instance, state: 'extending', brokers: [...brokers, added] }
     })
+  }
+
+  /** Resolves to a function that places one more broker on a node that responds, or to null if none can take it. */
+  async #placement(instance: Instance, staying: Instance['brokers'], id: number) {
+    const { services } = this.#node
+    if (placeOneMore(services, this.#store.all(), instance, staying, id) === null) return null
+    const live = await withoutSilentNodes(services, instance.zones)
+    const place = () => placeOneMore(live, this.#store.all(), instance, staying, id)
+    return place() === null ? null : place
   }
 
   /** Resolves to whether a leaving broker still needs this leader's attention. */

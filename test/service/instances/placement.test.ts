@@ -4,6 +4,7 @@ import type { Instance } from '../../../service/instances/definition.ts'
 import { storagePerBroker } from '../../../service/instances/limits.ts'
 import { availableBrokerCount, place, placeOneMore, withoutSilentNodes } from '../../../service/instances/placement.ts'
 import { evacuationMoves, problemWithout } from '../../../service/instances/runtime/evacuation.ts'
+import { Relocation } from '../../../service/instances/runtime/relocation.ts'
 import { statusOf } from '../../../service/instances/status.ts'
 import { Nodes } from '../../harness/nodes.ts'
 
@@ -44,6 +45,32 @@ t.test('an order passes over a node that has died and is not fenced yet', async 
   t.strictSame(
     place(live, [], { zones, count: 2, existing: [] }).map(({ nodeId }) => nodeId),
     [1, 3],
+  )
+})
+
+t.test('a replacement passes over such a node too', async (t) => {
+  const nodes = await Nodes.start(4, { 'broker.session.timeout.ms': '60000' })
+  nodes.node(3).kill()
+  const config = new BrokerConfig({
+    'milena.etcd.endpoints': 'http://etcd:2379',
+    'milena.auto.balance.delay.ms': '100',
+  })
+  const brokers = [1, 2].map((nodeId, id) => ({ id, nodeId, port: 9100, internalPort: 9101 }))
+  const instance = { state: 'running', etcdName: 'one', zones, brokers }
+  const updated = Promise.withResolvers<Instance>()
+  const store = {
+    all: () => [instance],
+    brokersOf: () => brokers.map((one) => ({ ...one, state: one.id === 0 ? 'running' : 'unreachable' })),
+    leavingBrokersOf: () => [],
+    update: async (_id, change) => updated.resolve(change(instance)),
+  }
+  const services = { ...nodes.services(1), config, catalog: { isLeader: true, get: () => ({ value: instance }) } }
+  const { worker } = new Relocation({ services } as never, store as never, {} as never, 'one')
+  worker.wake()
+  const replaced = await nodes.simulation.complete(updated.promise)
+  t.strictSame(
+    replaced.brokers.map(({ nodeId }) => nodeId),
+    [1, 4],
   )
 })
 

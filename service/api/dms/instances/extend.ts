@@ -8,7 +8,7 @@ import { failsWith, type Route, route } from '../../../http/route.ts'
 import { beginChange } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, leavingOf } from '../../../instances/definition.ts'
-import { maxBrokerCount, place } from '../../../instances/placement.ts'
+import { maxBrokerCount, type PlacementServices, place, withoutSilentNodes } from '../../../instances/placement.ts'
 import { MAX_BROKERS, MAX_STORAGE_GB, PRODUCTS, productOf, sizesOf } from '../../../instances/products.ts'
 import { INSTANCE_ERROR, notSupported } from './errors.ts'
 import { allPaths, auditedInstance, INSTANCE, InstanceParams, Label } from './schemas.ts'
@@ -41,20 +41,23 @@ export const extendRoute = (context: InstanceContext): Route =>
     responses: { 200: Type.Object({ job_id: Type.String() }) },
     audit: { name: 'extendDMSInstance', resources: auditedInstance },
     handle: async ({ caller, params, body }) => {
-      const { id } = await context.store.require(caller.project.id, params.instance_id)
+      const { id, zones } = await context.store.require(caller.project.id, params.instance_id)
       const { oper_type, new_storage_space, new_broker_num, new_product_id, new_spec_code } = body
+      const live = new_broker_num === undefined ? context.services : await withoutSilentNodes(context.services, zones)
       const taskId = await beginChange(context, caller, id, {
         state: 'extending',
         taskName: TASK_NAME,
         params: { oper_type, new_storage_space, new_broker_num, new_product_id, new_spec_code },
-        change: (current) => extended(context, current, body),
+        change: (current) => extended({ services: live, store: context.store }, current, body),
       })
       return jsonResponse(200, { job_id: taskId })
     },
   })
 
+type Placement = Pick<InstanceContext, 'store'> & { readonly services: PlacementServices }
+
 /** Older clients name no operation. */
-function extended(context: InstanceContext, instance: Instance, body: Extension): Instance {
+function extended(context: Placement, instance: Instance, body: Extension): Instance {
   const { new_storage_space: storageGb, new_broker_num: count = 0 } = body
   const productId = body.new_product_id || PRODUCTS.find(({ specCode }) => specCode === body.new_spec_code)?.id
   const implied = productId !== undefined && productId !== instance.productId ? 'vertical' : 'storage'
@@ -95,7 +98,7 @@ function withProduct(instance: Instance, productId: string): Instance {
 }
 
 /** No broker's share of the storage shrinks, since that could delete its records. */
-function withBrokers({ services, store }: InstanceContext, instance: Instance, count: number, askedGb?: number) {
+function withBrokers({ services, store }: Placement, instance: Instance, count: number, askedGb?: number) {
   const { brokers, brokerCount, zones } = instance
   if (instance.etcdName === null) throw notSupported('A second broker', 'the instance was not created on etcd')
   const most = maxBrokerCount(services, zones)
