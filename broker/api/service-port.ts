@@ -86,8 +86,8 @@ export interface ServicePort {
   readonly shares: Pick<SharePartitions, 'settingsOf'>
   /** Reads a share group's stored progress in a partition. */
   readonly shareState: Pick<ShareStateClient, 'summarise'>
-  /** Counts the messages that are not due yet. */
-  readonly delay: Pick<Delay, 'countWaiting'>
+  /** Counts and discards the messages that are not due yet. */
+  readonly delay: Pick<Delay, 'countWaiting' | 'discard'>
   /** Measures the bytes that a project's queues take on all nodes. */
   readonly queueStorage: { usedBy(projectId: string): Promise<number> }
 

@@ -34,6 +34,7 @@ export const ACTIONS = {
   ConsumeDeadLetters: row('user', 'wire', ['read', 'deadLetterTopic'], ['read', 'deadLetterGroup']),
   AckDeadLetters: row('user', 'wire', ['read', 'deadLetterTopic'], ['read', 'deadLetterGroup']),
   ResendDeadLetters: row('user', 'rest', ['read', 'deadLetterTopic'], ['read', 'deadLetterGroup'], ['write', 'topic']),
+  PurgeQueue: row('full', 'owner', ['delete', 'topic']),
   DeleteQueue: row('full', 'owner', ['delete', 'topic']),
   GetSettings: row('read-only', 'owner', ['describeConfigs', 'topic']),
   ChangeSettings: row('full', 'owner', ['alterConfigs', 'topic']),

@@ -23,6 +23,14 @@ export const AppendMoved = privateCall(
   { errorCode: int16() },
 )
 
+/** Drops an inlet's records below `endOffset`. The caller repeats it until it succeeds, which means that is durable. */
+export const DiscardWaiting = privateCall(
+  'DiscardWaiting',
+  V0,
+  { inletId: uuid(), index: int32(), endOffset: int64() },
+  { errorCode: int16() },
+)
+
 export const CountWaiting = privateCall(
   'CountWaiting',
   V0,

@@ -1,12 +1,13 @@
 // Delayed records and views (docs/reference/delay-and-views.md), as the rest of the broker sees them. The movers are
 // loaded when the metadata first shows an inlet or a view; until then this object has no timer and does no I/O.
 
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
-import { CountWaiting } from './calls.ts'
+import { CountWaiting, DiscardWaiting } from './calls.ts'
 import type { Movers } from './movers.ts'
 import type { DelayParts } from './parts.ts'
 
-const COUNT_TIMEOUT_MS = 2_000
+const CALL_TIMEOUT_MS = 2_000
 
 let loaded: typeof import('./movers.ts') | null = null
 
@@ -50,7 +51,7 @@ export class Delay {
     const byLeader = Map.groupBy(inlet.partitions.keys(), (index) => inlet.partitions[index]!.leader)
     const responses = await Promise.all(
       [...byLeader].map(([leader, partitions]) =>
-        calls.toBroker(leader, CountWaiting, { inletId: inlet.id, partitions, bucketMinutes }, COUNT_TIMEOUT_MS),
+        calls.toBroker(leader, CountWaiting, { inletId: inlet.id, partitions, bucketMinutes }, CALL_TIMEOUT_MS),
       ),
     )
     const buckets = new Map<number, number>()
@@ -63,6 +64,16 @@ export class Delay {
       isAnswered: !responses.includes(null),
       buckets: [...buckets].sort(([a], [b]) => a - b).map(([startMs, count]) => ({ startMs, count })),
     }
+  }
+
+  /** Resolves to an error code until the inlet's records below `endOffset` can no longer be released. */
+  async discard(inlet: string, index: number, endOffset: number): Promise<number> {
+    const { metadata, calls } = this.#parts
+    const inletId = metadata.image.topics.byName(inlet)?.id
+    if (inletId === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    const request = { inletId, index, endOffset: BigInt(endOffset) }
+    const response = await calls.toLeader(inlet, index, DiscardWaiting, request, CALL_TIMEOUT_MS)
+    return response?.errorCode ?? ErrorCode.LEADER_NOT_AVAILABLE
   }
 
   close(): void {

@@ -62,6 +62,8 @@ export class Mover implements PartitionWatcher {
   #hasNews = false
   #wake: (() => void) | null = null
   #isSyncAwaited = false
+  /** The records below this offset are to be dropped. */
+  #discardEnd = 0
 
   constructor(parts: DelayParts, movesTopic: InternalTopic, move: Move) {
     const { source, target } = move
@@ -85,6 +87,14 @@ export class Mover implements PartitionWatcher {
   onProgress(): void {
     this.#hasNews = true
     this.#wake?.()
+  }
+
+  /** Starts to drop the records below this offset that are not moved yet. Returns true once that is committed. */
+  discardBefore(endOffset: number): boolean {
+    if (this.#committed.cursor.floor >= endOffset) return true
+    this.#discardEnd = Math.max(this.#discardEnd, Math.min(endOffset, this.move.source.committedOffset))
+    this.onProgress()
+    return false
   }
 
   /** After a failure the selector may be ahead of what is stored, so the mover starts again from the claim. */
@@ -127,6 +137,7 @@ export class Mover implements PartitionWatcher {
       this.#checkRunning()
       this.#hasNews = false
       this.#awaitSync()
+      if (this.#discardEnd > this.#committed.cursor.floor) await this.#discard()
       const { maxMessageBytes } = config.logConfigFor(this.move.target.name)
       const step = new Step(Math.min(MAX_BATCH_SIZE, maxMessageBytes) - RECORDS)
       await this.selector.select(step)
@@ -148,6 +159,16 @@ export class Mover implements PartitionWatcher {
       const untilCheckpoint = hasMoved ? checkpointAt - host.clock.monotonic() : Infinity
       await this.#sleep(step.offsets.length > 0 ? 0 : Math.min(step.nextAt - earliestTime(host.clock), untilCheckpoint))
     }
+  }
+
+  /** The records below the floor count as moved, so a selector that starts from a higher floor does not know them. */
+  async #discard(): Promise<void> {
+    const { cursor } = this.selector
+    const floor = Math.max(cursor.floor, this.#discardEnd)
+    this.selector = this.move.newSelector()
+    await this.selector.open({ ...cursor, floor, seen: Math.max(cursor.seen, floor) }, () => this.#isStopped)
+    this.#checkRunning()
+    await this.#checkpoint()
   }
 
   async #checkpoint(): Promise<void> {

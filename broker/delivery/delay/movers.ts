@@ -8,7 +8,7 @@ import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { RecordFilter } from '../share/selection.ts'
 import { appendMoved } from './append-moved.ts'
-import { AppendMoved, CountWaiting } from './calls.ts'
+import { AppendMoved, CountWaiting, DiscardWaiting } from './calls.ts'
 import { MINUTE_MS } from './due-index.ts'
 import { InletSelector } from './inlet-selector.ts'
 import { type Move, Mover } from './mover.ts'
@@ -58,6 +58,11 @@ export class Movers implements DelayReport {
     calls.serve(CountWaiting, ({ inletId, partitions, bucketMinutes }) =>
       this.#count(inletId, partitions, bucketMinutes),
     )
+    calls.serve(DiscardWaiting, ({ inletId, index, endOffset }) => {
+      const mover = this.#inletMover(inletId, index)
+      if (mover === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
+      return { errorCode: mover.discardBefore(Number(endOffset)) ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT }
+    })
     replicas.onLeaderChange(() => this.#updateSoon())
     metadata.subscribe((_image, { createdTopics, deletedTopics }) => {
       if (createdTopics.length + deletedTopics.length > 0) this.#updateSoon()
@@ -145,11 +150,15 @@ export class Movers implements DelayReport {
     return { source, target: { name, id, index: source.index % partitions.length }, newSelector, onMoved: () => {} }
   }
 
-  #count(inletId: string, indexes: readonly number[], bucketMinutes: number) {
+  #inletMover(inletId: string, index: number): Mover | undefined {
     const { configs, topics } = this.#parts.metadata.image
     const targetId = configs.of(RESOURCE.topic, topics.byId(inletId)?.name ?? '').get(DELAY_TARGET_ID) ?? ''
+    return this.#movers.get(moveKey(inletId, index, targetId))
+  }
+
+  #count(inletId: string, indexes: readonly number[], bucketMinutes: number) {
     const selectors = indexes
-      .map((index) => this.#movers.get(moveKey(inletId, index, targetId))?.selector)
+      .map((index) => this.#inletMover(inletId, index)?.selector)
       .filter((selector) => selector instanceof InletSelector)
     const buckets = new Map<number, number>()
     for (const { index } of bucketMinutes > 0 ? selectors : []) {

@@ -1,0 +1,64 @@
+// Deletes all messages of a queue by moving the start of its logs. Groups follow the start, so that also ends the locks
+// and the waits for a retry.
+
+import { BROKER } from '../../broker/api/service-port.ts'
+import { inletName } from '../../broker/metadata/derived-topics.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ProjectCaller } from '../caller.ts'
+import { CommonError } from '../errors.ts'
+import { type QueueContext, topicImage } from './context.ts'
+import { isKafkaMode, topicOf } from './definition.ts'
+import { kafkaFailure } from './errors.ts'
+import { END, offsetsAt } from './offsets.ts'
+
+const RETRY = { firstMs: 10, maxMs: 500 }
+/** For one topic. A change of leader takes less. */
+const TIME_LIMIT_MS = 15_000
+
+/** Resolves to an error code once the records of the partition below `endOffset` are gone for good. */
+type Deletion = (topic: string, index: number, endOffset: number) => Promise<number>
+
+/** A message that is sent during the purge may be deleted too. After a failure, some messages may be gone already. */
+export async function purgeQueue(context: QueueContext, caller: ProjectCaller, queueId: string): Promise<void> {
+  const { access, services, localClient } = context
+  const queue = await access.readyQueue(caller, 'PurgeQueue', queueId)
+  const deleteRecords: Deletion = async (name, partitionIndex, endOffset) => {
+    const topics = [{ name, partitions: [{ partitionIndex, offset: BigInt(endOffset) }] }]
+    const request = { topics, timeoutMs: TIME_LIMIT_MS }
+    const response = await localClient.toLeader(BROKER, name, partitionIndex, 'DeleteRecords', request)
+    return response?.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.LEADER_NOT_AVAILABLE
+  }
+  // The topics are emptied in the order in which messages pass through them, so that none slips from one into the next.
+  if (!isKafkaMode(queue.mode)) {
+    await empty(context, caller, inletName(topicOf(queue)), (...partition) => services.delay.discard(...partition))
+  }
+  await empty(context, caller, topicOf(queue), deleteRecords)
+  for (const group of queue.groups) {
+    await access.whenReady(queue, group)
+    if (group.deadLetters !== null) await empty(context, caller, group.deadLetters, deleteRecords)
+  }
+}
+
+async function empty(context: QueueContext, caller: ProjectCaller, name: string, deletion: Deletion): Promise<void> {
+  const { clock, timers } = context.services.host
+  const deadlineMs = clock.monotonic() + TIME_LIMIT_MS
+  const backoff = new Backoff(RETRY)
+  for (;;) {
+    try {
+      const ends = await offsetsAt(context, topicImage(context, name), END)
+      caller.confirm()
+      // An earlier purge may have failed before it was durable, so only a log that was never written is left out.
+      const codes = await Promise.all(ends.map((end, index) => (end > 0 ? deletion(name, index, end) : ErrorCode.NONE)))
+      const failed = codes.find((code) => code !== ErrorCode.NONE)
+      if (failed === undefined) return
+      throw kafkaFailure('The messages cannot be deleted', failed)
+    } catch (error) {
+      const isTransient = error instanceof CommonError && error.reason === 'unavailable'
+      if (!isTransient || clock.monotonic() >= deadlineMs) throw error
+    }
+    await sleep(timers, backoff.next())
+    caller.confirm()
+  }
+}
