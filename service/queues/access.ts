@@ -1,7 +1,7 @@
 // Finds the queue and the group that a request names, and authorizes the caller. The queue's policies decide, with or
 // without an authorizer; an ACL that denies the same to Kafka clients denies it here too. An ACL alone grants nothing.
 
-import { Access, type Denial, type ServicePort } from '../../broker/api/service-port.ts'
+import { Access, type Denial, type Requester, type ServicePort } from '../../broker/api/service-port.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
 import { type Group, type Queue, topicOf } from './definition.ts'
@@ -12,6 +12,12 @@ import type { QueueStore } from './store.ts'
 const SYNC_TIMEOUT_MS = 3000
 /** The first use of a share group in a cluster also creates the coordinators' topics. */
 const READY_TIMEOUT_MS = 15_000
+
+/** As much of a caller as a decision needs. Background work has no more than this. */
+export interface Principal extends Requester {
+  readonly user: { readonly id: string }
+  readonly project: { readonly id: string }
+}
 
 export interface GroupIds {
   readonly queueId: string
@@ -129,7 +135,7 @@ export class QueueAccess {
   }
 
   /** Throws and audits a denial. */
-  enforce(caller: ProjectCaller, action: Action, queue: Queue, group?: Group): void {
+  enforce(caller: Principal, action: Action, queue: Queue, group?: Group): void {
     const denial = this.#denial(caller, action, queue, group)
     if (denial === null) return
     const isVisible = isVisibleTo(queue, actorOf(caller))
@@ -139,7 +145,7 @@ export class QueueAccess {
     throw new CommonError('denied', `${denial.api} is denied on this queue: ${denial.reason}.`)
   }
 
-  #denial(caller: ProjectCaller, action: Action, queue: Queue, group: Group | undefined): Denial | null {
+  #denial(caller: Principal, action: Action, queue: Queue, group: Group | undefined): Denial | null {
     const { rights } = ACTIONS[action]
     const api = `DMS:${action}`
     const effect = effectOf(queue, actorOf(caller), action)
@@ -161,4 +167,4 @@ export class QueueAccess {
   }
 }
 
-const actorOf = ({ user, project }: ProjectCaller) => ({ userId: user.id, projectId: project.id })
+const actorOf = ({ user, project }: Principal) => ({ userId: user.id, projectId: project.id })

@@ -16,8 +16,11 @@ export interface QueueContext extends ServiceParts {
   readonly access: QueueAccess
 }
 
+/** What background work has, which also runs on nodes without a service listener. */
+export type QueueNode = Pick<QueueContext, 'services' | 'localClient' | 'store' | 'access'>
+
 /** The topic of a queue that is ready is missing only until the reconciler has replaced one that was deleted. */
-export function topicImage({ services }: QueueContext, name: string): TopicImage {
+export function topicImage({ services }: QueueNode, name: string): TopicImage {
   const topic = services.metadata.image.topics.byName(name)
   if (topic === undefined) throw unavailable(`The topic ${name} does not exist at present.`)
   return topic

@@ -77,6 +77,9 @@ export const QUEUE_STATUSES = catalogKind<QueueStatus>('queue-status')
 
 export const topicOf = ({ projectId, id }: Queue): string => `k-${projectId}-${id}`
 
+/** `topic` is that of a queue, so it ends with a UUID. */
+export const queueIdOf = (topic: string): string => topic.slice(-36)
+
 export const changedAtMsOf = ({ changedAtMs, createdAtMs }: Queue): number => changedAtMs ?? createdAtMs
 
 export const deadLetterName = (config: BrokerConfig, groupId: string): string =>

@@ -3,7 +3,7 @@
 import type { ProjectCaller } from '../caller.ts'
 import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
-import { checkDeadLetterQueue } from './dead-letter-queues.ts'
+import { checkDeadLetterQueue, checkRoomForDeadLetters } from './dead-letter-queues.ts'
 import { deadLetterName, type Group, isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from './definition.ts'
 import { QueueError } from './errors.ts'
 import { type NewGroup, withGroups } from './manage-groups.ts'
@@ -121,6 +121,7 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
   checkSettings(settings)
   if (isKafkaMode(queue.mode) && settings.delayMs > 0) throw new QueueError('delay-not-allowed')
   if (asked.deadLetterQueueId != null) checkDeadLetterQueue(context, caller, next, asked.deadLetterQueueId)
+  checkRoomForDeadLetters(context, next)
   return next
 }
 

@@ -2,18 +2,15 @@
 // table.
 
 import type { ServiceParts } from '../parts.ts'
-import { QueueAccess } from './access.ts'
+import { startBackground } from './background.ts'
 import type { QueueContext } from './context.ts'
 import { countQueues, queueFamilies } from './metrics.ts'
-import { Reconciler } from './reconcile/reconciler.ts'
-import { QueueStore } from './store.ts'
 
 export function startQueues(parts: ServiceParts): QueueContext {
   const { services, localClient, userStore, metrics, shutdownHooks } = parts
-  const store = new QueueStore(services)
-  const context = { ...parts, store, access: new QueueAccess(services, store) }
-  const reconciler = new Reconciler(services, localClient)
-  shutdownHooks.push(() => reconciler.stop())
+  const { store, access, stop } = startBackground(services, localClient)
+  const context = { ...parts, store, access }
+  shutdownHooks.push(stop)
   metrics.push(async () => queueFamilies(await countQueues(context)))
   userStore.projectDeletionGuards.push((projectId) => {
     const count = store.ofProject(projectId).length

@@ -1,32 +1,28 @@
-// Sends dead letters back to their queue, marked for their group alone. A letter is locked, appended to the queue, and
-// only then acknowledged, so a crash in between repeats it and never loses it. Discarding leaves out the append.
+// Sends dead letters back to their queue, marked for their group alone, or discards them.
 
-import { type LockedRecord, OUTCOME, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
+import type { LockedRecord, Subscription } from '../../broker/delivery/sessionless/calls.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { contentSizeOf, editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
-import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { ServiceError } from '../errors.ts'
 import type { GrantedGroup, GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { topicOf } from './definition.ts'
-import { deadLettersOf, MAX_PAYLOAD_SIZE } from './delivery.ts'
+import { deadLettersOf } from './delivery.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
 import { type Cause, listLetters } from './inspect/sources.ts'
-import { textHeader } from './message-format.ts'
 import { END, offsetsAt } from './offsets.ts'
-import { append, choosePartition } from './send.ts'
+import {
+  accept,
+  type Destination,
+  LOCK_DURATION_MS,
+  lockRecords,
+  MAX_RECORDS_PER_STEP,
+  stepSizeAt,
+  transfer,
+} from './transfer/transfer.ts'
 
-const MAX_RECORDS_PER_STEP = 500
 /** Chosen letters are locked whatever their sizes, so few are taken at a time. */
 const MAX_CHOSEN_PER_STEP = 10
-/** Leaves room for other sends in the 32 MiB that the broker's producer holds. */
-const MAX_LETTER_SIZE = 24 * 1024 * 1024
-const TOO_LARGE = 'too-large'
-const STEPS_PER_SECOND = 10
-/** Longer than an append can take, so that nobody else gets a letter that is being appended. */
-const LOCK_DURATION_MS = 60_000
 const WAIT_MS = 100
 /** One request, like a long poll. */
 const TIME_LIMIT_MS = 60_000
@@ -66,7 +62,7 @@ export async function resend(
   const letters = deadLettersOf(context, target)
   const tooLarge = new Set<number>()
   const next = await sourceOf(context, target, choice, tooLarge)
-  const stepSize = Math.min(MAX_RECORDS_PER_STEP, Math.ceil(rate / STEPS_PER_SECOND))
+  const stepSize = stepSizeAt(rate)
   const startMs = clock.monotonic()
   let resent = 0
   try {
@@ -108,9 +104,8 @@ export async function discard(
     while (!signal.aborted && clock.monotonic() < endMs) {
       const records = await next(MAX_RECORDS_PER_STEP)
       if (records === null) return { discarded, complete: true }
-      const failure = lossOfRights(target)
-      if (failure !== null) await giveUp(context, letters, records, failure)
-      await accept(context, letters, records, 'Dead letters')
+      await confirmOrGiveBack(context, caller, letters, records)
+      await accept(context, letters, records)
       discarded += records.length
     }
   } catch (error) {
@@ -128,25 +123,19 @@ function withProgress(error: unknown, progress: string): unknown {
   return error
 }
 
-function lossOfRights({ caller }: GrantedGroup): ServiceError | null {
-  try {
-    caller.confirm()
-    return null
-  } catch (error) {
-    if (error instanceof ServiceError) return error
-    throw error
-  }
-}
-
-/** Unlocks the letters, so that others need not wait for them. */
-async function giveUp(
+/** Unlocks the letters if the caller's rights have ended, so that others need not wait for them. */
+async function confirmOrGiveBack(
   { services }: QueueContext,
+  caller: ProjectCaller,
   letters: Subscription,
   records: readonly LockedRecord[],
-  failure: ServiceError,
-) {
-  await services.sessionless.giveBack(letters, records)
-  throw failure
+): Promise<void> {
+  try {
+    caller.confirm()
+  } catch (error) {
+    await services.sessionless.giveBack(letters, records)
+    throw error
+  }
 }
 
 /** `skipped` are the offsets of letters that were given back. The caller may add to it. */
@@ -186,13 +175,11 @@ function listedLetters(steps: ReturnType<typeof listLetters>, chosen: (offsets: 
   }
 }
 
-function allLetters({ services: { sessionless } }: QueueContext, letters: Subscription, end: number): Source {
+function allLetters(context: QueueContext, letters: Subscription, end: number): Source {
   return async (maxRecords) => {
-    const limits = { maxRecords, maxPayloadSize: MAX_PAYLOAD_SIZE, lockDurationMs: LOCK_DURATION_MS, waitMs: WAIT_MS }
-    const { errorCode, records } = await sessionless.receive(letters, limits)
-    if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The dead letters cannot be read', errorCode)
+    const records = await lockRecords(context, letters, { maxRecords, waitMs: WAIT_MS })
     const later = records.filter(({ offset }) => offset >= end)
-    await sessionless.giveBack(letters, later)
+    await context.services.sessionless.giveBack(letters, later)
     return later.length === records.length ? null : records.filter(({ offset }) => offset < end)
   }
 }
@@ -209,77 +196,12 @@ function chosenLetters({ services }: QueueContext, letters: Subscription, offset
 }
 
 /** Resolves to the offsets of the letters that are too large for the queue, which are unlocked again. */
-async function move(
-  context: QueueContext,
-  target: GrantedGroup,
-  letters: Subscription,
-  records: readonly LockedRecord[],
-): Promise<number[]> {
-  const { queue, group } = target
-  const topic = topicImage(context, topicOf(queue))
-  const index = choosePartition(context, topic)
-  const steps = bySize(records)
-  const tooLarge: number[] = []
-  for (let step = steps.shift(); step !== undefined; step = steps.shift()) {
-    const failure = lossOfRights(target) ?? (await appendCopies(context, topic.name, index, group.id, step))
-    if (failure === null) await accept(context, letters, step, 'Resent dead letters')
-    else if (failure !== TOO_LARGE) await giveUp(context, letters, [step, ...steps].flat(), failure)
-    else if (step.length > 1) steps.unshift(...step.map((letter) => [letter]))
-    else {
-      await context.services.sessionless.giveBack(letters, step)
-      tooLarge.push(step[0]!.offset)
-    }
+async function move(context: QueueContext, target: GrantedGroup, from: Subscription, records: readonly LockedRecord[]) {
+  const destinationOf = (): Destination => {
+    target.caller.confirm()
+    return { queue: target.queue, groupId: target.group.id, keepsOrigin: false }
   }
-  return tooLarge
-}
-
-/** Resolves to null once the letters are in the queue, with all their headers. */
-async function appendCopies(
-  context: QueueContext,
-  topic: string,
-  index: number,
-  groupId: string,
-  letters: readonly LockedRecord[],
-): Promise<ServiceError | typeof TOO_LARGE | null> {
-  if (contentSizeOf(letters[0]!) > MAX_LETTER_SIZE) return TOO_LARGE
-  const copies = letters.map(({ key, value, headers, encodedHeaders }) => {
-    const mark = textHeader(ONLY_GROUP_HEADER, groupId)
-    return {
-      key,
-      value,
-      headers: [],
-      encodedHeaders: editHeaders(encodedHeaders ?? encodeHeaders(headers), DEAD_LETTER_HEADERS, [mark]),
-    }
-  })
-  const failure = await append(context, topic, index, copies)
-  return failure?.reason === TOO_LARGE ? TOO_LARGE : failure
-}
-
-/** `what` begins the message of a failure. */
-async function accept(
-  { services }: QueueContext,
-  letters: Subscription,
-  records: readonly LockedRecord[],
-  what: string,
-) {
-  const accepted = records.map((record) => ({ ...record, isSuccess: true }))
-  if ((await services.sessionless.acknowledge(letters, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
-    throw kafkaFailure(`${what} cannot be acknowledged`, ErrorCode.COORDINATOR_NOT_AVAILABLE)
-  }
-}
-
-/** Splits records into appends that stay within the size of a batch. */
-function bySize(records: readonly LockedRecord[]): LockedRecord[][] {
-  const steps: LockedRecord[][] = []
-  let size = Number.POSITIVE_INFINITY
-  for (const record of records) {
-    const recordSize = contentSizeOf(record)
-    size += recordSize
-    if (size > MAX_PAYLOAD_SIZE) {
-      steps.push([])
-      size = recordSize
-    }
-    steps.at(-1)!.push(record)
-  }
-  return steps
+  const tooLarge = await transfer(context, { from, destinationOf }, records)
+  await context.services.sessionless.giveBack(from, tooLarge)
+  return tooLarge.map(({ offset }) => offset)
 }

@@ -9,7 +9,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { DELAY_HEADER, ID_HEADER } from '../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
-import { type QueueContext, topicImage } from './context.ts'
+import { type QueueContext, type QueueNode, topicImage } from './context.ts'
 import { isKafkaMode, type Queue, topicOf } from './definition.ts'
 import { MAX_PAYLOAD_SIZE } from './delivery.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
@@ -109,7 +109,7 @@ async function sendPlain({ services }: QueueContext, topic: string, index: numbe
 
 /** For copies of messages, which are never taken for duplicates. */
 export async function append(
-  { services }: QueueContext,
+  { services }: QueueNode,
   topic: string,
   index: number,
   records: readonly MessageRecord[],
@@ -125,7 +125,7 @@ function failureOf({ errorCode, errorMessage, mayBeAppended }: SendResult): Queu
 }
 
 /** The partition whose turn it is, or the next one that has a leader. */
-export function choosePartition({ services }: QueueContext, { partitions }: TopicImage): number {
+export function choosePartition({ services }: QueueNode, { partitions }: TopicImage): number {
   const first = (Math.floor(services.host.clock.monotonic() / STICKY_MS) + services.nodeId) % partitions.length
   for (let step = 0; step < partitions.length; step++) {
     const index = (first + step) % partitions.length

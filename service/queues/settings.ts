@@ -95,6 +95,12 @@ export function settingsOf({ settings, retentionHours }: StoredSettings): QueueS
   return { ...DEFAULT_SETTINGS, ...settings, retentionMs: isExact ? exactMs : retentionHours * HOUR_MS }
 }
 
+/**
+ * Whether the queue's topic takes messages of any allowed size. It goes on doing so when the setting is lowered,
+ * because delayed messages and dead letters of the former size may return.
+ */
+export const hasLargeBatches = ({ settings }: StoredSettings): boolean => settings?.maxMessageSize !== undefined
+
 /** Throws unless every setting is within its range. */
 export function checkSettings(settings: QueueSettings): void {
   const { backoff, allowedSourceIds, attributes } = settings

@@ -10,8 +10,8 @@ export function reconcileOnDemand(services: ServicePort, client: LocalClient): (
   return loadOnDemand(services, {
     kinds: [QUEUES],
     load: async () => {
-      const { Reconciler } = await import('./reconciler.ts')
-      return () => new Reconciler(services, client)
+      const { startBackground } = await import('../background.ts')
+      return () => startBackground(services, client)
     },
     failure: 'queues: the reconciler cannot be loaded',
   }).stop

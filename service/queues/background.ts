@@ -1,0 +1,18 @@
+// What the catalog's leader does for the queues. Any node can lead, also one without a service listener.
+
+import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
+import { QueueAccess } from './access.ts'
+import type { QueueNode } from './context.ts'
+import { Reconciler } from './reconcile/reconciler.ts'
+import { QueueStore } from './store.ts'
+import { Transfers } from './transfer/transfers.ts'
+
+export function startBackground(services: ServicePort, localClient: LocalClient): QueueNode & { stop(): void } {
+  const store = new QueueStore(services)
+  const node = { services, localClient, store, access: new QueueAccess(services, store) }
+  const parts = [new Reconciler(services, localClient), new Transfers(node)]
+  const stop = (): void => {
+    for (const part of parts) part.stop()
+  }
+  return { ...node, stop }
+}

@@ -1,0 +1,125 @@
+// Starts, lists and cancels move tasks. A task moves the messages that one group of a queue has yet to acknowledge,
+// either back to where they became dead letters or to another queue. The catalog's leader runs it (move-run.ts).
+
+import { ABSENT, CatalogUnavailable, catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
+import type { ProjectCaller } from '../../caller.ts'
+import { invalid } from '../../errors.ts'
+import { newUuid } from '../../uuid.ts'
+import { type QueueContext, type QueueNode, topicImage } from '../context.ts'
+import { groupLags } from '../counters.ts'
+import { labelRuleOf, topicOf } from '../definition.ts'
+import { QueueError } from '../errors.ts'
+import { useLabelRule } from '../labels.ts'
+import { extentOf } from '../offsets.ts'
+
+/** Of one queue, the running task included. */
+const MAX_KEPT_TASKS = 10
+/** In messages per second. */
+export const MAX_MOVE_RATE = 100_000
+const MAX_WRITE_ATTEMPTS = 100
+
+export const MOVE_STATUSES = ['running', 'completed', 'cancelled', 'failed'] as const
+
+export interface MoveTask {
+  readonly id: string
+  readonly sourceId: string
+  readonly groupId: string
+  /** null: each message goes back to the group whose dead letter it is. */
+  readonly targetId: string | null
+  /** In messages per second. null: as fast as possible. */
+  readonly rate: number | null
+  /** The task has this user's rights, as they are at each step. */
+  readonly starter: { readonly userId: string; readonly projectId: string; readonly host: string }
+  /** By partition. Later messages stay, or one that fails again would go round for ever. */
+  readonly endOffsets: readonly number[]
+  readonly startedAtMs: number
+  readonly status: (typeof MOVE_STATUSES)[number]
+  /** Stored about once a second, so a crash can leave it too low. */
+  readonly movedCount: number
+  readonly totalCount: number
+  readonly failure: string | null
+}
+
+/** By the id of the source queue. The newest task is the first, and only it can be running. */
+export const MOVE_TASKS = catalogKind<{ readonly tasks: readonly MoveTask[] }>('queue-move-tasks')
+
+export interface MoveRequest extends Pick<MoveTask, 'targetId' | 'rate'> {
+  /** A queue with one group does not need it. */
+  readonly groupId?: string | undefined
+}
+
+export async function startMoveTask(
+  context: QueueContext,
+  caller: ProjectCaller,
+  sourceId: string,
+  { targetId, rate, groupId }: MoveRequest,
+): Promise<MoveTask> {
+  const { services, access } = context
+  const { groups } = await access.queue(caller, 'ConsumeMessages', sourceId)
+  if (groupId === undefined && groups.length !== 1) throw invalid('Name the group whose messages are to be moved.')
+  const ids = { queueId: sourceId, groupId: groupId ?? groups[0]!.id }
+  await access.group(caller, 'ConsumeMessages', ids)
+  const source = await access.group(caller, 'AckMessages', ids)
+  if (source.group.isBroadcast) throw invalid('The messages of a broadcast group cannot be moved.')
+  if (rate !== null && !(rate >= 1 && rate <= MAX_MOVE_RATE)) {
+    throw invalid(`The rate must be from 1 to ${MAX_MOVE_RATE} messages per second.`)
+  }
+  if (targetId === sourceId) throw new QueueError('move-task-target', 'The target must be another queue.')
+  if (targetId !== null) await access.readyQueue(caller, 'ProduceMessages', targetId)
+  await useLabelRule(context, source, source.group.labelRule ?? labelRuleOf([], 'or'))
+  const extent = await extentOf(context, topicImage(context, topicOf(source.queue)))
+  const lags = await groupLags(context, source, extent)
+  const task: MoveTask = {
+    id: newUuid(services.host.random),
+    sourceId,
+    groupId: ids.groupId,
+    targetId,
+    rate,
+    starter: { userId: caller.user.id, projectId: caller.project.id, host: caller.clientHost },
+    endOffsets: extent.ends,
+    startedAtMs: Math.floor(services.host.clock.now()),
+    status: 'running',
+    movedCount: 0,
+    totalCount: lags.reduce((sum, lag) => sum + lag, 0),
+    failure: null,
+  }
+  await changeMoveTasks(context, sourceId, (tasks) => {
+    caller.confirm()
+    if (tasks[0]?.status === 'running') throw new QueueError('move-task-running')
+    return [task, ...tasks].slice(0, MAX_KEPT_TASKS)
+  })
+  return task
+}
+
+/** Newest first. */
+export async function listMoveTasks({ services, access }: QueueContext, caller: ProjectCaller, sourceId: string) {
+  await services.catalog.sync()
+  await access.queue(caller, 'GetGroups', sourceId)
+  return services.catalog.get(MOVE_TASKS, sourceId)?.value.tasks ?? []
+}
+
+/** What has been moved stays moved, and the step that is in flight may still end. */
+export async function cancelMoveTask(context: QueueContext, caller: ProjectCaller, sourceId: string, taskId: string) {
+  await context.access.queue(caller, 'AckMessages', sourceId)
+  const [cancelled] = await changeMoveTasks(context, sourceId, ([task, ...older]) => {
+    caller.confirm()
+    if (task?.id !== taskId || task.status !== 'running') throw new QueueError('unknown-move-task')
+    return [{ ...task, status: 'cancelled' }, ...older]
+  })
+  return cancelled!
+}
+
+/** `change` runs again after a conflict. */
+export async function changeMoveTasks(
+  { services: { catalog } }: QueueNode,
+  sourceId: string,
+  change: (tasks: readonly MoveTask[]) => readonly MoveTask[],
+): Promise<readonly MoveTask[]> {
+  await catalog.sync()
+  for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
+    const entry = catalog.get(MOVE_TASKS, sourceId)
+    const tasks = change(entry?.value.tasks ?? [])
+    if (await catalog.write([put(MOVE_TASKS, sourceId, { tasks }, entry?.revision ?? ABSENT)])) return tasks
+  }
+  throw new CatalogUnavailable("the queue's move tasks are being changed by too many requests at once")
+}

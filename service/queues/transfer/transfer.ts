@@ -1,0 +1,118 @@
+// Moves locked records into a queue. A record is appended there and only then acknowledged, so a crash in between
+// repeats it and never loses it. Resends, move tasks and dead letter queues all move records this way.
+
+import { type LockedRecord, OUTCOME, type Subscription } from '../../../broker/delivery/sessionless/calls.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { contentSizeOf, editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
+import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { type QueueNode, topicImage } from '../context.ts'
+import { type Queue, topicOf } from '../definition.ts'
+import { kafkaFailure } from '../errors.ts'
+import { textHeader } from '../message-format.ts'
+import { append, choosePartition } from '../send.ts'
+
+export const MAX_RECORDS_PER_STEP = 500
+/** Records of this size together fit into one batch of any queue. */
+const MAX_STEP_SIZE = 512 * 1024
+/** Leaves room for other sends in the 32 MiB that the broker's producer holds. */
+const MAX_RECORD_SIZE = 24 * 1024 * 1024
+/** Longer than an append can take, so that nobody else gets a record that is being appended. */
+export const LOCK_DURATION_MS = 60_000
+const STEPS_PER_SECOND = 10
+
+export interface Destination {
+  readonly queue: Queue
+  /** The only group that gets the records. null: all groups do. */
+  readonly groupId: string | null
+  /** Whether the records keep the headers that say where they became dead letters, and why. */
+  readonly keepsOrigin: boolean
+}
+
+export interface Transfer {
+  readonly from: Subscription
+  /** Is called before each append, and throws if the record may not be moved. */
+  readonly destinationOf: (record: LockedRecord) => Destination
+  readonly onMoved?: (count: number) => void
+}
+
+/** `rate` is in records per second. */
+export const stepSizeAt = (rate: number): number => Math.min(MAX_RECORDS_PER_STEP, Math.ceil(rate / STEPS_PER_SECOND))
+
+export async function lockRecords(
+  { services }: QueueNode,
+  from: Subscription,
+  poll: { readonly maxRecords: number; readonly waitMs: number; readonly signal?: AbortSignal },
+): Promise<LockedRecord[]> {
+  const options = { ...poll, maxPayloadSize: MAX_STEP_SIZE, lockDurationMs: LOCK_DURATION_MS }
+  const { errorCode, records } = await services.sessionless.receive(from, options)
+  if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The messages cannot be read', errorCode)
+  return records
+}
+
+/**
+ * Resolves to the records that are too large for their destination, which are still locked. After a failure all records
+ * that were not moved are unlocked, so that others need not wait for them.
+ */
+export async function transfer(node: QueueNode, how: Transfer, records: readonly LockedRecord[]) {
+  const left = [...records]
+  const tooLarge: LockedRecord[] = []
+  let maxCount = left.length
+  try {
+    while (left.length > 0) {
+      const destination = how.destinationOf(left[0]!)
+      const count = Math.min(maxCount, countForOneAppend(how, destination, left))
+      if (await appendCopies(node, how.from, destination, left.slice(0, count))) {
+        await accept(node, how.from, left.splice(0, count))
+        how.onMoved?.(count)
+      } else if (count > 1) maxCount = 1
+      else tooLarge.push(...left.splice(0, 1))
+    }
+  } catch (error) {
+    await node.services.sessionless.giveBack(how.from, [...tooLarge, ...left])
+    throw error
+  }
+  return tooLarge
+}
+
+export async function accept({ services }: QueueNode, from: Subscription, records: readonly LockedRecord[]) {
+  const accepted = records.map((record) => ({ ...record, isSuccess: true }))
+  if ((await services.sessionless.acknowledge(from, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
+    throw kafkaFailure('The messages cannot be acknowledged', ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  }
+}
+
+/** The number of leading records that have this destination and fit into one batch; at least one. */
+function countForOneAppend(how: Transfer, { queue, groupId }: Destination, records: readonly LockedRecord[]): number {
+  let size = 0
+  const end = records.findIndex((record, at) => {
+    size += contentSizeOf(record)
+    if (at === 0) return false
+    if (size > MAX_STEP_SIZE) return true
+    const other = how.destinationOf(record)
+    return other.queue.id !== queue.id || other.groupId !== groupId
+  })
+  return end < 0 ? records.length : end
+}
+
+/** Resolves to true once the records are in the queue with all their headers, and to false if they are too large. */
+async function appendCopies(node: QueueNode, from: Subscription, to: Destination, records: readonly LockedRecord[]) {
+  if (contentSizeOf(records[0]!) > MAX_RECORD_SIZE) return false
+  const { encryption, metadata } = node.services
+  const topic = topicImage(node, topicOf(to.queue))
+  const index = choosePartition(node, topic)
+  const isOwnLetter = to.queue.groups.some(({ deadLetters }) => deadLetters === from.groupId)
+  if (!isOwnLetter) await encryption.inherit(metadata.image.topics.byId(from.topicId)?.name ?? '', topic.name, index)
+  const marks = to.groupId === null ? [] : [textHeader(ONLY_GROUP_HEADER, to.groupId)]
+  const copies = records.map(({ key, value, headers, encodedHeaders }) => {
+    const all = encodedHeaders ?? encodeHeaders(headers)
+    return {
+      key,
+      value,
+      headers: [],
+      encodedHeaders: editHeaders(all, to.keepsOrigin ? [] : DEAD_LETTER_HEADERS, marks),
+    }
+  })
+  const failure = await append(node, topic.name, index, copies)
+  if (failure !== null && failure.reason !== 'too-large') throw failure
+  return failure === null
+}
