@@ -1,6 +1,7 @@
 // Rights on queues are checked wherever a queue is shown, and again after each wait of a call.
 
 import t from 'tap'
+import { ABSENT, CatalogUnavailable, type Change, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { QUEUES } from '../../../service/queues/definition.ts'
 import { MAX_DELETED_QUEUES } from '../../../service/queues/store.ts'
 import { holdNext } from '../hold-next.ts'
@@ -197,12 +198,16 @@ await t.test('deleted queues that Kafka consumers keep alive are bounded', async
   const { catalog } = nodes.services(1)
   const { id } = await cluster.createQueue({})
   const { value } = catalog.get(QUEUES, id)!
-  const list = catalog.list.bind(catalog)
-  const deleted = { key: 'none', revision: 0, value: { ...value, isDeleted: true } }
-  Reflect.set(catalog, 'list', (kind: typeof QUEUES) =>
-    kind === QUEUES ? [...list(kind), ...Array(MAX_DELETED_QUEUES).fill(deleted)] : list(kind),
-  )
+  const ids = Array.from({ length: MAX_DELETED_QUEUES }, (_, at) => `deleted-${at}`)
+  // The reconciler cannot remove the entries, as if their groups had members.
+  const write = catalog.write.bind(catalog)
+  Reflect.set(catalog, 'write', async (changes: Change[]) => {
+    if (changes.some(({ action }) => action === 'remove')) throw new CatalogUnavailable('held back')
+    return await write(changes)
+  })
+  await cluster.complete(write(ids.map((id) => put(QUEUES, id, { ...value, id, groups: [], isDeleted: true }, ABSENT))))
   t.strictSame(failure(await cluster.call('POST', '/queues', { name: 'more' })), [400, 10240020])
-  Reflect.deleteProperty(catalog, 'list')
+  Reflect.deleteProperty(catalog, 'write')
+  await simulation.runUntil(() => ids.every((id) => catalog.get(QUEUES, id) === undefined), 60_000)
   t.equal((await cluster.call('POST', '/queues', { name: 'more' })).status, 201)
 })
