@@ -32,10 +32,42 @@ export function isRecordState(state: number): state is RecordState {
   return state >= AVAILABLE && state <= ARCHIVED
 }
 
+/** The longest lock that a consumer without a session may ask for, at a time. */
+export const MAX_LOCK_DURATION_MS = 12 * 60 * 60 * 1000
+
+/** Milena's own: what a queue group keeps of the last delivery of records that are not completed. */
+export interface Attempt {
+  /** Grows with each write of these offsets. */
+  readonly revision: number
+  /** The member that may acknowledge the records; empty once it has. */
+  readonly holderId: string
+  /** When the holder's lock ends or, without a holder, the retry is due. On the wall clock; 0: the records are free. */
+  readonly untilMs: number
+  readonly firstDeliveredAtMs: number
+  /** Of the failure that makes the records dead letters. */
+  readonly reason: string
+}
+
 /** A stretch of offsets in one state, as it is kept in `__share_group_state`. */
 export interface StateBatch {
   readonly firstOffset: number
   readonly lastOffset: number
   readonly deliveryState: number
   readonly deliveryCount: number
+  readonly attempt?: Attempt
+}
+
+/** Whether `next` begins where `batch` ends, and says the same of its offsets. */
+export function continues(batch: StateBatch, next: StateBatch): boolean {
+  const [one, other] = [batch.attempt, next.attempt]
+  return (
+    batch.lastOffset === next.firstOffset - 1 &&
+    batch.deliveryState === next.deliveryState &&
+    batch.deliveryCount === next.deliveryCount &&
+    one?.revision === other?.revision &&
+    one?.holderId === other?.holderId &&
+    one?.untilMs === other?.untilMs &&
+    one?.firstDeliveredAtMs === other?.firstDeliveredAtMs &&
+    one?.reason === other?.reason
+  )
 }

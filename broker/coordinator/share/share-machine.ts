@@ -1,6 +1,6 @@
 // The state machine of one partition of `__share_group_state`: the delivery state of share partitions, by group, topic
 // and partition. A snapshot now and then, updates between them; a snapshot without value deletes. Source:
-// ShareCoordinatorShard.
+// ShareCoordinatorShard. state-records.ts writes these records.
 
 import type { Host } from '../../../host/host.ts'
 import { type ShareRecordInput, shareRecords } from '../../../protocol/messages/share-state/share-records.ts'
@@ -8,7 +8,9 @@ import { Reader } from '../../../protocol/reader.ts'
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
 import type { Outcome, RecordFormat, StateMachine } from '../runtime/state-machine.ts'
-import { combine, hasOffsets, type ShareState, type StateBatch, UNKNOWN_EPOCH } from './share-state.ts'
+import { combine, combineInPlace, type ShareState, truncated, UNKNOWN_EPOCH } from './share-state.ts'
+import { toBatch } from './state-batch-format.ts'
+import { deletionRecord, endsSnapshot, nextSnapshot, partedSnapshotEnd, snapshotRecords } from './state-records.ts'
 
 export type ShareOutcome = Outcome<ShareRecordInput>
 
@@ -43,6 +45,8 @@ function keyText({ groupId, topicId, partition }: ShareKey): string {
 const COLD_TIMER = 'cold'
 /** Log records per state. A shorter log is not worth new snapshots. */
 const FEW_RECORDS = 2
+/** Fewer than a part of a snapshot holds, except with long reasons. */
+const BATCHES_PER_RECORD = 500
 
 export class ShareMachine implements StateMachine<ShareRecordInput> {
   readonly host: Host
@@ -89,6 +93,11 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     }
     const before = this.states.get(text)?.state
     if (before === undefined) this.#noteUse(key)
+    const startOffset = Number(value.startOffset)
+    const batches = value.stateBatches.map(toBatch)
+    const endOffset = partedSnapshotEnd(value)
+    // A crash can cut off the other parts, so the earlier state stays in force, and needed, until the last of them.
+    const earlier = endOffset === null || before === undefined ? null : (truncated(before, endOffset) ?? before)
     this.states.set(text, {
       key: { groupId: key.groupId, topicId: key.topicId, partition: key.partition },
       state: {
@@ -96,13 +105,14 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
         stateEpoch: Math.max(value.stateEpoch, before?.stateEpoch ?? 0),
         leaderEpoch: Math.max(value.leaderEpoch, before?.leaderEpoch ?? 0),
         offsetsEpoch: value.offsetsEpoch ?? UNKNOWN_EPOCH,
-        startOffset: Number(value.startOffset),
+        startOffset,
         deliveryCompleteCount: value.deliveryCompleteCount ?? -1,
         createTimestamp: Number(value.createTimestamp),
         writeTimestamp: Number(value.writeTimestamp),
-        batches: value.stateBatches.map(toBatch),
+        batches: earlier === null ? batches : combine(earlier.batches, batches, startOffset),
         updateCount: 0,
-        snapshotOffset: offset,
+        snapshotOffset: earlier?.snapshotOffset ?? offset,
+        openSnapshotOffset: offset,
       },
     })
   }
@@ -116,8 +126,9 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     if (value.leaderEpoch !== -1) state.leaderEpoch = Math.max(state.leaderEpoch, value.leaderEpoch)
     state.offsetsEpoch = state.leaderEpoch
     state.deliveryCompleteCount = value.deliveryCompleteCount ?? -1
-    state.batches = combine(state.batches, value.stateBatches.map(toBatch), state.startOffset)
+    state.batches = combineInPlace(state.batches, value.stateBatches.map(toBatch), state.startOffset)
     state.updateCount++
+    if (endsSnapshot(value)) state.snapshotOffset = state.openSnapshotOffset ?? state.snapshotOffset
     this.#noteUse(key)
   }
 
@@ -159,68 +170,14 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
   /** Without new snapshots, an idle state would prevent pruning the records of all the others. */
   #coldSnapshots(): ShareRecordInput[] {
     const recordCount = this.#endOffset - (this.firstNeededOffset() ?? this.#endOffset)
-    if (recordCount <= FEW_RECORDS * this.states.size) return []
+    let neededCount = 0
+    for (const { state } of this.states.values())
+      neededCount += 1 + Math.floor(state.batches.length / BATCHES_PER_RECORD)
+    if (recordCount <= FEW_RECORDS * neededCount) return []
     const now = this.host.clock.now()
     const cold = [...this.states.values()].filter(
       ({ state }) => now - state.writeTimestamp >= this.config.coldSnapshotIntervalMs,
     )
-    return cold.map(({ key, state }) => snapshotRecord(key, nextSnapshot(state, now)))
+    return cold.flatMap(({ key, state }) => snapshotRecords(key, nextSnapshot(state, now)))
   }
-}
-
-export function nextSnapshot(state: ShareState, now: number): ShareState {
-  return { ...state, snapshotEpoch: state.snapshotEpoch + 1, writeTimestamp: now }
-}
-
-export function snapshotRecord(key: ShareKey, state: ShareState): ShareRecordInput {
-  return {
-    type: 'ShareSnapshot',
-    version: 0,
-    key,
-    value: {
-      snapshotEpoch: state.snapshotEpoch,
-      stateEpoch: state.stateEpoch,
-      leaderEpoch: state.leaderEpoch,
-      startOffset: BigInt(state.startOffset),
-      createTimestamp: BigInt(state.createTimestamp),
-      writeTimestamp: BigInt(state.writeTimestamp),
-      stateBatches: state.batches.map(fromBatch),
-      offsetsEpoch: hasOffsets(state) ? state.offsetsEpoch : UNKNOWN_EPOCH,
-      deliveryCompleteCount: state.deliveryCompleteCount,
-    },
-  }
-}
-
-export function updateRecord(key: ShareKey, state: ShareState, batches: readonly StateBatch[]): ShareRecordInput {
-  return {
-    type: 'ShareUpdate',
-    version: 0,
-    key,
-    value: {
-      snapshotEpoch: state.snapshotEpoch,
-      leaderEpoch: state.leaderEpoch,
-      startOffset: BigInt(state.startOffset),
-      stateBatches: batches.map(fromBatch),
-      deliveryCompleteCount: state.deliveryCompleteCount,
-    },
-  }
-}
-
-export function deletionRecord(key: ShareKey): ShareRecordInput {
-  return { type: 'ShareSnapshot', key, value: null }
-}
-
-interface WireBatch {
-  readonly firstOffset: bigint | number
-  readonly lastOffset: bigint | number
-  readonly deliveryState: number
-  readonly deliveryCount: number
-}
-
-export function toBatch({ firstOffset, lastOffset, deliveryState, deliveryCount }: WireBatch): StateBatch {
-  return { firstOffset: Number(firstOffset), lastOffset: Number(lastOffset), deliveryState, deliveryCount }
-}
-
-export function fromBatch({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch) {
-  return { firstOffset: BigInt(firstOffset), lastOffset: BigInt(lastOffset), deliveryState, deliveryCount }
 }

@@ -9,7 +9,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import type { KeyedTopic, PeerRouter, RoutedCall } from '../../network/peers/router.ts'
 import { groupCoordinatorEpoch, senderFields } from './sender-epoch.ts'
 import { coordinatorKey, type ShareCoordinator, stateError } from './share-coordinator.ts'
-import { fromBatch, type ShareKey, toBatch } from './share-machine.ts'
+import type { ShareKey } from './share-machine.ts'
 import {
   type ReadResponse,
   readFailed,
@@ -18,6 +18,7 @@ import {
   type SummaryResponse,
   summaryFailed,
 } from './share-state-events.ts'
+import { fromBatch, toBatch } from './state-batch-format.ts'
 
 export interface ShareStateClientOptions {
   readonly host: Host

@@ -2,20 +2,14 @@
 // of Kafka's ShareCoordinatorShard; a state has to be initialised before anything else.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from '../../../protocol/subscribers.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import type { EpochChange } from './partition-epochs.ts'
-import {
-  deletionRecord,
-  nextSnapshot,
-  type ShareKey,
-  type ShareMachine,
-  type ShareOutcome,
-  snapshotRecord,
-  updateRecord,
-} from './share-machine.ts'
-import { combine, hasOffsets, type ShareState, type StateBatch, truncated, UNKNOWN_EPOCH } from './share-state.ts'
+import type { ShareKey, ShareMachine, ShareOutcome } from './share-machine.ts'
+import { combine, hasOffsets, type ShareState, truncated, UNKNOWN_EPOCH } from './share-state.ts'
+import { deletionRecord, nextSnapshot, snapshotRecords, updateRecords } from './state-records.ts'
 
 export interface StateResponse {
   readonly errorCode: number
@@ -52,6 +46,8 @@ export interface InitialState {
 /** Whether the topic still has the partition. */
 export type PartitionCheck = (topicId: string, partition: number) => boolean
 
+/** A larger state gets a snapshot only after as many updates as it has batches, which keeps an update's cost even. */
+const LARGE_STATE_BATCHES = 4000
 const UNINITIALISED = -1
 const DONE: StateResponse = { errorCode: ErrorCode.NONE, errorMessage: null }
 const UNKNOWN_PARTITION = failed(
@@ -124,7 +120,7 @@ export function initializeState(
     updateCount: 0,
     snapshotOffset: -1,
   }
-  return write(reply, [snapshotRecord(key, made), ...machine.subscribersOf(key).map(deletionRecord)], DONE)
+  return write(reply, [...snapshotRecords(key, made), ...machine.subscribersOf(key).map(deletionRecord)], DONE)
 }
 
 /** A new subscriber begins with a copy of its group's state. */
@@ -151,10 +147,10 @@ export function changeEpoch(
   if (state === undefined || outdatedEpoch(machine, key, toEpoch) !== fromEpoch) return refuse(reply, DONE)
   const next = { ...state, leaderEpoch: toEpoch, offsetsEpoch: toEpoch }
   const kept = truncated(next, endOffset)
-  if (kept === null) return write(reply, [changeRecord(machine, key, state, next, [])], DONE)
+  if (kept === null) return writeParts(reply, changeRecords(machine, key, state, next, []), DONE)
   const fields = { group: key.groupId, topicId: key.topicId, partition: key.partition, endOffset }
   machine.host.logger.warn("share: a group's position is set back, because the log has lost records", fields)
-  return write(reply, [snapshotRecord(key, nextSnapshot(kept, machine.host.clock.now()))], DONE)
+  return writeParts(reply, snapshotRecords(key, nextSnapshot(kept, machine.host.clock.now())), DONE)
 }
 
 /** Notes the leader's epoch when it is a new one. */
@@ -182,15 +178,16 @@ export function readState(
               : null
   if (fault !== null || state === undefined) return refuse(reply, readFailed(fault ?? UNINITIALISED_READ))
   const { stateEpoch, startOffset, batches } = state
-  const response = { ...DONE, stateEpoch, startOffset, batches }
+  // The batches are copied, because later updates change them in place.
+  const response = { ...DONE, stateEpoch, startOffset, batches: [...batches] }
   if (isNewSubscriber) {
     if (machine.subscribersOf(groupKey).length >= MAX_SUBSCRIBERS)
       return refuse(reply, readFailed(TOO_MANY_SUBSCRIBERS))
     const copy = nextSnapshot({ ...state, leaderEpoch, offsetsEpoch: leaderEpoch }, machine.host.clock.now())
-    return write(reply, [snapshotRecord(key, copy)], response)
+    return writeParts(reply, snapshotRecords(key, copy), response)
   }
   if (state.leaderEpoch === leaderEpoch) return refuse(reply, response)
-  return write(reply, [changeRecord(machine, key, state, { ...state, leaderEpoch }, [])], response)
+  return writeParts(reply, changeRecords(machine, key, state, { ...state, leaderEpoch }, []), response)
 }
 
 export function writeState(
@@ -211,7 +208,7 @@ export function writeState(
         ? state.deliveryCompleteCount
         : asked.deliveryCompleteCount
   const next = { ...state, startOffset, deliveryCompleteCount }
-  return write(reply, [changeRecord(machine, key, state, next, asked.batches)], DONE)
+  return writeParts(reply, changeRecords(machine, key, state, next, asked.batches), DONE)
 }
 
 function writeFault(
@@ -265,18 +262,19 @@ export function deleteStates(machine: ShareMachine, isGone: (key: ShareKey) => b
 }
 
 /** Usually an update record; periodically a full snapshot. */
-function changeRecord(
+function changeRecords(
   machine: ShareMachine,
   key: ShareKey,
   state: ShareState,
   next: ShareState,
   batches: readonly StateBatch[],
 ) {
-  if (state.updateCount < machine.config.updatesPerSnapshot) {
-    return updateRecord(key, next, combine([], batches, next.startOffset))
+  const { length } = state.batches
+  if (state.updateCount < Math.max(machine.config.updatesPerSnapshot, length > LARGE_STATE_BATCHES ? length : 0)) {
+    return updateRecords(key, next, combine([], batches, next.startOffset))
   }
   const whole = { ...next, offsetsEpoch: next.leaderEpoch, batches: combine(state.batches, batches, next.startOffset) }
-  return snapshotRecord(key, nextSnapshot(whole, machine.host.clock.now()))
+  return snapshotRecords(key, nextSnapshot(whole, machine.host.clock.now()))
 }
 
 function refuse<T>(reply: Reply<T>, response: T): ShareOutcome {
@@ -286,4 +284,9 @@ function refuse<T>(reply: Reply<T>, response: T): ShareOutcome {
 
 function write<T>(reply: Reply<T>, records: ShareOutcome['records'], response: T): ShareOutcome {
   return { records, applied: () => reply.send(response), refused: (errorCode) => reply.sendError(errorCode) }
+}
+
+/** For the parts of one snapshot or update, which need not be atomic. */
+function writeParts<T>(reply: Reply<T>, records: ShareOutcome['records'], response: T): ShareOutcome {
+  return { ...write(reply, records, response), inPieces: records.length > 1 }
 }

@@ -2,17 +2,14 @@
 // below `startOffset` are done with, what no batch covers was not acknowledged. Source: ShareGroupOffset,
 // PersisterStateBatchCombiner.
 
+import { AVAILABLE, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
+
 export const UNKNOWN_EPOCH = -1
 /** The delivery states ACKNOWLEDGED and ARCHIVED. */
 const COMPLETED: ReadonlySet<number> = new Set([2, 4])
 
-/** Fields as in ShareSnapshotValue. */
-export interface StateBatch {
-  readonly firstOffset: number
-  readonly lastOffset: number
-  readonly deliveryState: number
-  readonly deliveryCount: number
-}
+/** Merging one batch in place shifts the array, so for more batches than this a copy is cheaper. */
+const MAX_MERGED_IN_PLACE = 32
 
 export interface ShareState {
   snapshotEpoch: number
@@ -35,6 +32,8 @@ export interface ShareState {
   updateCount: number
   /** The log offset of the last snapshot. This state needs no earlier record. */
   snapshotOffset: number
+  /** The log offset of a later snapshot whose last part has not been replayed. */
+  openSnapshotOffset?: number
 }
 
 export function hasOffsets({ startOffset, batches }: ShareState): boolean {
@@ -71,6 +70,27 @@ export function combine(
   const begin = firstEndingFrom(kept, firstOffset - 1)
   const end = firstEndingFrom(kept, lastOffset + 1) + 1
   return kept.slice(0, begin).concat(merged(kept.slice(begin, end).concat(incoming)), kept.slice(end))
+}
+
+/** As `combine`, but may change and return `batches`. A small change then does not copy a large state. */
+export function combineInPlace(batches: StateBatch[], added: readonly StateBatch[], startOffset: number): StateBatch[] {
+  if (added.length > MAX_MERGED_IN_PLACE || batches.length <= MAX_MERGED_IN_PLACE) {
+    return combine(batches, added, startOffset)
+  }
+  batches.splice(0, firstEndingFrom(batches, startOffset))
+  if (batches[0] !== undefined && batches[0].firstOffset < startOffset) {
+    batches[0] = { ...batches[0], firstOffset: startOffset }
+  }
+  const incoming = fromStart(added, startOffset)
+  for (const [index, batch] of incoming.entries()) {
+    const begin = firstEndingFrom(batches, batch.firstOffset - 1)
+    const end = firstEndingFrom(batches, batch.lastOffset + 1) + 1
+    if (end - begin > MAX_MERGED_IN_PLACE) return combine(batches, incoming.slice(index), startOffset)
+    const touched = batches.slice(begin, end)
+    place(touched, batch)
+    batches.splice(begin, end - begin, ...joined(touched))
+  }
+  return batches
 }
 
 /** The index of the first batch that ends at `offset` or later. */
@@ -125,6 +145,9 @@ function place(list: StateBatch[], batch: StateBatch): void {
 }
 
 function isFurther(one: StateBatch, other: StateBatch): boolean {
+  // A renewal leaves the delivery count as it is, and a delivery that is given back lowers it.
+  const areAvailable = one.deliveryState === AVAILABLE && other.deliveryState === AVAILABLE
+  if (areAvailable && one.attempt && other.attempt) return one.attempt.revision > other.attempt.revision
   if (one.deliveryCount !== other.deliveryCount) return one.deliveryCount > other.deliveryCount
   return one.deliveryState > other.deliveryState
 }
@@ -133,11 +156,8 @@ function joined(list: readonly StateBatch[]): StateBatch[] {
   const result: StateBatch[] = []
   for (const batch of list) {
     const last = result[result.length - 1]
-    const isSame =
-      last?.lastOffset === batch.firstOffset - 1 &&
-      last.deliveryState === batch.deliveryState &&
-      last.deliveryCount === batch.deliveryCount
-    if (isSame) result[result.length - 1] = { ...last, lastOffset: batch.lastOffset }
+    if (last !== undefined && continues(last, batch))
+      result[result.length - 1] = { ...last, lastOffset: batch.lastOffset }
     else result.push(batch)
   }
   return result

@@ -6,8 +6,8 @@
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isSenderDeposed } from '../../../coordinator/share/sender-epoch.ts'
-import { fromBatch, toBatch } from '../../../coordinator/share/share-machine.ts'
 import { DEPOSED } from '../../../coordinator/share/share-state-client.ts'
+import { fromBatch, toBatch } from '../../../coordinator/share/state-batch-format.ts'
 import { handler } from '../handler.ts'
 
 interface Topic<P> {
