@@ -1,7 +1,8 @@
 // Kafka's group configs (KIP-848, KIP-932, KIP-1071), each with the server property that stands in when a group has no
 // value of its own. A row with `doc` acts in Milena.
 
-import { boolean, int, list, long, offsetReset, splitList, string } from './config-row.ts'
+import { MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
+import { boolean, double, int, list, long, offsetReset, splitList, string } from './config-row.ts'
 
 const MAX_LABELS = 3
 const MAX_ANNOTATIONS_LENGTH = 8192
@@ -60,6 +61,18 @@ export const groupConfigs = {
     values: ['and', 'or'],
     doc: 'Whether a record needs all of `milena.labels` or any of them.',
   }),
+  'milena.retry.delay.ms': int(0, {
+    min: 0,
+    max: MAX_DELAY_MS,
+    doc: 'How long a record waits after its first failed delivery. With 0 there is no back-off.',
+  }),
+  'milena.retry.factor': double(2, { min: 1, max: 100, doc: 'Multiplies the retry delay with each further delivery.' }),
+  'milena.retry.jitter': double(0, {
+    min: 0,
+    max: 1,
+    doc: 'The share of a retry delay that may be taken off at random.',
+  }),
+  'milena.retry.max.delay.ms': int(MAX_DELAY_MS, { min: 0, max: MAX_DELAY_MS, doc: 'The longest retry delay.' }),
   'share.assignment.interval.ms': int(1000, {
     server: 'group.share.assignment.interval.ms',
     min: 0,

@@ -12,6 +12,7 @@ import { SourceRecords, walkReadable } from '../share/source-records.ts'
 import type { Acquired, AcquireRequest, ClaimRequest, LockedRecord } from './calls.ts'
 import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
+import { saveDeliveries } from './save-deliveries.ts'
 
 const METADATA_TIMEOUT_MS = 2000
 /** The bytes of batches that one call reads. */
@@ -42,15 +43,23 @@ export async function acquire(context: LeaderContext, request: AcquireRequest): 
   const fetch = new ShareFetch(targets, limits, replicas.deadlines, responseMemory, now, resolve)
   fetch.start()
   await isFetched
-  const records: LockedRecord[] = []
+  const copies = shares.map((): LockedRecord[] => [])
   try {
     for (const [at, share] of shares.entries()) {
-      if (typeof share !== 'number') copyAcquired(share, targets[at]!, lock, records)
+      if (typeof share !== 'number') copyAcquired(share, targets[at]!, lock, copies[at]!)
     }
   } finally {
     for (const target of targets) releaseAll(target.records)
     fetch.release()
   }
+  const saves = shares.map(async (share, at) => {
+    if (typeof share === 'number') return []
+    const errorCode = await saveDeliveries(host.timers, share, copies[at]!, lockDurationMs)
+    if (errorCode === ErrorCode.NONE) return copies[at]!
+    targets[at]!.errorCode = errorCode
+    return []
+  })
+  const records = (await Promise.all(saves)).flat()
   if (records.length === 0) {
     for (const [at, share] of shares.entries()) {
       // Records that cannot be read would be announced at once, again and again. The caller retries after a pause.
@@ -85,7 +94,7 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
     const deliveryCount = records.claim(record.offset, ask)
     return deliveryCount === 0 ? [] : locked(share, record, lock, deliveryCount)
   })
-  share.watchLocks(lockDurationMs)
+  share.watchLocks()
   return { errorCode: ErrorCode.NONE, records: claimed }
 }
 
@@ -118,6 +127,7 @@ function locked(share: SharePartition, record: LogRecord & Headers, lock: Lock, 
     headers: [...record.headers],
     encodedHeaders: record.encodedHeaders ?? null,
     isTruncated: false,
+    firstDeliveredAtMs: share.records?.runFrom(record.offset)?.firstDeliveredAtMs ?? 0,
     ...lock,
     partition: share.key.partition,
     stateEpoch,

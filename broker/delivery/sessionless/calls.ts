@@ -31,6 +31,8 @@ const lockedRecord = {
   encodedHeaders: bytes({ tag: 0, nullable: true, default: null }),
   /** `value` is only the beginning of the record's. Set by ReceiveRecords alone. */
   isTruncated: bool({ tag: 1 }),
+  /** On the wall clock. 0 unless the group is a queue group and its leader keeps this time. */
+  firstDeliveredAtMs: float64({ tag: 2 }),
 }
 
 const acquired = { errorCode: int16(), records: array(lockedRecord) }
@@ -84,8 +86,33 @@ const settleRequest = {
   /** If the first entry is invalid, no entry is applied. */
   needsValidFirst: bool(),
 }
-export type SettleRequest = Body<typeof settleRequest>
+/** The call of release 898b9a1e, which lacks ChangeLocks. */
 export const SettleRecords = privateCall('SettleRecords', V0, settleRequest, { outcomes: array(int8()) })
+
+export const NOT_GIVEN = -1
+
+export interface Settlement extends MessageLock {
+  readonly isSuccess: boolean
+  /** With `isSuccess`: the record is not acknowledged, and its lock ends this long from now. */
+  readonly renewalMs?: number | undefined
+  /** For a failure in a queue group; it replaces the group's back-off. */
+  readonly delayMs?: number | undefined
+  readonly reason?: string | undefined
+}
+
+/** The fields are those of a Settlement, with NOT_GIVEN for a duration that is left out. */
+const lockChange = { ...lock, isSuccess: bool(), renewalMs: int32(), delayMs: int32(), reason: string() }
+export type LockChange = Body<typeof lockChange>
+
+const changeRequest = {
+  ...settleRequest,
+  entries: array(lockChange),
+  /** No entry stops the ones after it. */
+  isIndependent: bool(),
+}
+export type ChangeRequest = Body<typeof changeRequest>
+/** A renewal that was applied has the outcome CONFIRMED. */
+export const ChangeLocks = privateCall('ChangeLocks', V0, changeRequest, { outcomes: array(int8()) })
 
 const inFlight = {
   errorCode: int16(),
@@ -101,10 +128,24 @@ const inFlight = {
     memberId: string(),
     /** 0 unless the run is acquired. */
     expiresAtMs: float64(),
+    /** 0 unless the run is available and waits for its retry. */
+    dueAtMs: float64({ tag: 0 }),
   }),
 }
 export type InFlight = Body<typeof inFlight>
 export const DescribeInFlight = privateCall('DescribeInFlight', V0, { ...subscription, partition: int32() }, inFlight)
+
+const counts = {
+  errorCode: int16(),
+  /** Includes the records that were never delivered, also those that the group will skip. */
+  available: float64(),
+  /** Includes the records that are being acknowledged, or becoming dead letters. */
+  locked: float64(),
+  /** For their retry. */
+  waiting: float64(),
+}
+export type InFlightCounts = Body<typeof counts>
+export const CountInFlight = privateCall('CountInFlight', V0, { ...subscription, partition: int32() }, counts)
 
 /** The subscribers of a broadcast group whose state a broker has in memory. Only those can hold locks there. */
 export const ListSubscribers = privateCall('ListSubscribers', V0, { groupId: string() }, { ids: array(string()) })

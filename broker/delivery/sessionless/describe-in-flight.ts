@@ -2,7 +2,8 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACQUIRED } from '../../../protocol/share-record-state.ts'
-import type { InFlight, Subscription } from './calls.ts'
+import { UNREADABLE } from '../share/share-partition.ts'
+import type { InFlight, InFlightCounts, Subscription } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 export function inFlightError(errorCode: number): InFlight {
@@ -17,9 +18,28 @@ export async function describeInFlight(context: LeaderContext, of: Subscription,
   share.followLogStart()
   const { clock } = context.host
   const toWallClock = clock.now() - clock.monotonic()
-  const runs = records.runs.map(({ first, last, state, deliveryCount, memberId, lockedUntilMs }) => {
-    const expiresAtMs = state === ACQUIRED ? Math.round(lockedUntilMs + toWallClock) : 0
-    return { firstOffset: first, lastOffset: last, state, deliveryCount, memberId, expiresAtMs }
-  })
+  const runs = records.runs.map(
+    ({ first, last, state, deliveryCount, memberId, lockedUntilMs, isWaiting, dueAtMs: dueMs }) => {
+      const expiresAtMs = state === ACQUIRED ? Math.round(lockedUntilMs + toWallClock) : 0
+      const dueAtMs = isWaiting ? Math.round(dueMs + toWallClock) : 0
+      return { firstOffset: first, lastOffset: last, state, deliveryCount, memberId, expiresAtMs, dueAtMs }
+    },
+  )
   return { errorCode: ErrorCode.NONE, startOffset: records.startOffset, nextOffset: records.nextOffset, runs }
+}
+
+export function countsError(errorCode: number): InFlightCounts {
+  return { errorCode, available: 0, locked: 0, waiting: 0 }
+}
+
+export async function countInFlight(context: LeaderContext, of: Subscription, index: number): Promise<InFlightCounts> {
+  const share = await context.partitions.open(of, index)
+  if (typeof share === 'number') return countsError(share)
+  const { records, readableEnd } = share
+  if (records === null) return countsError(share.errorCode)
+  if (readableEnd === UNREADABLE) return countsError(ErrorCode.KAFKA_STORAGE_ERROR)
+  share.followLogStart()
+  const { available, locked, finishing, other, waiting } = records.counts
+  const unread = Math.max(0, readableEnd - records.nextOffset)
+  return { errorCode: ErrorCode.NONE, available: available + unread, locked: locked + finishing + other, waiting }
 }

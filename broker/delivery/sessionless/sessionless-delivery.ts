@@ -5,20 +5,19 @@
 // A call acquires at one leader at a time, because surplus locks would count as deliveries. A leader that has nothing
 // sends a notification when it has, so a waiting call holds no connection.
 
-import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
 import { acquire, claim } from './acquire.ts'
-import type { ReceiveOptions } from './calls.ts'
+import type { Acquired, InFlight, InFlightCounts, MessageLock, ReceiveOptions, Subscription } from './calls.ts'
 import * as call from './calls.ts'
-import { type Acquired, type InFlight, type MessageLock, OUTCOME, type Subscription } from './calls.ts'
-import { describeInFlight, inFlightError } from './describe-in-flight.ts'
+import { countInFlight, countsError, describeInFlight, inFlightError } from './describe-in-flight.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { Receivers } from './receivers.ts'
 import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
+import { changeOf, type Settlement, Settler } from './settler.ts'
 
 export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partitions'> {
   readonly nodeId: number
@@ -29,7 +28,6 @@ export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partiti
 /** A notification is lost when its sender crashes, so the leaders are asked again this often. */
 const RECHECK_MS = 5000
 const RETRY_MS = 100
-const SETTLE_RETRY_LIMIT_MS = 5000
 const CALL_TIMEOUT_MS = 15_000
 const NO_LEADER = -1
 const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: [] }
@@ -38,6 +36,7 @@ const FINAL: ReadonlySet<number> = new Set([ErrorCode.GROUP_MAX_SIZE_REACHED, Er
 
 export class SessionlessDelivery {
   readonly #options: SessionlessDeliveryOptions
+  readonly #settler: Settler
   readonly #receivers = new Map<string, Receivers>()
   /** Rotates the partition that is asked first, so that none starves. */
   #rotation = 0
@@ -45,14 +44,20 @@ export class SessionlessDelivery {
 
   constructor(options: SessionlessDeliveryOptions) {
     this.#options = options
-    const { calls, nodeId, shares } = options
+    const { host, calls, nodeId, shares } = options
+    const leaderOf = (of: Subscription, partition: number) => this.#leaderOf(of, partition)
+    this.#settler = new Settler({ host, calls, leaderOf, isClosed: () => this.#isClosed })
     const notify = (brokerId: number, of: Subscription) => {
       if (!this.#isClosed) void calls.toBroker(brokerId, call.RecordsAvailable, { ...of, brokerId: nodeId })
     }
     const context = { ...options, partitions: new SessionlessPartitions({ ...options, notify }) }
     calls.serve(call.AcquireRecords, async (request) => this.#forCaller(request, await acquire(context, request)))
     calls.serve(call.ClaimRecords, async (request) => this.#forCaller(request, await claim(context, request)))
-    calls.serve(call.SettleRecords, (request) => settle(context, request))
+    calls.serve(call.ChangeLocks, (request) => settle(context, request))
+    calls.serve(call.SettleRecords, (request) =>
+      settle(context, { ...request, entries: request.entries.map(changeOf), isIndependent: false }),
+    )
+    calls.serve(call.CountInFlight, (request) => countInFlight(context, request, request.partition))
     calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
     calls.serve(call.ListSubscribers, ({ groupId }) => ({ ids: shares.loadedSubscribers(groupId) }))
     calls.serve(call.RecordsAvailable, (request) => {
@@ -144,47 +149,25 @@ export class SessionlessDelivery {
    * Resolves to an OUTCOME for each entry, once the changes are durable; settle.ts has the rules. If the first entry is
    * invalid, all are reported so and nothing changes.
    */
-  acknowledge(
-    of: Subscription,
-    entries: readonly (MessageLock & { readonly isSuccess: boolean })[],
-  ): Promise<number[]> {
-    return this.#settle(of, [...entries], false)
+  acknowledge(of: Subscription, entries: readonly Settlement[]): Promise<number[]> {
+    return this.#settler.inOrder(of, entries, false)
+  }
+
+  /** As `acknowledge`, but no entry affects another. */
+  acknowledgeEach(of: Subscription, entries: readonly Settlement[]): Promise<number[]> {
+    return this.#settler.each(of, entries)
   }
 
   /** Releases records without counting their delivery. One that cannot be released returns when its lock expires. */
   async giveBack(of: Subscription, locks: readonly MessageLock[]): Promise<void> {
     const entries = locks.map((lock) => ({ ...lock, isSuccess: true }))
-    await this.#settle(of, entries, true)
+    await this.#settler.inOrder(of, entries, true)
   }
 
-  async #settle(of: Subscription, entries: call.SettleRequest['entries'], isGivingBack: boolean): Promise<number[]> {
-    const { calls, host } = this.#options
-    const endMs = host.clock.monotonic() + SETTLE_RETRY_LIMIT_MS
-    const outcomes: number[] = []
-    for (let isRetry = false; outcomes.length < entries.length; ) {
-      const rest = entries.slice(outcomes.length)
-      const leaderId = this.#leaderOf(of, rest[0]!.partition)
-      const end = rest.findIndex(({ partition }) => this.#leaderOf(of, partition) !== leaderId)
-      const request = {
-        ...of,
-        entries: end < 0 ? rest : rest.slice(0, end),
-        isStopped: isGivingBack || outcomes.some((outcome) => outcome !== OUTCOME.CONFIRMED),
-        needsValidFirst: !isGivingBack && outcomes.length === 0,
-      }
-      const response = await calls.toBroker(leaderId, call.SettleRecords, request, CALL_TIMEOUT_MS)
-      const results = response?.outcomes ?? request.entries.map(() => OUTCOME.UNAVAILABLE)
-      const isUnavailable = results.every((outcome) => outcome === OUTCOME.UNAVAILABLE)
-      if (isUnavailable && host.clock.monotonic() < endMs && !this.#isClosed) {
-        isRetry = true
-        await sleep(host.timers, RETRY_MS)
-        continue
-      }
-      // An earlier attempt may have been applied, and then the lock is invalid for that reason.
-      for (const result of results) outcomes.push(isRetry && result === OUTCOME.INVALID ? OUTCOME.UNAVAILABLE : result)
-      if (request.needsValidFirst && results[0]! >= OUTCOME.INVALID) return entries.map(() => outcomes[0]!)
-      isRetry = false
-    }
-    return outcomes
+  async count(of: Subscription, partition: number): Promise<InFlightCounts> {
+    const leaderId = this.#leaderOf(of, partition)
+    const response = await this.#options.calls.toBroker(leaderId, call.CountInFlight, { ...of, partition }, RECHECK_MS)
+    return response ?? countsError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   async describe(of: Subscription, partition: number): Promise<InFlight> {

@@ -1,78 +1,125 @@
-// Applies acknowledgements at their leader, in the order given. A success confirms its record only if all
-// entries before it did. A failure counts as a delivery; a success after it is released without being counted, so
-// that one bad record does not take its neighbours to the dead letters.
+// Applies acknowledgements and renewals at their leader, in the order given. Unless the entries are independent, a
+// success confirms its record only if all entries before it did. A failure counts as a delivery; a success after it is
+// released without being counted, so that one bad record does not take its neighbours to the dead letters.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACCEPT, RELEASE } from '../../../protocol/share-record-state.ts'
-import type { Acknowledgement } from '../share/in-flight-records.ts'
+import type { Acknowledgement, InFlightRecords } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
-import { type MessageLock, OUTCOME, type SettleRequest } from './calls.ts'
+import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 
-/** The entries of one member in one partition, which are persisted together. */
-interface Change {
-  readonly share: SharePartition
-  readonly memberId: string
-  readonly entries: { readonly at: number; readonly acknowledgement: Acknowledgement }[]
+/** An entry that was applied, and its place in the request. */
+interface Applied {
+  readonly at: number
+  readonly entry: LockChange
 }
 
-export async function settle(context: LeaderContext, request: SettleRequest): Promise<{ outcomes: number[] }> {
-  const { entries } = request
+/** What a request has to persist in one partition. */
+interface Changes {
+  /** The successes and failures, by member. */
+  readonly acknowledged: Map<string, Applied[]>
+  /** Renewals, and persisted deliveries that were given back. */
+  readonly relocked: Applied[]
+}
+
+export async function settle(context: LeaderContext, request: ChangeRequest): Promise<{ outcomes: number[] }> {
+  const { entries, isIndependent } = request
   const indexes = [...new Set(entries.map(({ partition }) => partition))]
-  const opened = await Promise.all(indexes.map((index) => context.partitions.open(request, index)))
+  const longestMs = entries.reduce((max, { renewalMs, delayMs }) => Math.max(max, renewalMs, delayMs), 0)
+  const opened = await Promise.all(indexes.map((index) => context.partitions.open(request, index, longestMs)))
   const outcomes: number[] = []
-  const changes = new Map<string, Change>()
-  const seen = new Set<string>()
+  const changes = new Map<SharePartition, Changes>()
+  const ended = new Set<string>()
+  const apply = (at: number, entry: LockChange, isStopped: boolean): number => {
+    const { partition, offset, memberId, isSuccess, renewalMs } = entry
+    const share = opened[indexes.indexOf(partition)]!
+    if (typeof share === 'number' || share.records === null) return OUTCOME.UNAVAILABLE
+    if (ended.has(`${partition}:${offset}`) || !holdsLock(context, share, share.records, entry)) return OUTCOME.INVALID
+    const { acknowledged, relocked } = changesOf(changes, share)
+    if (renewalMs !== NOT_GIVEN) {
+      share.records.renew(offset, context.host.clock.monotonic() + renewalMs)
+      relocked.push({ at, entry })
+      return OUTCOME.CONFIRMED
+    }
+    ended.add(`${partition}:${offset}`)
+    if (isSuccess && isStopped) {
+      if (share.records.giveBack(offset)) relocked.push({ at, entry })
+      return OUTCOME.RELEASED
+    }
+    acknowledged.set(memberId, [...(acknowledged.get(memberId) ?? []), { at, entry }])
+    return isSuccess ? OUTCOME.CONFIRMED : OUTCOME.RELEASED
+  }
   let { isStopped } = request
   for (const [at, entry] of entries.entries()) {
-    const { partition, offset, memberId, isSuccess } = entry
-    const share = opened[indexes.indexOf(partition)]!
-    const isRepeated = seen.has(`${partition}:${offset}`)
-    seen.add(`${partition}:${offset}`)
-    if (typeof share === 'number' || share.records === null) outcomes.push(OUTCOME.UNAVAILABLE)
-    else if (isRepeated || !holdsLock(context, share, entry)) outcomes.push(OUTCOME.INVALID)
-    else if (isSuccess && isStopped) {
-      share.records.giveBack(offset)
-      outcomes.push(OUTCOME.RELEASED)
-    } else {
-      const change = changes.get(`${partition}:${memberId}`) ?? { share, memberId, entries: [] }
-      changes.set(`${partition}:${memberId}`, change)
-      const types = [isSuccess ? ACCEPT : RELEASE]
-      change.entries.push({ at, acknowledgement: { firstOffset: offset, lastOffset: offset, types } })
-      outcomes.push(isSuccess ? OUTCOME.CONFIRMED : OUTCOME.RELEASED)
-    }
-    const outcome = outcomes[at]!
+    const outcome = apply(at, entry, isStopped)
     if (at === 0 && request.needsValidFirst && outcome >= OUTCOME.INVALID)
       return { outcomes: entries.map(() => outcome) }
-    isStopped ||= outcome !== OUTCOME.CONFIRMED
+    outcomes.push(outcome)
+    isStopped ||= !isIndependent && outcome !== OUTCOME.CONFIRMED
   }
-  const writes = Array.from(changes.values(), (change) => persist(change, outcomes))
-  for (const share of opened) if (typeof share !== 'number') share.wake()
-  await Promise.all(writes)
+  await Promise.all([...changes].flatMap(([share, ofShare]) => persist(share, ofShare, outcomes)))
   return { outcomes }
 }
 
-/** Locks are in memory. A new leader takes over a lock that has not expired, if nobody else has its record. */
-function holdsLock({ host }: LeaderContext, share: SharePartition, lock: MessageLock): boolean {
-  const { records } = share
-  const { memberId, offset } = lock
-  if (records === null || lock.stateEpoch !== share.stateEpoch) return false
-  const nowMs = host.clock.monotonic()
-  share.followLogStart()
-  if (records.isHeldBy(memberId, offset, nowMs)) return true
-  const lockDurationMs = lock.expiresAtMs - host.clock.now()
-  if (lock.leaderEpoch >= share.leaderEpoch || lockDurationMs <= 0 || offset >= share.readableEnd) return false
-  // The log has lost the lock's record, and another one has its offset.
-  if (share.partition.log.epochForOffset(offset) > lock.leaderEpoch) return false
-  return records.claim(offset, { memberId, nowMs, lockDurationMs }) > 0
+function changesOf(changes: Map<SharePartition, Changes>, share: SharePartition): Changes {
+  const found = changes.get(share) ?? { acknowledged: new Map(), relocked: [] }
+  changes.set(share, found)
+  return found
 }
 
-function persist({ share, memberId, entries }: Change, outcomes: number[]): Promise<void> {
-  const ascending = entries.map(({ acknowledgement }) => acknowledgement).sort((a, b) => a.firstOffset - b.firstOffset)
-  return new Promise((resolve) => {
-    share.acknowledge(memberId, ascending, (errorCode) => {
-      if (errorCode !== ErrorCode.NONE) for (const { at } of entries) outcomes[at] = OUTCOME.UNAVAILABLE
-      resolve()
-    })
+/** Whether the member has the record, or has got it back because nobody else has acquired it since. */
+function holdsLock(context: LeaderContext, share: SharePartition, records: InFlightRecords, lock: LockChange): boolean {
+  const { memberId, offset } = lock
+  if (lock.stateEpoch !== share.stateEpoch) return false
+  share.followLogStart()
+  if (records.isHeldBy(memberId, offset, context.host.clock.monotonic())) return true
+  const isPredecessors = lock.leaderEpoch < share.leaderEpoch
+  // The records before this one may have gone to another member, and both would then work on one sequence.
+  if (lock.renewalMs !== NOT_GIVEN && share.settings.isFifo && !isPredecessors) return false
+  return records.reclaim(memberId, offset) || (isPredecessors && takesOver(context, share, records, lock))
+}
+
+/** A new leader trusts a lock that its predecessor has not persisted, unless it knows of another delivery. */
+function takesOver(
+  { host }: LeaderContext,
+  share: SharePartition,
+  records: InFlightRecords,
+  lock: LockChange,
+): boolean {
+  const { memberId, offset } = lock
+  const run = records.runFrom(offset)
+  if (offset >= share.readableEnd || (run?.firstDeliveredAtMs ?? 0) !== 0) return false
+  const lockDurationMs = lock.expiresAtMs - host.clock.now()
+  if (lockDurationMs <= 0 && (!share.settings.isQueue || (run?.deliveryCount ?? 0) > 0)) return false
+  // The log has lost the lock's record, and another one has its offset.
+  if (share.partition.log.epochForOffset(offset) > lock.leaderEpoch) return false
+  return records.claim(offset, { memberId, nowMs: host.clock.monotonic(), lockDurationMs }) > 0
+}
+
+/** Starts the writes. Each changes the outcomes of its entries if it fails. */
+function persist(share: SharePartition, { acknowledged, relocked }: Changes, outcomes: number[]): Promise<void>[] {
+  const note = (applied: readonly Applied[]) => (errorCode: number) => {
+    if (errorCode !== ErrorCode.NONE) for (const { at } of applied) outcomes[at] = OUTCOME.UNAVAILABLE
+  }
+  const writes = Array.from(acknowledged, ([memberId, applied]) => {
+    const ascending = applied.map(acknowledgementOf).sort((a, b) => a.firstOffset - b.firstOffset)
+    return new Promise<number>((resolve) => share.acknowledge(memberId, ascending, resolve)).then(note(applied))
   })
+  // A lock that was renewed for no time ends here, so that the next receive finds its record.
+  share.expireLocks()
+  if (relocked.length === 0) return writes
+  const offsets = relocked.map(({ entry }) => entry.offset)
+  return [...writes, share.saveLocks(offsets, true).then(note(relocked))]
+}
+
+function acknowledgementOf({ entry: { offset, isSuccess, delayMs, reason } }: Applied): Acknowledgement {
+  const types = [isSuccess ? ACCEPT : RELEASE]
+  return {
+    firstOffset: offset,
+    lastOffset: offset,
+    types,
+    delayMs: delayMs === NOT_GIVEN ? undefined : delayMs,
+    reason,
+  }
 }

@@ -25,6 +25,8 @@ export interface DeadLetter extends OffsetRange {
   readonly deliveryCount: number
   readonly reason: string
   readonly ending: Ending
+  /** As the consumer gave it. May be empty. */
+  readonly failureReason: string
 }
 
 /** What is configured, read at each attempt. */
@@ -198,7 +200,7 @@ function after(letters: readonly DeadLetter[], { letter, offset }: Position): Po
   return following === undefined ? null : { letter: letter + 1, offset: following.firstOffset }
 }
 
-function headersOf({ groupId, partition, deliveryCount, reason }: DeadLetter, offset: number) {
+function headersOf({ groupId, partition, deliveryCount, reason, failureReason }: DeadLetter, offset: number) {
   const header = (name: string, value: string) => ({ key: `__dlq.errors.${name}`, value: encoder.encode(value) })
   return [
     header('topic', partition.topic),
@@ -207,5 +209,6 @@ function headersOf({ groupId, partition, deliveryCount, reason }: DeadLetter, of
     header('group', groupId),
     header('delivery.count', String(deliveryCount)),
     header('message', reason),
+    ...(failureReason ? [header('reason', failureReason)] : []),
   ]
 }

@@ -1,4 +1,4 @@
-// The records of one partition that a share group has begun with and not ended: a state machine without clock, disk or
+// The records of one partition that a share group has begun with and not ended: a state machine without timers, disk or
 // clients. Source: SharePartition of Apache Kafka, KIP-932.
 //
 //        startOffset                                    nextOffset
@@ -13,13 +13,19 @@
 //
 // Queue groups differ from Kafka's share groups so that one record cannot stall the others. Their lock limit counts
 // open records, not the span from the start offset. A record that has failed repeatedly is a suspect: it is delivered
-// alone, and once per round; a round ends when new records are delivered or nothing else is left.
+// alone, and once per round; a round ends when new records are delivered or nothing else is left. A failed record
+// can wait for its retry; meanwhile it is neither available nor counted as a lock. Deliveries are persisted too
+// (stored-runs.ts), and the last holder of a record may acknowledge it after its lock has ended.
 
+import type { Host } from '../../../host/host.ts'
 import type { ApiError } from '../../../protocol/api-error.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import * as state from '../../../protocol/share-record-state.ts'
 import * as fault from './acknowledge-errors.ts'
-import { type InFlightRun, InFlightRuns, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
+import { type InFlightRun, isAvailable, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
+import { InFlightRuns, MAX_LISTED_DELIVERIES } from './in-flight-runs.ts'
+import { type RetryPolicy, retryDelayMs } from './retry-delay.ts'
+import { restoreAttempt } from './stored-runs.ts'
 
 /** The group settings that affect delivery. */
 export interface DeliverySettings {
@@ -31,8 +37,9 @@ export interface DeliverySettings {
   /** Records that are rejected, or released too often, are copied to a dead letter queue before they are archived. */
   readonly hasDeadLetters: boolean
   readonly isQueue: boolean
-  /** Nothing is acquired while a record is acquired, pending or on its way to the dead letters. */
+  /** Nothing is acquired while a record is acquired, pending, waiting or on its way to the dead letters. */
   readonly isFifo: boolean
+  readonly retryPolicy: RetryPolicy | null
 }
 
 /** The offsets of the batches that were read, in order. Entries from `count` on are unused. */
@@ -75,11 +82,20 @@ export interface Acknowledgement {
   readonly firstOffset: number
   readonly lastOffset: number
   readonly types: readonly number[]
+  /** For RELEASE in a queue group: replaces the group's back-off. */
+  readonly delayMs?: number | undefined
+  /** For RELEASE in a queue group: shown on the dead letter, if this was the last delivery. */
+  readonly reason?: string | undefined
 }
+
+/** A lock that is longer than this survives its leader. */
+export const MAX_VOLATILE_LOCK_MS = 300_000
+/** Per partition. While this many records wait for their retry, no new ones are delivered. */
+export const MAX_WAITING_RECORDS = 150_000
 
 const NOTHING: AcquiredRecords[] = []
 /** Batches that have failed before are delivered in smaller pieces, but not after the first failure. */
-const MIN_THROTTLED_DELIVERIES = 2
+const MIN_THROTTLED_DELIVERIES = MAX_LISTED_DELIVERIES
 /** The persisted count is an int16, and a queue group may have no delivery limit. */
 const MAX_COUNTED_DELIVERIES = 32_767
 
@@ -88,26 +104,32 @@ export class InFlightRecords {
   #nextOffset: number
   readonly #runs = new InFlightRuns()
   readonly #settings: () => DeliverySettings
-  /** Some run may be available; false: none is. */
-  #mayHaveAvailable = false
+  readonly #host: Pick<Host, 'clock' | 'random'>
   #acquisitions = 0
   /** The suspects below this offset have been delivered in the current round. */
   #roundOffset = 0
 
   /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
-  constructor(startOffset: number, batches: readonly StateBatch[], settings: () => DeliverySettings) {
+  constructor(
+    startOffset: number,
+    batches: readonly StateBatch[],
+    settings: () => DeliverySettings,
+    host: Pick<Host, 'clock' | 'random'>,
+  ) {
+    this.#host = host
     this.#settings = settings
     this.#startOffset = startOffset
     this.#nextOffset = startOffset
-    for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of batches) {
+    for (const { firstOffset, lastOffset, deliveryState, deliveryCount, attempt } of batches) {
       if (firstOffset < this.#nextOffset || lastOffset < firstOffset || !state.isRecordState(deliveryState)) {
         throw new Error(`share state: ${firstOffset}-${lastOffset} ${deliveryState} after ${this.#nextOffset}`)
       }
       if (firstOffset > this.#nextOffset) this.#add(new Run(this.#nextOffset, firstOffset - 1, state.AVAILABLE, 0))
       const kept = deliveryState === state.ACQUIRED ? state.AVAILABLE : deliveryState
-      this.#add(new Run(firstOffset, lastOffset, kept, deliveryCount))
+      const run = new Run(firstOffset, lastOffset, kept, deliveryCount)
+      if (attempt !== undefined) restoreAttempt(run, attempt, host.clock)
+      this.#add(run)
     }
-    this.#mayHaveAvailable = this.#runs.runs.length > 0
     this.#advance()
   }
 
@@ -128,27 +150,42 @@ export class InFlightRecords {
     return this.#runs.runs.length === 0
   }
 
+  /** The number of records of each kind, below the next offset. */
+  get counts(): Readonly<InFlightRuns['counts']> {
+    return this.#runs.counts
+  }
+
+  /** See InFlightRuns. */
+  set onChange(listener: InFlightRuns['onChange']) {
+    this.#runs.onChange = listener
+  }
+
+  /** The first run that ends at or after the offset. */
+  runFrom(offset: number): InFlightRun | undefined {
+    return this.#runs.runs[this.#runs.indexFrom(offset)]
+  }
+
   /** Where to read on: the first record that is available again, or else what was never fetched. */
   nextFetchOffset(): number {
-    if (!this.#mayHaveAvailable) return this.#nextOffset
-    let isAnyAvailable = false
-    for (const run of this.#runs.runs) {
-      if (!isAvailable(run)) continue
-      isAnyAvailable = true
-      const first = this.#firstDue(run)
-      if (first <= run.last) return first
+    let first = this.#nextOffset
+    if (this.counts.available === 0) return first
+    for (let deliveryCount = 0; deliveryCount <= MAX_LISTED_DELIVERIES; deliveryCount++) {
+      const from = this.isSuspect({ deliveryCount }) ? this.#roundOffset : 0
+      first = Math.min(first, this.#runs.firstAvailable(deliveryCount, from))
     }
-    this.#mayHaveAvailable = isAnyAvailable
-    return this.#nextOffset
+    return first
   }
 
   /** False if the group has reached its limit of record locks, or must wait to keep the order. */
   canAcquire(): boolean {
-    if (this.#settings().isFifo && !this.#runs.runs.every((run) => isAvailable(run) || isCompleted(run))) return false
+    const { waiting, locked, finishing, other } = this.counts
+    if (this.#settings().isFifo && waiting + locked + finishing + other > 0) return false
     return this.nextFetchOffset() !== this.#nextOffset || this.freeLocks() > 0
   }
 
+  /** How many new records may be acquired. */
   freeLocks(): number {
+    if (this.counts.waiting >= MAX_WAITING_RECORDS) return 0
     return this.#settings().maxRecordLocks - this.#inFlightCount()
   }
 
@@ -159,20 +196,18 @@ export class InFlightRecords {
 
   /** The first offset of an available run that may be delivered in this round; past its end if there is none. */
   #firstDue(run: InFlightRun): number {
-    return run.first < this.#roundOffset && this.#isSuspect(run) ? this.#roundOffset : run.first
+    return run.first < this.#roundOffset && this.isSuspect(run) ? this.#roundOffset : run.first
   }
 
   /** A record is a suspect after two deliveries, and in any case before its last one. */
-  #isSuspect({ deliveryCount }: InFlightRun): boolean {
+  isSuspect({ deliveryCount }: Pick<InFlightRun, 'deliveryCount'>): boolean {
     if (deliveryCount === 0) return false
     return deliveryCount >= Math.min(MIN_THROTTLED_DELIVERIES, this.#settings().maxDeliveryCount - 1)
   }
 
   /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
   deliveryCompleteCount(): number {
-    let count = 0
-    for (const run of this.#runs.runs) if (state.isTerminal(run.state)) count += run.count
-    return count
+    return this.counts.finishing + this.counts.completed
   }
 
   // Acquiring
@@ -214,7 +249,7 @@ export class InFlightRecords {
       if (run.first > lastOffset) break
       const first = Math.max(ask.fetchOffset, this.#firstDue(run))
       if (!isAvailable(run) || first > Math.min(run.last, lastOffset)) continue
-      const isSuspect = this.#isSuspect(run)
+      const isSuspect = this.isSuspect(run)
       if (isSuspect && acquired.length > 0) break
       index = this.#acquireRange(index, first, isSuspect ? first : lastOffset, ask)
       acquired.push({ firstOffset: first, lastOffset: runs[index]!.last, deliveryCount: runs[index]!.deliveryCount })
@@ -239,14 +274,12 @@ export class InFlightRecords {
   #extendTo(lastOffset: number): void {
     if (lastOffset < this.#nextOffset) return
     this.#add(new Run(this.#nextOffset, lastOffset, state.AVAILABLE, 0))
-    this.#mayHaveAvailable = true
   }
 
   /** Acquires a part of the run at `index`, and returns the index of that part. */
   #acquireRange(index: number, first: number, last: number, ask: Lock): number {
-    const at = this.#runs.cut(index, first)
+    const at = this.#runs.isolate(index, first, last)
     const run = this.#runs.runs[at]!
-    if (run.last > last) this.#runs.cut(at, last + 1)
     run.deliveryCount = Math.min(MAX_COUNTED_DELIVERIES, run.deliveryCount + 1)
     this.#give(run, ask)
     return at
@@ -260,7 +293,7 @@ export class InFlightRecords {
     let left = limit
     /** The batch of the last acquired run. The rest of that batch is acquired too, unless a record limit applies. */
     let batchFirst = -1
-    if (!this.#mayHaveAvailable) return left
+    if (this.counts.available === 0) return left
     for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
       if (left <= 0 && (ask.isRecordLimit || runs[index]!.batchFirst !== batchFirst)) break
       if (runs[index]!.first > upTo) break
@@ -314,15 +347,23 @@ export class InFlightRecords {
     if (run.first <= (this.#runs.runs.at(-1)?.last ?? -1)) {
       throw new Error(`assertion: the run ${run.first}-${run.last} is added at offset ${this.#nextOffset}`)
     }
-    this.#runs.runs.push(run)
+    this.#runs.push(run)
     this.#nextOffset = run.last + 1
   }
 
   #give(run: InFlightRun, ask: Lock): void {
+    const settings = this.#settings()
+    const lockDurationMs = ask.lockDurationMs ?? settings.lockDurationMs
     run.state = state.ACQUIRED
     run.memberId = ask.memberId
-    run.lockedUntilMs = ask.nowMs + (ask.lockDurationMs ?? this.#settings().lockDurationMs)
+    run.lockedUntilMs = ask.nowMs + lockDurationMs
     run.acquisition = this.#acquisitions
+    this.#runs.refresh(run)
+    if (!settings.isQueue) return
+    run.holderId = ask.memberId
+    run.isLockKept = lockDurationMs > MAX_VOLATILE_LOCK_MS
+    run.firstDeliveredAtMs ||= this.#host.clock.now()
+    this.#runs.unsaved.add(run)
   }
 
   /** The ranges of the current acquisition. Adjacent runs that were cut from one batch are merged. */
@@ -364,11 +405,11 @@ export class InFlightRecords {
     for (let index = this.#runs.indexFrom(first); index < runs.length; index++) {
       if (runs[index]!.first > last) return
       if (!isMeant(runs[index]!)) continue
-      index = this.#runs.cut(index, first)
+      index = this.#runs.isolate(index, first, last)
       const run = runs[index]!
-      if (run.last > last) this.#runs.cut(index, last + 1)
       run.state = state.ARCHIVED
       run.memberId = NOBODY
+      this.#runs.refresh(run)
     }
   }
 
@@ -396,14 +437,15 @@ export class InFlightRecords {
       // A renewed record is still acquired.
       end = types[types.length - 1] === state.RENEW ? lastOffset - 1 : lastOffset
     }
-    for (const { firstOffset, lastOffset, types } of acknowledgements) {
+    for (const one of acknowledgements) {
+      const { firstOffset, lastOffset, types } = one
       if (types.length === 1) {
-        this.#acknowledgeRange(firstOffset, lastOffset, types[0]!, nowMs, changed)
+        this.#acknowledgeRange(firstOffset, lastOffset, types[0]!, one, nowMs, changed)
         continue
       }
       for (let begin = 0, end = 1; begin < types.length; begin = end++) {
         while (end < types.length && types[end] === types[begin]) end++
-        this.#acknowledgeRange(firstOffset + begin, firstOffset + end - 1, types[begin]!, nowMs, changed)
+        this.#acknowledgeRange(firstOffset + begin, firstOffset + end - 1, types[begin]!, one, nowMs, changed)
       }
     }
     return null
@@ -433,18 +475,40 @@ export class InFlightRecords {
     return types.includes(state.RENEW) && !this.#settings().mayRenew ? fault.NO_RENEWAL : null
   }
 
-  #acknowledgeRange(first: number, last: number, type: number, nowMs: number, changed: InFlightRun[]): void {
+  #acknowledgeRange(
+    first: number,
+    last: number,
+    type: number,
+    failure: Pick<Acknowledgement, 'delayMs' | 'reason'>,
+    nowMs: number,
+    changed: InFlightRun[],
+  ): void {
     const { runs } = this.#runs
     const from = Math.max(first, this.#startOffset)
     for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
       // A run that contains the start offset stays uncut while an earlier run is pending.
       if (runs[index]!.first > last || last < from) return
-      index = this.#runs.cut(index, from)
+      index = this.#runs.isolate(index, from, last)
       const run = runs[index]!
-      if (run.last > last) this.#runs.cut(index, last + 1)
-      if (type === state.RENEW) run.lockedUntilMs = nowMs + this.#settings().lockDurationMs
-      else this.#change(run, this.#stateFor(run, type), changed)
+      if (type === state.RENEW) {
+        run.lockedUntilMs = nowMs + this.#settings().lockDurationMs
+        this.#runs.refresh(run)
+        continue
+      }
+      this.#change(run, this.#stateFor(run, type), changed)
+      if (type === state.RELEASE && this.#settings().isQueue) this.#onFailure(run, failure, nowMs)
     }
+  }
+
+  /** The run is pending, so it is counted as waiting only once it is settled. */
+  #onFailure(run: InFlightRun, failure: Pick<Acknowledgement, 'delayMs' | 'reason'>, nowMs: number): void {
+    if (run.state !== state.AVAILABLE) {
+      run.reason = failure.reason ?? ''
+      return
+    }
+    const delayMs = failure.delayMs ?? retryDelayMs(this.#settings().retryPolicy, run.deliveryCount, this.#host.random)
+    run.isWaiting = delayMs > 0
+    run.dueAtMs = nowMs + delayMs
   }
 
   #stateFor(run: InFlightRun, type: number): state.RecordState {
@@ -471,33 +535,80 @@ export class InFlightRecords {
     run.previousMemberId = run.memberId
     run.memberId = NOBODY
     run.state = next
+    run.holderId = NOBODY
     run.isPending = true
+    this.#runs.refresh(run)
+    this.#runs.unsaved.delete(run)
     changed.push(run)
   }
 
   /** Whether the member has the record, with a lock that has not expired. */
   isHeldBy(memberId: string, offset: number, nowMs: number): boolean {
-    const run = this.#runs.runs[this.#runs.indexFrom(offset)]
-    if (run === undefined || run.first > offset || run.state !== state.ACQUIRED) return false
-    return run.memberId === memberId && run.lockedUntilMs > nowMs
+    const run = this.#runs.at(offset)
+    return run?.state === state.ACQUIRED && run.memberId === memberId && run.lockedUntilMs > nowMs
   }
 
-  /** Undoes the delivery of a held record. Nothing is written, because acquisitions are not persisted. */
-  giveBack(offset: number): void {
-    const index = this.#runs.cut(this.#runs.indexFrom(offset), offset)
-    const run = this.#runs.runs[index]!
-    if (run.last > offset) this.#runs.cut(index, offset + 1)
+  /**
+   * Returns a record to its last holder, without counting a delivery. False if another member has acquired it since, or
+   * it was acknowledged. The lock may have ended, so the caller must acknowledge or renew it at once.
+   */
+  reclaim(memberId: string, offset: number): boolean {
+    const found = this.#runs.at(offset)
+    if (found?.holderId !== memberId || memberId === NOBODY) return false
+    if (!isAvailable(found)) return found.state === state.ACQUIRED
+    const run = this.#single(offset)
+    run.state = state.ACQUIRED
+    run.memberId = memberId
+    this.#runs.refresh(run)
+    return true
+  }
+
+  /** Sets the end of a held record's lock. */
+  renew(offset: number, untilMs: number): void {
+    const run = this.#single(offset)
+    run.lockedUntilMs = untilMs
+    run.isLockKept = true
+    this.#runs.refresh(run)
+  }
+
+  /** Undoes the delivery of a held record. Returns whether that delivery was persisted, so that this must be too. */
+  giveBack(offset: number): boolean {
+    const run = this.#single(offset)
     run.state = state.AVAILABLE
     run.memberId = NOBODY
-    run.deliveryCount--
-    this.#mayHaveAvailable = true
+    run.holderId = NOBODY
+    if (--run.deliveryCount === 0) run.firstDeliveredAtMs = 0
+    this.#runs.refresh(run)
+    this.#runs.unsaved.delete(run)
+    return run.revision > 0
+  }
+
+  /** Makes the offset, which is in a run, a run of its own. */
+  #single(offset: number): InFlightRun {
+    return this.#runs.runs[this.#runs.isolate(this.#runs.indexFrom(offset), offset, offset)]!
   }
 
   /** The runs that were merged since the last call, which the next write persists. */
   takeMerged(): InFlightRun[] {
-    const merged = this.#runs.runs.filter(({ isMerged }) => isMerged)
-    for (const run of merged) run.isMerged = false
-    return merged
+    const { merged } = this.#runs
+    const runs = [...merged].sort(byOffset)
+    merged.clear()
+    return runs
+  }
+
+  get hasUnsaved(): boolean {
+    return this.#runs.unsaved.size > 0
+  }
+
+  /**
+   * The runs that the caller will persist: those of the offsets, or else all whose delivery is not persisted yet. Runs
+   * that are being written or have ended are left out.
+   */
+  takeUnsaved(offsets?: readonly number[]): InFlightRun[] {
+    const { unsaved } = this.#runs
+    const runs = [...(offsets === undefined ? unsaved : new Set(offsets.flatMap((one) => this.#runs.at(one) ?? [])))]
+    for (const run of runs) unsaved.delete(run)
+    return runs.filter((run) => run.state === state.ACQUIRED || isAvailable(run)).sort(byOffset)
   }
 
   /** The member is gone: all that it has acquired is released, and pending. */
@@ -514,13 +625,16 @@ export class InFlightRecords {
       run.isPending = false
       if (!isKept) this.#takeBack(run, nowMs)
       run.previousMemberId = NOBODY
-      if (run.state === state.AVAILABLE) this.#mayHaveAvailable = true
+      this.#runs.refresh(run)
     }
     this.#dropBelowStart()
     this.#advance()
   }
 
   #takeBack(run: InFlightRun, nowMs: number): void {
+    run.isWaiting = false
+    run.reason = ''
+    if (this.#settings().isQueue) run.holderId = run.previousMemberId
     if (nowMs >= run.lockedUntilMs) {
       run.state = this.#releasedState(run)
       return
@@ -529,31 +643,33 @@ export class InFlightRecords {
     run.memberId = run.previousMemberId
   }
 
-  /** Expires locks. Changed runs are added to `changed`, but do not become pending. */
+  /** Ends locks and retry delays. The runs whose lock has ended are added to `changed`, but do not become pending. */
   expire(nowMs: number, changed: InFlightRun[]): void {
-    for (const run of this.#runs.runs) {
-      if (run.state !== state.ACQUIRED || run.lockedUntilMs > nowMs) continue
-      run.state = this.#releasedState(run)
-      run.ending = 'timeout'
-      run.memberId = NOBODY
-      changed.push(run)
-      if (run.state === state.AVAILABLE) this.#mayHaveAvailable = true
+    const runs = this.#runs
+    for (let run = runs.firstToEnd; run !== undefined && run.deadlineMs <= nowMs; run = runs.firstToEnd) {
+      if (run.isWaiting) run.isWaiting = false
+      else {
+        run.state = this.#releasedState(run)
+        run.ending = 'timeout'
+        run.memberId = NOBODY
+        runs.unsaved.delete(run)
+        changed.push(run)
+      }
+      runs.refresh(run)
     }
+    changed.sort(byOffset)
     this.#advance()
   }
 
-  /** When the first lock ends; Infinity when there is none. */
+  /** When the first lock or retry delay ends; Infinity when there is none. */
   firstLockEndMs(): number {
-    let first = Number.POSITIVE_INFINITY
-    for (const run of this.#runs.runs) {
-      if (run.state === state.ACQUIRED && run.lockedUntilMs < first) first = run.lockedUntilMs
-    }
-    return first
+    return this.#runs.firstToEnd?.deadlineMs ?? Number.POSITIVE_INFINITY
   }
 
   /** Called when the dead letter is written, or never will be. */
   archive(run: InFlightRun): void {
     if (run.state === state.ARCHIVING) run.state = state.ARCHIVED
+    this.#runs.refresh(run)
   }
 
   /** Advances the start offset. Called once the change made by `archive` is durable. */
@@ -574,33 +690,35 @@ export class InFlightRecords {
   #dropBelowStart(): void {
     const { runs } = this.#runs
     const start = this.#startOffset
-    while (runs.length > 0 && runs[0]!.first < start && !runs[0]!.isPending) {
-      if (runs[0]!.last >= start) {
-        // The run keeps its identity: a dead letter write may be in flight, and archives this object when it ends.
-        runs[0]!.first = start
-        return
-      }
-      runs.shift()
-    }
+    let count = 0
+    while (count < runs.length && runs[count]!.last < start && !runs[count]!.isPending) count++
+    if (count > 0) this.#runs.removeFirst(count)
+    const [run] = runs
+    if (run === undefined || run.first >= start || run.isPending) return
+    // The run keeps its identity: a dead letter write may be in flight, and archives this object when it ends.
+    run.first = start
+    this.#runs.refresh(run)
   }
 
   #advance(): void {
     const { runs } = this.#runs
     if (this.#settings().isQueue) this.#runs.mergeCompleted()
+    else this.#runs.keepCompleted()
     let done = 0
     while (done < runs.length && isCompleted(runs[done]!)) done++
     if (done === 0) return
-    runs.splice(0, done)
+    this.#runs.removeFirst(done)
     this.#startOffset = Math.max(this.#startOffset, runs[0]?.first ?? this.#nextOffset)
   }
 
   #inFlightCount(): number {
-    if (this.#settings().isQueue) return this.#runs.openCount()
+    const { available, locked, finishing, other } = this.counts
+    if (this.#settings().isQueue) return available + locked + finishing + other
     return this.isEmpty ? 0 : this.#nextOffset - this.#startOffset
   }
 }
 
-const isAvailable = (run: InFlightRun): boolean => run.state === state.AVAILABLE && !run.isPending
+const byOffset = (one: InFlightRun, other: InFlightRun): number => one.first - other.first
 
 /** Half of the batch after half of the deliveries, then a quarter, …, and one record the last time. */
 function throttledCount(run: InFlightRun, throttledFrom: number, maxDeliveryCount: number): number {
@@ -615,20 +733,4 @@ function endOfBatch(fetched: FetchedBatches, offset: number): number {
     return fetched.bases[index]! <= offset ? fetched.lasts[index]! : offset
   }
   return offset
-}
-
-/** Converts ascending runs to their persisted form, merging neighbours in the same state. */
-export function stateBatches(runs: readonly InFlightRun[]): StateBatch[] {
-  const batches: { firstOffset: number; lastOffset: number; deliveryState: number; deliveryCount: number }[] = []
-  for (const run of runs) {
-    const last = batches[batches.length - 1]
-    const isSame =
-      last?.lastOffset === run.first - 1 && last.deliveryState === run.state && last.deliveryCount === run.deliveryCount
-    if (isSame) last.lastOffset = run.last
-    else {
-      const { first, last: lastOffset, state: deliveryState, deliveryCount } = run
-      batches.push({ firstOffset: first, lastOffset, deliveryState, deliveryCount })
-    }
-  }
-  return batches
 }

@@ -1,4 +1,4 @@
-// A run of offsets in one state, and the runs of a partition in their order.
+// A run of offsets in one state.
 //
 //   fetched   │ batch 0 … 499            │ batch 500 … 999 │
 //   runs      │ 0 … 499 acquired by a    │ 500 … 999       │      one for each batch, as long as it is acknowledged
@@ -6,11 +6,14 @@
 //
 // Kafka keeps a batch, or a state for every one of its offsets once they differ (InFlightBatch, InFlightState).
 
-import { ARCHIVED, isTerminal, type RecordState } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED, AVAILABLE, isTerminal, type RecordState } from '../../../protocol/share-record-state.ts'
 
 export const NOBODY = ''
 
 export type Ending = 'rejected' | 'failed' | 'timeout' | 'unknown'
+
+/** How a run is counted. `finishing`: completed, but not durably. `other`: being released, or becoming a dead letter. */
+export type RunKind = 'available' | 'waiting' | 'locked' | 'finishing' | 'completed' | 'other'
 
 export class InFlightRun {
   first: number
@@ -25,8 +28,6 @@ export class InFlightRun {
   isPending = false
   /** How the last delivery ended. Not known for a run that was loaded. */
   ending: Ending = 'unknown'
-  /** The run has absorbed completed neighbours, and is not persisted in this form yet. */
-  isMerged = false
   /** The owner before the pending change. */
   previousMemberId = NOBODY
   /** The first offset and the record count of the batch that the run was cut from. */
@@ -38,6 +39,31 @@ export class InFlightRun {
   isWhole = true
   /** The number of the acquire call that gave the run to its member. */
   acquisition = 0
+
+  // Only queue groups use the following fields, and persist them (stored-runs.ts).
+
+  /** The last member to acquire the run, until it acknowledges. It may still do that after its lock has ended. */
+  holderId = NOBODY
+  /** The lock is long or was renewed, so the next leader restores it. */
+  isLockKept = false
+  /** The run is in the state AVAILABLE, but its retry is not due before `dueAtMs` on the monotonic clock. */
+  isWaiting = false
+  dueAtMs = 0
+  /** On the wall clock; 0 if no delivery is known. */
+  firstDeliveredAtMs = 0
+  /** What the holder said about the failure of the last delivery. */
+  reason = ''
+  /** Counts the writes of the run, so that the coordinator can ignore one that was overtaken. */
+  revision = 0
+
+  // How InFlightRuns has indexed the run. Only that class and its indexes use these fields.
+
+  /** null unless the run is one of a partition's runs. */
+  indexedKind: RunKind | null = null
+  indexedCount = 0
+  indexedDeliveryCount = 0
+  deadlineMs = 0
+  heapIndex = -1
 
   constructor(first: number, last: number, state: RecordState, deliveryCount: number) {
     this.first = first
@@ -51,74 +77,49 @@ export class InFlightRun {
   get count(): number {
     return this.last - this.first + 1
   }
+
+  /** Shortens the run to end before `offset`, and returns the rest. */
+  splitAt(offset: number): InFlightRun {
+    const rest = new InFlightRun(offset, this.last, this.state, this.deliveryCount)
+    rest.memberId = this.memberId
+    rest.lockedUntilMs = this.lockedUntilMs
+    rest.batchFirst = this.batchFirst
+    rest.batchCount = this.batchCount
+    rest.acquisition = this.acquisition
+    rest.holderId = this.holderId
+    rest.isLockKept = this.isLockKept
+    rest.isWaiting = this.isWaiting
+    rest.dueAtMs = this.dueAtMs
+    rest.firstDeliveredAtMs = this.firstDeliveredAtMs
+    rest.revision = this.revision
+    rest.isWhole = false
+    this.isWhole = false
+    this.last = offset - 1
+    return rest
+  }
 }
 
-/** Ascending, and without overlap; between two runs there may be offsets that the log has no records for. */
-export class InFlightRuns {
-  readonly runs: InFlightRun[] = []
-
-  /** The index of the first run that ends at or after `offset`; the number of runs if there is none. */
-  indexFrom(offset: number): number {
-    const { runs } = this
-    // Nearly always it is one of the first.
-    if (runs.length === 0 || runs[0]!.last >= offset) return 0
-    let low = 1
-    let high = runs.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (runs[middle]!.last < offset) low = middle + 1
-      else high = middle
-    }
-    return low
-  }
-
-  /** The records that are not completed. */
-  openCount(): number {
-    let count = 0
-    for (const run of this.runs) if (!isCompleted(run)) count += run.count
-    return count
-  }
-
-  /**
-   * Merges completed neighbours, so that the open records bound the number of runs. A merged run has the highest state
-   * and delivery count of its parts, and therefore replaces all of them in the persisted state too.
-   */
-  mergeCompleted(): void {
-    const { runs } = this
-    let kept = 0
-    for (const run of runs) {
-      const before = kept === 0 ? undefined : runs[kept - 1]
-      if (before === undefined || !isCompleted(before) || !isCompleted(run)) {
-        runs[kept++] = run
-        continue
-      }
-      before.last = run.last
-      if (run.state === ARCHIVED) before.state = ARCHIVED
-      before.deliveryCount = Math.max(before.deliveryCount, run.deliveryCount)
-      before.isMerged = true
-    }
-    runs.length = kept
-  }
-
-  /** Cuts the run at `index` so that one begins at `offset`; returns the index of that one. */
-  cut(index: number, offset: number): number {
-    const run = this.runs[index]!
-    if (offset <= run.first) return index
-    if (offset > run.last || run.isPending) {
-      throw new Error(`assertion: ${run.first}-${run.last} is cut at ${offset}, pending: ${run.isPending}`)
-    }
-    const rest = new InFlightRun(offset, run.last, run.state, run.deliveryCount)
-    rest.memberId = run.memberId
-    rest.lockedUntilMs = run.lockedUntilMs
-    rest.batchFirst = run.batchFirst
-    rest.batchCount = run.batchCount
-    rest.acquisition = run.acquisition
-    run.last = offset - 1
-    run.isWhole = false
-    rest.isWhole = false
-    this.runs.splice(index + 1, 0, rest)
-    return index + 1
-  }
+export function kindOf(run: InFlightRun): RunKind {
+  if (isTerminal(run.state)) return run.isPending ? 'finishing' : 'completed'
+  if (run.state === ACQUIRED) return 'locked'
+  if (run.state !== AVAILABLE || run.isPending) return 'other'
+  return run.isWaiting ? 'waiting' : 'available'
 }
 
 export const isCompleted = (run: InFlightRun): boolean => !run.isPending && isTerminal(run.state)
+
+export const isAvailable = (run: InFlightRun): boolean => run.state === AVAILABLE && !run.isPending && !run.isWaiting
+
+/** The index of the first of the ascending runs that ends at or after `offset`; their number if there is none. */
+export function indexFrom(runs: readonly InFlightRun[], offset: number): number {
+  // Nearly always it is one of the first.
+  if (runs.length === 0 || runs[0]!.last >= offset) return 0
+  let low = 1
+  let high = runs.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (runs[middle]!.last < offset) low = middle + 1
+    else high = middle
+  }
+  return low
+}

@@ -332,7 +332,7 @@ export class ShareFetch extends Deadline {
       releaseAll(slices)
       return records.nextFetchOffset() !== fetchOffset && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
-    share.watchLocks(sessionless?.lockDurationMs)
+    share.watchLocks()
     const kept = batches.keep(acquired[0]!.firstOffset, acquired[acquired.length - 1]!.lastOffset)
     target.records = kept
     target.acquired = acquired

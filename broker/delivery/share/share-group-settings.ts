@@ -19,6 +19,8 @@ export interface ShareGroupSettings extends DeliverySettings {
 }
 
 type Name = keyof typeof groupConfigs
+/** The default of a queue group, per partition. Its state grows only with the records that are not completed. */
+const QUEUE_RECORD_LOCKS = 120_000
 const table: ConfigTable = groupConfigs
 
 export function shareGroupSettings(
@@ -46,8 +48,18 @@ export function shareGroupSettings(
   const isFifo = text('milena.fifo.enable') === 'true'
   const isBroadcast = text('milena.broadcast.enable') === 'true'
   const queueLimit = limit === '' ? null : limit === '-1' ? Number.POSITIVE_INFINITY : Number(limit)
+  const retryPolicy = {
+    initialDelayMs: Number(text('milena.retry.delay.ms')),
+    factor: Number(text('milena.retry.factor')),
+    maxDelayMs: Number(text('milena.retry.max.delay.ms')),
+    jitter: Number(text('milena.retry.jitter')),
+  }
+  const hasBackoff = retryPolicy.initialDelayMs > 0
+  const isQueue = queueLimit !== null || labels.length > 0 || isFifo || isBroadcast || hasBackoff
+  const hasOwnDefault = isQueue && !config.isGiven('group.share.partition.max.record.locks')
   return {
-    isQueue: queueLimit !== null || labels.length > 0 || isFifo || isBroadcast,
+    isQueue,
+    retryPolicy: hasBackoff ? retryPolicy : null,
     isFifo,
     isBroadcast,
     filter: new RecordFilter(groupId, labels, text('milena.labels.match') === 'and'),
@@ -61,7 +73,7 @@ export function shareGroupSettings(
       ),
     maxRecordLocks: bounded(
       'share.partition.max.record.locks',
-      config.get('group.share.partition.max.record.locks'),
+      hasOwnDefault ? QUEUE_RECORD_LOCKS : config.get('group.share.partition.max.record.locks'),
       config.get('group.share.min.partition.max.record.locks'),
       config.get('group.share.max.partition.max.record.locks'),
     ),

@@ -16,11 +16,12 @@ import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { DeadLetters } from './dead-letters.ts'
-import { type Acknowledgement, InFlightRecords, stateBatches } from './in-flight-records.ts'
+import { type Acknowledgement, InFlightRecords } from './in-flight-records.ts'
 import type { InFlightRun } from './in-flight-run.ts'
 import { EARLIEST, initialOffset } from './initial-offset.ts'
 import { LeaderLease } from './leader-lease.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
+import { queueStateBatches, stateBatches } from './stored-runs.ts'
 
 /** Persists delivery state. A call resolves when the state is durable. */
 export interface SharePersister {
@@ -52,6 +53,12 @@ const RECORD_SIZE = 1024
 /** How soon the start offset is persisted after it has passed records that were not for the group. */
 const SKIPPED_WRITE_MS = 1000
 
+/** How soon a delivery is persisted that nobody waits for. One that is acknowledged sooner needs no write of its own. */
+const DELIVERY_WRITE_MS = 100
+
+/** A coordinator on another broker refuses more than 20,000. */
+const MAX_WRITE_BATCHES = 5000
+
 /** The coordinator deletes a subscriber's state unless it is written, even while the subscriber waits for records. */
 const KEEP_ALIVE_MS = SUBSCRIBER_IDLE_MS / 7
 
@@ -73,6 +80,8 @@ export class SharePartition {
   isReading = false
   /** The recent average size of a record, in bytes. */
   recordSize = RECORD_SIZE
+  /** The records that consumers without a session have acquired since the state was loaded. */
+  deliveredCount = 0
   readonly #waiters = new Set<ShareWaiter>()
   /** A flush of the visible records is in flight. */
   #isFlushRequested = false
@@ -83,6 +92,7 @@ export class SharePartition {
   #lockTimer: Timer | null = null
   #lockTimerAt = 0
   #skippedTimer: Timer | null = null
+  #deliveryTimer: Timer | null = null
   #keepAliveTimer: Timer | null = null
   /** Postpones the eviction while consumers without a session may hold locks. */
   #retainedUntilMs = 0
@@ -188,12 +198,12 @@ export class SharePartition {
       this.fence(ErrorCode.KAFKA_STORAGE_ERROR)
       return
     }
-    this.#records = new InFlightRecords(start, batches, settings)
+    this.#records = new InFlightRecords(start, batches, settings, this.#options.host)
     // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
     if (isSubscriber(this.key.groupId)) this.#keepAlive(this.#records)
     this.#deadLetter(this.#records.runs)
-    this.wake()
+    this.expireLocks()
   }
 
   /** Also writes at once, because a subscriber that polls rarely is evicted between its calls. */
@@ -219,9 +229,30 @@ export class SharePartition {
     this.#records?.moveStart(this.partition.log.logStartOffset)
   }
 
-  /** Schedules the lock timeout after records were acquired. */
-  watchLocks(lockDurationMs = this.settings.lockDurationMs): void {
-    this.#armLockTimer(this.#now() + lockDurationMs)
+  /** Called after records were acquired: schedules their lock timeout and, in a queue group, their write. */
+  watchLocks(): void {
+    const { records } = this
+    if (records === null) return
+    this.#watchFirstLock(records)
+    if (!records.hasUnsaved) return
+    this.#deliveryTimer ??= this.#options.host.timers.after(DELIVERY_WRITE_MS, () => {
+      this.#deliveryTimer = null
+      const runs = records.takeUnsaved()
+      if (runs.length > 0) this.#write(records, this.#batchesOf(runs), () => {})
+    })
+  }
+
+  /**
+   * Persists the deliveries and locks of these records, and resolves to an error code. With `isPromise`, that is only
+   * once no earlier leader can deliver them, as for an acknowledgement.
+   */
+  saveLocks(offsets: readonly number[], isPromise: boolean): Promise<number> {
+    const { records } = this
+    if (records === null) return Promise.resolve(this.#errorCode)
+    return new Promise((resolve) => {
+      const batches = this.#batchesOf(records.takeUnsaved(offsets))
+      this.#write(records, batches, ({ errorCode }) => resolve(clientError(errorCode)), isPromise)
+    })
   }
 
   /** Records were archived without a delivery. Unless that is persisted, the group's lag would never fall. */
@@ -259,30 +290,39 @@ export class SharePartition {
 
   /** Makes pending changes durable. */
   #keep(records: InFlightRecords, changed: readonly InFlightRun[], done: AcknowledgeDone): void {
-    this.#write(records, stateBatches(changed), ({ errorCode, errorMessage }) => {
+    this.#write(records, this.#batchesOf(changed), ({ errorCode, errorMessage }) => {
       records.settle(changed, errorCode === ErrorCode.NONE, this.#now())
       done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
-      // After a rollback, a lock may have expired on its last delivery. The other locks are watched again.
+      // After a rollback, a lock may have expired on its last delivery.
       this.#deadLetter(changed)
-      if (errorCode !== ErrorCode.NONE) this.#watchFirstLock(records)
+      this.#watchFirstLock(records)
       this.wake()
     })
   }
 
-  #write(records: InFlightRecords, batches: readonly StateBatch[], done: (response: StateResponse) => void): void {
+  #batchesOf(runs: readonly InFlightRun[]): StateBatch[] {
+    const { isQueue, maxDeliveryCount } = this.settings
+    return isQueue ? queueStateBatches(runs, this.#options.host.clock, maxDeliveryCount) : stateBatches(runs)
+  }
+
+  #write(
+    records: InFlightRecords,
+    batches: readonly StateBatch[],
+    done: (response: StateResponse) => void,
+    waitsForPredecessor = batches.length > 0,
+  ): void {
     const merged = this.settings.isQueue ? stateBatches(records.takeMerged()) : []
     const startedAtMs = this.#now()
     this.#openCount++
-    this.#options.persister
-      .write(this.key, {
-        stateEpoch: this.#stateEpoch,
-        leaderEpoch: this.leaderEpoch,
-        // A start offset chosen by `latest` may not be durable yet, and the persisted one must not exceed the log end.
-        startOffset: Math.min(records.startOffset, this.partition.committedOffset),
-        deliveryCompleteCount: records.deliveryCompleteCount(),
-        batches: merged.length === 0 ? batches : [...batches, ...merged],
-      })
-      .then((response) => (batches.length === 0 ? response : this.#lease.afterPredecessor(response)))
+    this.#writeInParts({
+      stateEpoch: this.#stateEpoch,
+      leaderEpoch: this.leaderEpoch,
+      // A start offset chosen by `latest` may not be durable yet, and the persisted one must not exceed the log end.
+      startOffset: Math.min(records.startOffset, this.partition.committedOffset),
+      deliveryCompleteCount: records.deliveryCompleteCount(),
+      batches: merged.length === 0 ? batches : [...batches, ...merged],
+    })
+      .then((response) => (waitsForPredecessor ? this.#lease.afterPredecessor(response) : response))
       .then((response) => {
         if (response.errorCode === ErrorCode.NONE) this.#lease.renew(startedAtMs)
         else this.#onWriteFailed(response)
@@ -292,6 +332,17 @@ export class SharePartition {
         if (this.#isEvicting) this.evictWhenIdle()
       })
       .catch((error: unknown) => this.#onBug('a delivery state update failed', error))
+  }
+
+  /** After an error some parts may be durable, as all of a write may be that has timed out. */
+  #writeInParts(write: StateWrite): Promise<StateResponse> {
+    const { persister } = this.#options
+    const { batches } = write
+    if (batches.length <= MAX_WRITE_BATCHES) return persister.write(this.key, write)
+    const rest = { ...write, batches: batches.slice(MAX_WRITE_BATCHES) }
+    return persister
+      .write(this.key, { ...write, batches: batches.slice(0, MAX_WRITE_BATCHES) })
+      .then((response) => (response.errorCode === ErrorCode.NONE ? this.#writeInParts(rest) : response))
   }
 
   #onWriteFailed({ errorCode, errorMessage }: StateResponse): void {
@@ -304,13 +355,14 @@ export class SharePartition {
     const archiving = runs.filter(({ state }) => state === ARCHIVING)
     if (archiving.length === 0) return
     const { maxDeliveryCount } = this.settings
-    const letters = archiving.map(({ first, last, deliveryCount, ending }) => ({
+    const letters = archiving.map(({ first, last, deliveryCount, ending, reason }) => ({
       groupId: owningGroup(this.key.groupId),
       partition: this.partition,
       firstOffset: first,
       lastOffset: last,
       deliveryCount,
       ending,
+      failureReason: reason,
       reason:
         ending === 'rejected' || deliveryCount < maxDeliveryCount
           ? 'Offset rejected by client.'
@@ -344,19 +396,27 @@ export class SharePartition {
 
   #onLockTimer(): void {
     this.#lockTimer = null
+    this.expireLocks()
+  }
+
+  /** Ends the locks and retry delays whose time has come, and notifies the waiting fetches. */
+  expireLocks(): void {
     const { records } = this
     if (records === null) return
     const changed: InFlightRun[] = []
     records.expire(this.#now(), changed)
     this.#watchFirstLock(records)
-    if (changed.length === 0) return
+    if (changed.length > 0) this.#writeExpired(records, changed)
+    this.wake()
+  }
+
+  #writeExpired(records: InFlightRecords, changed: readonly InFlightRun[]): void {
     // The other runs may be acquired and part of another change by the time this one is durable.
     const archiving = changed.filter(({ state }) => state === ARCHIVING)
-    this.#write(records, stateBatches(changed), () => {
+    this.#write(records, this.#batchesOf(changed), () => {
       this.#deadLetter(archiving)
       this.wake()
     })
-    this.wake()
   }
 
   #watchFirstLock(records: InFlightRecords): void {
@@ -371,6 +431,7 @@ export class SharePartition {
     this.#lockTimer?.cancel()
     this.#lockTimer = null
     this.#skippedTimer?.cancel()
+    this.#deliveryTimer?.cancel()
     this.#keepAliveTimer?.cancel()
     this.#options.onFenced(this)
     this.wake()

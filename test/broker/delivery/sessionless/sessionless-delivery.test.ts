@@ -96,7 +96,8 @@ t.test('a held record does not stall the others, and the persisted state stays s
   cluster.services(1).shareCoordinator.forEachMachine(({ states }) => {
     t.strictSame(
       Array.from(states.values(), ({ state }) => state.batches.length),
-      [1],
+      [2],
+      'the held record, and all the others',
     )
   })
 })

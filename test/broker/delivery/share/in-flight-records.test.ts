@@ -4,9 +4,9 @@ import {
   type DeliverySettings,
   type FetchedBatches,
   InFlightRecords,
-  stateBatches,
 } from '../../../../broker/delivery/share/in-flight-records.ts'
 import type { InFlightRun } from '../../../../broker/delivery/share/in-flight-run.ts'
+import { stateBatches } from '../../../../broker/delivery/share/stored-runs.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import {
   ACCEPT,

@@ -1,0 +1,51 @@
+// Decides which deliveries of a queue group are persisted before their consumer gets them. The others are first
+// deliveries with short locks. Those are persisted a moment later unless they are acknowledged by then, so a quick
+// consumer pays for no extra write.
+
+import type { Timers } from '../../../host/host.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
+import type { SharePartition } from '../share/share-partition.ts'
+import type { LockedRecord } from './calls.ts'
+
+/**
+ * This many deliveries after a load are persisted first. A record whose delivery kills the broker comes again after
+ * the restart, sooner or later among these, and from then on its deliveries are counted.
+ */
+const CAUTIOUS_DELIVERIES = 1000
+/** Records with short locks are delivered after this time even if the coordinator is unavailable. */
+const MAX_WAIT_MS = 2000
+
+/** Resolves to an error code. After an error the records were given back, and must not be delivered. */
+export async function saveDeliveries(
+  timers: Timers,
+  share: SharePartition,
+  delivered: readonly LockedRecord[],
+  lockDurationMs: number,
+): Promise<number> {
+  if (delivered.length === 0 || !share.settings.isQueue) return ErrorCode.NONE
+  const isCautious = share.deliveredCount < CAUTIOUS_DELIVERIES
+  share.deliveredCount += delivered.length
+  const offsets = delivered.map(({ offset }) => offset)
+  if (lockDurationMs > MAX_VOLATILE_LOCK_MS) {
+    const errorCode = await share.saveLocks(offsets, true)
+    if (errorCode !== ErrorCode.NONE) giveBack(share, delivered)
+    return errorCode
+  }
+  if (!isCautious && delivered.every(({ deliveryCount }) => deliveryCount === 1)) return ErrorCode.NONE
+  const { promise: isLate, resolve } = Promise.withResolvers<void>()
+  const timer = timers.after(MAX_WAIT_MS, resolve)
+  await Promise.race([share.saveLocks(offsets, false), isLate])
+  timer.cancel()
+  return share.errorCode
+}
+
+/** The write that failed may have taken effect, so another one follows it. */
+function giveBack(share: SharePartition, delivered: readonly LockedRecord[]): void {
+  const { records } = share
+  if (records === null) return
+  const offsets = delivered.flatMap(({ memberId, offset }) => (records.reclaim(memberId, offset) ? offset : []))
+  for (const offset of offsets) records.giveBack(offset)
+  void share.saveLocks(offsets, false)
+  share.wake()
+}

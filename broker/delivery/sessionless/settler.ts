@@ -1,0 +1,121 @@
+// Sends acknowledgements and renewals to the leaders of their partitions, and retries while a leader changes.
+// settle.ts has the rules that the leaders apply.
+
+import type { Host } from '../../../host/host.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import {
+  ChangeLocks,
+  type ChangeRequest,
+  type LockChange,
+  NOT_GIVEN,
+  OUTCOME,
+  type Settlement,
+  SettleRecords,
+  type Subscription,
+} from './calls.ts'
+
+export interface SettlerOptions {
+  readonly host: Host
+  readonly calls: PrivateCalls
+  readonly leaderOf: (of: Subscription, partition: number) => number
+  readonly isClosed: () => boolean
+}
+
+const RETRY_MS = 100
+const RETRY_LIMIT_MS = 5000
+const CALL_TIMEOUT_MS = 15_000
+
+export class Settler {
+  readonly #options: SettlerOptions
+
+  constructor(options: SettlerOptions) {
+    this.#options = options
+  }
+
+  /** Each entry depends on those before it, so the leaders are called one after the other. */
+  async inOrder(of: Subscription, entries: readonly Settlement[], isGivingBack: boolean): Promise<number[]> {
+    const { host, leaderOf } = this.#options
+    const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
+    const outcomes: number[] = []
+    for (let isRetry = false; outcomes.length < entries.length; ) {
+      const rest = entries.slice(outcomes.length)
+      const leaderId = leaderOf(of, rest[0]!.partition)
+      const end = rest.findIndex(({ partition }) => leaderOf(of, partition) !== leaderId)
+      const request = {
+        ...of,
+        entries: (end < 0 ? rest : rest.slice(0, end)).map(changeOf),
+        isStopped: isGivingBack || outcomes.some((outcome) => outcome !== OUTCOME.CONFIRMED),
+        needsValidFirst: !isGivingBack && outcomes.length === 0,
+        isIndependent: false,
+      }
+      const results = await this.#send(leaderId, request)
+      if (results.every((outcome) => outcome === OUTCOME.UNAVAILABLE) && (await this.#pause(endMs))) {
+        isRetry = true
+        continue
+      }
+      for (const result of results) outcomes.push(isRetry ? afterRetry(result) : result)
+      if (request.needsValidFirst && results[0]! >= OUTCOME.INVALID) return entries.map(() => outcomes[0]!)
+      isRetry = false
+    }
+    return outcomes
+  }
+
+  /** Calls all leaders at once, and repeats only the entries whose leader was unavailable. */
+  async each(of: Subscription, entries: readonly Settlement[]): Promise<number[]> {
+    const { host, leaderOf } = this.#options
+    const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
+    const outcomes: number[] = entries.map(() => OUTCOME.UNAVAILABLE)
+    let open = [...entries.keys()]
+    for (let isRetry = false; open.length > 0 && (!isRetry || (await this.#pause(endMs))); isRetry = true) {
+      const byLeader = Map.groupBy(open, (at) => leaderOf(of, entries[at]!.partition))
+      open = []
+      const sends = Array.from(byLeader, async ([leaderId, places]) => {
+        const changes = places.map((at) => changeOf(entries[at]!))
+        const request = { ...of, entries: changes, isStopped: false, needsValidFirst: false, isIndependent: true }
+        for (const [index, result] of (await this.#send(leaderId, request)).entries()) {
+          if (result === OUTCOME.UNAVAILABLE) open.push(places[index]!)
+          else outcomes[places[index]!] = isRetry ? afterRetry(result) : result
+        }
+      })
+      await Promise.all(sends)
+    }
+    return outcomes
+  }
+
+  /** Resolves to false, at once, if there is no time for another attempt. */
+  async #pause(endMs: number): Promise<boolean> {
+    const { host, isClosed } = this.#options
+    if (host.clock.monotonic() >= endMs || isClosed()) return false
+    await sleep(host.timers, RETRY_MS)
+    return true
+  }
+
+  async #send(leaderId: number, request: ChangeRequest): Promise<number[]> {
+    const response = await this.#options.calls.attempt(leaderId, ChangeLocks, request, CALL_TIMEOUT_MS)
+    if (response !== UNKNOWN_CALL) return response?.outcomes ?? allUnavailable(request)
+    if (!request.isIndependent) return this.#sendToEarlierRelease(leaderId, request)
+    const sends = request.entries.map((entry) => this.#sendToEarlierRelease(leaderId, { ...request, entries: [entry] }))
+    return (await Promise.all(sends)).flat()
+  }
+
+  /** Release 898b9a1e would take a renewal for a success, and retry a delayed failure at once. It drops reasons. */
+  async #sendToEarlierRelease(leaderId: number, request: ChangeRequest): Promise<number[]> {
+    if (request.entries.some(({ renewalMs, delayMs }) => renewalMs !== NOT_GIVEN || delayMs > 0)) {
+      return allUnavailable(request)
+    }
+    const response = await this.#options.calls.toBroker(leaderId, SettleRecords, request, CALL_TIMEOUT_MS)
+    return response?.outcomes ?? allUnavailable(request)
+  }
+}
+
+export function changeOf(entry: Settlement): LockChange {
+  const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, isSuccess } = entry
+  const { renewalMs = NOT_GIVEN, delayMs = NOT_GIVEN, reason = '' } = entry
+  return { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, isSuccess, renewalMs, delayMs, reason }
+}
+
+const allUnavailable = ({ entries }: ChangeRequest): number[] => entries.map(() => OUTCOME.UNAVAILABLE)
+
+/** An earlier attempt may have been applied, and then the lock is invalid for that reason. */
+const afterRetry = (outcome: number): number => (outcome === OUTCOME.INVALID ? OUTCOME.UNAVAILABLE : outcome)

@@ -1,0 +1,76 @@
+// Converts between runs and the state batches that the share coordinator keeps.
+//
+// No lock is stored as ACQUIRED. A queue group stores a locked or waiting run as AVAILABLE, with the current delivery
+// counted and the rest in an Attempt. Kafka and earlier releases ignore that, and at worst deliver the record early.
+
+import { earliestTime } from '../../../host/earliest-time.ts'
+import type { Clock } from '../../../host/host.ts'
+import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
+import * as state from '../../../protocol/share-record-state.ts'
+import { type Attempt, continues, MAX_LOCK_DURATION_MS, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { type InFlightRun, NOBODY } from './in-flight-run.ts'
+
+/** Longer than the ids of consumers without a session. A Kafka client chooses its own, and has no use for it later. */
+const MAX_HOLDER_ID_LENGTH = 128
+
+/** Converts ascending runs to their persisted form, merging neighbours in the same state. */
+export function stateBatches(runs: readonly InFlightRun[]): StateBatch[] {
+  return joined(runs.map(plainBatch))
+}
+
+/** As `stateBatches`, for a queue group. Each call makes a new revision of the runs that are not completed. */
+export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, maxDeliveryCount: number): StateBatch[] {
+  // The wall clock is rounded down, and a stored time must not be early.
+  const toWallClock = clock.now() + 1 - clock.monotonic()
+  const batches = runs.map((run): StateBatch => {
+    if (state.isTerminal(run.state)) return plainBatch(run)
+    const isLocked = run.state === state.ACQUIRED
+    // Without its lock, a record on its last delivery could only be delivered once too often or be taken from its holder.
+    const keepsLock = isLocked && (run.isLockKept || run.deliveryCount >= maxDeliveryCount)
+    const attempt: Attempt = {
+      revision: ++run.revision,
+      holderId: run.holderId.slice(0, MAX_HOLDER_ID_LENGTH),
+      untilMs: keepsLock || run.isWaiting ? Math.ceil((keepsLock ? run.lockedUntilMs : run.dueAtMs) + toWallClock) : 0,
+      firstDeliveredAtMs: run.firstDeliveredAtMs,
+      reason: run.state === state.ARCHIVING ? run.reason : '',
+    }
+    return { ...plainBatch(run), deliveryState: isLocked ? state.AVAILABLE : run.state, attempt }
+  })
+  return joined(batches)
+}
+
+function plainBatch({ first, last, state: deliveryState, deliveryCount }: InFlightRun): StateBatch {
+  return { firstOffset: first, lastOffset: last, deliveryState, deliveryCount }
+}
+
+function joined(batches: readonly StateBatch[]): StateBatch[] {
+  const result: StateBatch[] = []
+  for (const batch of batches) {
+    const last = result.at(-1)
+    if (last !== undefined && continues(last, batch))
+      result[result.length - 1] = { ...last, lastOffset: batch.lastOffset }
+    else result.push(batch)
+  }
+  return result
+}
+
+/** Applies what was stored of a run's last attempt. A lock or delay that has ended meanwhile is due at once. */
+export function restoreAttempt(run: InFlightRun, attempt: Attempt, clock: Clock): void {
+  run.revision = attempt.revision
+  run.holderId = attempt.holderId
+  run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
+  run.reason = attempt.reason
+  if (attempt.reason !== '') run.ending = 'failed'
+  if (run.state !== state.AVAILABLE || attempt.untilMs === 0) return
+  // The limits bound the harm of a clock that was far ahead when the time was stored.
+  const leftMs = attempt.untilMs - earliestTime(clock)
+  if (attempt.holderId === NOBODY) {
+    run.isWaiting = leftMs > 0
+    run.dueAtMs = clock.monotonic() + Math.min(leftMs, MAX_DELAY_MS)
+    return
+  }
+  run.state = state.ACQUIRED
+  run.memberId = attempt.holderId
+  run.isLockKept = true
+  run.lockedUntilMs = clock.monotonic() + Math.min(leftMs, MAX_LOCK_DURATION_MS)
+}
