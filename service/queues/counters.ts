@@ -27,6 +27,13 @@ export interface GroupCounters {
   readonly availableDeadLetters: number
 }
 
+export interface DeliveryCounts {
+  readonly available: number
+  readonly locked: number
+  /** For their retry. */
+  readonly waiting: number
+}
+
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
 
 /** null while a leader does not respond. */
@@ -71,6 +78,17 @@ export async function backlogOf(context: QueueContext, caller: ProjectCaller, qu
     available: backlogs.length === 0 ? undefined : Math.max(...backlogs),
     availableDeadLetters: known.reduce((sum, { availableDeadLetters }) => sum + availableDeadLetters, 0),
   }
+}
+
+/** A share group's messages that are not acknowledged, as its leaders have them. Throws ServiceError. */
+export async function deliveryCounts(context: QueueContext, { queue, group }: QueueGroup): Promise<DeliveryCounts> {
+  const { id: topicId, partitions } = topicImage(context, topicOf(queue))
+  const of = { groupId: group.id, topicId }
+  const all = await Promise.all(partitions.map((_state, index) => context.services.sessionless.count(of, index)))
+  const failed = all.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
+  if (failed !== undefined) throw kafkaFailure('The messages cannot be counted', failed.errorCode)
+  const total = (name: keyof DeliveryCounts) => sum(all.map((counts) => counts[name]))
+  return { available: total('available'), locked: total('locked'), waiting: total('waiting') }
 }
 
 /** By partition. Throws ServiceError. */

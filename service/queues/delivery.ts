@@ -7,19 +7,25 @@ import {
   type ReceiveOptions,
   type Subscription,
 } from '../../broker/delivery/sessionless/calls.ts'
+import type { Settlement } from '../../broker/delivery/sessionless/settler.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
+import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
 import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../protocol/subscribers.ts'
 import type { ProjectCaller } from '../caller.ts'
-import { unavailable } from '../errors.ts'
+import { CommonError, unavailable } from '../errors.ts'
 import type { GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { type Group, type LabelRule, topicOf } from './definition.ts'
+import { type Group, type LabelRule, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
-import { decodeHandle, encodeHandle, HANDLE_KEY } from './handles.ts'
+import { decodeHandle, encodeHandle, HANDLE_KEY, type Handle } from './handles.ts'
 import { useLabelRule } from './labels.ts'
+import { settingsOf } from './settings.ts'
 
 /** Of the messages in one request, and in one response. */
 export const MAX_PAYLOAD_SIZE = 512 * 1024
+/** In bytes. A longer reason is cut, because refusing it would lose the failure. */
+export const MAX_REASON_SIZE = 1000
 
 export function messagesOf(context: QueueContext, { queue, group }: QueueGroup): Subscription {
   return { groupId: group.id, topicId: topicImage(context, topicOf(queue)).id }
@@ -30,7 +36,12 @@ export function deadLettersOf(context: QueueContext, { group }: QueueGroup): Sub
   return { groupId: group.deadLetters, topicId: topicImage(context, group.deadLetters).id }
 }
 
-export type Poll = Omit<ReceiveOptions, 'maxPayloadSize' | 'holder'>
+export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal'> {
+  /** Both are the queue's settings by default. */
+  readonly waitMs?: number | undefined
+  readonly lockDurationMs?: number | undefined
+  readonly maxPayloadSize?: number
+}
 
 export interface Selection {
   /** The first receive fixes the rule of the group. */
@@ -57,7 +68,7 @@ export async function receive(
   const found = await authorize()
   const groupId = receiverId(found.group, subscriber)
   await useLabelRule(context, found, labelRule)
-  return lock(context, caller, { ...messagesOf(context, found), groupId }, poll, authorize)
+  return lock(context, caller, { ...messagesOf(context, found), groupId }, optionsOf(found.queue, poll), authorize)
 }
 
 export async function receiveDeadLetters(
@@ -69,7 +80,19 @@ export async function receiveDeadLetters(
   const authorize = async () => context.access.group(caller.confirm(), 'ConsumeDeadLetters', ids)
   const found = await authorize()
   await context.access.whenReady(found.queue, found.group)
-  return lock(context, caller, deadLettersOf(context, found), poll, authorize)
+  return lock(context, caller, deadLettersOf(context, found), optionsOf(found.queue, poll), authorize)
+}
+
+function optionsOf(queue: Queue, poll: Poll): ReceiveOptions {
+  const settings = settingsOf(queue)
+  const { waitMs = settings.waitMs, lockDurationMs = settings.lockDurationMs, maxPayloadSize = MAX_PAYLOAD_SIZE } = poll
+  checkDuration('A lock', lockDurationMs, MAX_LOCK_DURATION_MS)
+  return { ...poll, waitMs, lockDurationMs, maxPayloadSize }
+}
+
+function checkDuration(what: string, durationMs: number | undefined, maxMs: number): void {
+  if (durationMs === undefined || (Number.isInteger(durationMs) && durationMs >= 0 && durationMs <= maxMs)) return
+  throw new CommonError('invalid', `${what} must last from 0 to ${maxMs} ms.`)
 }
 
 function receiverId({ id, isBroadcast }: Group, subscriber: string | undefined): string {
@@ -85,10 +108,10 @@ async function lock(
   { services: { sessionless }, signingKeys }: QueueContext,
   { user, clientHost }: ProjectCaller,
   subscription: Subscription,
-  poll: Poll,
+  poll: ReceiveOptions,
   authorize: () => Promise<unknown>,
 ): Promise<Received[]> {
-  const options = { ...poll, holder: `${user.name} at ${clientHost}`, maxPayloadSize: MAX_PAYLOAD_SIZE }
+  const options = { ...poll, holder: `${user.name} at ${clientHost}` }
   const { errorCode, records } = await sessionless.receive(subscription, options)
   try {
     await authorize()
@@ -99,18 +122,26 @@ async function lock(
   if (records.length > 0 || errorCode === ErrorCode.NONE) {
     return records.map((record) => ({
       record,
-      handle: encodeHandle(signingKeys.signing(HANDLE_KEY), subscription, record),
+      handle: encodeHandle(signingKeys.signing(HANDLE_KEY), subscription, record, poll.lockDurationMs),
     }))
   }
   if (errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED) throw new QueueError('too-many-subscribers')
   throw kafkaFailure('Messages cannot be read', errorCode)
 }
 
-export interface Acknowledgement {
-  readonly handle: string
-  /** false: the attempt has failed. */
-  readonly isSuccess: boolean
-}
+export type Acknowledgement = { readonly handle: string } & (
+  | { readonly status: 'success' }
+  /** Without `delayMs` the queue's back-off applies. */
+  | { readonly status: 'fail'; readonly delayMs?: number | undefined; readonly reason?: string | undefined }
+  /** The lock then ends after this time, by default that of the receive. The handle stays valid. */
+  | { readonly status: 'renew'; readonly lockDurationMs?: number | undefined }
+)
+
+/**
+ * `not-in-flight`: the message was acknowledged or received again, or the group was reset. `invalid-handle`: the group
+ * has not issued the handle. After `unavailable`, the entry may or may not have been applied.
+ */
+export type AcknowledgementOutcome = 'done' | 'not-in-flight' | 'invalid-handle' | 'unavailable'
 
 /** Resolves to the number of leading entries that are confirmed. A bad first entry is an error and changes nothing. */
 export async function acknowledge(
@@ -123,26 +154,84 @@ export async function acknowledge(
   const found = await context.access.readyGroup(caller, action, ids)
   caller.confirm()
   const expected = action === 'AckMessages' ? messagesOf(context, found) : deadLettersOf(context, found)
-  const keys = context.signingKeys.accepted(HANDLE_KEY)
-  const handles = entries.map(({ handle }) => keys.flatMap(({ key }) => decodeHandle(key, handle) ?? [])[0] ?? null)
+  const handles = handlesOf(context, entries)
   const first = handles[0]
   if (first == null) throw new QueueError('invalid-handle')
+  if (!isOf(expected, first)) throw new QueueError('foreign-handle')
   const { subscription } = first
-  if (subscription.topicId !== expected.topicId || owningGroup(subscription.groupId) !== expected.groupId) {
-    throw new QueueError('foreign-handle')
-  }
-  const locks = handles.map((handle, at) => {
+  // No state has the epoch -1, so the leader treats a forged or foreign handle like an outdated one.
+  const outdated = { ...first, lock: { ...first.lock, offset: -1, stateEpoch: -1 } }
+  const settlements = handles.map((handle, at) => {
     const { groupId, topicId } = handle?.subscription ?? {}
     const isOwn = handle !== null && groupId === subscription.groupId && topicId === subscription.topicId
-    // No state has the epoch -1, so the leader treats a forged or foreign handle like an expired one.
-    const lock = isOwn ? handle.lock : { ...first.lock, offset: -1, stateEpoch: -1 }
-    return { ...lock, isSuccess: entries[at]!.isSuccess }
+    return settlementOf(found.queue, isOwn ? handle : outdated, entries[at]!)
   })
-  const outcomes = await context.services.sessionless.acknowledge(subscription, locks)
+  const outcomes = await context.services.sessionless.acknowledge(subscription, settlements)
   if (outcomes[0] === OUTCOME.INVALID) throw new QueueError('invalid-handle')
   if (outcomes[0] === OUTCOME.UNAVAILABLE) {
     throw unavailable('The acknowledgement may not be stored. If it is not, the messages are delivered again.')
   }
   const stop = outcomes.findIndex((outcome) => outcome !== OUTCOME.CONFIRMED)
   return stop < 0 ? entries.length : stop
+}
+
+/** Acknowledges a group's messages so that no entry affects another, and resolves to the outcome of each. */
+export async function acknowledgeEach(
+  context: QueueContext,
+  caller: ProjectCaller,
+  ids: GroupIds,
+  entries: readonly Acknowledgement[],
+): Promise<AcknowledgementOutcome[]> {
+  const found = await context.access.readyGroup(caller, 'AckMessages', ids)
+  caller.confirm()
+  const expected = messagesOf(context, found)
+  const valid = handlesOf(context, entries).flatMap((handle, at) => {
+    if (handle === null || !isOf(expected, handle)) return []
+    return { at, groupId: handle.subscription.groupId, settlement: settlementOf(found.queue, handle, entries[at]!) }
+  })
+  const outcomes = entries.map((): AcknowledgementOutcome => 'invalid-handle')
+  // The subscribers of a broadcast group have a subscription each.
+  const bySubscription = Map.groupBy(valid, ({ groupId }) => groupId)
+  const calls = Array.from(bySubscription, async ([groupId, members]) => {
+    const settlements = members.map(({ settlement }) => settlement)
+    const results = await context.services.sessionless.acknowledgeEach({ ...expected, groupId }, settlements)
+    for (const [index, { at }] of members.entries()) outcomes[at] = outcomeOf(results[index]!)
+  })
+  await Promise.all(calls)
+  return outcomes
+}
+
+function handlesOf({ signingKeys }: QueueContext, entries: readonly Acknowledgement[]): (Handle | null)[] {
+  const keys = signingKeys.accepted(HANDLE_KEY)
+  return entries.map(({ handle }) => keys.flatMap(({ key }) => decodeHandle(key, handle) ?? [])[0] ?? null)
+}
+
+function isOf(expected: Subscription, { subscription }: Handle): boolean {
+  return subscription.topicId === expected.topicId && owningGroup(subscription.groupId) === expected.groupId
+}
+
+function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Acknowledgement): Settlement {
+  switch (entry.status) {
+    case 'success':
+      return { ...lock, isSuccess: true }
+    case 'renew': {
+      const renewalMs = entry.lockDurationMs ?? lockDurationMs ?? settingsOf(queue).lockDurationMs
+      checkDuration('A lock', renewalMs, MAX_LOCK_DURATION_MS)
+      return { ...lock, isSuccess: true, renewalMs }
+    }
+    case 'fail':
+      checkDuration('A retry delay', entry.delayMs, MAX_DELAY_MS)
+      return { ...lock, isSuccess: false, delayMs: entry.delayMs, reason: cutReason(entry.reason ?? '') }
+  }
+}
+
+/** Cuts between characters. */
+function cutReason(reason: string): string {
+  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(MAX_REASON_SIZE))
+  return reason.slice(0, read).toWellFormed()
+}
+
+function outcomeOf(outcome: number): AcknowledgementOutcome {
+  if (outcome === OUTCOME.UNAVAILABLE) return 'unavailable'
+  return outcome === OUTCOME.INVALID ? 'not-in-flight' : 'done'
 }

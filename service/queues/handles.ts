@@ -1,5 +1,5 @@
 // The handle of a received message: its lock and its subscription, which let any node acknowledge it. A MAC covers
-// them, because a new leader trusts an unexpired lock that it has never seen.
+// them, because a new leader trusts a lock that it has never seen.
 //
 //   base64url( MAC, 16 bytes │ JSON array of the fields )
 
@@ -10,16 +10,34 @@ import type { MessageLock, Subscription } from '../../broker/delivery/sessionles
 export const HANDLE_KEY = 'queue-handle-1'
 const MAC_SIZE = 16
 
-type Fields = [string, string, number, number, string, number, number, number]
+/** Release 898b9a1e neither writes nor reads the last field. */
+type Fields = [string, string, number, number, string, number, number, number, (number | undefined)?]
 
 export interface Handle {
   readonly subscription: Subscription
   readonly lock: MessageLock
+  /** As the receive chose it. */
+  readonly lockDurationMs: number | undefined
 }
 
-export function encodeHandle(key: Uint8Array, { groupId, topicId }: Subscription, lock: MessageLock): string {
+export function encodeHandle(
+  key: Uint8Array,
+  { groupId, topicId }: Subscription,
+  lock: MessageLock,
+  lockDurationMs?: number,
+): string {
   const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs } = lock
-  const fields: Fields = [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs]
+  const fields: Fields = [
+    groupId,
+    topicId,
+    partition,
+    offset,
+    memberId,
+    stateEpoch,
+    leaderEpoch,
+    expiresAtMs,
+    lockDurationMs,
+  ]
   const payload = Buffer.from(JSON.stringify(fields))
   return Buffer.concat([macOf(key, payload), payload]).toString('base64url')
 }
@@ -32,10 +50,12 @@ export function decodeHandle(key: Uint8Array, text: string): Handle | null {
   const payload = bytes.subarray(MAC_SIZE)
   if (!timingSafeEqual(bytes.subarray(0, MAC_SIZE), macOf(key, payload))) return null
   const fields: Fields = JSON.parse(payload.toString())
-  const [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs] = fields
+  const [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, lockDurationMs] = fields
   return {
     subscription: { groupId, topicId },
     lock: { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs },
+    // JSON has null in place of a field that was left out.
+    lockDurationMs: lockDurationMs ?? undefined,
   }
 }
 

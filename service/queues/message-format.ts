@@ -53,8 +53,10 @@ export function payloadSize({ value, headers }: MessageRecord): number {
 /** Where a dead letter comes from, and why. */
 export function originOf({ headers }: MessageRecord) {
   const number = (name: string) => Number(headerText(headers, `__dlq.errors.${name}`) ?? -1)
+  const reason = headerText(headers, '__dlq.errors.reason')
   return {
     cause: headerText(headers, CAUSE_HEADER) ?? 'unknown',
+    ...(reason !== undefined && { reason }),
     delivery_count: number('delivery.count'),
     partition: number('partition'),
     message_offset: number('offset'),

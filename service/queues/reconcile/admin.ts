@@ -14,7 +14,7 @@ import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { START_IF_UNSET } from '../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import type { Pattern } from './acls.ts'
-import type { Configs, WantedTopic } from './resources.ts'
+import type { GroupConfigs, WantedTopic } from './resources.ts'
 
 const TIMEOUT_MS = 10_000
 const WANTED_REPLICAS = 3
@@ -75,7 +75,7 @@ export class Admin {
     this.#expect(`deleting the topic ${name}`, response?.responses, ErrorCode.UNKNOWN_TOPIC_ID)
   }
 
-  setGroupConfigs(groupId: string, configs: Configs): Promise<void> {
+  setGroupConfigs(groupId: string, configs: GroupConfigs): Promise<void> {
     return this.#setConfigs(RESOURCE.group, groupId, configs)
   }
 

@@ -4,6 +4,8 @@ import { type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '.
 import { HOUR_MS, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
 
 export type Configs = Readonly<Record<string, string>>
+/** A null value deletes the config. */
+export type GroupConfigs = Readonly<Record<string, string | null>>
 
 export interface WantedTopic {
   readonly name: string
@@ -62,7 +64,7 @@ export function deadLetterTopics(queue: Queue, { deadLetters }: Group): WantedTo
 export interface WantedShareGroup {
   readonly groupId: string
   readonly topic: string
-  readonly configs: Configs
+  readonly configs: GroupConfigs
 }
 
 /** The group itself, and the one that reads its dead letters. */
@@ -77,10 +79,22 @@ export function shareGroupsOf(queue: Queue, group: Group): WantedShareGroup[] {
   const configs = {
     ...common,
     'milena.delivery.limit': String(queue.maxConsumeCount ?? NO_LIMIT),
+    ...retryConfigs(queue),
     'milena.broadcast.enable': String(isBroadcast),
     ...(labelRule !== null && { 'milena.labels': labelRule.labels.join(), 'milena.labels.match': labelRule.match }),
     ...(deadLetters !== null && { 'errors.deadletterqueue.topic.name': deadLetters }),
   }
   const own = { groupId: id, topic: topicOf(queue), configs }
   return deadLetters === null ? [own] : [own, { groupId: deadLetters, topic: deadLetters, configs: common }]
+}
+
+/** A queue without a back-off sets none of them, because an earlier release would refuse their names. */
+function retryConfigs(queue: Queue): GroupConfigs {
+  const { backoff } = settingsOf(queue)
+  return {
+    'milena.retry.delay.ms': backoff && String(backoff.initialDelayMs),
+    'milena.retry.factor': backoff && String(backoff.factor),
+    'milena.retry.max.delay.ms': backoff && String(backoff.maxDelayMs),
+    'milena.retry.jitter': backoff && String(backoff.jitter),
+  }
 }

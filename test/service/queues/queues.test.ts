@@ -56,8 +56,8 @@ await t.test('one node', async (t) => {
     t.strictSame(failure(await cluster.ack(group, [one, two])), [400, 10542209])
     t.strictSame((await cluster.ack(group, [two])).body, { success: 1, fail: 0 })
     await simulation.run(16_000)
-    t.strictSame(failure(await cluster.ack(group, [three])), [400, 10542209])
     t.strictSame(bodies(await cluster.receive(group)), [3])
+    t.strictSame(failure(await cluster.ack(group, [three])), [400, 10542209])
   })
 
   await t.test('bodies come back as sent, and Kafka clients share the topic and the group', async (t) => {

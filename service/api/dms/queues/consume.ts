@@ -1,13 +1,23 @@
 // Receives and acknowledges a group's messages and its dead letters, and sends dead letters back.
 
 import { type Static, Type } from 'typebox'
+import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
+import { MAX_LOCK_DURATION_MS } from '../../../../protocol/share-record-state.ts'
+import { CommonError } from '../../../errors.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { labelRuleOf } from '../../../queues/definition.ts'
-import { acknowledge, type Poll, type Received, receive, receiveDeadLetters } from '../../../queues/delivery.ts'
+import {
+  type Acknowledgement,
+  acknowledge,
+  type Poll,
+  type Received,
+  receive,
+  receiveDeadLetters,
+} from '../../../queues/delivery.ts'
 import { CAUSES } from '../../../queues/inspect/sources.ts'
 import { originOf } from '../../../queues/message-format.ts'
 import { type Choice, discard, resend } from '../../../queues/resend.ts'
@@ -27,21 +37,24 @@ import {
   StoredMessage,
 } from './schemas.ts'
 
-const DEFAULTS = { max_msgs: 10, time_wait: 3, ack_wait: 30 }
+const DEFAULT_MAX_MESSAGES = 10
 /** The handles of ten responses. */
 const MAX_ACKNOWLEDGEMENTS = 100
-/** The handle of a subscriber with a long name has about 700 bytes. */
-const MAX_ACK_REQUEST_SIZE = MAX_ACKNOWLEDGEMENTS * 1024
+/** The handle of a subscriber with a long name has about 700 bytes, and a failure may have a reason. */
+const MAX_ACK_REQUEST_SIZE = MAX_ACKNOWLEDGEMENTS * 2048
 const MAX_CHOSEN_LETTERS = 1000
 const MAX_RATE = 100_000
 
 const bounded = (minimum: number, maximum: number, code: number) =>
   Type.Optional(Type.Integer({ minimum, maximum, ...failsWith(code) }))
 
+const LockSeconds = bounded(0, MAX_LOCK_DURATION_MS / 1000, QUEUE_ERROR.ackWait)
+
 const PollQuery = Type.Object({
   max_msgs: bounded(1, 10, QUEUE_ERROR.maxMessages),
   time_wait: bounded(1, 60, QUEUE_ERROR.timeWait),
   ack_wait: bounded(15, 300, QUEUE_ERROR.ackWait),
+  lock_seconds: LockSeconds,
 })
 
 const ReceiveQuery = Type.Object({
@@ -51,18 +64,30 @@ const ReceiveQuery = Type.Object({
   client_id: Type.Optional(Type.String({ description: 'Names the subscriber of a broadcast group' })),
 })
 
-const Consumed = Type.Object({ ...StoredMessage.properties, handler: Type.String(), delivery_count: Type.Integer() })
+const Consumed = Type.Object({
+  ...StoredMessage.properties,
+  handler: Type.String(),
+  delivery_count: Type.Integer(),
+  first_delivered_at: Type.Optional(Type.Integer()),
+})
 const DeadLetter = Type.Object({ ...Consumed.properties, origin: Origin })
 
-const AckRequest = Type.Object({
-  message: Type.Array(
-    Type.Object({ handler: Type.String(), status: oneOf(['success', 'fail'], QUEUE_ERROR.ackStatus) }),
-    {
-      minItems: 1,
-      maxItems: MAX_ACKNOWLEDGEMENTS,
-      ...failsWith(DMS_ERROR.requestFormat),
-    },
+const AckEntry = Type.Object({
+  handler: Type.String(),
+  status: oneOf(['success', 'fail', 'renew'], QUEUE_ERROR.ackStatus),
+  lock_seconds: LockSeconds,
+  delay_time: Type.Optional(
+    Type.Integer({ minimum: 0, maximum: MAX_DELAY_MS, description: 'With fail: milliseconds until the retry' }),
   ),
+  reason: Type.Optional(Type.String({ description: 'With fail: shown on the dead letter' })),
+})
+
+const AckRequest = Type.Object({
+  message: Type.Array(AckEntry, {
+    minItems: 1,
+    maxItems: MAX_ACKNOWLEDGEMENTS,
+    ...failsWith(DMS_ERROR.requestFormat),
+  }),
 })
 
 const LetterChoice = Type.Object({
@@ -174,24 +199,44 @@ function ackRoute(context: QueueContext, path: string, action: 'AckMessages' | '
     responses: { 200: Type.Object({ success: Type.Integer(), fail: Type.Integer() }) },
     audit: null,
     handle: async ({ caller, params, body }) => {
-      const entries = body.message.map(({ handler, status }) => ({ handle: handler, isSuccess: status === 'success' }))
+      const entries = body.message.map(acknowledgementOf)
       const success = await acknowledge(context, caller, groupIds(params), action, entries)
       return jsonResponse(200, { success, fail: body.message.length - success })
     },
   })
 }
 
+function acknowledgementOf(entry: Static<typeof AckEntry>): Acknowledgement {
+  const { handler: handle, status, delay_time: delayMs, reason } = entry
+  if ((status !== 'renew' && entry.lock_seconds !== undefined) || (status !== 'fail' && delayMs !== undefined)) {
+    throw new CommonError('invalid', 'Only the status renew takes lock_seconds, and only fail takes delay_time.')
+  }
+  if (status === 'renew') return { handle, status, lockDurationMs: toMilliseconds(entry.lock_seconds) }
+  return status === 'fail' ? { handle, status, delayMs, reason } : { handle, status }
+}
+
 function pollOf(query: Static<typeof PollQuery>, signal: AbortSignal): Poll {
+  if (query.ack_wait !== undefined && query.lock_seconds !== undefined) {
+    throw new CommonError('invalid', 'Give either ack_wait or lock_seconds.')
+  }
   return {
-    maxRecords: query.max_msgs ?? DEFAULTS.max_msgs,
-    waitMs: (query.time_wait ?? DEFAULTS.time_wait) * 1000,
-    lockDurationMs: (query.ack_wait ?? DEFAULTS.ack_wait) * 1000,
+    maxRecords: query.max_msgs ?? DEFAULT_MAX_MESSAGES,
+    waitMs: toMilliseconds(query.time_wait),
+    lockDurationMs: toMilliseconds(query.lock_seconds ?? query.ack_wait),
     signal,
   }
 }
 
+const toMilliseconds = (seconds: number | undefined) => (seconds === undefined ? undefined : seconds * 1000)
+
 function consumed({ record, handle }: Received) {
-  return { ...toStoredMessage(record), handler: handle, delivery_count: record.deliveryCount }
+  const { deliveryCount, firstDeliveredAtMs } = record
+  return {
+    ...toStoredMessage(record),
+    handler: handle,
+    delivery_count: deliveryCount,
+    ...(firstDeliveredAtMs > 0 && { first_delivered_at: firstDeliveredAtMs }),
+  }
 }
 
 function choiceOf({ messages, cause, before_offset: endOffset }: Static<typeof LetterChoice>): Choice {

@@ -67,6 +67,7 @@ export const StoredMessage = Type.Object({
 
 export const Origin = Type.Object({
   cause: Type.String(),
+  reason: Type.Optional(Type.String({ description: 'What the worker said of the last failure' })),
   delivery_count: Type.Integer(),
   partition: Type.Integer(),
   message_offset: Type.Integer(),
