@@ -10,14 +10,22 @@ import type { TopicImage } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
 import { acquire, claim } from './acquire.ts'
-import type { Acquired, InFlight, InFlightCounts, MessageLock, ReceiveOptions, Subscription } from './calls.ts'
+import type {
+  Acquired,
+  InFlight,
+  InFlightCounts,
+  MessageLock,
+  ReceiveOptions,
+  Settlement,
+  Subscription,
+} from './calls.ts'
 import * as call from './calls.ts'
 import { countInFlight, countsError, describeInFlight, inFlightError } from './describe-in-flight.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { Receivers } from './receivers.ts'
 import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
-import { changeOf, type Settlement, Settler } from './settler.ts'
+import { changeOf, Settler } from './settler.ts'
 
 export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partitions'> {
   readonly nodeId: number

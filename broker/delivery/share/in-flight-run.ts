@@ -12,7 +12,7 @@ export const NOBODY = ''
 
 export type Ending = 'rejected' | 'failed' | 'timeout' | 'unknown'
 
-/** How a run is counted. `finishing`: completed, but not durably. `other`: being released, or becoming a dead letter. */
+/** `finishing`: completed, but not durably. `other`: being released, or becoming a dead letter. */
 export type RunKind = 'available' | 'waiting' | 'locked' | 'finishing' | 'completed' | 'other'
 
 export class InFlightRun {

@@ -53,7 +53,7 @@ const RECORD_SIZE = 1024
 /** How soon the start offset is persisted after it has passed records that were not for the group. */
 const SKIPPED_WRITE_MS = 1000
 
-/** How soon a delivery is persisted that nobody waits for. One that is acknowledged sooner needs no write of its own. */
+/** How soon a delivery is persisted that nobody waits for. One that is acknowledged sooner needs no write. */
 const DELIVERY_WRITE_MS = 100
 
 /** A coordinator on another broker refuses more than 20,000. */

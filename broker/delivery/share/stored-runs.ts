@@ -25,7 +25,7 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
   const batches = runs.map((run): StateBatch => {
     if (state.isTerminal(run.state)) return plainBatch(run)
     const isLocked = run.state === state.ACQUIRED
-    // Without its lock, a record on its last delivery could only be delivered once too often or be taken from its holder.
+    // The lock of a last delivery is kept too. The record cannot be delivered again, but its holder may succeed.
     const keepsLock = isLocked && (run.isLockKept || run.deliveryCount >= maxDeliveryCount)
     const attempt: Attempt = {
       revision: ++run.revision,
