@@ -5,9 +5,9 @@ import {
   type LockedRecord,
   OUTCOME,
   type ReceiveOptions,
+  type Settlement,
   type Subscription,
 } from '../../broker/delivery/sessionless/calls.ts'
-import type { Settlement } from '../../broker/delivery/sessionless/settler.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
 import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
