@@ -1,6 +1,6 @@
 // HTTP servers and outgoing requests. The host parses and frames messages; the broker sees one call per request.
 
-import type { Address } from './network.ts'
+import type { Address, Connection } from './network.ts'
 import type { TlsClientOptions, TlsServerOptions } from './tls.ts'
 
 export interface Http {
@@ -11,6 +11,17 @@ export interface Http {
   listen(address: Address, service: HttpService, tls?: () => TlsServerOptions): Promise<HttpListener>
   /** Follows no redirect. Rejects with NetworkError. */
   send(request: OutgoingRequest): Promise<HttpReply>
+  /** Takes over a connection that has not been started, for a caller that keeps connections alive itself. */
+  clientOn(connection: Connection): HttpClient
+}
+
+/** One connection, with at most one request in flight. */
+export interface HttpClient {
+  readonly isOpen: boolean
+  /** The headers include Host. `maxSize` limits the bytes of the response's body. Rejects with NetworkError. */
+  post(path: string, headers: Readonly<Record<string, string>>, body: string, maxSize: number): Promise<HttpReply>
+  /** Fails the request in flight. */
+  close(): void
 }
 
 export interface OutgoingRequest {

@@ -1,38 +1,125 @@
-// Outgoing HTTP and HTTPS requests, through Node's fetch, which loads at its first call. Unless a request has TLS
-// options, HTTPS trusts the certificate authorities of Node and those of NODE_EXTRA_CA_CERTS.
+// The HTTP/1.1 client, on node:http, which the first request loads. Unless a request by URL has TLS options, it uses
+// Node's pool of connections, and HTTPS trusts the certificate authorities of Node and those of NODE_EXTRA_CA_CERTS.
 
-import type { HttpReply, OutgoingRequest } from '../http.ts'
-import { NetworkError } from '../network.ts'
+import type { ClientRequest, IncomingMessage } from 'node:http'
+import { Duplex } from 'node:stream'
+import type { HttpClient, HttpReply, OutgoingRequest } from '../http.ts'
+import { type Connection, type ConnectionEvents, NetworkError } from '../network.ts'
+import type { TlsClientOptions } from '../tls.ts'
+
+/** Some firewalls refuse a request that lacks these. */
+const DEFAULT_HEADERS = { 'User-Agent': 'node', Accept: '*/*' }
 
 export async function sendHttp(request: OutgoingRequest): Promise<HttpReply> {
-  const { timeoutMs, maxSize } = request
+  const { method, headers, body, tls, timeoutMs, maxSize } = request
   const signal = AbortSignal.timeout(timeoutMs)
   try {
-    const { status, location, body } = await responseTo(request, signal)
-    const chunks: Uint8Array[] = []
-    let size = 0
-    for await (const chunk of body) {
-      size += chunk.length
-      if (size > maxSize) throw new NetworkError('EMSGSIZE', `the response has more than ${maxSize} bytes`)
-      chunks.push(chunk)
-    }
-    return { status, location, body: Buffer.concat(chunks) }
+    const url = new URL(request.url)
+    const client = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http')
+    const secure = tls && (await optionsFor(url.hostname, tls))
+    const options = { ...secure, method, headers: { ...DEFAULT_HEADERS, ...headers }, signal }
+    return await exchange(client.request(url, options), body, maxSize)
   } catch (error) {
     if (error instanceof NetworkError || !(error instanceof Error)) throw error
     if (signal.aborted) throw new NetworkError('ETIMEDOUT', `no response within ${timeoutMs} ms`)
-    const cause = error.cause instanceof Error ? error.cause : error
-    const code = 'code' in cause ? String(cause.code) : 'EPROTO'
-    throw new NetworkError(code, cause.message || code)
+    const code = 'code' in error ? String(error.code) : 'EPROTO'
+    throw new NetworkError(code, error.message || code)
   }
 }
 
-async function responseTo(request: OutgoingRequest, signal: AbortSignal) {
-  const { url, method, headers, body, tls } = request
-  if (tls !== undefined) {
-    const response = await (await import('./tls/https-client.ts')).requestWithTls(request, tls, signal)
-    return { status: response.statusCode ?? 0, location: response.headers.location, body: response }
+/** Without an agent each request has its own connection, and so proves that the options work. */
+async function optionsFor(hostname: string, tls: TlsClientOptions) {
+  const { contextOptions, nameOptions } = await import('./tls/context.ts')
+  return { ...contextOptions(tls), ...nameOptions(hostname, tls), rejectUnauthorized: true, agent: false }
+}
+
+/** Sends the request, and reads a body of at most `maxSize` bytes. Rejects with NetworkError or an error of Node.js. */
+async function exchange(request: ClientRequest, body: string | undefined, maxSize: number): Promise<HttpReply> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request.on('response', resolve).on('error', reject).end(body)
+  })
+  const chunks: Uint8Array[] = []
+  let size = 0
+  for await (const chunk of response) {
+    size += chunk.length
+    if (size > maxSize) throw new NetworkError('EMSGSIZE', `the response has more than ${maxSize} bytes`)
+    chunks.push(chunk)
   }
-  // A redirect could carry credentials to another server, or from HTTPS to HTTP.
-  const response = await fetch(url, { method, headers, body: body ?? null, signal, redirect: 'manual' })
-  return { status: response.status, location: response.headers.get('location') ?? undefined, body: response.body ?? [] }
+  return { status: response.statusCode ?? 0, location: response.headers.location, body: Buffer.concat(chunks) }
+}
+
+const closed = () => new NetworkError('ECONNRESET', 'the connection was closed')
+
+/** Needs no socket, so the simulated host uses it too, and a simulation meets the faults of its network. */
+export class HttpClientConnection implements HttpClient, ConnectionEvents {
+  readonly #connection: Connection
+  /** What node:http takes for the socket of the request in flight. Its end leaves the connection open. */
+  #stream: Duplex | null = null
+  #failure: NetworkError | null = null
+  #isOpen = true
+
+  constructor(connection: Connection) {
+    this.#connection = connection
+    connection.start(this)
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen
+  }
+
+  async post(path: string, headers: Readonly<Record<string, string>>, body: string, maxSize: number) {
+    if (this.#stream !== null) throw new Error('assertion: a second request on one HTTP connection')
+    if (!this.#isOpen) throw closed()
+    const stream = new Duplex({
+      read() {},
+      write: (chunk: Buffer, _encoding, done) => {
+        if (chunk.length > 0) this.#connection.write([chunk])
+        done()
+      },
+    })
+    // Not import(), which evaluates every export of the module and thereby loads Node's WebSocket client.
+    const request = process.getBuiltinModule('node:http').request({
+      method: 'POST',
+      path,
+      headers: { ...headers, Connection: 'keep-alive' },
+      createConnection: () => stream,
+    })
+    this.#stream = stream
+    try {
+      const reply = await exchange(request, body, maxSize)
+      if (!request.shouldKeepAlive) this.close()
+      return reply
+    } catch (error) {
+      const isMalformed = error instanceof Error && 'code' in error && String(error.code).startsWith('HPE_')
+      if (isMalformed) this.close(new NetworkError('EPROTO', 'the response is not HTTP'))
+      else this.close(error instanceof NetworkError ? error : closed())
+      throw this.#failure
+    } finally {
+      this.#stream = null
+      // Returns the parser to Node's pool.
+      stream.destroy()
+    }
+  }
+
+  close(error = new NetworkError('ECONNABORTED', 'the request was abandoned')): void {
+    this.#isOpen = false
+    this.#failure ??= error
+    this.#connection.destroy()
+    this.#stream?.destroy()
+  }
+
+  onBytes(bytes: Uint8Array): void {
+    if (this.#stream === null) this.close()
+    // Copied, because the body's chunks are views of it.
+    else this.#stream.push(Buffer.from(bytes))
+  }
+
+  onDrain(): void {}
+
+  onClose(error: NetworkError | null): void {
+    this.#isOpen = false
+    // An orderly close completes a response whose body ends with the connection.
+    if (error === null) this.#stream?.push(null)
+    else this.close(error)
+  }
 }

@@ -6,7 +6,7 @@ import type { Http, HttpListener, HttpService } from '../http.ts'
 import { type Address, NetworkError } from '../network.ts'
 import { descriptors } from './descriptors.ts'
 import { Holdings } from './holdings.ts'
-import { sendHttp } from './http-client.ts'
+import { HttpClientConnection, sendHttp } from './http-client.ts'
 import { type ConnectionOwner, HttpConnection } from './http-connection.ts'
 import { hostToBind } from './network.ts'
 
@@ -25,6 +25,7 @@ export const realHttp: Http = {
     return listener
   },
   send: sendHttp,
+  clientOn: (connection) => new HttpClientConnection(connection),
 }
 
 class RealHttpListener implements HttpListener, ConnectionOwner {

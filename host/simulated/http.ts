@@ -1,7 +1,8 @@
 // HTTP between simulated machines, as calls rather than bytes: parsing and connection limits are the real host's job.
 
 import { type Http, type HttpResponse, type HttpService, parseTarget } from '../http.ts'
-import { type Address, type Network, NetworkError } from '../network.ts'
+import { type Address, type Connection, type Network, NetworkError } from '../network.ts'
+import { HttpClientConnection } from '../real/http-client.ts'
 import type { TlsServerOptions } from '../tls.ts'
 
 export interface SimulatedRequest {
@@ -43,6 +44,10 @@ export class SimulatedHttp implements Http {
 
   send(): Promise<never> {
     return Promise.reject(new NetworkError('ENETUNREACH', 'a simulated machine reaches no outside HTTP server'))
+  }
+
+  clientOn(connection: Connection) {
+    return new HttpClientConnection(connection)
   }
 
   /** The client's side. A client that reads slowly passes a `finished` that resolves late. */

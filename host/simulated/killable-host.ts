@@ -78,6 +78,7 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
     http: {
       listen: (...args) => listening(real.http.listen(...args), resources),
       send: (request) => resources.settle(real.http.send(request)),
+      clientOn: (connection) => real.http.clientOn(connection),
     },
     offload: (inPool, inline) => resources.settle(real.offload(inPool, inline)),
     ...(hold && { hold: () => timer(hold) }),

@@ -94,7 +94,6 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   typebox: ['service', 'test'],
   'typebox/schema': ['service', 'test'],
   jose: ['broker/security/sasl', 'test'],
-  'http-parser-js': ['broker/controller/backends/etcd', 'test/broker/controller/backends/etcd'],
   'lz4-napi': ['protocol/records'],
   'jks-js': ['broker/security/tls'],
   'node-forge': ['broker/security/tls', 'service/instances/certificates.ts', 'test'],

@@ -2,15 +2,17 @@
 // that, so authentication can be enabled and disabled under a running cluster. Source: etcd's "Why gRPC gateway".
 
 import type { Host, Timer } from '../../../../host/host.ts'
+import type { HttpClient } from '../../../../host/http.ts'
 import { NetworkError } from '../../../../host/network.ts'
 import type { TlsClientOptions } from '../../../../host/tls.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'
-import { HttpConnection } from './http-connection.ts'
 import { type Failure, type Json, type Outcome, outcomeOf } from './response.ts'
 
 /** The poll, the lease renewal and a write each keep one. */
 const MAX_IDLE_CONNECTIONS = 3
+/** The largest page of a range (store.ts), in base64. */
+const MAX_BODY_SIZE = 256 * 1024 * 1024
 const TOKEN = /^[\x21-\x7e]+$/
 /** In one call. A series of changes to users and roles can outdate a token before its first use. */
 const MAX_LOGINS = 3
@@ -19,7 +21,7 @@ const LOGIN_LIMIT_MS = 10_000
 /** A password that etcd has refused is not sent again for this long. */
 const REFUSED_LOGIN_MS = 2000
 
-export type EtcdHost = Pick<Host, 'network' | 'timers'>
+export type EtcdHost = Pick<Host, 'network' | 'http' | 'timers'>
 
 export interface EtcdSecurity {
   /** For https endpoints. Read for each new connection, so that a renewed certificate is used. */
@@ -29,7 +31,7 @@ export interface EtcdSecurity {
 
 /** Lets the caller end a call. */
 export class Attempt {
-  connection: HttpConnection | null = null
+  connection: HttpClient | null = null
   /** A connection that is still being opened is closed afterwards. */
   isAbandoned = false
 
@@ -50,7 +52,7 @@ export class Member {
   readonly endpoint: EtcdEndpoint
   readonly #host: EtcdHost
   readonly #security: EtcdSecurity
-  #idle: HttpConnection[] = []
+  #idle: HttpClient[] = []
   #token: string | null = null
   #login: Login | null = null
 
@@ -137,21 +139,21 @@ export class Member {
       const connection = this.#idle.pop() ?? (await this.#connect())
       if (attempt.isAbandoned) connection.close()
       attempt.connection = connection
-      const result = await connection.post(path, headers, body)
+      const reply = await connection.post(path, headers, body, MAX_BODY_SIZE)
       attempt.connection = null
       if (this.#idle.length < MAX_IDLE_CONNECTIONS && !attempt.isAbandoned) this.#idle.push(connection)
       else connection.close()
-      return outcomeOf(result)
+      return outcomeOf({ status: reply.status, body: new TextDecoder().decode(reply.body) })
     } catch (error) {
       throw error instanceof NetworkError ? this.#error({ reason: 'unavailable', message: error.message }) : error
     }
   }
 
-  async #connect(): Promise<HttpConnection> {
+  async #connect(): Promise<HttpClient> {
     const { host, port, isTls } = this.endpoint
     const tls = isTls ? this.#security.tls?.() : undefined
     if (isTls && tls === undefined) throw new Error('assertion: an https endpoint without TLS options')
-    return new HttpConnection(await this.#host.network.connect({ host, port }, tls))
+    return this.#host.http.clientOn(await this.#host.network.connect({ host, port }, tls))
   }
 
   #error({ reason, message }: Failure): EtcdError {

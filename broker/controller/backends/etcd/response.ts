@@ -3,7 +3,6 @@
 // Source: etcd's api/v3rpc/rpctypes/error.go, and client/v3/retry_interceptor.go for what is retried.
 
 import type { EtcdErrorReason } from './etcd-error.ts'
-import type { HttpResult } from './http-connection.ts'
 
 const MAX_MESSAGE_LENGTH = 300
 
@@ -33,7 +32,7 @@ const KNOWN_ERRORS: readonly (readonly [message: RegExp, reason: Failure['reason
  */
 const REFUSAL_CODES = [3, 7, 9, 11, 16]
 
-export function outcomeOf({ status, body }: HttpResult): Outcome {
+export function outcomeOf({ status, body }: { readonly status: number; readonly body: string }): Outcome {
   const json = parseObject(body)
   if (json === null) {
     const advice = status === 404 ? ": name etcd's client URL, and start etcd with --enable-grpc-gateway" : ''

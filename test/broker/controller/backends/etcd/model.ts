@@ -1,7 +1,6 @@
 // etcd's JSON gateway on the simulated machines `etcd1`, `etcd2`, …, with the faults that clients meet. The members
 // share one store; it serves while a majority of them is up. Partition a machine as any other.
 
-import { HTTPParser } from 'http-parser-js'
 // A broker imports this module on demand, which a simulation cannot wait for.
 import '../../../../../broker/controller/backends/etcd-backend.ts'
 import type { Host } from '../../../../../host/host.ts'
@@ -85,24 +84,22 @@ export class EtcdModel {
   }
 
   #serve(member: string, host: Host, connection: Connection): void {
-    const parser = new HTTPParser(HTTPParser.REQUEST)
-    let path = ''
-    let token: string | undefined
-    let chunks: Buffer[] = []
+    let received = ''
     let isOpen = true
-    parser[HTTPParser.kOnHeadersComplete] = ({ url, headers }) => {
-      path = url
-      token = headers.find((_value, index) => headers[index - 1] === 'Authorization')
-      chunks = []
-    }
-    parser[HTTPParser.kOnBody] = (chunk, start, length) => chunks.push(chunk.subarray(start, start + length))
-    parser[HTTPParser.kOnMessageComplete] = () => {
-      this.#handle(host, { member, path, token, body: Buffer.concat(chunks).toString() }, (response) => {
-        if (isOpen) connection.write([Buffer.from(response)])
-      })
-    }
     connection.start({
-      onBytes: (bytes) => void parser.execute(Buffer.from(bytes)),
+      // The client sends one request at a time, always with a Content-Length.
+      onBytes: (bytes) => {
+        received += Buffer.from(bytes).toString('latin1')
+        const bodyStart = received.indexOf('\r\n\r\n') + 4
+        const header = (name: string) => new RegExp(`^${name}: (.*)`, 'm').exec(received.slice(0, bodyStart))?.[1]
+        if (bodyStart < 4 || received.length - bodyStart < Number(header('Content-Length'))) return
+        const body = Buffer.from(received.slice(bodyStart), 'latin1').toString()
+        const request = { member, path: received.split(' ', 2)[1]!, token: header('Authorization'), body }
+        received = ''
+        this.#handle(host, request, (response) => {
+          if (isOpen) connection.write([Buffer.from(response)])
+        })
+      },
       onDrain: () => {},
       onClose: () => {
         isOpen = false
