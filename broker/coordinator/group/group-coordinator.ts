@@ -21,8 +21,7 @@ import {
 } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
-import type { MemberProtocol } from './classic/classic-member.ts'
-import { EMPTY_BYTES } from './classic/classic-member.ts'
+import { EMPTY_BYTES, type MemberProtocol } from './classic/classic-member.ts'
 import { type DescribedGroup, describeError, describeGroup } from './classic/describe.ts'
 import { joinError } from './classic/join.ts'
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from './classic-protocol.ts'
@@ -34,7 +33,7 @@ import {
   deleteOffsetsOfTopics,
 } from './deletion.ts'
 import { GroupStateMachine } from './group-state-machine.ts'
-import { type ListedGroup, listGroups } from './list.ts'
+import { listGroups } from './list.ts'
 import type { GroupConfig } from './model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from './model/group-machine.ts'
 import { type GroupRecord, groupRecordFormat } from './model/group-records.ts'
@@ -298,20 +297,11 @@ export class GroupCoordinator implements GroupShards {
     return { errorCode: ErrorCode.NONE, throttleTimeMs: 0, topics: responded }
   }
 
-  async listGroups(request: RequestOf<'ListGroups'>): Promise<ResponseInputOf<'ListGroups'>> {
-    const responses = await this.#runtime.runOnAll<ListedGroup[] | number>(
-      (machine, reply) => {
-        reply.send(listGroups(machine, request.statesFilter, request.typesFilter))
-        return NOTHING
-      },
-      (errorCode) => (errorCode === ErrorCode.NOT_COORDINATOR ? [] : coordinatorErrorOf(errorCode)),
+  async listGroups({ statesFilter, typesFilter }: RequestOf<'ListGroups'>): Promise<ResponseInputOf<'ListGroups'>> {
+    const { errorCode, items } = await this.#runtime.listAll((machine) =>
+      listGroups(machine, statesFilter, typesFilter),
     )
-    const groups: ListedGroup[] = []
-    for (const response of responses) {
-      if (typeof response === 'number') return { errorCode: response, groups: [] }
-      for (const one of response) groups.push(one)
-    }
-    return { errorCode: ErrorCode.NONE, groups }
+    return { errorCode, groups: items }
   }
 
   describeGroups({ apiVersion }: GroupRequestContext, groupIds: readonly string[]): Promise<DescribedGroup[]> {

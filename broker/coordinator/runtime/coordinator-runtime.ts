@@ -4,10 +4,11 @@
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
+import { coordinatorErrorOf } from './coordinator-errors.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
 import type { Reply } from './reply.ts'
 import { Shard, type ShardTimers } from './shard.ts'
-import type { Outcome, RecordFormat, StateMachine } from './state-machine.ts'
+import { NOTHING, type Outcome, type RecordFormat, type StateMachine } from './state-machine.ts'
 
 export interface CoordinatorRuntimeOptions<M extends StateMachine<R>, R> {
   readonly host: Host
@@ -115,9 +116,18 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
     return shard.run(event, onError)
   }
 
-  /** Runs an event on every shard. */
-  runOnAll<T>(event: (machine: M, reply: Reply<T>) => Outcome<R>, onError: (errorCode: number) => T): Promise<T[]> {
-    return Promise.all([...this.#shards.values()].map((shard) => shard.run(event, onError)))
+  /** Collects what `list` finds in every shard that this broker still has. One error leaves the result empty. */
+  async listAll<T>(list: (machine: M) => readonly T[]): Promise<{ errorCode: number; items: T[] }> {
+    const event = (machine: M, reply: Reply<readonly T[] | number>) => {
+      reply.send(list(machine))
+      return NOTHING
+    }
+    const onError = (errorCode: number): readonly T[] | number =>
+      errorCode === ErrorCode.NOT_COORDINATOR ? [] : coordinatorErrorOf(errorCode)
+    const lists = await Promise.all([...this.#shards.values()].map((shard) => shard.run(event, onError)))
+    const errorCode = lists.find((one) => typeof one === 'number')
+    if (errorCode !== undefined) return { errorCode, items: [] }
+    return { errorCode: ErrorCode.NONE, items: lists.flatMap((one) => (typeof one === 'number' ? [] : one)) }
   }
 
   /** Runs an event on every shard. A shard that is loading runs it once it has loaded. */

@@ -187,19 +187,8 @@ export class TransactionCoordinator {
   }
 
   async list(filter: ListFilter): Promise<{ errorCode: number; transactions: readonly ListedTransaction[] }> {
-    const responses = await this.#runtime.runOnAll<readonly ListedTransaction[] | number>(
-      (machine, reply) => {
-        reply.send(listTransactions(machine, filter))
-        return NOTHING
-      },
-      (errorCode) => (errorCode === ErrorCode.NOT_COORDINATOR ? [] : coordinatorErrorOf(errorCode)),
-    )
-    const transactions: ListedTransaction[] = []
-    for (const response of responses) {
-      if (typeof response === 'number') return { errorCode: response, transactions: [] }
-      for (const one of response) transactions.push(one)
-    }
-    return { errorCode: ErrorCode.NONE, transactions }
+    const { errorCode, items } = await this.#runtime.listAll((machine) => listTransactions(machine, filter))
+    return { errorCode, transactions: items }
   }
 
   describe(transactionalId: string): Promise<DescribedTransaction> {

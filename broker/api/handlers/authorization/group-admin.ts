@@ -1,7 +1,6 @@
 // Guards of the APIs that list, describe and delete groups.
 
-import { describeConsumerGroupError } from '../../../coordinator/group/consumer/describe.ts'
-import { describeShareGroupError } from '../../../coordinator/group/share/describe.ts'
+import { describedError } from '../../../coordinator/group/model/group-not-found.ts'
 import { describeStreamsGroupError } from '../../../coordinator/group/streams/describe.ts'
 import type { Access } from '../../../security/acl/access.ts'
 import { topologyTopics } from '../groups/topology-topics.ts'
@@ -59,14 +58,14 @@ const assignedTopics = ({ topicPartitions }: Assignment) => topicPartitions.map(
 export const consumerGroupDescribe: Guard<'ConsumerGroupDescribe'> = (access, request, next) =>
   describeAllowed(access, request.groupIds, {
     describe: (groupIds) => next({ ...request, groupIds }),
-    error: describeConsumerGroupError,
+    error: describedError,
     topicsOf: ({ members }) => members.flatMap((one) => [one.assignment, one.targetAssignment].flatMap(assignedTopics)),
   })
 
 export const shareGroupDescribe: Guard<'ShareGroupDescribe'> = (access, request, next) =>
   describeAllowed(access, request.groupIds, {
     describe: (groupIds) => next({ ...request, groupIds }),
-    error: describeShareGroupError,
+    error: describedError,
     topicsOf: ({ members }) => members.flatMap(({ assignment }) => assignedTopics(assignment)),
   })
 

@@ -3,6 +3,7 @@
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic, isReservedTopic } from '../../../../protocol/internal-topics.ts'
+import { describeError } from '../../../coordinator/transaction/listing.ts'
 import type { Access } from '../../../security/acl/access.ts'
 import { CLUSTER_DENIED, GROUP_DENIED, type Guard, split, TOPIC_DENIED } from './guard.ts'
 
@@ -102,16 +103,7 @@ export const describeTransactions: Guard<'DescribeTransactions'> = async (access
     ...state,
     topics: state.topics.filter(({ topic }) => access.allows('describe', 'topic', topic)),
   }))
-  const refused = denied.map((transactionalId) => ({
-    errorCode: ID_DENIED,
-    transactionalId,
-    transactionState: '',
-    transactionTimeoutMs: 0,
-    transactionStartTimeMs: 0n,
-    producerId: 0n,
-    producerEpoch: 0,
-    topics: [],
-  }))
+  const refused = denied.map((transactionalId) => describeError(transactionalId, ID_DENIED))
   return { transactionStates: [...described, ...refused] }
 }
 

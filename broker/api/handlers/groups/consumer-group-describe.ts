@@ -1,8 +1,8 @@
 // ConsumerGroupDescribe (69), v0–1. KIP-848; which protocol a member speaks since v1 (KIP-1099).
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { describeConsumerGroupError } from '../../../coordinator/group/consumer/describe.ts'
 import { describeConsumerGroups } from '../../../coordinator/group/consumer/requests.ts'
+import { describedError } from '../../../coordinator/group/model/group-not-found.ts'
 import { Access } from '../../../security/acl/access.ts'
 import { withGroupOperations } from '../authorized-operations.ts'
 import { handler } from '../handler.ts'
@@ -10,7 +10,7 @@ import { isGroupProtocolEnabled } from './protocol-enabled.ts'
 
 export const consumerGroupDescribe = handler('ConsumerGroupDescribe', async (services, request, context) => {
   if (!isGroupProtocolEnabled(services, 'consumer', 'group.version')) {
-    const refuse = (groupId: string) => describeConsumerGroupError(groupId, ErrorCode.UNSUPPORTED_VERSION)
+    const refuse = (groupId: string) => describedError(groupId, ErrorCode.UNSUPPORTED_VERSION)
     return { groups: request.groupIds.map(refuse) }
   }
   const groups = await describeConsumerGroups(services.groups, request.groupIds)

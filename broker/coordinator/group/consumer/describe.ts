@@ -3,7 +3,7 @@
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
-import { groupNotFound } from '../model/group-not-found.ts'
+import { describedError, groupNotFound } from '../model/group-not-found.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import { type Assignment, toNamedPartitions } from '../modern/assignment.ts'
 import { consumerGroup } from './consumer-group.ts'
@@ -15,28 +15,11 @@ type DescribedMember = DescribedConsumerGroup['members'][number]
 
 const MEMBER_TYPE = { classic: 0, consumer: 1 } as const
 
-export function describeConsumerGroupError(
-  groupId: string,
-  errorCode: number,
-  errorMessage: string | null = null,
-): DescribedConsumerGroup {
-  return {
-    errorCode,
-    errorMessage,
-    groupId,
-    groupState: '',
-    groupEpoch: 0,
-    assignmentEpoch: 0,
-    assignorName: '',
-    members: [],
-  }
-}
-
 export function describeConsumerGroup(machine: GroupMachine, groupId: string): DescribedConsumerGroup {
   const group = consumerGroup(machine, groupId)
   if (group === undefined) {
     const { errorCode, errorMessage } = groupNotFound(machine, groupId, 'consumer')
-    return describeConsumerGroupError(groupId, errorCode, errorMessage)
+    return describedError(groupId, errorCode, errorMessage)
   }
   return {
     errorCode: ErrorCode.NONE,

@@ -5,10 +5,11 @@ import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupConfig } from '../model/group-config.ts'
+import { describedError } from '../model/group-not-found.ts'
 import { describeEach, type GroupShards } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { LEAVE_EPOCH, LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
-import { type DescribedConsumerGroup, describeConsumerGroup, describeConsumerGroupError } from './describe.ts'
+import { type DescribedConsumerGroup, describeConsumerGroup } from './describe.ts'
 import { heartbeat } from './heartbeat.ts'
 import { type HeartbeatResponse, heartbeatError } from './heartbeat-response.ts'
 import { loadRegexEngine } from './regex.ts'
@@ -73,5 +74,5 @@ export function describeConsumerGroups(
   groups: GroupShards,
   groupIds: readonly string[],
 ): Promise<DescribedConsumerGroup[]> {
-  return describeEach(groups, groupIds, describeConsumerGroup, describeConsumerGroupError)
+  return describeEach(groups, groupIds, describeConsumerGroup, describedError)
 }

@@ -13,3 +13,9 @@ export function groupNotFound(
   const message = groups.has(groupId) ? `Group ${groupId} is not a ${kind} group.` : `${noun} ${groupId} not found.`
   return apiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
 }
+
+/** An error as ConsumerGroupDescribe and ShareGroupDescribe return it. */
+export function describedError(groupId: string, errorCode: number, errorMessage: string | null = null) {
+  const nothing = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] }
+  return { errorCode, errorMessage, groupId, ...nothing }
+}

@@ -35,7 +35,7 @@ export function give(draft: Draft, topicId: string, partition: number): void {
   else partitions.add(partition)
 }
 
-export function take(draft: Draft, topicId: string, partition: number): void {
+export function take(draft: Map<string, Set<number> | Map<number, number>>, topicId: string, partition: number): void {
   const partitions = draft.get(topicId)
   partitions?.delete(partition)
   if (partitions?.size === 0) draft.delete(topicId)

@@ -5,9 +5,10 @@ import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { coordinatorApiError } from '../../runtime/coordinator-errors.ts'
 import type { ShareStateClient } from '../../share/share-state-client.ts'
+import { describedError } from '../model/group-not-found.ts'
 import { describeEach, type GroupShards } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
-import { type DescribedShareGroup, describeShareGroup, describeShareGroupError } from './describe.ts'
+import { type DescribedShareGroup, describeShareGroup } from './describe.ts'
 import { shareHeartbeat } from './heartbeat.ts'
 import { type ShareHeartbeat, type ShareHeartbeatResponse, shareHeartbeatError } from './heartbeat-response.ts'
 import { stateInitialized } from './state-plans.ts'
@@ -115,6 +116,6 @@ function heartbeatProblem(request: RequestOf<'ShareGroupHeartbeat'>): string | n
 
 export function describeShareGroups(groups: GroupShards, groupIds: readonly string[]): Promise<DescribedShareGroup[]> {
   return describeEach(groups, groupIds, describeShareGroup, (groupId, errorCode) =>
-    describeShareGroupError(groupId, errorCode, coordinatorApiError(errorCode).errorMessage),
+    describedError(groupId, errorCode, coordinatorApiError(errorCode).errorMessage),
   )
 }

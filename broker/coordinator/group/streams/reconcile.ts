@@ -9,6 +9,7 @@
 //
 // Source: CurrentAssignmentBuilder of Apache Kafka.
 
+import { take } from '../modern/assignor.ts'
 import type { TaskOwners } from './owners.ts'
 import { MEMBER_STATE, type StreamsMember } from './streams-member.ts'
 import { eachTask, hasTask, isEmpty, NONE_HELD, overlap, type TaskPartitions, type TaskSets } from './tasks.ts'
@@ -175,12 +176,6 @@ function put(draft: Draft, subtopologyId: string, partition: number, epoch: numb
   const epochs = draft.get(subtopologyId)
   if (epochs === undefined) draft.set(subtopologyId, new Map([[partition, epoch]]))
   else epochs.set(partition, epoch)
-}
-
-function take(draft: Draft, subtopologyId: string, partition: number): void {
-  const epochs = draft.get(subtopologyId)
-  epochs?.delete(partition)
-  if (epochs?.size === 0) draft.delete(subtopologyId)
 }
 
 function move(from: Draft, to: Draft, subtopologyId: string, partition: number): void {
