@@ -12,7 +12,7 @@ import {
   PERMISSION,
   RESOURCE_TYPE,
 } from '../../protocol/acl.ts'
-import { type ApiError, apiError } from '../../protocol/api-error.ts'
+import { type ApiError, apiError, invalidRequest } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
@@ -22,11 +22,11 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { metadataAllowance } from './metadata-limit.ts'
 
-const invalid = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
-
 const CREATED = apiError(ErrorCode.NONE, '')
 
-export const INVALID_FILTER = invalid('The filter has an unknown resource type, pattern type, operation or permission.')
+export const INVALID_FILTER = invalidRequest(
+  'The filter has an unknown resource type, pattern type, operation or permission.',
+)
 
 export function createAcls(
   state: ControllerState,
@@ -60,22 +60,24 @@ function bindingError(binding: AclBinding): ApiError | null {
     ['permission type', PERMISSION, binding.permissionType],
   ] as const
   for (const [field, table, code] of coded) {
-    if (nameOfCode(table, code) === undefined) return invalid(`An ACL cannot have the ${field} ${code}.`)
+    if (nameOfCode(table, code) === undefined) return invalidRequest(`An ACL cannot have the ${field} ${code}.`)
   }
   if (binding.resourceType === RESOURCE_TYPE.cluster && binding.resourceName !== CLUSTER_NAME) {
-    return invalid(`The cluster resource must be named ${CLUSTER_NAME}.`)
+    return invalidRequest(`The cluster resource must be named ${CLUSTER_NAME}.`)
   }
-  if (binding.resourceName === '') return invalid('The resource name must not be empty.')
-  return binding.principal.includes(':') ? null : invalid('A principal has the form Type:name, such as User:alice.')
+  if (binding.resourceName === '') return invalidRequest('The resource name must not be empty.')
+  return binding.principal.includes(':')
+    ? null
+    : invalidRequest('A principal has the form Type:name, such as User:alice.')
 }
 
 function hostError({ metadataVersion }: MetadataImage, host: string): ApiError | null {
-  if (host === '') return invalid('The host must not be empty; * stands for every host.')
+  if (host === '') return invalidRequest('The host must not be empty; * stands for every host.')
   if (!host.includes('/')) return null
   if (metadataVersion < CIDR_METADATA_VERSION) {
     return apiError(ErrorCode.UNSUPPORTED_VERSION, 'CIDR blocks as hosts need metadata.version 4.4-IV1 or later.')
   }
-  return parseCidr(host) === null ? invalid('The host is not a valid CIDR block, such as 10.0.0.0/8.') : null
+  return parseCidr(host) === null ? invalidRequest('The host is not a valid CIDR block, such as 10.0.0.0/8.') : null
 }
 
 function exists({ acls }: MetadataImage, binding: AclBinding): boolean {

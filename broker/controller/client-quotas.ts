@@ -1,9 +1,8 @@
 // Sets and removes client quotas (KIP-546). Each entity succeeds or fails on its own, and one invalid value fails its
 // whole entity. Source: ClientQuotaControlManager (4.4).
 
-import { type ApiError, apiError } from '../../protocol/api-error.ts'
+import { type ApiError, invalidRequest } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ENTITIES, ENTITY, QUOTA } from '../../protocol/quota-names.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
 import { entityKey, type QuotaEntity, quotaValue } from '../metadata/keyed-records.ts'
@@ -28,7 +27,7 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
   for (const { entity, ops } of request.entries) {
     const key = entityKey(entity)
     const done = results.has(key)
-      ? invalid(`Ignoring duplicate entity ${shown(entity)}`)
+      ? invalidRequest(`Ignoring duplicate entity ${shown(entity)}`)
       : alterEntity(state, entity, ops, take)
     const error = 'errorCode' in done ? done : NO_ERROR
     if (!('errorCode' in done)) records.push(...done)
@@ -38,8 +37,6 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
   const response = { throttleTimeMs: 0, entries: [...results.values()] }
   return { records: request.validateOnly ? [] : records, response }
 }
-
-const invalid = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
 
 function shown(entity: QuotaEntity): string {
   return `{${entity.map(({ entityType, entityName }) => `${entityType}=${entityName ?? '<default>'}`).join(', ')}}`
@@ -58,7 +55,7 @@ function alterEntity(
   const records: MetadataRecord[] = []
   const seen = new Set<string>()
   for (const { key, value, remove } of ops) {
-    if (seen.has(key)) return invalid(`Duplicate quota key ${key} not updating quota for this entity`)
+    if (seen.has(key)) return invalidRequest(`Duplicate quota key ${key} not updating quota for this entity`)
     seen.add(key)
     const current = quotaValue(state.image, entity, key)
     if (remove) {
@@ -73,21 +70,21 @@ function alterEntity(
 }
 
 function entityError(entity: QuotaEntity): ApiError | null {
-  if (entity.length === 0) return invalid('Invalid empty client quota entity')
+  if (entity.length === 0) return invalidRequest('Invalid empty client quota entity')
   const types = entity.map(({ entityType }) => entityType)
   for (const { entityType, entityName } of entity) {
-    if (!ENTITIES.includes(entityType)) return invalid(`Unhandled client quota entity type: ${entityType}`)
+    if (!ENTITIES.includes(entityType)) return invalidRequest(`Unhandled client quota entity type: ${entityType}`)
     if (types.indexOf(entityType) !== types.lastIndexOf(entityType)) {
-      return invalid(`Invalid empty client quota entity, duplicate entity entry ${entityType}`)
+      return invalidRequest(`Invalid empty client quota entity, duplicate entity entry ${entityType}`)
     }
-    if (entityName === '') return invalid(`Empty ${entityType} not supported`)
+    if (entityName === '') return invalidRequest(`Empty ${entityType} not supported`)
   }
   if (!types.includes(ENTITY.ip)) return null
-  if (types.length > 1) return invalid('An ip is no part of an entity with a user or client-id')
+  if (types.length > 1) return invalidRequest('An ip is no part of an entity with a user or client-id')
   // Kafka also accepts a host name, which it resolves only once.
   const address = entity[0]?.entityName ?? null
   if (address === null || isAddress(address)) return null
-  return invalid(`${address} is not a valid IP.`)
+  return invalidRequest(`${address} is not a valid IP.`)
 }
 
 const IPV4 = /^(25[0-5]|2[0-4]\d|1?\d?\d)(\.(25[0-5]|2[0-4]\d|1?\d?\d)){3}$/
@@ -97,9 +94,9 @@ function isAddress(text: string): boolean {
 }
 
 function valueError(key: string, value: number, allowed: readonly string[]): ApiError | null {
-  if (!allowed.includes(key)) return invalid(`Invalid configuration key ${key}`)
-  if (!Number.isFinite(value)) return invalid(`Quota ${key} must be a finite number`)
-  if (value <= 0) return invalid(`Quota ${key} must be greater than 0`)
-  if (WHOLE.includes(key) && !Number.isInteger(value)) return invalid(`${key} cannot be a fractional value.`)
+  if (!allowed.includes(key)) return invalidRequest(`Invalid configuration key ${key}`)
+  if (!Number.isFinite(value)) return invalidRequest(`Quota ${key} must be a finite number`)
+  if (value <= 0) return invalidRequest(`Quota ${key} must be greater than 0`)
+  if (WHOLE.includes(key) && !Number.isInteger(value)) return invalidRequest(`${key} cannot be a fractional value.`)
   return null
 }

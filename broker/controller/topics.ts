@@ -94,7 +94,7 @@ function duplicatesOf(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.filter((name) => name.length <= MAX_TOPIC_NAME_LENGTH && seen.size === seen.add(name).size))
 }
 
-function refusal(name: string, { errorCode, errorMessage }: ApiError): CreateResult {
+export function refusal(name: string, { errorCode, errorMessage }: ApiError): CreateResult {
   return { name, topicId: ZERO_UUID, errorCode, errorMessage, numPartitions: -1, replicationFactor: -1, configs: [] }
 }
 

@@ -234,7 +234,7 @@ export class FeaturesImage {
   }
 }
 
-export interface MetadataImageParts {
+export class MetadataImage {
   /** Last offset that is part of the image; -1: none. */
   readonly offset: number
   /** Leader epoch and append time of that offset's batch. */
@@ -255,22 +255,8 @@ export interface MetadataImageParts {
   readonly acls: AclsImage
   /** Records of types or versions that are not known here, in the order of the log. */
   readonly unknown: readonly UnknownRecord[]
-}
 
-export class MetadataImage implements MetadataImageParts {
-  readonly offset: number
-  readonly epoch: number
-  readonly timestamp: number
-  readonly features: FeaturesImage
-  readonly brokers: BrokersImage
-  readonly topics: TopicsImage
-  readonly configs: ConfigsImage
-  readonly producerIds: (KnownRecord & { type: 'ProducerIdsRecord' }) | null
-  readonly keyedRecords: PersistentMap<KnownRecord>
-  readonly acls: AclsImage
-  readonly unknown: readonly UnknownRecord[]
-
-  constructor(parts: MetadataImageParts) {
+  constructor(parts: Omit<MetadataImage, 'metadataVersion' | 'nextProducerId'>) {
     this.offset = parts.offset
     this.epoch = parts.epoch
     this.timestamp = parts.timestamp

@@ -49,7 +49,7 @@ export class BatchCursor {
     const magic = batchMagic(this.view, this.position)
     if (magic < 0 || magic > 2) return this.#stop('magic')
     const size = batchSize(this.view, this.position)
-    if (size < smallest(magic)) return this.#stop('size')
+    if (size < at.minSizeOf(magic)) return this.#stop('size')
     if (size > left) return this.#stop('truncated')
     this.magic = magic
     this.size = size
@@ -82,9 +82,4 @@ export class BatchCursor {
     this.fault = fault
     return false
   }
-}
-
-function smallest(magic: number): number {
-  if (magic === 2) return at.RECORDS
-  return magic === 1 ? at.LEGACY_MIN_SIZE_V1 : at.LEGACY_MIN_SIZE_V0
 }

@@ -69,6 +69,12 @@ export const LEGACY_KEY_V1 = 26
 export const LEGACY_MIN_SIZE_V0 = LEGACY_KEY_V0 + 8
 export const LEGACY_MIN_SIZE_V1 = LEGACY_KEY_V1 + 8
 
+/** The size of an empty batch, or of the smallest legacy message. */
+export function minSizeOf(magic: number): number {
+  if (magic === 2) return RECORDS
+  return magic === 1 ? LEGACY_MIN_SIZE_V1 : LEGACY_MIN_SIZE_V0
+}
+
 /** length, attributes, two deltas, key and value lengths, header count: one byte each. */
 export const MIN_RECORD_SIZE = 7
 

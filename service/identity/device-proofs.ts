@@ -5,7 +5,8 @@
 //
 // The hash has a random salt, so a proof holds for one user, and ends with a change of the password.
 
-import { createHmac, timingSafeEqual } from 'node:crypto'
+import { createHmac } from 'node:crypto'
+import { isSameSecret } from '../../client/connection/sasl/scram-keys.ts'
 import type { Identity } from './identity.ts'
 import { newId } from './user-store.ts'
 
@@ -21,9 +22,4 @@ export const newDeviceProof = ({ keys, services }: Identity, hash: string): stri
 export function deviceOf({ keys }: Identity, proof: string, hash: string): string | null {
   const [id = ''] = proof.split('.', 1)
   return keys.accepted(PURPOSE).some(({ key }) => isSameSecret(proof, proofOf(key, id, hash))) ? id : null
-}
-
-export function isSameSecret(given: string, expected: string): boolean {
-  const [a, b] = [Buffer.from(given), Buffer.from(expected)]
-  return a.length === b.length && timingSafeEqual(a, b)
 }

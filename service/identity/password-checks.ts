@@ -5,6 +5,7 @@
 // that of a device (device-proofs.ts), or the node's generated password, which is too long to guess.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
+import { isSameSecret } from '../../client/connection/sasl/scram-keys.ts'
 import type { HttpRequest } from '../../host/http.ts'
 import { abortable, sleep } from '../../host/scheduling/sleep.ts'
 import { CommonError, ServiceError } from '../errors.ts'
@@ -12,7 +13,7 @@ import { LISTENER_NAME } from '../listeners.ts'
 import { networkOf } from '../shares/client-network.ts'
 import { type Holder, type Pool, ShareExceeded } from '../shares/pool.ts'
 import type { Shares } from '../shares/shares.ts'
-import { deviceOf, isSameSecret } from './device-proofs.ts'
+import { deviceOf } from './device-proofs.ts'
 import type { Identity } from './identity.ts'
 import { LoginFailures, tooManyFailures } from './login-failures.ts'
 import { mayBeGenerated } from './setup.ts'

@@ -77,7 +77,7 @@ export class SegmentScanner {
     const magic = batchMagic(this.view, this.at)
     if (magic < 0 || magic > 2) return this.#stop('magic')
     const size = batchSize(this.view, this.at)
-    if (size < smallest(magic) || size > MAX_BATCH_SIZE) return this.#stop('size')
+    if (size < layout.minSizeOf(magic) || size > MAX_BATCH_SIZE) return this.#stop('size')
     if (size > left) return this.#stop('truncated')
     if (this.#whole && !this.#holds(size)) return false
     this.magic = magic
@@ -206,9 +206,4 @@ export function* latestBatch(
   } finally {
     scanner.close()
   }
-}
-
-function smallest(magic: number): number {
-  if (magic === 2) return layout.RECORDS
-  return magic === 1 ? layout.LEGACY_MIN_SIZE_V1 : layout.LEGACY_MIN_SIZE_V0
 }

@@ -3,7 +3,7 @@
 // each resource type; the documentation texts are Milena's own.
 
 import type { NamedLogger } from '../../../../host/logging/loggers.ts'
-import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { NOTES } from '../../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -21,7 +21,6 @@ import { topicNameError } from '../../../controller/topic-names.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'
-import { invalidRequest } from './resources.ts'
 
 type Result = ResponseInputOf<'DescribeConfigs'>['results'][number]
 

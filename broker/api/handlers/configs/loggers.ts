@@ -3,12 +3,12 @@
 
 import type { LogLevel } from '../../../../host/host.ts'
 import { type Loggers, ROOT } from '../../../../host/logging/loggers.ts'
-import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { LEVEL_NAMES, levelOfName } from '../../../config/loggers.ts'
 import { ALTER } from '../../../controller/configs.ts'
 import { NO_ERROR } from '../../../controller/decision.ts'
-import { type AlteredResource, invalidRequest, nodeFault } from './resources.ts'
+import { type AlteredResource, nodeFault } from './resources.ts'
 
 /** Applies all changes, or applies none and returns the error. */
 export function alterLoggers(

@@ -1,7 +1,7 @@
 // Shared by the config APIs: which broker a resource names, the checks that the broker makes before it asks the
 // controller, and a result for each resource. Source: ConfigAdminManager.
 
-import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../../../config/broker-configs.ts'
@@ -16,8 +16,6 @@ import { RESOURCE } from '../../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import type { RequestContext } from '../handler.ts'
 import { TIMED_OUT } from '../topics/controller-request.ts'
-
-export const invalidRequest = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
 
 export interface AlteredResource {
   readonly resourceType: number

@@ -1,7 +1,7 @@
 // DescribeClientQuotas (48), v0–1. KIP-546, KIP-612. Every component of the filter must match an entry of an entity;
 // strictly, an entity must have no others. Source: ClientQuotasImage.
 
-import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ENTITIES, ENTITY } from '../../../../protocol/quota-names.ts'
@@ -34,17 +34,17 @@ function filterProblem(components: readonly Component[]): ApiError | null {
   const seen = new Set<string>()
   for (const component of components) {
     const { entityType } = component
-    const invalid = (message: string) => apiError(ErrorCode.INVALID_REQUEST, message)
-    if (entityType === '') return invalid('Invalid empty entity type.')
-    if (seen.has(entityType)) return invalid(`Entity type ${entityType} cannot appear more than once in the filter.`)
+    if (entityType === '') return invalidRequest('Invalid empty entity type.')
+    if (seen.has(entityType))
+      return invalidRequest(`Entity type ${entityType} cannot appear more than once in the filter.`)
     seen.add(entityType)
     if (!ENTITIES.includes(entityType)) {
       return apiError(ErrorCode.UNSUPPORTED_VERSION, `Unsupported entity type ${entityType}`)
     }
     const wrong = matchProblem(component)
-    if (wrong !== null) return invalid(wrong)
+    if (wrong !== null) return invalidRequest(wrong)
     if (seen.has(ENTITY.ip) && seen.size > 1) {
-      return invalid('An IP filter component is not to be used with a user or client-id component.')
+      return invalidRequest('An IP filter component is not to be used with a user or client-id component.')
     }
   }
   return null

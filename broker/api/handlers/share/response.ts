@@ -14,12 +14,7 @@ interface PartitionResult {
 }
 
 export function byTopic<T extends PartitionResult>(results: readonly T[]): { topicId: string; partitions: T[] }[] {
-  const topics = new Map<string, T[]>()
-  for (const one of results) {
-    const partitions = topics.get(one.topicId)
-    if (partitions === undefined) topics.set(one.topicId, [one])
-    else partitions.push(one)
-  }
+  const topics = Map.groupBy(results, ({ topicId }) => topicId)
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }))
 }
 

@@ -3,25 +3,18 @@
 // Decided by the controller (controller/topics.ts).
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
-import type { ResponseInputOf } from '../../../../protocol/apis.ts'
-import { ZERO_UUID } from '../../../../protocol/wire.ts'
+import { refusal } from '../../../controller/topics.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'
 
-type Result = ResponseInputOf<'CreateTopics'>['topics'][number]
-
 /** Earlier versions do not support THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_SINCE = 6
-
-function refused(name: string, { errorCode, errorMessage }: ApiError): Result {
-  return { name, topicId: ZERO_UUID, errorCode, errorMessage, numPartitions: -1, replicationFactor: -1, configs: [] }
-}
 
 export const createTopics = controlHandler('CreateTopics', (services, request, client) => {
   const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
   const onNoResponse = (fault: ApiError) => {
-    return { throttleTimeMs: 0, topics: request.topics.map(({ name }) => refused(name, fault)) }
+    return { throttleTimeMs: 0, topics: request.topics.map(({ name }) => refusal(name, fault)) }
   }
   return askController(services, 'CreateTopics', request, onNoResponse, { client, mutations })
 })

@@ -1,7 +1,7 @@
 // The requests of consumer groups as the handlers see them: what is wrong before a group is looked at, and the way to
 // the shard. Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
 
-import type { ApiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupConfig } from '../model/group-config.ts'
@@ -40,16 +40,16 @@ function heartbeatProblem(
 ): ApiError | null {
   const { memberId, memberEpoch, groupId, instanceId, rackId, serverAssignor } = request
   const needsMemberId = apiVersion >= 1 || memberEpoch > 0 || memberEpoch === LEAVE_EPOCH
-  if (needsMemberId && isBlank(memberId)) return invalid("MemberId can't be empty.")
-  if (isBlank(groupId)) return invalid("GroupId can't be empty.")
-  if (isBlank(instanceId)) return invalid("InstanceId can't be empty.")
-  if (isBlank(rackId)) return invalid("RackId can't be empty.")
+  if (needsMemberId && isBlank(memberId)) return invalidRequest("MemberId can't be empty.")
+  if (isBlank(groupId)) return invalidRequest("GroupId can't be empty.")
+  if (isBlank(instanceId)) return invalidRequest("InstanceId can't be empty.")
+  if (isBlank(rackId)) return invalidRequest("RackId can't be empty.")
   if (memberEpoch === 0) {
     const fault = joinProblem(request)
-    if (fault !== null) return invalid(fault)
+    if (fault !== null) return invalidRequest(fault)
   } else if (memberEpoch === LEAVE_STATIC_EPOCH) {
-    if (instanceId === null) return invalid("InstanceId can't be null.")
-  } else if (memberEpoch < LEAVE_STATIC_EPOCH) return invalid('MemberEpoch is invalid.')
+    if (instanceId === null) return invalidRequest("InstanceId can't be null.")
+  } else if (memberEpoch < LEAVE_STATIC_EPOCH) return invalidRequest('MemberEpoch is invalid.')
   const assignors = config.get('group.consumer.assignors') ?? []
   if (serverAssignor === null || assignors.includes(serverAssignor)) return null
   const supported = [...assignors].sort().join(', ')
@@ -67,8 +67,6 @@ function joinProblem(request: RequestOf<'ConsumerGroupHeartbeat'>): string | nul
   }
   return null
 }
-
-const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
 
 export function describeConsumerGroups(
   groups: GroupShards,

@@ -3,8 +3,7 @@
 // group's problems as a list of statuses. If they have changed, it also carries the member's tasks and the partitions
 // of each endpoint. Source: GroupMetadataManager of Apache Kafka.
 
-import type { ApiError } from '../../../../protocol/api-error.ts'
-import { isApiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, invalidRequest, isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { runAll } from '../modern/draft.ts'
@@ -47,10 +46,10 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   const prepared = prepare(machine, update, draft)
   if (isApiError(prepared)) return refuseHeartbeat(reply, prepared)
   const invalidTask = taskProblem(prepared.configured, request)
-  if (invalidTask !== null) return refuseHeartbeat(reply, invalid(invalidTask))
+  if (invalidTask !== null) return refuseHeartbeat(reply, invalidRequest(invalidTask))
   const { taskOffsets, taskEndOffsets } = request
   const offsets = reportOffsets(group.taskOffsets.get(memberId) ?? NO_OFFSETS, taskOffsets, taskEndOffsets)
-  if (typeof offsets === 'string') return refuseHeartbeat(reply, invalid(offsets))
+  if (typeof offsets === 'string') return refuseHeartbeat(reply, invalidRequest(offsets))
   const target = targetOf(machine, update, prepared, draft)
   const member = approach(machine, update, target, ownedBy(request), draft)
   if (member === null) return refuseHeartbeat(reply, LOST)
@@ -79,8 +78,6 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   }
 }
 
-const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
-
 const LOST: ApiError = {
   errorCode: ErrorCode.FENCED_MEMBER_EPOCH,
   errorMessage: 'The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.',
@@ -100,7 +97,7 @@ function topologyOf(group: StreamsGroup, { topology }: HeartbeatRequest): Topolo
   const known = group.topology ?? own
   if (known === null) throw new Error(`assertion: streams group ${group.groupId} has no topology`)
   if (own === null || known === own || known.epoch > own.epoch || known.equals(own)) return known
-  return invalid('Topology updates are not supported yet.')
+  return invalidRequest('Topology updates are not supported yet.')
 }
 
 /** What a heartbeat leaves out is as it was, but for the endpoint of a member that joins. */

@@ -1,7 +1,7 @@
 // The requests of streams groups as the handlers see them: what is wrong before a group is looked at, and the way to
 // the shard. Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
 
-import type { ApiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { describeEach, type GroupShards } from '../model/group-shards.ts'
@@ -33,33 +33,33 @@ export async function streamsGroupHeartbeat(
 function heartbeatProblem(request: Heartbeat): ApiError | null {
   const { topology, memberEpoch, activeTasks, standbyTasks, warmupTasks } = request
   if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0)) {
-    return invalid('Regular expressions for source topics are not supported yet.')
+    return invalidRequest('Regular expressions for source topics are not supported yet.')
   }
-  if (isBlank(request.memberId)) return invalid("MemberId can't be empty.")
-  if (isBlank(request.groupId)) return invalid("GroupId can't be empty.")
-  if (isBlank(request.instanceId)) return invalid("InstanceId can't be empty.")
-  if (isBlank(request.rackId)) return invalid("RackId can't be empty.")
+  if (isBlank(request.memberId)) return invalidRequest("MemberId can't be empty.")
+  if (isBlank(request.groupId)) return invalidRequest("GroupId can't be empty.")
+  if (isBlank(request.instanceId)) return invalidRequest("InstanceId can't be empty.")
+  if (isBlank(request.rackId)) return invalidRequest("RackId can't be empty.")
   if (memberEpoch === 0) {
     const fault = joinProblem(request)
     if (fault !== null) return fault
   } else if (memberEpoch === LEAVE_STATIC_EPOCH) {
-    if (request.instanceId === null) return invalid("InstanceId can't be null.")
+    if (request.instanceId === null) return invalidRequest("InstanceId can't be null.")
   } else if (memberEpoch < LEAVE_STATIC_EPOCH) {
-    return invalid(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`)
+    return invalidRequest(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`)
   }
   const listCount = [activeTasks, standbyTasks, warmupTasks].filter((tasks) => tasks !== null).length
-  if (listCount !== 0 && listCount !== 3) return invalid('If one task-type is non-null, all must be non-null.')
-  if (memberEpoch !== 0 && topology !== null) return invalid('Topology can only be provided when (re-)joining.')
+  if (listCount !== 0 && listCount !== 3) return invalidRequest('If one task-type is non-null, all must be non-null.')
+  if (memberEpoch !== 0 && topology !== null) return invalidRequest('Topology can only be provided when (re-)joining.')
   return null
 }
 
 function joinProblem(request: Heartbeat): ApiError | null {
   const { rebalanceTimeoutMs, activeTasks, standbyTasks, warmupTasks, topology } = request
-  if (rebalanceTimeoutMs === -1) return invalid('RebalanceTimeoutMs must be provided in first request.')
-  if ((activeTasks?.length ?? 0) > 0) return invalid('ActiveTasks must be empty when (re-)joining.')
-  if ((standbyTasks?.length ?? 0) > 0) return invalid('StandbyTasks must be empty when (re-)joining.')
-  if ((warmupTasks?.length ?? 0) > 0) return invalid('WarmupTasks must be empty when (re-)joining.')
-  if (topology === null) return invalid('Topology must be non-null when (re-)joining.')
+  if (rebalanceTimeoutMs === -1) return invalidRequest('RebalanceTimeoutMs must be provided in first request.')
+  if ((activeTasks?.length ?? 0) > 0) return invalidRequest('ActiveTasks must be empty when (re-)joining.')
+  if ((standbyTasks?.length ?? 0) > 0) return invalidRequest('StandbyTasks must be empty when (re-)joining.')
+  if ((warmupTasks?.length ?? 0) > 0) return invalidRequest('WarmupTasks must be empty when (re-)joining.')
+  if (topology === null) return invalidRequest('Topology must be non-null when (re-)joining.')
   const changelogs = topology.subtopologies.flatMap(({ stateChangelogTopics }) => stateChangelogTopics)
   const fixed = changelogs.find(({ partitions }) => partitions !== 0)
   if (fixed !== undefined) {
@@ -73,7 +73,6 @@ function joinProblem(request: Heartbeat): ApiError | null {
   return isUsable ? null : { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
 }
 
-const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
 const invalidTopology = (errorMessage: string): ApiError => {
   return { errorCode: ErrorCode.STREAMS_INVALID_TOPOLOGY, errorMessage }
 }
