@@ -7,7 +7,7 @@ import type { X509Certificate } from 'node:crypto'
 /** Letters, digits and hyphens. Java neither sends nor accepts another server name in a handshake (SNI). */
 const DNS_NAME = /^(?!-)[a-z\d-]{1,63}(?<!-)(\.(?!-)[a-z\d-]{1,63}(?<!-))*$/i
 
-export const isIpAddress = (host: string): boolean => /^[\d.]+$|:/.test(host)
+const isIpAddress = (host: string): boolean => /^[\d.]+$|:/.test(host)
 
 /** The name that a client tells the server; null if `host` is an address or no valid DNS name. */
 export function serverNameOf(host: string): string | null {

@@ -67,8 +67,6 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     isEncrypted: values['milena.encryption.enable'],
     keyRotationMs: values['milena.encryption.key.rotation.ms'],
     minKeyVersion: values['milena.encryption.key.version'],
-    localRetentionBytes: values['local.retention.bytes'],
-    localRetentionMs: values['local.retention.ms'],
     maxCompactionLagMs: values['max.compaction.lag.ms'],
     maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,
     maxDecompressedMessageBytes: maxDecompressed < MAX_ARRAY_SIZE ? maxDecompressed : UNLIMITED,

@@ -57,7 +57,7 @@ export function* partitionsOf(image: MetadataImage): IterableIterator<PartitionR
   }
 }
 
-export function isElrEnabled(image: MetadataImage): boolean {
+function isElrEnabled(image: MetadataImage): boolean {
   return image.features.get(ELR_VERSION) > 0
 }
 

@@ -16,7 +16,7 @@ const MAX_PADDED_WIDTH = 100
 let wideTextWidth: ((text: string) => number) | undefined
 
 /** In terminal columns. The package takes longer to load than most commands run, so ASCII does without it. */
-export function widthOf(text: string): number {
+function widthOf(text: string): number {
   if (/^[ -~]*$/.test(text)) return text.length
   wideTextWidth ??= createRequire(import.meta.url)('string-width').default as (text: string) => number
   return wideTextWidth(text)

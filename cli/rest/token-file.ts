@@ -25,7 +25,7 @@ export interface StoredSession extends Session {
   readonly needsProof?: boolean
 }
 
-export const tokensPath = (): string => join(dirname(profilesPath()), 'tokens.json')
+const tokensPath = (): string => join(dirname(profilesPath()), 'tokens.json')
 
 /** Newest first. The file is only a cache, so one that is missing or damaged has no sessions. */
 export function readSessions(): StoredSession[] {

@@ -59,7 +59,7 @@ export function formatDuration(value: Numeric, unitCount: 1 | 2 = 2): string {
 }
 
 /** Milliseconds since the epoch, as a number or a decimal string, or an ISO 8601 time. */
-export const toDate = (time: number | string): Date => new Date(/^-?\d+$/.test(String(time)) ? Number(time) : time)
+const toDate = (time: number | string): Date => new Date(/^-?\d+$/.test(String(time)) ? Number(time) : time)
 
 /** 2026-03-01 14:05:09, in the browser's time zone. */
 export function formatTime(time: number | string | null | undefined, { millis = false } = {}): string {

@@ -26,7 +26,7 @@ export interface ButtonProps extends Look {
   title?: string
 }
 
-export const buttonClass = ({ kind = 'secondary', small, children }: Look): string =>
+const buttonClass = ({ kind = 'secondary', small, children }: Look): string =>
   `button ${kind}${small ? ' small' : ''}${children === undefined ? ' icon-only' : ''}`
 
 export function Button(props: ButtonProps) {

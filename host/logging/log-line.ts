@@ -22,7 +22,7 @@ export function logLine(timeMs: number, level: LogLevel, message: string, fields
   return printable(line)
 }
 
-export const logFormats = ['text', 'json'] as const
+const logFormats = ['text', 'json'] as const
 export type LogFormat = (typeof logFormats)[number]
 
 export function jsonLogLine(timeMs: number, level: LogLevel, message: string, fields: LogFields = {}): string {

@@ -24,8 +24,6 @@ export interface LogConfig {
   readonly isEncrypted: boolean
   readonly keyRotationMs: number
   readonly minKeyVersion: number
-  readonly localRetentionBytes: number
-  readonly localRetentionMs: number
   readonly maxCompactionLagMs: number
   /** The limit for all records of a compressed batch that a client sends. */
   readonly maxDecompressedBatchBytes: number
@@ -81,8 +79,6 @@ export const defaultLogConfig: LogConfig = {
   isEncrypted: false,
   keyRotationMs: 7_776_000_000,
   minKeyVersion: 1,
-  localRetentionBytes: -2,
-  localRetentionMs: -2,
   maxCompactionLagMs: UNLIMITED,
   maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,
   maxDecompressedMessageBytes: UNLIMITED,

@@ -10,7 +10,7 @@ import { readFile } from '../checkpoint.ts'
 import { join } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
 
-export const SCRUB_PROGRESS = '.milena-scrub'
+const SCRUB_PROGRESS = '.milena-scrub'
 const VERSION = 1
 /** Every write has this size and stays within a sector, so the file is never truncated and a full disk allows it. */
 const FILE_SIZE = 512

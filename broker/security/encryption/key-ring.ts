@@ -9,7 +9,7 @@ import type { DataKeys } from './batch-sealer.ts'
 import { DATA_KEYS, type KeyStore } from './key-store.ts'
 
 /** How long a request waits for keys before it gets a retriable error. */
-export const MAX_KEY_WAIT_MS = 5_000
+const MAX_KEY_WAIT_MS = 5_000
 /** After a failed load, requests fail at once for this long. */
 const RETRY_AFTER_MS = 1_000
 

@@ -9,7 +9,7 @@ import { ListenerError } from '../../network/listeners.ts'
 type Values = ReadonlyMap<string, string>
 
 /** Undefined unless the key is a SASL setting that can be set while the broker runs. */
-export function dynamicSaslRow(key: string): ConfigRow | undefined {
+function dynamicSaslRow(key: string): ConfigRow | undefined {
   const row = key.startsWith('sasl.') ? brokerConfigRow(key) : undefined
   return row?.dynamic !== undefined && row.doc !== undefined ? row : saslRowOfListener(key)
 }

@@ -97,7 +97,7 @@ export function DiskUse({ disk }: { disk: Disk }) {
   )
 }
 
-export function moveText({ from, to }: Move): string {
+function moveText({ from, to }: Move): string {
   const added = to.filter((id) => !from.includes(id))
   const removed = from.filter((id) => !to.includes(id))
   if (added.length > 0)

@@ -7,7 +7,7 @@ export interface Sample {
   readonly lag: number
 }
 
-export const TREND_SPAN_MS = 10 * 60_000
+const TREND_SPAN_MS = 10 * 60_000
 /** The direction is judged by this much of the past. */
 const RECENT_MS = 60_000
 

@@ -89,4 +89,3 @@ export const groupRecords = new CoordinatorRecords({
   StreamsGroupTopology: [StreamsGroupTopologyKey, StreamsGroupTopologyValue],
 })
 export type GroupRecord = (typeof groupRecords)['record']
-export type GroupRecordInput = (typeof groupRecords)['input']

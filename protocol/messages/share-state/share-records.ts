@@ -8,5 +8,4 @@ export const shareRecords = new CoordinatorRecords({
   ShareSnapshot: [ShareSnapshotKey, ShareSnapshotValue],
   ShareUpdate: [ShareUpdateKey, ShareUpdateValue],
 })
-export type ShareRecord = (typeof shareRecords)['record']
 export type ShareRecordInput = (typeof shareRecords)['input']

@@ -8,4 +8,3 @@ export const transactionRecords = new CoordinatorRecords({
   TransactionLog: [TransactionLogKey, TransactionLogValue],
 })
 export type TransactionRecord = (typeof transactionRecords)['record']
-export type TransactionRecordInput = (typeof transactionRecords)['input']

@@ -6,13 +6,8 @@ import { KeyError } from '../../keys/keys.ts'
 export const KMS_ERROR = {
   unknownKey: 205,
   encryptionContext: 208,
-  keyDisabled: 209,
-  keyPendingDeletion: 210,
-  defaultKey: 211,
   alias: 1101,
   description: 1103,
-  aliasExists: 1104,
-  tooManyKeys: 1105,
   pendingDays: 1401,
   keyInUse: 1403,
   notPendingDeletion: 1501,
@@ -26,11 +21,11 @@ export const KMS_ERROR = {
 } as const
 
 export const keyErrors = errorTable(KeyError, {
-  disabled: [400, KMS_ERROR.keyDisabled],
-  'too-many-keys': [400, KMS_ERROR.tooManyKeys],
-  'default-key': [400, KMS_ERROR.defaultKey],
+  disabled: [400, 209],
+  'too-many-keys': [400, 1105],
+  'default-key': [400, 211],
   'cipher-text': [400, KMS_ERROR.cipherText],
   'unknown-key': [400, KMS_ERROR.unknownKey],
-  'alias-exists': [400, KMS_ERROR.aliasExists],
-  'pending-deletion': [400, KMS_ERROR.keyPendingDeletion],
+  'alias-exists': [400, 1104],
+  'pending-deletion': [400, 210],
 })

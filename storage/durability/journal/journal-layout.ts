@@ -20,7 +20,7 @@ export const JOURNAL_NAME = '.milena-journal'
 export const JOURNAL_FILES = [`${JOURNAL_NAME}-0`, `${JOURNAL_NAME}-1`] as const
 
 export const SECTOR_SIZE = 512
-export const HEAD_SIZE = 20
+const HEAD_SIZE = 20
 export const RECORD_HEADER_SIZE = 20
 export const TOPIC_ID_SIZE = 22
 export const ENTRY_HEADER_SIZE = 40

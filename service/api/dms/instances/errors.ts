@@ -30,7 +30,6 @@ export const INSTANCE_ERROR = {
   tooManyExtensions: 400124,
   specification: 400125,
   retentionPolicy: 400127,
-  publicAccess: 400128,
   diskKey: 400135,
   unknownDiskKey: 400136,
   disabledDiskKey: 400137,
