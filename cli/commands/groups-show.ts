@@ -1,7 +1,7 @@
 // milena groups list and milena groups describe.
 
 import { type Command, Option } from 'commander'
-import { describeGroup, GROUP_TYPES, type GroupType, listGroups } from '../../client/admin/groups.ts'
+import { describeGroup, listGroups } from '../../client/admin/groups.ts'
 import {
   type GroupLag,
   groupLag,
@@ -11,6 +11,8 @@ import {
   type TotalLag,
 } from '../../client/admin/lag.ts'
 import { byTopic } from '../../client/partitions.ts'
+import type { GroupType } from '../../protocol/group-types.ts'
+import { GROUP_TYPES } from '../../protocol/group-types.ts'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
 import { snakeCase } from '../output/json.ts'

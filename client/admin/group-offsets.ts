@@ -1,10 +1,10 @@
 // Reads, writes and deletes a group's positions: committed offsets, or the start offsets of a share group.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { GroupType } from '../../protocol/group-types.ts'
 import { type Coded, checked, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { byTopic, comparePartitions, type TopicPartition } from '../partitions.ts'
-import type { GroupType } from './groups.ts'
 import { flatten, type PartitionOffset } from './offsets.ts'
 
 export interface GroupRef {

@@ -2,6 +2,8 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
+import type { GroupType } from '../../protocol/group-types.ts'
+import { GROUP_TYPES } from '../../protocol/group-types.ts'
 import { ConsumerProtocolAssignment } from '../../protocol/messages/groups/consumer-protocol.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { checked, hasCode, invalidArgument, responseError } from '../errors.ts'
@@ -9,9 +11,6 @@ import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions, compareText, type TopicPartition } from '../partitions.ts'
 import { COORDINATOR_ERRORS, COORDINATOR_LOAD_MS, Retries } from '../retries.ts'
 import { type BrokerFailure, fromBrokers, liveBrokerIds } from './cluster.ts'
-
-export const GROUP_TYPES = ['classic', 'consumer', 'share', 'streams'] as const
-export type GroupType = (typeof GROUP_TYPES)[number]
 
 export interface GroupListing {
   readonly id: string

@@ -1,11 +1,12 @@
 // Moves a group's offsets in two steps: a plan, which is the preview and changes nothing, and its application.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { GroupType } from '../../protocol/group-types.ts'
 import { invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
 import { groupOffsets, setGroupOffsets } from './group-offsets.ts'
-import { findGroup, type GroupType } from './groups.ts'
+import { findGroup } from './groups.ts'
 import { clamp } from './lag.ts'
 import { listOffsets, requireRanges } from './offsets.ts'
 import { describeTopics, findTopics, selectPartitions } from './topics.ts'

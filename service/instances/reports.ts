@@ -11,13 +11,14 @@ import {
   type PrivateCall,
 } from '../../broker/api/service-port.ts'
 import { fromBrokers, liveBrokerIds } from '../../client/admin/cluster.ts'
-import { GROUP_TYPES, type GroupListing, listGroups } from '../../client/admin/groups.ts'
+import { type GroupListing, listGroups } from '../../client/admin/groups.ts'
 import { checked, hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { compareText } from '../../client/partitions.ts'
 import { COORDINATOR_ERRORS, COORDINATOR_LOAD_MS, Retries } from '../../client/retries.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Fields } from '../../protocol/field.ts'
+import { GROUP_TYPES } from '../../protocol/group-types.ts'
 
 /** Later groups are counted, and can be found by a part of their id. */
 export const MAX_LISTED_GROUPS = 10_000

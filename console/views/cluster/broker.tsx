@@ -1,5 +1,6 @@
 // One broker: its listeners, disks and configs.
 
+import type { Broker, Config } from '../../../service/api/milena/cluster/schemas.ts'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatBytes, formatNumber, NONE } from '../../core/format.ts'
@@ -13,16 +14,7 @@ import { SearchBox, Segmented } from '../../ui/fields.tsx'
 import { Card, Page } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import { addressOf, type Broker, DiskUse, StateBadge, useCluster } from './cluster.tsx'
-
-interface Config {
-  readonly name: string
-  readonly value: string | null
-  readonly source: string
-  readonly secret: boolean
-  readonly read_only: boolean
-  readonly documentation: string | null
-}
+import { addressOf, DiskUse, StateBadge, useCluster } from './cluster.tsx'
 
 const SOURCES: Readonly<Record<string, string>> = {
   static: 'Set at the start',

@@ -1,5 +1,6 @@
 // All brokers, and how the partitions are spread over them.
 
+import type { Broker, Cluster, Result } from '../../../service/api/milena/cluster/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount, formatNumber, NONE } from '../../core/format.ts'
 import { href } from '../../core/location.ts'
@@ -10,17 +11,7 @@ import { Badge, Stat, Stats } from '../../ui/display.tsx'
 import { Page, Row } from '../../ui/layout.tsx'
 import { ErrorNotice, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import {
-  addressOf,
-  type Broker,
-  type Cluster,
-  DiskUse,
-  fillOf,
-  type Result,
-  StateBadge,
-  toastResult,
-  useCluster,
-} from './cluster.tsx'
+import { addressOf, DiskUse, fillOf, StateBadge, toastResult, useCluster } from './cluster.tsx'
 
 export function Brokers() {
   const cluster = useCluster()

@@ -1,5 +1,6 @@
 // The cluster as the REST API describes it, and what the views of brokers and reassignments share.
 
+import type { Broker, Cluster, Reassignment, Result } from '../../../service/api/milena/cluster/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount } from '../../core/format.ts'
 import { useResource } from '../../core/resource.ts'
@@ -9,51 +10,9 @@ import { toast } from '../../ui/toast.tsx'
 export const REASSIGNMENTS = '/milena/v1/reassignments'
 const POLL_MS = 5000
 
-export interface Disk {
-  readonly path: string
-  readonly offline: boolean
-  readonly total_bytes: number | null
-  readonly usable_bytes: number | null
-  readonly log_bytes: number | null
-}
+export type Disk = Broker['disks'][number]
 
-export interface Broker {
-  readonly id: number
-  readonly zone: string | null
-  readonly state: keyof typeof STATES
-  /** Absent if a node of an earlier release responds. */
-  readonly faults?: readonly string[]
-  readonly listeners: readonly { readonly name: string; readonly host: string; readonly port: number }[]
-  readonly leaders: number
-  readonly replicas: number
-  readonly out_of_sync_replicas: number
-  readonly disks: readonly Disk[]
-  readonly disks_error: string | null
-}
-
-export interface Cluster {
-  readonly cluster_id: string
-  readonly controller_id: number | null
-  readonly partitions: number
-  readonly offline_partitions: number
-  readonly unpreferred_leaders: number
-  readonly reassignments: number
-  readonly brokers: readonly Broker[]
-}
-
-export interface Move {
-  readonly topic: string
-  readonly partition: number
-  readonly from: readonly number[]
-  readonly to: readonly number[]
-}
-
-/** The result of a change to many partitions. */
-export interface Result {
-  readonly succeeded: number
-  readonly failed: number
-  readonly errors: readonly string[]
-}
+export type Move = Pick<Reassignment, 'topic' | 'partition' | 'from' | 'to'>
 
 export const useCluster = () =>
   useResource((signal) => api<Cluster>('GET', '/milena/v1/brokers', { signal }), [], { pollMs: POLL_MS })

@@ -1,6 +1,7 @@
 // The preview of a rebalance, or of a drain if the URL names a broker, and its start.
 
 import { useState } from 'preact/hooks'
+import type { Plan, Result } from '../../../service/api/milena/cluster/schemas.ts'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatBytes, formatCount, formatNumber, formatSum } from '../../core/format.ts'
@@ -15,27 +16,12 @@ import { TextField } from '../../ui/fields.tsx'
 import { Card, Page } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import { MOVE_COLUMNS, type Move, REASSIGNMENTS, type Result, toastResult } from './cluster.tsx'
+import { MOVE_COLUMNS, REASSIGNMENTS, toastResult } from './cluster.tsx'
 
 const MIB = 1024 * 1024
 const DEFAULT_THROTTLE_MIB = '50'
 
-interface SizedMove extends Move {
-  readonly copy_bytes: number | null
-}
-
-interface Plan {
-  readonly plan_id: string
-  readonly move_count: number
-  readonly copy_bytes: number
-  readonly bytes_complete: boolean
-  readonly brokers: readonly {
-    readonly id: number
-    readonly replicas_before: number
-    readonly replicas_after: number
-  }[]
-  readonly moves: readonly SizedMove[]
-}
+type SizedMove = Plan['moves'][number]
 
 export function PlanPage({ params: { id } }: ViewProps) {
   const goal = id === undefined ? { goal: 'rebalance' } : { goal: 'drain', broker_id: Number(id) }

@@ -1,6 +1,7 @@
 // The reassignments in progress, whoever started them.
 
 import { useState } from 'preact/hooks'
+import type { Reassignment, Result } from '../../../service/api/milena/cluster/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatNumber, formatSum } from '../../core/format.ts'
 import { useList } from '../../core/list.ts'
@@ -12,14 +13,9 @@ import { Progress, Stat, Stats } from '../../ui/display.tsx'
 import { Page } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import { MOVE_COLUMNS, type Move, REASSIGNMENTS, type Result, toastResult } from './cluster.tsx'
+import { MOVE_COLUMNS, type Move, REASSIGNMENTS, toastResult } from './cluster.tsx'
 
 const POLL_MS = 2000
-
-interface Reassignment extends Move {
-  readonly total_bytes: number | null
-  readonly copied_bytes: number
-}
 
 interface Ongoing {
   readonly total: number

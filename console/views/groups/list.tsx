@@ -1,5 +1,6 @@
 // The list of groups: of the cluster, or of one topic.
 
+import type { ListedGroup } from '../../../service/api/milena/groups/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber, formatSum } from '../../core/format.ts'
 import { useList } from '../../core/list.ts'
@@ -13,7 +14,7 @@ import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { QueueLink } from '../topics/badges.tsx'
 import { topicHref } from '../topics/topic.ts'
-import { groupHref, type ListedGroup } from './group.ts'
+import { groupHref } from './group.ts'
 import { directionOf, recordLags, type Sample, samplesOf, slopeOf } from './trend.ts'
 
 interface GroupPage {

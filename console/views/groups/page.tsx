@@ -1,6 +1,7 @@
 // The page of one group: its lag, its partitions and its members.
 
 import { useState } from 'preact/hooks'
+import type { GroupDetails } from '../../../service/api/milena/groups/schemas.ts'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatCompact, formatDuration, formatNumber, formatSum, NONE } from '../../core/format.ts'
@@ -15,7 +16,7 @@ import { Card, Page, Tabs } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { QueueLink } from '../topics/badges.tsx'
-import { type GroupDetails, groupHref, groupUrl } from './group.ts'
+import { groupHref, groupUrl } from './group.ts'
 import { StateBadge } from './list.tsx'
 import { ResetDialog } from './reset-dialog.tsx'
 import { formatLagTime, MemberTable, PositionTable } from './tables.tsx'

@@ -1,6 +1,7 @@
 // Resets a group's offsets in two steps. The second applies exactly the offsets that the preview showed.
 
 import { useState } from 'preact/hooks'
+import type { GroupDetails, ResetResponse } from '../../../service/api/milena/groups/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatCount, formatNumber, NONE } from '../../core/format.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
@@ -9,15 +10,9 @@ import { Columns } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { type GroupDetails, groupUrl } from './group.ts'
+import { groupUrl } from './group.ts'
 
-interface Move {
-  readonly topic: string
-  readonly partition: number
-  readonly old_offset: string | null
-  readonly new_offset: string
-  readonly end_offset: string
-}
+type Move = ResetResponse['partitions'][number]
 
 const TARGETS = [
   { value: 'earliest', label: 'The earliest message' },

@@ -1,5 +1,6 @@
 // The partitions and the members of a group.
 
+import type { GroupDetails } from '../../../service/api/milena/groups/schemas.ts'
 import { formatCount, formatDuration, formatNumber, NONE } from '../../core/format.ts'
 import { queryString } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
@@ -7,7 +8,7 @@ import { canInCluster } from '../../core/session.ts'
 import { EmptyState } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { topicHref } from '../topics/topic.ts'
-import type { GroupDetails, Member, Position } from './group.ts'
+import type { Member, Position } from './group.ts'
 
 const SORT_KEYS = {
   topic: ({ topic }: Position) => topic,

@@ -1,6 +1,7 @@
 // One whole message, in a panel at the side.
 
 import type { ComponentChildren } from 'preact'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
 import { useResource } from '../../core/resource.ts'
@@ -10,7 +11,6 @@ import { Badge, Facts, Time } from '../../ui/display.tsx'
 import { Row } from '../../ui/layout.tsx'
 import { Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import type { Message } from './message.ts'
 import { PayloadBlock, PayloadLine } from './payload-view.tsx'
 
 const MAX_HEADERS = 200

@@ -1,17 +1,6 @@
 // Messages and scans as the REST API has them.
 
-import type { Payload } from './payload.ts'
-
-export interface Message {
-  readonly partition: number
-  readonly offset: string
-  readonly timestamp: number
-  readonly key: Payload | null
-  readonly value: Payload | null
-  readonly headers: readonly { readonly name: string; readonly value: Payload | null }[]
-  readonly labels: readonly string[]
-  readonly truncated: boolean
-}
+import type { Message, ScanResponse } from '../../../service/api/milena/messages/schemas.ts'
 
 export const FILTER_NAMES = ['text', 'key', 'header_name', 'header_value', 'label', 'json_path', 'json_value'] as const
 export type Filter = { readonly [Name in (typeof FILTER_NAMES)[number]]?: string }
@@ -26,12 +15,7 @@ export interface ScanRequest {
   readonly filter: Filter
 }
 
-export interface ScanProgress {
-  readonly cursor: string | null
-  readonly tail_cursor: string | null
-  readonly scanned: number
-  readonly remaining: number
-}
+export type ScanProgress = Omit<ScanResponse, 'messages'>
 
 export const LABEL_HEADER = 'dms.tag'
 

@@ -1,6 +1,7 @@
 // A key or a value: as one line in a table, and as a block in JSON, text or hexadecimal.
 
 import { useMemo, useState } from 'preact/hooks'
+import type { Payload } from '../../../service/api/milena/messages/schemas.ts'
 import { download } from '../../core/download.ts'
 import { formatBytes } from '../../core/format.ts'
 import { Button } from '../../ui/button.tsx'
@@ -8,7 +9,7 @@ import { CodeBlock } from '../../ui/display.tsx'
 import { Segmented } from '../../ui/fields.tsx'
 import { Stack, Toolbar } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
-import { bytesOf, hexDump, hexOf, indentJson, type Payload, textOf } from './payload.ts'
+import { bytesOf, hexDump, hexOf, indentJson, textOf } from './payload.ts'
 
 /** Characters of text, or bytes of a hex dump. */
 const MAX_SHOWN = 64 * 1024

@@ -1,11 +1,6 @@
 // Keys, values and header values as the API gives them, and the ways to display them.
 
-export interface Payload {
-  readonly encoding: 'utf8' | 'base64'
-  readonly data: string
-  readonly size: number
-  readonly truncated: boolean
-}
+import type { Payload } from '../../../service/api/milena/messages/schemas.ts'
 
 const BYTES_PER_LINE = 16
 /** Deeper JSON is displayed as text, because its indentation would grow with the square of its size. */

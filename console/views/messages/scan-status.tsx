@@ -1,10 +1,10 @@
 // How far a scan has come, and the buttons that stop and continue it.
 
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { formatCount, formatNumber } from '../../core/format.ts'
 import { Button } from '../../ui/button.tsx'
 import { Badge, Progress } from '../../ui/display.tsx'
 import { Row } from '../../ui/layout.tsx'
-import type { Message } from './message.ts'
 import { MAX_ROWS, type Scanner } from './scanner.ts'
 
 /** Above the rows, so that a search with many matches can be stopped without scrolling. */

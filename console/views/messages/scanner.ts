@@ -1,9 +1,10 @@
 // Runs a scan as a series of bounded requests, and follows the end of the topic. Stopping is not asking again.
 
 import { signal } from '@preact/signals'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { pause } from '../../core/resource.ts'
-import type { Message, ScanProgress, ScanRequest } from './message.ts'
+import type { ScanProgress, ScanRequest } from './message.ts'
 
 const PAGE_SIZE = 50
 /** More rows make the page slow. Those furthest from where it grows are dropped. */

@@ -1,11 +1,12 @@
 // The form that sends one message, new or from a copy of another.
 
 import { useState } from 'preact/hooks'
+import type { Message, Payload } from '../../../service/api/milena/messages/schemas.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { type Pair, PairsField, SelectField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
-import { LABEL_HEADER, type Message } from './message.ts'
-import { base64Of, isJson, type Payload } from './payload.ts'
+import { LABEL_HEADER } from './message.ts'
+import { base64Of, isJson } from './payload.ts'
 import { partitionOptions } from './search-form.tsx'
 
 type Content = Pick<Payload, 'encoding' | 'data'> | null

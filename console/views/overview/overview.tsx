@@ -1,5 +1,6 @@
 // The home page: that of the cluster for a user with a role on the domain, and otherwise that of the project.
 
+import type { ClusterOverview } from '../../../service/api/milena/overview/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCompact, formatCount, formatNumber, formatSum } from '../../core/format.ts'
 import { ApiError } from '../../core/http.ts'
@@ -12,7 +13,7 @@ import { Card, Columns, Page } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { FirstSteps } from './first-steps.tsx'
-import { type ClusterOverview, POLL_MS, type Point } from './model.ts'
+import { POLL_MS, type Point } from './model.ts'
 import { Problems, SubjectLink } from './problems.tsx'
 import { ProjectHome } from './project-home.tsx'
 

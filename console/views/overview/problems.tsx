@@ -1,9 +1,10 @@
 // What is wrong, most severe first, with a link to each subject.
 
+import type { Finding, Problem, Subject } from '../../../service/api/milena/overview/schemas.ts'
 import { formatCount, formatDuration, formatNumber } from '../../core/format.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Card } from '../../ui/layout.tsx'
-import { type Finding, isInOtherProject, linkTo, type Problem, type Subject } from './model.ts'
+import { isInOtherProject, linkTo } from './model.ts'
 
 interface Wording {
   readonly tone: 'danger' | 'warning' | 'info'

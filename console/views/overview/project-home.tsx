@@ -1,6 +1,7 @@
 // The home page of a user who sees only one project's queues.
 
 import type { ComponentChildren } from 'preact'
+import type { ProjectOverview } from '../../../service/api/milena/overview/schemas.ts'
 import { api, inProject } from '../../core/api.ts'
 import { formatCompact, formatNumber, formatSum } from '../../core/format.ts'
 import { pageLocally, useList } from '../../core/list.ts'
@@ -12,7 +13,7 @@ import { Page } from '../../ui/layout.tsx'
 import { Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { FirstQueue } from './first-steps.tsx'
-import { POLL_MS, type ProjectOverview } from './model.ts'
+import { POLL_MS } from './model.ts'
 import { Problems, SubjectLink } from './problems.tsx'
 
 export function ProjectHome({ notice }: { notice?: ComponentChildren }) {

@@ -1,6 +1,7 @@
 // The dead letters of a group, by cause, with redrive and discard. Looking at them locks nothing.
 
 import { useEffect, useState } from 'preact/hooks'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatCount, formatNumber } from '../../core/format.ts'
 import { queryParam, setQuery } from '../../core/location.ts'
@@ -15,7 +16,7 @@ import { EmptyState, ErrorNotice, Notice } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
-import { type Message, messageId } from '../messages/message.ts'
+import { messageId } from '../messages/message.ts'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { type Group, groupUrl, type Queue, type QueueProps, queueHref } from './queue.ts'
 

@@ -1,5 +1,6 @@
 // The messages that are not due yet, on a time line and as a list.
 
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatCount, formatDuration } from '../../core/format.ts'
 import { useResource } from '../../core/resource.ts'
@@ -10,7 +11,6 @@ import { Card } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
-import type { Message } from '../messages/message.ts'
 import { POLL_MS, type QueueProps, queueUrl } from './queue.ts'
 
 const MINUTE_MS = 60_000

@@ -1,6 +1,7 @@
 // The groups of a queue: their backlog, and their creation, reset and deletion.
 
 import { useState } from 'preact/hooks'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
 import { navigate, queryParam, setQuery } from '../../core/location.ts'
@@ -14,7 +15,6 @@ import { Columns, Toolbar } from '../../ui/layout.tsx'
 import { Menu } from '../../ui/menu.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import type { Message } from '../messages/message.ts'
 import { NoGroups } from './group-choice.tsx'
 import {
   type Group,

@@ -1,6 +1,7 @@
 // The messages of a queue: all that it retains, or those that one group has yet to acknowledge.
 
 import { useState } from 'preact/hooks'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { queryParam, setQuery } from '../../core/location.ts'
 import { Button } from '../../ui/button.tsx'
 import { SelectField } from '../../ui/fields.tsx'
@@ -9,7 +10,6 @@ import { EmptyState } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
 import { ImportDialog } from '../messages/import-dialog.tsx'
-import type { Message } from '../messages/message.ts'
 import { Fate, type State, StateBadge } from './fate.tsx'
 import { groupUrl, type QueueProps, queueUrl } from './queue.ts'
 

@@ -1,6 +1,7 @@
 // One queue: its counters, and a tab for each thing that can be seen or done with it.
 
 import { useState } from 'preact/hooks'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatCount, formatNumber } from '../../core/format.ts'
 import { ApiError } from '../../core/http.ts'
@@ -11,7 +12,6 @@ import { Button } from '../../ui/button.tsx'
 import { Badge, Stat, Stats } from '../../ui/display.tsx'
 import { Page, Tabs } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
-import type { Message } from '../messages/message.ts'
 import { Connect } from './connect.tsx'
 import { DeadLetters } from './dead-letters.tsx'
 import { Delayed } from './delayed.tsx'

@@ -1,6 +1,7 @@
 // Receives messages by hand, as a worker would, and acknowledges or fails them.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
 import { path } from '../../core/http.ts'
@@ -10,7 +11,6 @@ import { Badge, Time, useNow } from '../../ui/display.tsx'
 import { Form, SelectField, TextField } from '../../ui/fields.tsx'
 import { Card, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, ErrorNotice, Loaded, Notice } from '../../ui/states.tsx'
-import type { Message } from '../messages/message.ts'
 import { Labels } from '../messages/message-panel.tsx'
 import { PayloadBlock } from '../messages/payload-view.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'

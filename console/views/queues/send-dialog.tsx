@@ -1,6 +1,7 @@
 // Sends one message to a queue, new or from a copy of another.
 
 import { useState } from 'preact/hooks'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
@@ -8,7 +9,6 @@ import { type Pair, PairsField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
-import type { Message } from '../messages/message.ts'
 import { isJson, membersOf } from '../messages/payload.ts'
 import { isKafkaMode, labelsFault, labelsIn, type Queue, queueUrl } from './queue.ts'
 

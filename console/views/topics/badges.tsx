@@ -1,10 +1,11 @@
 // The marks that say what a topic is for, and what is wrong with it.
 
+import type { OwningQueue } from '../../../service/api/milena/topics/schemas.ts'
 import { path, queryString } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 import { session } from '../../core/session.ts'
 import { Badge } from '../../ui/display.tsx'
-import type { OwningQueue, Topic } from './topic.ts'
+import type { Topic } from './topic.ts'
 
 const KINDS = {
   internal: 'Internal',

@@ -1,6 +1,7 @@
 // The configs of a topic. Edits are collected, and saved together after a look at the differences.
 
 import { useState } from 'preact/hooks'
+import type { Config } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount, formatDuration } from '../../core/format.ts'
 import { pageLocally, useList } from '../../core/list.ts'
@@ -15,15 +16,6 @@ import { Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { type Topic, topicUrl } from './topic.ts'
-
-interface Config {
-  readonly name: string
-  readonly value: string | null
-  readonly default_value: string | null
-  readonly source: 'topic' | 'broker' | 'cluster' | 'static' | 'default'
-  readonly read_only: boolean
-  readonly documentation: string | null
-}
 
 /** By name. null removes the topic's own value. */
 type Edits = ReadonlyMap<string, string | null>

@@ -1,5 +1,6 @@
 // The list of topics.
 
+import type { ListedTopic } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatNumber, formatSum } from '../../core/format.ts'
 import { useList } from '../../core/list.ts'
@@ -13,7 +14,7 @@ import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { QueueLink, TopicBadges } from './badges.tsx'
 import { CreateTopicDialog } from './create-dialog.tsx'
-import { type ListedTopic, topicHref } from './topic.ts'
+import { topicHref } from './topic.ts'
 
 const COLUMNS: Column<ListedTopic>[] = [
   { title: 'Name', sort: 'name', cell: (topic) => <Name topic={topic} /> },

@@ -2,6 +2,8 @@
 
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
+import type { TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
 import { queryParam } from '../../core/location.ts'
@@ -11,9 +13,8 @@ import { EmptyState } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
 import { ImportDialog } from '../messages/import-dialog.tsx'
-import type { Message } from '../messages/message.ts'
 import { type OutgoingMessage, SendDialog } from '../messages/send-dialog.tsx'
-import { type TopicDetails, topicUrl } from './topic.ts'
+import { topicUrl } from './topic.ts'
 
 /** Only `version` is there if the user cannot write to the topic. */
 export interface Writing {

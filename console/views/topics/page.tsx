@@ -1,6 +1,7 @@
 // The page of one topic, with its tabs.
 
 import { useState } from 'preact/hooks'
+import type { TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatBytes, formatCount, formatNumber } from '../../core/format.ts'
@@ -18,7 +19,7 @@ import { QueueLink, TopicBadges } from './badges.tsx'
 import { TopicConfigs } from './configs.tsx'
 import { TopicMessages, useWriting, type Writing } from './messages.tsx'
 import { TopicPartitions } from './partitions.tsx'
-import { isManaged, type TopicDetails, topicHref, topicUrl } from './topic.ts'
+import { isManaged, topicHref, topicUrl } from './topic.ts'
 
 const TABS = { messages: 'Messages', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
 

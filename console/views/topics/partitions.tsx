@@ -1,6 +1,7 @@
 // The partitions of a topic with their replicas, and the form that adds some.
 
 import { useState } from 'preact/hooks'
+import type { TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount, formatNumber, NONE } from '../../core/format.ts'
 import { queryString } from '../../core/http.ts'
@@ -14,7 +15,7 @@ import { Row, Toolbar } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { type Partition, type TopicDetails, topicHref, topicUrl } from './topic.ts'
+import { type Partition, topicHref, topicUrl } from './topic.ts'
 
 const countOf = ({ start_offset: start, end_offset: end }: Partition): bigint | null =>
   start === null || end === null ? null : BigInt(end) - BigInt(start)

@@ -1,48 +1,12 @@
 // Topics as the REST API has them.
 
+import type { TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
 import { path } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 
-export interface OwningQueue {
-  readonly id: string
-  readonly name: string
-  readonly project_name: string | null
-}
+export type Topic = Omit<TopicDetails, 'delay_enabled' | 'partitions'>
 
-export interface Topic {
-  readonly name: string
-  readonly id: string
-  readonly kind: 'topic' | 'internal' | 'queue' | 'dead-letters' | 'inlet' | 'view'
-  readonly queue: OwningQueue | null
-  readonly related_topic: string | null
-  readonly partition_count: number
-  readonly replication_factor: number
-  readonly offline_partitions: number
-  readonly under_replicated_partitions: number
-  readonly size: number | null
-  readonly messages: string | null
-}
-
-export interface ListedTopic extends Topic {
-  readonly group_count: number | null
-  readonly lag: string | null
-  readonly lag_complete: boolean
-}
-
-export interface Partition {
-  readonly partition: number
-  readonly leader: number | null
-  readonly replicas: readonly number[]
-  readonly in_sync_replicas: readonly number[]
-  readonly start_offset: string | null
-  readonly end_offset: string | null
-  readonly size: number | null
-}
-
-export interface TopicDetails extends Topic {
-  readonly delay_enabled: boolean
-  readonly partitions: readonly Partition[]
-}
+export type Partition = TopicDetails['partitions'][number]
 
 export const topicUrl = (name: string): string => path`/milena/v1/topics/${name}`
 

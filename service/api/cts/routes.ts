@@ -14,7 +14,7 @@ import { DOMAIN } from '../../identity/user-store.ts'
 import type { Hidden } from '../../queues/access.ts'
 import type { QueueContext } from '../../queues/context.ts'
 import { MAX_SHOWN_RESOURCES, scan } from '../milena/audit/scan.ts'
-import { Decimal, nullable } from '../milena/context.ts'
+import { Decimal, nullable } from '../milena/values.ts'
 
 const TRACKER = 'system'
 /** More than the console's scans read, because the OpenStack client asks only once and does not follow the marker. */

@@ -1,7 +1,6 @@
 // What the cluster-wide routes under /milena/v1 share. Each needs a role on the domain, and then acts through
 // `localClient.as(caller)`, so that the caller's ACLs apply. The dispatcher turns a ClientError into a response.
 
-import { type TSchema, Type } from 'typebox'
 import { Access, type AccessDecision } from '../../../broker/api/service-port.ts'
 import { type Acl, CLUSTER_NAME, describeAcl, type Operation, type ResourceType } from '../../../protocol/acl.ts'
 import type { Caller } from '../../caller.ts'
@@ -11,11 +10,6 @@ import type { ServiceParts } from '../../parts.ts'
 export type AdminContext = ServiceParts
 
 const CATCH_UP_MS = 5000
-
-export const nullable = <Schema extends TSchema>(schema: Schema) => Type.Union([schema, Type.Null()])
-
-/** An offset or another 64-bit number, as text, because JSON parsers round beyond 2^53. */
-export const Decimal = Type.String({ pattern: '^\\d{1,18}$' })
 
 /**
  * Throws a 403 that names the deciding ACL, and audits the denial. The Kafka handlers would refuse too, but their

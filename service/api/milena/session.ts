@@ -6,7 +6,8 @@ import { jsonResponse } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import { PROJECTS, roleOf } from '../../identity/user-store.ts'
 import { NamedView } from '../keystone/common.ts'
-import { type AdminContext, nullable } from './context.ts'
+import type { AdminContext } from './context.ts'
+import { nullable } from './values.ts'
 
 const Role = Type.Enum(ROLES)
 

@@ -7,7 +7,7 @@ import { type Route, route } from '../../../http/route.ts'
 import { bundleOf } from '../../../instances/authority.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { conflict } from '../../keystone/common.ts'
-import { nullable } from '../../milena/context.ts'
+import { nullable } from '../../milena/values.ts'
 
 const PATH = '/milena/v1/instance-authority'
 const DAY_SECONDS = 86_400

@@ -6,7 +6,8 @@ import { matchesFilter } from '../../../../client/audit/filter.ts'
 import { AUDIT_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { type AdminContext, authorize, Decimal, nullable } from '../context.ts'
+import { type AdminContext, authorize } from '../context.ts'
+import { Decimal, nullable } from '../values.ts'
 import { MAX_SHOWN_RESOURCES, scan } from './scan.ts'
 
 const MAX_RECORDS = 20_000

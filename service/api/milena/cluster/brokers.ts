@@ -8,52 +8,9 @@ import { describeLogDirs, type LogDir } from '../../../../client/admin/log-dirs.
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { notFound } from '../../keystone/common.ts'
-import { type AdminContext, authorize, nullable } from '../context.ts'
+import { type AdminContext, authorize } from '../context.ts'
 import { partitionsOf } from './layout.ts'
-
-const Bytes = nullable(Type.Integer())
-
-const Broker = Type.Object({
-  id: Type.Integer(),
-  zone: nullable(Type.String({ description: 'broker.rack' })),
-  state: Type.Enum(['up', 'stopping', 'down']),
-  faults: Type.Array(Type.String(), { description: 'Why a running broker cannot commit; empty if it is healthy' }),
-  listeners: Type.Array(Type.Object({ name: Type.String(), host: Type.String(), port: Type.Integer() })),
-  leaders: Type.Integer(),
-  replicas: Type.Integer(),
-  out_of_sync_replicas: Type.Integer(),
-  disks: Type.Array(
-    Type.Object({
-      path: Type.String(),
-      offline: Type.Boolean(),
-      total_bytes: Bytes,
-      usable_bytes: Bytes,
-      log_bytes: Bytes,
-    }),
-  ),
-  disks_error: nullable(Type.String()),
-})
-
-const Cluster = Type.Object({
-  cluster_id: Type.String(),
-  controller_id: nullable(
-    Type.Integer({ description: 'The node with the active controller; it need not be a broker' }),
-  ),
-  partitions: Type.Integer(),
-  offline_partitions: Type.Integer(),
-  unpreferred_leaders: Type.Integer({ description: 'Partitions that their first replica does not lead' }),
-  reassignments: Type.Integer(),
-  brokers: Type.Array(Broker),
-})
-
-const Config = Type.Object({
-  name: Type.String(),
-  value: nullable(Type.String({ description: 'Always null for a secret' })),
-  source: Type.String(),
-  secret: Type.Boolean(),
-  read_only: Type.Boolean(),
-  documentation: nullable(Type.String()),
-})
+import { Cluster, Config } from './schemas.ts'
 
 export const brokerRoutes = (context: AdminContext): Route[] => [
   route({

@@ -16,12 +16,12 @@ import { invalid } from '../../../errors.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { conflict, notFound } from '../../keystone/common.ts'
-import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
+import { type AdminContext, authorize, catchUp } from '../context.ts'
 import { partitionsOf } from './layout.ts'
-import { BrokerIds, failuresView, REASSIGNMENTS, Result } from './reassignments.ts'
+import { failuresView, REASSIGNMENTS } from './reassignments.ts'
+import { MAX_SHOWN_MOVES, Plan, Result } from './schemas.ts'
 import { THROTTLE_KEY, THROTTLES } from './throttle-cleaner.ts'
 
-const MAX_SHOWN_MOVES = 1000
 const MIN_THROTTLE = 1024
 /** How long throttles stay if this node fails between setting them and starting the moves. */
 const MAX_START_MS = 5 * 60_000
@@ -29,26 +29,6 @@ const MAX_START_MS = 5 * 60_000
 const Goal = Type.Object({
   goal: Type.Enum(['rebalance', 'drain']),
   broker_id: Type.Optional(Type.Integer({ minimum: 0, description: 'The broker to drain' })),
-})
-
-const Plan = Type.Object({
-  plan_id: Type.String(),
-  move_count: Type.Integer(),
-  copy_bytes: Type.Integer({ description: 'Without partitions whose size no broker reports' }),
-  bytes_complete: Type.Boolean({ description: 'false: there are such partitions' }),
-  brokers: Type.Array(
-    Type.Object({ id: Type.Integer(), replicas_before: Type.Integer(), replicas_after: Type.Integer() }),
-  ),
-  moves: Type.Array(
-    Type.Object({
-      topic: Type.String(),
-      partition: Type.Integer(),
-      from: BrokerIds,
-      to: BrokerIds,
-      copy_bytes: nullable(Type.Integer()),
-    }),
-    { maxItems: MAX_SHOWN_MOVES },
-  ),
 })
 
 const Start = Type.Object({

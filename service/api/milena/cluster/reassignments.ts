@@ -13,33 +13,18 @@ import { invalid } from '../../../errors.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
+import { type AdminContext, authorize, catchUp } from '../context.ts'
+import { nullable } from '../values.ts'
 import { partitionsOf } from './layout.ts'
+import { MAX_SHOWN_FAILURES, Reassignment, Result } from './schemas.ts'
 import { THROTTLE_KEY, THROTTLES } from './throttle-cleaner.ts'
 
 export const REASSIGNMENTS = '/milena/v1/reassignments'
-const MAX_SHOWN_FAILURES = 20
-
-export const BrokerIds = Type.Array(Type.Integer())
-export const Result = Type.Object({
-  succeeded: Type.Integer({ description: 'A number of partitions' }),
-  failed: Type.Integer(),
-  errors: Type.Array(Type.String(), { maxItems: MAX_SHOWN_FAILURES }),
-})
 
 export const failuresView = (succeeded: number, failures: readonly PartitionFailure[]) => ({
   succeeded,
   failed: failures.length,
   errors: failures.slice(0, MAX_SHOWN_FAILURES).map(({ error }) => error.message),
-})
-
-const Reassignment = Type.Object({
-  topic: Type.String(),
-  partition: Type.Integer(),
-  from: BrokerIds,
-  to: BrokerIds,
-  total_bytes: nullable(Type.Integer()),
-  copied_bytes: Type.Integer(),
 })
 
 const Progress = Type.Object({

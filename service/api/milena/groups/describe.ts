@@ -1,23 +1,17 @@
 // What the routes say about groups of all four types.
 
-import { Type } from 'typebox'
 import { Access } from '../../../../broker/api/service-port.ts'
 import { mapConcurrently } from '../../../../client/admin/batches.ts'
-import {
-  describeGroup,
-  findGroup,
-  GROUP_TYPES,
-  type GroupListing,
-  type GroupType,
-} from '../../../../client/admin/groups.ts'
+import { describeGroup, findGroup, type GroupListing } from '../../../../client/admin/groups.ts'
 import { type GroupLag, groupLag, groupLags } from '../../../../client/admin/lag.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { byTopic } from '../../../../client/partitions.ts'
+import type { GroupType } from '../../../../protocol/group-types.ts'
 import type { Caller } from '../../../caller.ts'
 import { contains, type Paging, sortedPageOf } from '../../../http/paging.ts'
-import { type AdminContext, Decimal, nullable } from '../context.ts'
-import { Ownership, OwningQueue } from '../topics/ownership.ts'
+import type { AdminContext } from '../context.ts'
+import { Ownership } from '../topics/ownership.ts'
 import { Visibility } from '../visibility.ts'
 import { knownGroups } from './listing.ts'
 
@@ -32,50 +26,6 @@ export interface GroupQuery extends Paging<(typeof SORT_KEYS)[number]> {
 
 /** The age of a partition's oldest unconsumed message costs a Fetch. */
 const MAX_TIMED_PARTITIONS = 100
-
-const LagSeconds = nullable(Type.Integer({ description: 'The age of the oldest message that is not consumed' }))
-
-const common = {
-  id: Type.String(),
-  type: Type.Enum(GROUP_TYPES),
-  state: Type.String(),
-  queue: OwningQueue,
-  lag: nullable(Decimal),
-  lag_complete: Type.Boolean({ description: 'false: a partition has no commit or is offline; lag is a lower bound' }),
-}
-
-export const ListedGroup = Type.Object({
-  ...common,
-  member_count: nullable(Type.Integer()),
-  topics: Type.Array(Type.String(), { description: 'Those in which it has offsets or assigned partitions' }),
-})
-
-export const GroupDetails = Type.Object({
-  ...common,
-  lag_seconds: LagSeconds,
-  assignor: nullable(Type.String()),
-  members: Type.Array(
-    Type.Object({
-      id: Type.String(),
-      instance_id: nullable(Type.String()),
-      client_id: Type.String(),
-      host: Type.String(),
-      assignment: Type.Array(Type.Object({ topic: Type.String(), partitions: Type.Array(Type.Integer()) })),
-    }),
-  ),
-  partitions: Type.Array(
-    Type.Object({
-      topic: Type.String(),
-      partition: Type.Integer(),
-      offset: nullable(Type.String({ description: "Committed, or a share group's start offset" })),
-      start_offset: nullable(Decimal),
-      end_offset: nullable(Decimal),
-      lag: nullable(Decimal),
-      lag_seconds: LagSeconds,
-      client_ids: Type.Array(Type.String(), { description: 'Of the members to which it is assigned' }),
-    }),
-  ),
-})
 
 export const decimal = (value: bigint | null | undefined): string | null => value?.toString() ?? null
 

@@ -10,9 +10,10 @@ import { partitionKey } from '../../../../client/partitions.ts'
 import type { Caller } from '../../../caller.ts'
 import { invalid } from '../../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
-import { type AdminContext, authorize, Decimal, nullable } from '../context.ts'
+import { type AdminContext, authorize } from '../context.ts'
 import { PartitionIndex, Timestamp } from '../messages/schemas.ts'
 import { TopicName } from '../topics/schemas.ts'
+import { Decimal } from '../values.ts'
 import { decimal } from './describe.ts'
 
 export const ResetRequest = Type.Object({
@@ -32,20 +33,6 @@ export const ResetRequest = Type.Object({
   dry_run: Type.Optional(Type.Boolean({ default: false })),
 })
 type ResetRequest = Static<typeof ResetRequest>
-
-export const ResetResponse = Type.Object({
-  applied: Type.Boolean(),
-  member_count: Type.Integer({ description: 'A reset is applied only while this is 0' }),
-  partitions: Type.Array(
-    Type.Object({
-      topic: Type.String(),
-      partition: Type.Integer(),
-      old_offset: nullable(Type.String()),
-      new_offset: Decimal,
-      end_offset: Decimal,
-    }),
-  ),
-})
 
 export async function reset(context: AdminContext, caller: Caller, groupId: string, request: ResetRequest) {
   const kafka = context.localClient.as(caller)

@@ -1,7 +1,8 @@
 // Lists, describes, resets and deletes groups. Each change is audited where it is made, and not by its route.
 
 import { Type } from 'typebox'
-import { deleteGroup, GROUP_TYPES } from '../../../../client/admin/groups.ts'
+import { deleteGroup } from '../../../../client/admin/groups.ts'
+import { GROUP_TYPES } from '../../../../protocol/group-types.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
@@ -9,8 +10,9 @@ import type { AdminContext } from '../context.ts'
 import { authorizeUnmanaged } from '../topics/ownership.ts'
 import { TopicName } from '../topics/schemas.ts'
 import { authorizeLook } from '../visibility.ts'
-import { GroupDetails, groupDetails, groupPage, ListedGroup, SORT_KEYS } from './describe.ts'
-import { ResetRequest, ResetResponse, reset } from './reset.ts'
+import { groupDetails, groupPage, SORT_KEYS } from './describe.ts'
+import { ResetRequest, reset } from './reset.ts'
+import { GroupDetails, ListedGroup, ResetResponse } from './schemas.ts'
 
 const GROUPS = '/milena/v1/groups'
 const GROUP = `${GROUPS}/{group}`

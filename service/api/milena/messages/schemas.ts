@@ -2,7 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { DEFAULT_PAGE_SIZE } from '../../../messages/request.ts'
-import { Decimal, nullable } from '../context.ts'
+import { Decimal, nullable } from '../values.ts'
 
 const MAX_PAGE_SIZE = 200
 /** A cursor takes up to 70 characters for each partition. */
@@ -72,6 +72,7 @@ const progress = {
 }
 
 export const ScanResponse = Type.Object({ messages: Type.Array(Message), ...progress })
+export type ScanResponse = Static<typeof ScanResponse>
 
 export const ExportResponse = Type.Object({
   lines: Type.String({ description: 'One JSON line for each message' }),

@@ -1,7 +1,7 @@
 // The responses of the overview's routes.
 
 import { type Static, Type } from 'typebox'
-import { nullable } from '../context.ts'
+import { nullable } from '../values.ts'
 
 const Subject = Type.Object({
   type: Type.Enum(['broker', 'topic', 'group', 'queue']),
@@ -78,6 +78,7 @@ export const ClusterOverview = Type.Object({
     Type.Object({ subject: Subject, lag: Type.Number(), lag_complete: Complete, stalled: Type.Boolean() }),
   ),
 })
+export type ClusterOverview = Static<typeof ClusterOverview>
 
 export const ProjectOverview = Type.Object({
   problems: Type.Array(Problem),
@@ -93,3 +94,4 @@ export const ProjectOverview = Type.Object({
     }),
   ),
 })
+export type ProjectOverview = Static<typeof ProjectOverview>

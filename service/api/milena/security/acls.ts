@@ -18,7 +18,8 @@ import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { type AdminContext, authorize, catchUp, explanationOf, nullable } from '../context.ts'
+import { type AdminContext, authorize, catchUp, explanationOf } from '../context.ts'
+import { nullable } from '../values.ts'
 
 const ACLS = '/milena/v1/acls'
 

@@ -7,7 +7,8 @@ import { invalid } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
+import { type AdminContext, authorize, catchUp } from '../context.ts'
+import { nullable } from '../values.ts'
 
 const QUOTAS = '/milena/v1/quotas'
 

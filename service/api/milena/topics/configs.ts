@@ -8,10 +8,11 @@ import type { Caller } from '../../../caller.ts'
 import { invalid } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { type AdminContext, authorize, nullable } from '../context.ts'
+import { type AdminContext, authorize } from '../context.ts'
+import { nullable } from '../values.ts'
 import { authorizeLook } from '../visibility.ts'
 import { managedFailure, Ownership } from './ownership.ts'
-import { TOPIC, TopicParams } from './schemas.ts'
+import { Config, TOPIC, TopicParams } from './schemas.ts'
 
 export const MAX_CONFIGS = 100
 export const ConfigName = Type.String({ minLength: 1, maxLength: 249 })
@@ -26,15 +27,6 @@ const INHERITED_SOURCES: Readonly<Record<number, string>> = {
   [CONFIG_SOURCE.dynamicDefaultBroker]: 'cluster',
   [CONFIG_SOURCE.staticBroker]: 'static',
 }
-
-const Config = Type.Object({
-  name: Type.String(),
-  value: nullable(Type.String()),
-  default_value: nullable(Type.String({ description: 'What applies if the topic has no value of its own' })),
-  source: Type.Enum(['topic', 'broker', 'cluster', 'static', 'default']),
-  read_only: Type.Boolean(),
-  documentation: nullable(Type.String()),
-})
 
 /** Throws ApiFailure if a name is repeated. */
 export function byName<Value>(configs: readonly { name: string; value: Value }[]): Record<string, Value> {

@@ -1,7 +1,6 @@
 // The topics and groups that Milena manages. The cluster-wide routes list them, but do not read, write or delete them,
 // whatever the authorizer's settings: internal topics hold secrets, and only a queue's own routes apply its policies.
 
-import { Type } from 'typebox'
 import type { Denial, ServicePort } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, delayTargetOf, inletName, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import type { Operation } from '../../../../protocol/acl.ts'
@@ -12,19 +11,8 @@ import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { PROJECTS } from '../../../identity/user-store.ts'
 import { QUEUES, type Queue, topicOf } from '../../../queues/definition.ts'
 import { wantedTopics } from '../../../queues/reconcile/resources.ts'
-import { type AdminContext, authorize, nullable } from '../context.ts'
-
-export const TOPIC_KINDS = ['topic', 'internal', 'queue', 'dead-letters', 'inlet', 'view'] as const
-export type TopicKind = (typeof TOPIC_KINDS)[number]
-
-export const OwningQueue = nullable(
-  Type.Object({
-    id: Type.String(),
-    name: Type.String(),
-    project_id: Type.String(),
-    project_name: nullable(Type.String()),
-  }),
-)
+import { type AdminContext, authorize } from '../context.ts'
+import type { TopicKind } from './schemas.ts'
 
 /** Occurs in the names of the queues' topics and groups (queues/definition.ts). Dead letters have any prefix. */
 const QUEUE_RESOURCE = /(k-[0-9a-f]{32}|g)-[0-9a-f]{8}-/

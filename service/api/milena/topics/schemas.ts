@@ -1,14 +1,26 @@
 // Topics in requests and responses.
 
-import { Type } from 'typebox'
-import { Decimal, nullable } from '../context.ts'
-import { OwningQueue, TOPIC_KINDS } from './ownership.ts'
+import { type Static, Type } from 'typebox'
+import { Decimal, nullable } from '../values.ts'
 
 export const TOPICS = '/milena/v1/topics'
 export const TOPIC = `${TOPICS}/{topic}`
 
 export const TopicName = Type.String({ pattern: '^[a-zA-Z0-9._-]+$', maxLength: 249 })
 export const TopicParams = Type.Object({ topic: TopicName })
+
+export const TOPIC_KINDS = ['topic', 'internal', 'queue', 'dead-letters', 'inlet', 'view'] as const
+export type TopicKind = (typeof TOPIC_KINDS)[number]
+
+export const OwningQueue = nullable(
+  Type.Object({
+    id: Type.String(),
+    name: Type.String(),
+    project_id: Type.String(),
+    project_name: nullable(Type.String()),
+  }),
+)
+export type OwningQueue = NonNullable<Static<typeof OwningQueue>>
 
 const Size = nullable(Type.Integer({ description: "Bytes of each partition's largest replica; null: unknown" }))
 
@@ -33,6 +45,7 @@ export const ListedTopic = Type.Object({
   lag: nullable(Decimal),
   lag_complete: Type.Boolean({ description: 'false: lag is a lower bound' }),
 })
+export type ListedTopic = Static<typeof ListedTopic>
 
 export const TopicDetails = Type.Object({
   ...common,
@@ -49,3 +62,14 @@ export const TopicDetails = Type.Object({
     }),
   ),
 })
+export type TopicDetails = Static<typeof TopicDetails>
+
+export const Config = Type.Object({
+  name: Type.String(),
+  value: nullable(Type.String()),
+  default_value: nullable(Type.String({ description: 'What applies if the topic has no value of its own' })),
+  source: Type.Enum(['topic', 'broker', 'cluster', 'static', 'default']),
+  read_only: Type.Boolean(),
+  documentation: nullable(Type.String()),
+})
+export type Config = Static<typeof Config>

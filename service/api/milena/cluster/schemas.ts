@@ -1,0 +1,94 @@
+// What the routes of brokers and reassignments return.
+
+import { type Static, Type } from 'typebox'
+import { nullable } from '../values.ts'
+
+export const MAX_SHOWN_MOVES = 1000
+export const MAX_SHOWN_FAILURES = 20
+
+const Bytes = nullable(Type.Integer())
+
+const Broker = Type.Object({
+  id: Type.Integer(),
+  zone: nullable(Type.String({ description: 'broker.rack' })),
+  state: Type.Enum(['up', 'stopping', 'down']),
+  faults: Type.Array(Type.String(), { description: 'Why a running broker cannot commit; empty if it is healthy' }),
+  listeners: Type.Array(Type.Object({ name: Type.String(), host: Type.String(), port: Type.Integer() })),
+  leaders: Type.Integer(),
+  replicas: Type.Integer(),
+  out_of_sync_replicas: Type.Integer(),
+  disks: Type.Array(
+    Type.Object({
+      path: Type.String(),
+      offline: Type.Boolean(),
+      total_bytes: Bytes,
+      usable_bytes: Bytes,
+      log_bytes: Bytes,
+    }),
+  ),
+  disks_error: nullable(Type.String()),
+})
+export type Broker = Static<typeof Broker>
+
+export const Cluster = Type.Object({
+  cluster_id: Type.String(),
+  controller_id: nullable(
+    Type.Integer({ description: 'The node with the active controller; it need not be a broker' }),
+  ),
+  partitions: Type.Integer(),
+  offline_partitions: Type.Integer(),
+  unpreferred_leaders: Type.Integer({ description: 'Partitions that their first replica does not lead' }),
+  reassignments: Type.Integer(),
+  brokers: Type.Array(Broker),
+})
+export type Cluster = Static<typeof Cluster>
+
+export const Config = Type.Object({
+  name: Type.String(),
+  value: nullable(Type.String({ description: 'Always null for a secret' })),
+  source: Type.String(),
+  secret: Type.Boolean(),
+  read_only: Type.Boolean(),
+  documentation: nullable(Type.String()),
+})
+export type Config = Static<typeof Config>
+
+export const BrokerIds = Type.Array(Type.Integer())
+
+export const Result = Type.Object({
+  succeeded: Type.Integer({ description: 'A number of partitions' }),
+  failed: Type.Integer(),
+  errors: Type.Array(Type.String(), { maxItems: MAX_SHOWN_FAILURES }),
+})
+export type Result = Static<typeof Result>
+
+export const Reassignment = Type.Object({
+  topic: Type.String(),
+  partition: Type.Integer(),
+  from: BrokerIds,
+  to: BrokerIds,
+  total_bytes: nullable(Type.Integer()),
+  copied_bytes: Type.Integer(),
+})
+export type Reassignment = Static<typeof Reassignment>
+
+export const Plan = Type.Object({
+  plan_id: Type.String(),
+  move_count: Type.Integer(),
+  copy_bytes: Type.Integer({ description: 'Without partitions whose size no broker reports' }),
+  bytes_complete: Type.Boolean({ description: 'false: there are such partitions' }),
+  brokers: Type.Array(
+    Type.Object({ id: Type.Integer(), replicas_before: Type.Integer(), replicas_after: Type.Integer() }),
+  ),
+  moves: Type.Array(
+    Type.Object({
+      topic: Type.String(),
+      partition: Type.Integer(),
+      from: BrokerIds,
+      to: BrokerIds,
+      copy_bytes: nullable(Type.Integer()),
+    }),
+    { maxItems: MAX_SHOWN_MOVES },
+  ),
+})
+export type Plan = Static<typeof Plan>

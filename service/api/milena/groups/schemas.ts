@@ -1,0 +1,67 @@
+// What the routes of groups return.
+
+import { type Static, Type } from 'typebox'
+import { GROUP_TYPES } from '../../../../protocol/group-types.ts'
+import { OwningQueue } from '../topics/schemas.ts'
+import { Decimal, nullable } from '../values.ts'
+
+const LagSeconds = nullable(Type.Integer({ description: 'The age of the oldest message that is not consumed' }))
+
+const common = {
+  id: Type.String(),
+  type: Type.Enum(GROUP_TYPES),
+  state: Type.String(),
+  queue: OwningQueue,
+  lag: nullable(Decimal),
+  lag_complete: Type.Boolean({ description: 'false: a partition has no commit or is offline; lag is a lower bound' }),
+}
+
+export const ListedGroup = Type.Object({
+  ...common,
+  member_count: nullable(Type.Integer()),
+  topics: Type.Array(Type.String(), { description: 'Those in which it has offsets or assigned partitions' }),
+})
+export type ListedGroup = Static<typeof ListedGroup>
+
+export const GroupDetails = Type.Object({
+  ...common,
+  lag_seconds: LagSeconds,
+  assignor: nullable(Type.String()),
+  members: Type.Array(
+    Type.Object({
+      id: Type.String(),
+      instance_id: nullable(Type.String()),
+      client_id: Type.String(),
+      host: Type.String(),
+      assignment: Type.Array(Type.Object({ topic: Type.String(), partitions: Type.Array(Type.Integer()) })),
+    }),
+  ),
+  partitions: Type.Array(
+    Type.Object({
+      topic: Type.String(),
+      partition: Type.Integer(),
+      offset: nullable(Type.String({ description: "Committed, or a share group's start offset" })),
+      start_offset: nullable(Decimal),
+      end_offset: nullable(Decimal),
+      lag: nullable(Decimal),
+      lag_seconds: LagSeconds,
+      client_ids: Type.Array(Type.String(), { description: 'Of the members to which it is assigned' }),
+    }),
+  ),
+})
+export type GroupDetails = Static<typeof GroupDetails>
+
+export const ResetResponse = Type.Object({
+  applied: Type.Boolean(),
+  member_count: Type.Integer({ description: 'A reset is applied only while this is 0' }),
+  partitions: Type.Array(
+    Type.Object({
+      topic: Type.String(),
+      partition: Type.Integer(),
+      old_offset: nullable(Type.String()),
+      new_offset: Decimal,
+      end_offset: Decimal,
+    }),
+  ),
+})
+export type ResetResponse = Static<typeof ResetResponse>
