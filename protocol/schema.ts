@@ -9,7 +9,8 @@
 //     groupId: string(),
 //     groupInstanceId: string({ since: 3, nullable: true, default: null }),
 //   })
-//   export type HeartbeatRequest = Infer<typeof HeartbeatRequest>
+//
+// `Infer<typeof HeartbeatRequest>` is the type of the decoded message.
 
 import { compileDecoder, compileEncoder, type Decoder, type Encoder } from './codec.ts'
 import { MalformedRequest } from './errors.ts'

@@ -6,12 +6,10 @@ import { array, type Infer, int16, int32, int64, record, string, struct, uint16,
 export const ControlRecordTypeSchema = record('ControlRecordTypeSchema', -1, versions(0, 0), {
   type: int16(),
 })
-export type ControlRecordTypeSchema = Infer<typeof ControlRecordTypeSchema>
 
 export const EndTxnMarker = record('EndTxnMarker', -1, versions(0, 0), {
   coordinatorEpoch: int32(),
 })
-export type EndTxnMarker = Infer<typeof EndTxnMarker>
 
 export const LeaderChangeMessageVoter = {
   voterId: int32(),
@@ -24,24 +22,20 @@ export const LeaderChangeMessage = record('LeaderChangeMessage', -1, versions(0,
   voters: array(LeaderChangeMessageVoter),
   grantingVoters: array(LeaderChangeMessageVoter),
 })
-export type LeaderChangeMessage = Infer<typeof LeaderChangeMessage>
 
 export const SnapshotHeaderRecord = record('SnapshotHeaderRecord', -1, versions(0, 0, { flexible: 0 }), {
   version: int16(),
   lastContainedLogTimestamp: int64(),
 })
-export type SnapshotHeaderRecord = Infer<typeof SnapshotHeaderRecord>
 
 export const SnapshotFooterRecord = record('SnapshotFooterRecord', -1, versions(0, 0, { flexible: 0 }), {
   version: int16(),
 })
-export type SnapshotFooterRecord = Infer<typeof SnapshotFooterRecord>
 
 export const KRaftVersionRecord = record('KRaftVersionRecord', -1, versions(0, 0, { flexible: 0 }), {
   version: int16(),
   kraftVersion: int16(),
 })
-export type KRaftVersionRecord = Infer<typeof KRaftVersionRecord>
 
 export const VotersVoter = {
   voterId: int32(),

@@ -14,4 +14,3 @@ export type RequestHeader = Infer<typeof RequestHeader>
 export const ResponseHeader = header('ResponseHeader', versions(0, 1, { flexible: 1 }), {
   correlationId: int32(),
 })
-export type ResponseHeader = Infer<typeof ResponseHeader>

@@ -1,7 +1,7 @@
 // ApiVersions (18): which versions of which APIs the broker speaks, and its features. The header of the response is
 // always version 0.
 
-import { array, bool, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const ApiVersionsRequest = request('ApiVersions', 18, versions(0, 5, { flexible: 3 }), {
   clientSoftwareName: string({ since: 3 }),
@@ -9,7 +9,6 @@ export const ApiVersionsRequest = request('ApiVersions', 18, versions(0, 5, { fl
   clusterId: string({ since: 5, nullable: true, default: null }),
   nodeId: int32({ since: 5, default: -1 }),
 })
-export type ApiVersionsRequest = Infer<typeof ApiVersionsRequest>
 
 export const SupportedFeatureKey = {
   name: string(),
@@ -36,4 +35,3 @@ export const ApiVersionsResponse = response('ApiVersions', 18, versions(0, 5, { 
   finalizedFeatures: array(FinalizedFeatureKey, { since: 3, tag: 2 }),
   zkMigrationReady: bool({ since: 3, tag: 3 }),
 })
-export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>

@@ -1,6 +1,6 @@
 // BrokerHeartbeat (63): a broker reports its metadata offset to the controller, and may ask to be fenced or shut down.
 
-import { array, bool, type Infer, int16, int32, int64, request, response, uuid, versions } from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, uuid, versions } from '../../schema.ts'
 
 export const BrokerHeartbeatRequest = request('BrokerHeartbeat', 63, versions(0, 2, { flexible: 0 }), {
   brokerId: int32(),
@@ -11,7 +11,6 @@ export const BrokerHeartbeatRequest = request('BrokerHeartbeat', 63, versions(0,
   offlineLogDirs: array(uuid(), { since: 1, tag: 0 }),
   cordonedLogDirs: array(uuid(), { since: 2, nullable: true, tag: 1, default: null }),
 })
-export type BrokerHeartbeatRequest = Infer<typeof BrokerHeartbeatRequest>
 
 export const BrokerHeartbeatResponse = response('BrokerHeartbeat', 63, versions(0, 2, { flexible: 0 }), {
   throttleTimeMs: int32(),
@@ -20,4 +19,3 @@ export const BrokerHeartbeatResponse = response('BrokerHeartbeat', 63, versions(
   isFenced: bool({ default: true }),
   shouldShutDown: bool(),
 })
-export type BrokerHeartbeatResponse = Infer<typeof BrokerHeartbeatResponse>

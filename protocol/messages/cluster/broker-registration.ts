@@ -1,19 +1,6 @@
 // BrokerRegistration (62): a broker registers its listeners, features and log directories with the controller.
 
-import {
-  array,
-  bool,
-  type Infer,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  string,
-  uint16,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, uint16, uuid, versions } from '../../schema.ts'
 
 export const BrokerRegistrationRequest = request('BrokerRegistration', 62, versions(0, 4, { flexible: 0 }), {
   brokerId: int32(),
@@ -35,11 +22,9 @@ export const BrokerRegistrationRequest = request('BrokerRegistration', 62, versi
   logDirs: array(uuid(), { since: 2 }),
   previousBrokerEpoch: int64({ since: 3, default: -1n }),
 })
-export type BrokerRegistrationRequest = Infer<typeof BrokerRegistrationRequest>
 
 export const BrokerRegistrationResponse = response('BrokerRegistration', 62, versions(0, 4, { flexible: 0 }), {
   throttleTimeMs: int32(),
   errorCode: int16(),
   brokerEpoch: int64({ default: -1n }),
 })
-export type BrokerRegistrationResponse = Infer<typeof BrokerRegistrationResponse>

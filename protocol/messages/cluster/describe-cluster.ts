@@ -1,13 +1,12 @@
 // DescribeCluster (60): cluster id, controller and brokers, or controllers.
 
-import { array, bool, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeClusterRequest = request('DescribeCluster', 60, versions(0, 2, { flexible: 0 }), {
   includeClusterAuthorizedOperations: bool(),
   endpointType: int8({ since: 1, default: 1 }),
   includeFencedBrokers: bool({ since: 2 }),
 })
-export type DescribeClusterRequest = Infer<typeof DescribeClusterRequest>
 
 export const DescribeClusterResponse = response('DescribeCluster', 60, versions(0, 2, { flexible: 0 }), {
   throttleTimeMs: int32(),
@@ -25,4 +24,3 @@ export const DescribeClusterResponse = response('DescribeCluster', 60, versions(
   }),
   clusterAuthorizedOperations: int32({ default: -2147483648 }),
 })
-export type DescribeClusterResponse = Infer<typeof DescribeClusterResponse>

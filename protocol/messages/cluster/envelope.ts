@@ -13,4 +13,3 @@ export const EnvelopeResponse = response('Envelope', 58, versions(0, 0, { flexib
   responseData: bytes({ nullable: true, default: null }),
   errorCode: int16(),
 })
-export type EnvelopeResponse = Infer<typeof EnvelopeResponse>

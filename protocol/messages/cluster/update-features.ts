@@ -1,6 +1,6 @@
 // UpdateFeatures (57): raises or lowers finalized feature levels.
 
-import { array, bool, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const UpdateFeaturesRequest = request('UpdateFeatures', 57, versions(0, 2, { flexible: 0 }), {
   timeoutMs: int32({ default: 60000 }),
@@ -12,7 +12,6 @@ export const UpdateFeaturesRequest = request('UpdateFeatures', 57, versions(0, 2
   }),
   validateOnly: bool({ since: 1 }),
 })
-export type UpdateFeaturesRequest = Infer<typeof UpdateFeaturesRequest>
 
 export const UpdatableFeatureResult = {
   feature: string(),
@@ -26,4 +25,3 @@ export const UpdateFeaturesResponse = response('UpdateFeatures', 57, versions(0,
   errorMessage: string({ nullable: true }),
   results: array(UpdatableFeatureResult, { until: 1 }),
 })
-export type UpdateFeaturesResponse = Infer<typeof UpdateFeaturesResponse>

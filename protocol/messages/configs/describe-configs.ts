@@ -1,6 +1,6 @@
 // DescribeConfigs (32): configs of topics, brokers and other resources, with where each value comes from.
 
-import { array, bool, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeConfigsRequest = request('DescribeConfigs', 32, versions(1, 4, { flexible: 4 }), {
   resources: array({
@@ -11,7 +11,6 @@ export const DescribeConfigsRequest = request('DescribeConfigs', 32, versions(1,
   includeSynonyms: bool(),
   includeDocumentation: bool({ since: 3 }),
 })
-export type DescribeConfigsRequest = Infer<typeof DescribeConfigsRequest>
 
 export const DescribeConfigsResourceResult = {
   name: string(),
@@ -40,4 +39,3 @@ export const DescribeConfigsResponse = response('DescribeConfigs', 32, versions(
   throttleTimeMs: int32(),
   results: array(DescribeConfigsResult),
 })
-export type DescribeConfigsResponse = Infer<typeof DescribeConfigsResponse>

@@ -1,6 +1,6 @@
 // IncrementalAlterConfigs (44): sets, deletes, appends to and subtracts from single configs.
 
-import { array, bool, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const AlterConfigsResource = {
   resourceType: int8(),
@@ -16,7 +16,6 @@ export const IncrementalAlterConfigsRequest = request('IncrementalAlterConfigs',
   resources: array(AlterConfigsResource),
   validateOnly: bool(),
 })
-export type IncrementalAlterConfigsRequest = Infer<typeof IncrementalAlterConfigsRequest>
 
 export const IncrementalAlterConfigsResponse = response(
   'IncrementalAlterConfigs',
@@ -32,4 +31,3 @@ export const IncrementalAlterConfigsResponse = response(
     }),
   },
 )
-export type IncrementalAlterConfigsResponse = Infer<typeof IncrementalAlterConfigsResponse>

@@ -1,25 +1,11 @@
 // ConsumerGroupDescribe (69): state, members and assignments of KIP-848 groups.
 
-import {
-  array,
-  bool,
-  type Infer,
-  int8,
-  int16,
-  int32,
-  request,
-  response,
-  string,
-  struct,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, struct, uuid, versions } from '../../schema.ts'
 
 export const ConsumerGroupDescribeRequest = request('ConsumerGroupDescribe', 69, versions(0, 1, { flexible: 0 }), {
   groupIds: array(string()),
   includeAuthorizedOperations: bool(),
 })
-export type ConsumerGroupDescribeRequest = Infer<typeof ConsumerGroupDescribeRequest>
 
 export const TopicPartitions = {
   topicId: uuid(),
@@ -61,4 +47,3 @@ export const ConsumerGroupDescribeResponse = response('ConsumerGroupDescribe', 6
   throttleTimeMs: int32(),
   groups: array(DescribedGroup),
 })
-export type ConsumerGroupDescribeResponse = Infer<typeof ConsumerGroupDescribeResponse>

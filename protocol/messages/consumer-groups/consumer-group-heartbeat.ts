@@ -1,6 +1,6 @@
 // ConsumerGroupHeartbeat (68): members of KIP-848 groups join, receive and revoke partitions, and leave.
 
-import { array, type Infer, int16, int32, request, response, string, struct, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, struct, uuid, versions } from '../../schema.ts'
 
 export const TopicPartitions = {
   topicId: uuid(),
@@ -19,7 +19,6 @@ export const ConsumerGroupHeartbeatRequest = request('ConsumerGroupHeartbeat', 6
   serverAssignor: string({ nullable: true, default: null }),
   topicPartitions: array(TopicPartitions, { nullable: true, default: null }),
 })
-export type ConsumerGroupHeartbeatRequest = Infer<typeof ConsumerGroupHeartbeatRequest>
 
 export const Assignment = {
   topicPartitions: array({ topicId: uuid(), partitions: array(int32()) }),
@@ -34,4 +33,3 @@ export const ConsumerGroupHeartbeatResponse = response('ConsumerGroupHeartbeat',
   heartbeatIntervalMs: int32(),
   assignment: struct(Assignment, { nullable: true, default: null }),
 })
-export type ConsumerGroupHeartbeatResponse = Infer<typeof ConsumerGroupHeartbeatResponse>

@@ -1,6 +1,6 @@
 // DeleteRecords (21): advances the log start offset of partitions.
 
-import { array, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const DeleteRecordsTopic = {
   name: string(),
@@ -11,7 +11,6 @@ export const DeleteRecordsRequest = request('DeleteRecords', 21, versions(0, 2, 
   topics: array(DeleteRecordsTopic),
   timeoutMs: int32(),
 })
-export type DeleteRecordsRequest = Infer<typeof DeleteRecordsRequest>
 
 export const DeleteRecordsTopicResult = {
   name: string(),
@@ -26,4 +25,3 @@ export const DeleteRecordsResponse = response('DeleteRecords', 21, versions(0, 2
   throttleTimeMs: int32(),
   topics: array(DeleteRecordsTopicResult),
 })
-export type DeleteRecordsResponse = Infer<typeof DeleteRecordsResponse>

@@ -115,4 +115,3 @@ export const FetchResponse = response('Fetch', 1, versions(4, 18, { flexible: 12
   responses: array(FetchableTopicResponse),
   nodeEndpoints: array(NodeEndpoint, { since: 16, tag: 0 }),
 })
-export type FetchResponse = Infer<typeof FetchResponse>

@@ -1,6 +1,6 @@
 // ListOffsets (2): finds offsets by timestamp, and the ends of a partition.
 
-import { array, type Infer, int8, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, int8, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const ListOffsetsTopic = {
   name: string(),
@@ -17,7 +17,6 @@ export const ListOffsetsRequest = request('ListOffsets', 2, versions(1, 11, { fl
   topics: array(ListOffsetsTopic),
   timeoutMs: int32({ since: 10 }),
 })
-export type ListOffsetsRequest = Infer<typeof ListOffsetsRequest>
 
 export const ListOffsetsTopicResponse = {
   name: string(),
@@ -34,4 +33,3 @@ export const ListOffsetsResponse = response('ListOffsets', 2, versions(1, 11, { 
   throttleTimeMs: int32({ since: 2 }),
   topics: array(ListOffsetsTopicResponse),
 })
-export type ListOffsetsResponse = Infer<typeof ListOffsetsResponse>

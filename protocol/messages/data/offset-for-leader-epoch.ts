@@ -1,6 +1,6 @@
 // OffsetForLeaderEpoch (23): finds the end offset of a leader epoch, so that consumers and followers detect truncation.
 
-import { array, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const OffsetForLeaderTopic = {
   topic: string(),
@@ -15,7 +15,6 @@ export const OffsetForLeaderEpochRequest = request('OffsetForLeaderEpoch', 23, v
   replicaId: int32({ since: 3, default: -2 }),
   topics: array(OffsetForLeaderTopic),
 })
-export type OffsetForLeaderEpochRequest = Infer<typeof OffsetForLeaderEpochRequest>
 
 export const OffsetForLeaderTopicResult = {
   topic: string(),
@@ -31,4 +30,3 @@ export const OffsetForLeaderEpochResponse = response('OffsetForLeaderEpoch', 23,
   throttleTimeMs: int32(),
   topics: array(OffsetForLeaderTopicResult),
 })
-export type OffsetForLeaderEpochResponse = Infer<typeof OffsetForLeaderEpochResponse>

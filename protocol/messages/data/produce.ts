@@ -68,4 +68,3 @@ export const ProduceResponse = response('Produce', 0, versions(3, 13, { flexible
   throttleTimeMs: int32(),
   nodeEndpoints: array(NodeEndpoint, { since: 10, tag: 0 }),
 })
-export type ProduceResponse = Infer<typeof ProduceResponse>

@@ -1,6 +1,6 @@
 // QuorumState: the `quorum-state` file beside the metadata log, there in JSON: epoch, leader and vote.
 
-import { array, type Infer, int32, int64, record, string, uuid, versions } from '../../schema.ts'
+import { array, int32, int64, record, string, uuid, versions } from '../../schema.ts'
 
 export const Voter = {
   voterId: int32(),
@@ -15,4 +15,3 @@ export const QuorumState = record('QuorumState', -1, versions(0, 1, { flexible: 
   currentVoters: array(Voter, { until: 0, nullable: true }),
   votedDirectoryId: uuid({ since: 1 }),
 })
-export type QuorumState = Infer<typeof QuorumState>

@@ -5,7 +5,6 @@ import { array, bytes, type Infer, int32, int64, record, string, versions } from
 export const GroupMetadataKey = record('GroupMetadataKey', 2, versions(0, 0), {
   group: string(),
 })
-export type GroupMetadataKey = Infer<typeof GroupMetadataKey>
 
 export const MemberMetadata = {
   memberId: string(),

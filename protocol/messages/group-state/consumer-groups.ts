@@ -6,18 +6,15 @@ import { array, bytes, type Infer, int8, int32, int64, record, string, struct, u
 export const ConsumerGroupMetadataKey = record('ConsumerGroupMetadataKey', 3, versions(0, 0), {
   groupId: string(),
 })
-export type ConsumerGroupMetadataKey = Infer<typeof ConsumerGroupMetadataKey>
 
 export const ConsumerGroupMetadataValue = record('ConsumerGroupMetadataValue', 3, versions(0, 0, { flexible: 0 }), {
   epoch: int32(),
   metadataHash: int64({ tag: 0 }),
 })
-export type ConsumerGroupMetadataValue = Infer<typeof ConsumerGroupMetadataValue>
 
 export const ConsumerGroupPartitionMetadataKey = record('ConsumerGroupPartitionMetadataKey', 4, versions(0, 0), {
   groupId: string(),
 })
-export type ConsumerGroupPartitionMetadataKey = Infer<typeof ConsumerGroupPartitionMetadataKey>
 
 export const TopicMetadata = {
   topicId: uuid(),
@@ -34,13 +31,11 @@ export const ConsumerGroupPartitionMetadataValue = record(
     topics: array(TopicMetadata),
   },
 )
-export type ConsumerGroupPartitionMetadataValue = Infer<typeof ConsumerGroupPartitionMetadataValue>
 
 export const ConsumerGroupMemberMetadataKey = record('ConsumerGroupMemberMetadataKey', 5, versions(0, 0), {
   groupId: string(),
   memberId: string(),
 })
-export type ConsumerGroupMemberMetadataKey = Infer<typeof ConsumerGroupMemberMetadataKey>
 
 export const ClassicMemberMetadata = {
   sessionTimeoutMs: int32(),
@@ -73,7 +68,6 @@ export const ConsumerGroupTargetAssignmentMetadataKey = record(
     groupId: string(),
   },
 )
-export type ConsumerGroupTargetAssignmentMetadataKey = Infer<typeof ConsumerGroupTargetAssignmentMetadataKey>
 
 export const ConsumerGroupTargetAssignmentMetadataValue = record(
   'ConsumerGroupTargetAssignmentMetadataValue',
@@ -84,7 +78,6 @@ export const ConsumerGroupTargetAssignmentMetadataValue = record(
     assignmentTimestamp: int64({ tag: 0 }),
   },
 )
-export type ConsumerGroupTargetAssignmentMetadataValue = Infer<typeof ConsumerGroupTargetAssignmentMetadataValue>
 
 export const ConsumerGroupTargetAssignmentMemberKey = record(
   'ConsumerGroupTargetAssignmentMemberKey',
@@ -95,7 +88,6 @@ export const ConsumerGroupTargetAssignmentMemberKey = record(
     memberId: string(),
   },
 )
-export type ConsumerGroupTargetAssignmentMemberKey = Infer<typeof ConsumerGroupTargetAssignmentMemberKey>
 
 export const ConsumerGroupTargetAssignmentMemberValue = record(
   'ConsumerGroupTargetAssignmentMemberValue',
@@ -105,7 +97,6 @@ export const ConsumerGroupTargetAssignmentMemberValue = record(
     topicPartitions: array({ topicId: uuid(), partitions: array(int32()) }),
   },
 )
-export type ConsumerGroupTargetAssignmentMemberValue = Infer<typeof ConsumerGroupTargetAssignmentMemberValue>
 
 export const ConsumerGroupCurrentMemberAssignmentKey = record(
   'ConsumerGroupCurrentMemberAssignmentKey',
@@ -116,7 +107,6 @@ export const ConsumerGroupCurrentMemberAssignmentKey = record(
     memberId: string(),
   },
 )
-export type ConsumerGroupCurrentMemberAssignmentKey = Infer<typeof ConsumerGroupCurrentMemberAssignmentKey>
 
 export const TopicPartitions = {
   topicId: uuid(),
@@ -136,13 +126,11 @@ export const ConsumerGroupCurrentMemberAssignmentValue = record(
     partitionsPendingRevocation: array(TopicPartitions),
   },
 )
-export type ConsumerGroupCurrentMemberAssignmentValue = Infer<typeof ConsumerGroupCurrentMemberAssignmentValue>
 
 export const ConsumerGroupRegularExpressionKey = record('ConsumerGroupRegularExpressionKey', 16, versions(0, 0), {
   groupId: string(),
   regularExpression: string(),
 })
-export type ConsumerGroupRegularExpressionKey = Infer<typeof ConsumerGroupRegularExpressionKey>
 
 export const ConsumerGroupRegularExpressionValue = record(
   'ConsumerGroupRegularExpressionValue',
@@ -154,4 +142,3 @@ export const ConsumerGroupRegularExpressionValue = record(
     timestamp: int64(),
   },
 )
-export type ConsumerGroupRegularExpressionValue = Infer<typeof ConsumerGroupRegularExpressionValue>

@@ -7,7 +7,6 @@ export const OffsetCommitKey = record('OffsetCommitKey', 1, versions(0, 0), {
   topic: string(),
   partition: int32(),
 })
-export type OffsetCommitKey = Infer<typeof OffsetCommitKey>
 
 export const OffsetCommitValue = record('OffsetCommitValue', 1, versions(0, 4, { flexible: 4 }), {
   offset: int64(),
@@ -24,11 +23,9 @@ export const LegacyOffsetCommitKey = record('LegacyOffsetCommitKey', 0, versions
   topic: string(),
   partition: int32(),
 })
-export type LegacyOffsetCommitKey = Infer<typeof LegacyOffsetCommitKey>
 
 export const LegacyOffsetCommitValue = record('LegacyOffsetCommitValue', 0, versions(0, 0), {
   offset: int64(),
   metadata: string(),
   commitTimestamp: int64(),
 })
-export type LegacyOffsetCommitValue = Infer<typeof LegacyOffsetCommitValue>

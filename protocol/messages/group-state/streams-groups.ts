@@ -5,7 +5,6 @@ import { array, type Infer, int8, int16, int32, int64, record, string, struct, u
 export const StreamsGroupMetadataKey = record('StreamsGroupMetadataKey', 17, versions(0, 0), {
   groupId: string(),
 })
-export type StreamsGroupMetadataKey = Infer<typeof StreamsGroupMetadataKey>
 
 export const LastAssignmentConfig = {
   key: string(),
@@ -20,13 +19,11 @@ export const StreamsGroupMetadataValue = record('StreamsGroupMetadataValue', 17,
   storedDescriptionTopologyEpoch: int32({ tag: 2, default: -1 }),
   failedDescriptionTopologyEpoch: int32({ tag: 3, default: -1 }),
 })
-export type StreamsGroupMetadataValue = Infer<typeof StreamsGroupMetadataValue>
 
 export const StreamsGroupMemberMetadataKey = record('StreamsGroupMemberMetadataKey', 19, versions(0, 0), {
   groupId: string(),
   memberId: string(),
 })
-export type StreamsGroupMemberMetadataKey = Infer<typeof StreamsGroupMemberMetadataKey>
 
 export const Endpoint = {
   host: string(),
@@ -49,7 +46,6 @@ export const StreamsGroupMemberMetadataValue = record(
     clientTags: array({ key: string(), value: string() }),
   },
 )
-export type StreamsGroupMemberMetadataValue = Infer<typeof StreamsGroupMemberMetadataValue>
 
 export const StreamsGroupTargetAssignmentMetadataKey = record(
   'StreamsGroupTargetAssignmentMetadataKey',
@@ -59,7 +55,6 @@ export const StreamsGroupTargetAssignmentMetadataKey = record(
     groupId: string(),
   },
 )
-export type StreamsGroupTargetAssignmentMetadataKey = Infer<typeof StreamsGroupTargetAssignmentMetadataKey>
 
 export const StreamsGroupTargetAssignmentMetadataValue = record(
   'StreamsGroupTargetAssignmentMetadataValue',
@@ -70,7 +65,6 @@ export const StreamsGroupTargetAssignmentMetadataValue = record(
     assignmentTimestamp: int64({ tag: 0 }),
   },
 )
-export type StreamsGroupTargetAssignmentMetadataValue = Infer<typeof StreamsGroupTargetAssignmentMetadataValue>
 
 export const StreamsGroupTargetAssignmentMemberKey = record(
   'StreamsGroupTargetAssignmentMemberKey',
@@ -81,7 +75,6 @@ export const StreamsGroupTargetAssignmentMemberKey = record(
     memberId: string(),
   },
 )
-export type StreamsGroupTargetAssignmentMemberKey = Infer<typeof StreamsGroupTargetAssignmentMemberKey>
 
 export const StreamsGroupTargetAssignmentMemberValueTaskIds = {
   subtopologyId: string(),
@@ -98,7 +91,6 @@ export const StreamsGroupTargetAssignmentMemberValue = record(
     warmupTasks: array(StreamsGroupTargetAssignmentMemberValueTaskIds),
   },
 )
-export type StreamsGroupTargetAssignmentMemberValue = Infer<typeof StreamsGroupTargetAssignmentMemberValue>
 
 export const StreamsGroupCurrentMemberAssignmentKey = record(
   'StreamsGroupCurrentMemberAssignmentKey',
@@ -109,7 +101,6 @@ export const StreamsGroupCurrentMemberAssignmentKey = record(
     memberId: string(),
   },
 )
-export type StreamsGroupCurrentMemberAssignmentKey = Infer<typeof StreamsGroupCurrentMemberAssignmentKey>
 
 export const StreamsGroupCurrentMemberAssignmentValueTaskIds = {
   subtopologyId: string(),
@@ -133,12 +124,10 @@ export const StreamsGroupCurrentMemberAssignmentValue = record(
     warmupTasksPendingRevocation: array(StreamsGroupCurrentMemberAssignmentValueTaskIds),
   },
 )
-export type StreamsGroupCurrentMemberAssignmentValue = Infer<typeof StreamsGroupCurrentMemberAssignmentValue>
 
 export const StreamsGroupTopologyKey = record('StreamsGroupTopologyKey', 23, versions(0, 0), {
   groupId: string(),
 })
-export type StreamsGroupTopologyKey = Infer<typeof StreamsGroupTopologyKey>
 
 export const TopicConfig = {
   key: string(),

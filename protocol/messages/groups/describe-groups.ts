@@ -1,12 +1,11 @@
 // DescribeGroups (15): state and members of classic groups.
 
-import { array, bool, bytes, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, bytes, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeGroupsRequest = request('DescribeGroups', 15, versions(0, 6, { flexible: 5 }), {
   groups: array(string()),
   includeAuthorizedOperations: bool({ since: 3 }),
 })
-export type DescribeGroupsRequest = Infer<typeof DescribeGroupsRequest>
 
 export const DescribedGroup = {
   errorCode: int16(),
@@ -30,4 +29,3 @@ export const DescribeGroupsResponse = response('DescribeGroups', 15, versions(0,
   throttleTimeMs: int32({ since: 1 }),
   groups: array(DescribedGroup),
 })
-export type DescribeGroupsResponse = Infer<typeof DescribeGroupsResponse>

@@ -1,13 +1,12 @@
 // FindCoordinator (10): which broker coordinates a group, a transactional id or a share partition.
 
-import { array, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const FindCoordinatorRequest = request('FindCoordinator', 10, versions(0, 6, { flexible: 3 }), {
   key: string({ until: 3 }),
   keyType: int8({ since: 1 }),
   coordinatorKeys: array(string(), { since: 4 }),
 })
-export type FindCoordinatorRequest = Infer<typeof FindCoordinatorRequest>
 
 export const Coordinator = {
   key: string(),
@@ -27,4 +26,3 @@ export const FindCoordinatorResponse = response('FindCoordinator', 10, versions(
   port: int32({ until: 3 }),
   coordinators: array(Coordinator, { since: 4 }),
 })
-export type FindCoordinatorResponse = Infer<typeof FindCoordinatorResponse>

@@ -1,6 +1,6 @@
 // JoinGroup (11): a member enters a classic group, and waits for the others.
 
-import { array, bool, bytes, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, bytes, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const JoinGroupRequest = request('JoinGroup', 11, versions(0, 9, { flexible: 6 }), {
   groupId: string(),
@@ -12,7 +12,6 @@ export const JoinGroupRequest = request('JoinGroup', 11, versions(0, 9, { flexib
   protocols: array({ name: string(), metadata: bytes() }),
   reason: string({ since: 8, nullable: true, default: null }),
 })
-export type JoinGroupRequest = Infer<typeof JoinGroupRequest>
 
 export const JoinGroupResponse = response('JoinGroup', 11, versions(0, 9, { flexible: 6 }), {
   throttleTimeMs: int32({ since: 2 }),
@@ -29,4 +28,3 @@ export const JoinGroupResponse = response('JoinGroup', 11, versions(0, 9, { flex
     metadata: bytes(),
   }),
 })
-export type JoinGroupResponse = Infer<typeof JoinGroupResponse>

@@ -1,6 +1,6 @@
 // LeaveGroup (13): members leave a classic group.
 
-import { array, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const MemberIdentity = {
   memberId: string(),
@@ -13,7 +13,6 @@ export const LeaveGroupRequest = request('LeaveGroup', 13, versions(0, 5, { flex
   memberId: string({ until: 2 }),
   members: array(MemberIdentity, { since: 3 }),
 })
-export type LeaveGroupRequest = Infer<typeof LeaveGroupRequest>
 
 export const MemberResponse = {
   memberId: string(),
@@ -26,4 +25,3 @@ export const LeaveGroupResponse = response('LeaveGroup', 13, versions(0, 5, { fl
   errorCode: int16(),
   members: array(MemberResponse, { since: 3 }),
 })
-export type LeaveGroupResponse = Infer<typeof LeaveGroupResponse>

@@ -1,6 +1,6 @@
 // OffsetCommit (8): commits offsets of a group.
 
-import { array, type Infer, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
 
 export const OffsetCommitRequestTopic = {
   name: string({ until: 9 }),
@@ -21,7 +21,6 @@ export const OffsetCommitRequest = request('OffsetCommit', 8, versions(2, 10, { 
   groupInstanceId: string({ since: 7, nullable: true, default: null }),
   topics: array(OffsetCommitRequestTopic),
 })
-export type OffsetCommitRequest = Infer<typeof OffsetCommitRequest>
 
 export const OffsetCommitResponseTopic = {
   name: string({ until: 9 }),
@@ -33,4 +32,3 @@ export const OffsetCommitResponse = response('OffsetCommit', 8, versions(2, 10, 
   throttleTimeMs: int32({ since: 3 }),
   topics: array(OffsetCommitResponseTopic),
 })
-export type OffsetCommitResponse = Infer<typeof OffsetCommitResponse>

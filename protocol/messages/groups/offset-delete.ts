@@ -1,6 +1,6 @@
 // OffsetDelete (47): deletes committed offsets of topics that the group no longer reads.
 
-import { array, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const OffsetDeleteRequestTopic = {
   name: string(),
@@ -11,7 +11,6 @@ export const OffsetDeleteRequest = request('OffsetDelete', 47, versions(0, 0), {
   groupId: string(),
   topics: array(OffsetDeleteRequestTopic),
 })
-export type OffsetDeleteRequest = Infer<typeof OffsetDeleteRequest>
 
 export const OffsetDeleteResponseTopic = {
   name: string(),
@@ -23,4 +22,3 @@ export const OffsetDeleteResponse = response('OffsetDelete', 47, versions(0, 0),
   throttleTimeMs: int32(),
   topics: array(OffsetDeleteResponseTopic),
 })
-export type OffsetDeleteResponse = Infer<typeof OffsetDeleteResponse>

@@ -1,18 +1,6 @@
 // OffsetFetch (9): reads committed offsets of groups.
 
-import {
-  array,
-  bool,
-  type Infer,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  string,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
 
 export const OffsetFetchRequestTopic = {
   name: string(),
@@ -38,7 +26,6 @@ export const OffsetFetchRequest = request('OffsetFetch', 9, versions(1, 10, { fl
   groups: array(OffsetFetchRequestGroup, { since: 8 }),
   requireStable: bool({ since: 7 }),
 })
-export type OffsetFetchRequest = Infer<typeof OffsetFetchRequest>
 
 export const OffsetFetchResponseTopic = {
   name: string(),
@@ -75,4 +62,3 @@ export const OffsetFetchResponse = response('OffsetFetch', 9, versions(1, 10, { 
   errorCode: int16({ since: 2, until: 7 }),
   groups: array(OffsetFetchResponseGroup, { since: 8 }),
 })
-export type OffsetFetchResponse = Infer<typeof OffsetFetchResponse>

@@ -1,6 +1,6 @@
 // SyncGroup (14): the leader submits the assignment, and every member gets its part.
 
-import { array, bytes, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bytes, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const SyncGroupRequest = request('SyncGroup', 14, versions(0, 5, { flexible: 4 }), {
   groupId: string(),
@@ -11,7 +11,6 @@ export const SyncGroupRequest = request('SyncGroup', 14, versions(0, 5, { flexib
   protocolName: string({ since: 5, nullable: true, default: null }),
   assignments: array({ memberId: string(), assignment: bytes() }),
 })
-export type SyncGroupRequest = Infer<typeof SyncGroupRequest>
 
 export const SyncGroupResponse = response('SyncGroup', 14, versions(0, 5, { flexible: 4 }), {
   throttleTimeMs: int32({ since: 1 }),
@@ -20,4 +19,3 @@ export const SyncGroupResponse = response('SyncGroup', 14, versions(0, 5, { flex
   protocolName: string({ since: 5, nullable: true, default: null }),
   assignment: bytes(),
 })
-export type SyncGroupResponse = Infer<typeof SyncGroupResponse>

@@ -1,19 +1,6 @@
 // Records of the metadata log about brokers and controllers.
 
-import {
-  array,
-  bool,
-  type Infer,
-  int8,
-  int16,
-  int32,
-  int64,
-  record,
-  string,
-  uint16,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int8, int16, int32, int64, record, string, uint16, uuid, versions } from '../../schema.ts'
 
 export const RegisterBrokerRecord = record('RegisterBrokerRecord', 0, versions(0, 4, { flexible: 0 }), {
   brokerId: int32(),
@@ -37,13 +24,11 @@ export const RegisterBrokerRecord = record('RegisterBrokerRecord', 0, versions(0
   logDirs: array(uuid(), { since: 3, tag: 0 }),
   cordonedLogDirs: array(uuid(), { since: 4, nullable: true, tag: 1, default: null }),
 })
-export type RegisterBrokerRecord = Infer<typeof RegisterBrokerRecord>
 
 export const UnregisterBrokerRecord = record('UnregisterBrokerRecord', 1, versions(0, 0, { flexible: 0 }), {
   brokerId: int32(),
   brokerEpoch: int64(),
 })
-export type UnregisterBrokerRecord = Infer<typeof UnregisterBrokerRecord>
 
 export const BrokerRegistrationChangeRecord = record(
   'BrokerRegistrationChangeRecord',
@@ -58,19 +43,16 @@ export const BrokerRegistrationChangeRecord = record(
     cordonedLogDirs: array(uuid(), { since: 3, nullable: true, tag: 3, default: null }),
   },
 )
-export type BrokerRegistrationChangeRecord = Infer<typeof BrokerRegistrationChangeRecord>
 
 export const FenceBrokerRecord = record('FenceBrokerRecord', 7, versions(0, 0, { flexible: 0 }), {
   id: int32(),
   epoch: int64(),
 })
-export type FenceBrokerRecord = Infer<typeof FenceBrokerRecord>
 
 export const UnfenceBrokerRecord = record('UnfenceBrokerRecord', 8, versions(0, 0, { flexible: 0 }), {
   id: int32(),
   epoch: int64(),
 })
-export type UnfenceBrokerRecord = Infer<typeof UnfenceBrokerRecord>
 
 export const RegisterControllerRecord = record('RegisterControllerRecord', 27, versions(0, 0, { flexible: 0 }), {
   controllerId: int32(),
@@ -88,9 +70,7 @@ export const RegisterControllerRecord = record('RegisterControllerRecord', 27, v
     maxSupportedVersion: int16(),
   }),
 })
-export type RegisterControllerRecord = Infer<typeof RegisterControllerRecord>
 
 export const UnregisterControllerRecord = record('UnregisterControllerRecord', 29, versions(0, 0, { flexible: 0 }), {
   controllerId: int32(),
 })
-export type UnregisterControllerRecord = Infer<typeof UnregisterControllerRecord>

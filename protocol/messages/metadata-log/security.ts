@@ -12,7 +12,6 @@ export const AccessControlEntryRecord = record('AccessControlEntryRecord', 18, v
   operation: int8(),
   permissionType: int8(),
 })
-export type AccessControlEntryRecord = Infer<typeof AccessControlEntryRecord>
 
 export const RemoveAccessControlEntryRecord = record(
   'RemoveAccessControlEntryRecord',
@@ -22,7 +21,6 @@ export const RemoveAccessControlEntryRecord = record(
     id: uuid(),
   },
 )
-export type RemoveAccessControlEntryRecord = Infer<typeof RemoveAccessControlEntryRecord>
 
 export const UserScramCredentialRecord = record('UserScramCredentialRecord', 11, versions(0, 0, { flexible: 0 }), {
   name: string(),
@@ -32,7 +30,6 @@ export const UserScramCredentialRecord = record('UserScramCredentialRecord', 11,
   serverKey: bytes(),
   iterations: int32(),
 })
-export type UserScramCredentialRecord = Infer<typeof UserScramCredentialRecord>
 
 export const RemoveUserScramCredentialRecord = record(
   'RemoveUserScramCredentialRecord',
@@ -43,7 +40,6 @@ export const RemoveUserScramCredentialRecord = record(
     mechanism: int8(),
   },
 )
-export type RemoveUserScramCredentialRecord = Infer<typeof RemoveUserScramCredentialRecord>
 
 export const DelegationTokenRecord = record('DelegationTokenRecord', 10, versions(0, 0, { flexible: 0 }), {
   owner: string(),
@@ -59,4 +55,3 @@ export type DelegationTokenRecord = Infer<typeof DelegationTokenRecord>
 export const RemoveDelegationTokenRecord = record('RemoveDelegationTokenRecord', 26, versions(0, 0, { flexible: 0 }), {
   tokenId: string(),
 })
-export type RemoveDelegationTokenRecord = Infer<typeof RemoveDelegationTokenRecord>

@@ -1,17 +1,15 @@
 // Records of the metadata log about topics and partitions. In a PartitionChangeRecord, what is absent has not changed.
 
-import { array, type Infer, int8, int32, record, string, uuid, versions } from '../../schema.ts'
+import { array, int8, int32, record, string, uuid, versions } from '../../schema.ts'
 
 export const TopicRecord = record('TopicRecord', 2, versions(0, 0, { flexible: 0 }), {
   name: string(),
   topicId: uuid(),
 })
-export type TopicRecord = Infer<typeof TopicRecord>
 
 export const RemoveTopicRecord = record('RemoveTopicRecord', 9, versions(0, 0, { flexible: 0 }), {
   topicId: uuid(),
 })
-export type RemoveTopicRecord = Infer<typeof RemoveTopicRecord>
 
 export const PartitionRecord = record('PartitionRecord', 3, versions(0, 2, { flexible: 0 }), {
   partitionId: int32({ default: -1 }),
@@ -28,7 +26,6 @@ export const PartitionRecord = record('PartitionRecord', 3, versions(0, 2, { fle
   eligibleLeaderReplicas: array(int32(), { since: 2, nullable: true, tag: 1, default: null }),
   lastKnownElr: array(int32(), { since: 2, nullable: true, tag: 2, default: null }),
 })
-export type PartitionRecord = Infer<typeof PartitionRecord>
 
 export const PartitionChangeRecord = record('PartitionChangeRecord', 5, versions(0, 2, { flexible: 0 }), {
   partitionId: int32({ default: -1 }),
@@ -43,9 +40,7 @@ export const PartitionChangeRecord = record('PartitionChangeRecord', 5, versions
   lastKnownElr: array(int32(), { since: 2, nullable: true, tag: 7, default: null }),
   directories: array(uuid(), { since: 1, nullable: true, tag: 8, default: null }),
 })
-export type PartitionChangeRecord = Infer<typeof PartitionChangeRecord>
 
 export const ClearElrRecord = record('ClearElrRecord', 28, versions(0, 0, { flexible: 0 }), {
   topicName: string(),
 })
-export type ClearElrRecord = Infer<typeof ClearElrRecord>

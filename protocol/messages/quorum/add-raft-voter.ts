@@ -1,18 +1,6 @@
 // AddRaftVoter (80): adds a voter to the metadata quorum (KIP-853).
 
-import {
-  array,
-  bool,
-  type Infer,
-  int16,
-  int32,
-  request,
-  response,
-  string,
-  uint16,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
 
 export const AddRaftVoterRequest = request('AddRaftVoter', 80, versions(0, 1, { flexible: 0 }), {
   clusterId: string({ nullable: true }),
@@ -26,11 +14,9 @@ export const AddRaftVoterRequest = request('AddRaftVoter', 80, versions(0, 1, { 
   }),
   ackWhenCommitted: bool({ since: 1, default: true }),
 })
-export type AddRaftVoterRequest = Infer<typeof AddRaftVoterRequest>
 
 export const AddRaftVoterResponse = response('AddRaftVoter', 80, versions(0, 1, { flexible: 0 }), {
   throttleTimeMs: int32(),
   errorCode: int16(),
   errorMessage: string({ nullable: true }),
 })
-export type AddRaftVoterResponse = Infer<typeof AddRaftVoterResponse>

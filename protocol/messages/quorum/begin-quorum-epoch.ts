@@ -1,6 +1,6 @@
 // BeginQuorumEpoch (53): a new leader of the metadata quorum announces itself.
 
-import { array, type Infer, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
 
 export const RequestTopicData = {
   topicName: string(),
@@ -24,7 +24,6 @@ export const BeginQuorumEpochRequest = request('BeginQuorumEpoch', 53, versions(
   topics: array(RequestTopicData),
   leaderEndpoints: array(LeaderEndpoint, { since: 1 }),
 })
-export type BeginQuorumEpochRequest = Infer<typeof BeginQuorumEpochRequest>
 
 export const ResponseTopicData = {
   topicName: string(),
@@ -47,4 +46,3 @@ export const BeginQuorumEpochResponse = response('BeginQuorumEpoch', 53, version
   topics: array(ResponseTopicData),
   nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
 })
-export type BeginQuorumEpochResponse = Infer<typeof BeginQuorumEpochResponse>

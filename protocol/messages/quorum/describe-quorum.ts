@@ -1,18 +1,6 @@
 // DescribeQuorum (55): leader, voters and observers of the metadata quorum, and how far each has come.
 
-import {
-  array,
-  type Infer,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  string,
-  uint16,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, uint16, uuid, versions } from '../../schema.ts'
 
 export const RequestTopicData = {
   topicName: string(),
@@ -22,7 +10,6 @@ export const RequestTopicData = {
 export const DescribeQuorumRequest = request('DescribeQuorum', 55, versions(0, 2, { flexible: 0 }), {
   topics: array(RequestTopicData),
 })
-export type DescribeQuorumRequest = Infer<typeof DescribeQuorumRequest>
 
 export const ReplicaState = {
   replicaId: int32(),
@@ -63,4 +50,3 @@ export const DescribeQuorumResponse = response('DescribeQuorum', 55, versions(0,
   topics: array(ResponseTopicData),
   nodes: array(Node, { since: 2 }),
 })
-export type DescribeQuorumResponse = Infer<typeof DescribeQuorumResponse>

@@ -1,6 +1,6 @@
 // EndQuorumEpoch (54): a leader of the metadata quorum resigns.
 
-import { array, type Infer, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
 
 export const ReplicaInfo = {
   candidateId: int32(),
@@ -31,7 +31,6 @@ export const EndQuorumEpochRequest = request('EndQuorumEpoch', 54, versions(0, 1
   topics: array(RequestTopicData),
   leaderEndpoints: array(LeaderEndpoint, { since: 1 }),
 })
-export type EndQuorumEpochRequest = Infer<typeof EndQuorumEpochRequest>
 
 export const ResponseTopicData = {
   topicName: string(),
@@ -54,4 +53,3 @@ export const EndQuorumEpochResponse = response('EndQuorumEpoch', 54, versions(0,
   topics: array(ResponseTopicData),
   nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
 })
-export type EndQuorumEpochResponse = Infer<typeof EndQuorumEpochResponse>

@@ -2,7 +2,6 @@
 
 import {
   array,
-  type Infer,
   int16,
   int32,
   int64,
@@ -35,7 +34,6 @@ export const FetchSnapshotRequest = request('FetchSnapshot', 59, versions(0, 1, 
   topics: array(RequestTopicSnapshot),
   clusterId: string({ nullable: true, tag: 0, default: null }),
 })
-export type FetchSnapshotRequest = Infer<typeof FetchSnapshotRequest>
 
 export const LeaderIdAndEpoch = {
   leaderId: int32(),
@@ -69,4 +67,3 @@ export const FetchSnapshotResponse = response('FetchSnapshot', 59, versions(0, 1
   topics: array(ResponseTopicSnapshot),
   nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
 })
-export type FetchSnapshotResponse = Infer<typeof FetchSnapshotResponse>

@@ -1,18 +1,6 @@
 // UpdateRaftVoter (82): a voter reports its endpoints and supported versions.
 
-import {
-  array,
-  type Infer,
-  int16,
-  int32,
-  request,
-  response,
-  string,
-  struct,
-  uint16,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, int16, int32, request, response, string, struct, uint16, uuid, versions } from '../../schema.ts'
 
 export const UpdateRaftVoterRequest = request('UpdateRaftVoter', 82, versions(0, 0, { flexible: 0 }), {
   clusterId: string({ nullable: true }),
@@ -26,7 +14,6 @@ export const UpdateRaftVoterRequest = request('UpdateRaftVoter', 82, versions(0,
   }),
   kraftVersionFeature: struct({ minSupportedVersion: int16(), maxSupportedVersion: int16() }),
 })
-export type UpdateRaftVoterRequest = Infer<typeof UpdateRaftVoterRequest>
 
 export const CurrentLeader = {
   leaderId: int32({ default: -1 }),
@@ -40,4 +27,3 @@ export const UpdateRaftVoterResponse = response('UpdateRaftVoter', 82, versions(
   errorCode: int16(),
   currentLeader: struct(CurrentLeader, { tag: 0 }),
 })
-export type UpdateRaftVoterResponse = Infer<typeof UpdateRaftVoterResponse>

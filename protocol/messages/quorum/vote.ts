@@ -1,19 +1,6 @@
 // Vote (52): a candidate asks the voters of the metadata quorum.
 
-import {
-  array,
-  bool,
-  type Infer,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  string,
-  uint16,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, uint16, uuid, versions } from '../../schema.ts'
 
 export const PartitionData = {
   partitionIndex: int32(),
@@ -36,7 +23,6 @@ export const VoteRequest = request('Vote', 52, versions(0, 2, { flexible: 0 }), 
   voterId: int32({ since: 1, default: -1 }),
   topics: array(RequestTopicData),
 })
-export type VoteRequest = Infer<typeof VoteRequest>
 
 export const ResponseTopicData = {
   topicName: string(),
@@ -60,4 +46,3 @@ export const VoteResponse = response('Vote', 52, versions(0, 2, { flexible: 0 })
   topics: array(ResponseTopicData),
   nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
 })
-export type VoteResponse = Infer<typeof VoteResponse>

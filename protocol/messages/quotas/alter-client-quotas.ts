@@ -1,6 +1,6 @@
 // AlterClientQuotas (49): sets and removes quotas.
 
-import { array, bool, float64, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, float64, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const RequestEntryData = {
   entity: array({ entityType: string(), entityName: string({ nullable: true }) }),
@@ -15,7 +15,6 @@ export const AlterClientQuotasRequest = request('AlterClientQuotas', 49, version
   entries: array(RequestEntryData),
   validateOnly: bool(),
 })
-export type AlterClientQuotasRequest = Infer<typeof AlterClientQuotasRequest>
 
 export const ResponseEntryData = {
   errorCode: int16(),
@@ -27,4 +26,3 @@ export const AlterClientQuotasResponse = response('AlterClientQuotas', 49, versi
   throttleTimeMs: int32(),
   entries: array(ResponseEntryData),
 })
-export type AlterClientQuotasResponse = Infer<typeof AlterClientQuotasResponse>

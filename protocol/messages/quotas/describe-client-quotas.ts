@@ -1,18 +1,6 @@
 // DescribeClientQuotas (48): quotas of users, client ids and addresses that match a filter.
 
-import {
-  array,
-  bool,
-  float64,
-  type Infer,
-  int8,
-  int16,
-  int32,
-  request,
-  response,
-  string,
-  versions,
-} from '../../schema.ts'
+import { array, bool, float64, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeClientQuotasRequest = request('DescribeClientQuotas', 48, versions(0, 1, { flexible: 1 }), {
   components: array({
@@ -22,7 +10,6 @@ export const DescribeClientQuotasRequest = request('DescribeClientQuotas', 48, v
   }),
   strict: bool(),
 })
-export type DescribeClientQuotasRequest = Infer<typeof DescribeClientQuotasRequest>
 
 export const EntryData = {
   entity: array({ entityType: string(), entityName: string({ nullable: true }) }),
@@ -35,4 +22,3 @@ export const DescribeClientQuotasResponse = response('DescribeClientQuotas', 48,
   errorMessage: string({ nullable: true }),
   entries: array(EntryData, { nullable: true }),
 })
-export type DescribeClientQuotasResponse = Infer<typeof DescribeClientQuotasResponse>

@@ -1,19 +1,6 @@
 // Segments in tiered storage, as kept in `__remote_log_metadata` (KIP-405).
 
-import {
-  array,
-  bool,
-  bytes,
-  type Infer,
-  int8,
-  int32,
-  int64,
-  record,
-  string,
-  struct,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, bytes, int8, int32, int64, record, string, struct, uuid, versions } from '../../schema.ts'
 
 export const RemoteLogSegmentIdEntry = {
   topicIdPartition: struct({
@@ -42,7 +29,6 @@ export const RemoteLogSegmentMetadataRecord = record(
     txnIndexEmpty: bool({ tag: 0 }),
   },
 )
-export type RemoteLogSegmentMetadataRecord = Infer<typeof RemoteLogSegmentMetadataRecord>
 
 export const RemoteLogSegmentMetadataUpdateRecord = record(
   'RemoteLogSegmentMetadataUpdateRecord',
@@ -56,7 +42,6 @@ export const RemoteLogSegmentMetadataUpdateRecord = record(
     remoteLogSegmentState: int8(),
   },
 )
-export type RemoteLogSegmentMetadataUpdateRecord = Infer<typeof RemoteLogSegmentMetadataUpdateRecord>
 
 export const RemotePartitionDeleteMetadataRecord = record(
   'RemotePartitionDeleteMetadataRecord',
@@ -73,7 +58,6 @@ export const RemotePartitionDeleteMetadataRecord = record(
     remotePartitionDeleteState: int8(),
   },
 )
-export type RemotePartitionDeleteMetadataRecord = Infer<typeof RemotePartitionDeleteMetadataRecord>
 
 export const RemoteLogSegmentMetadataSnapshotRecord = record(
   'RemoteLogSegmentMetadataSnapshotRecord',
@@ -93,4 +77,3 @@ export const RemoteLogSegmentMetadataSnapshotRecord = record(
     txnIndexEmpty: bool({ tag: 0 }),
   },
 )
-export type RemoteLogSegmentMetadataSnapshotRecord = Infer<typeof RemoteLogSegmentMetadataSnapshotRecord>

@@ -1,6 +1,6 @@
 // AlterPartitionReassignments (45): starts or cancels moving replicas to other brokers.
 
-import { array, bool, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const ReassignableTopic = {
   name: string(),
@@ -20,7 +20,6 @@ export const AlterPartitionReassignmentsRequest = request(
     topics: array(ReassignableTopic),
   },
 )
-export type AlterPartitionReassignmentsRequest = Infer<typeof AlterPartitionReassignmentsRequest>
 
 export const ReassignableTopicResponse = {
   name: string(),
@@ -43,4 +42,3 @@ export const AlterPartitionReassignmentsResponse = response(
     responses: array(ReassignableTopicResponse),
   },
 )
-export type AlterPartitionReassignmentsResponse = Infer<typeof AlterPartitionReassignmentsResponse>

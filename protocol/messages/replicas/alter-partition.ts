@@ -1,6 +1,6 @@
 // AlterPartition (56): leader to controller: changes of the in-sync replicas.
 
-import { array, type Infer, int8, int16, int32, int64, request, response, uuid, versions } from '../../schema.ts'
+import { array, int8, int16, int32, int64, request, response, uuid, versions } from '../../schema.ts'
 
 export const BrokerState = {
   brokerId: int32(),
@@ -26,7 +26,6 @@ export const AlterPartitionRequest = request('AlterPartition', 56, versions(2, 3
   brokerEpoch: int64({ default: -1n }),
   topics: array(RequestTopicData),
 })
-export type AlterPartitionRequest = Infer<typeof AlterPartitionRequest>
 
 export const ResponsePartitionData = {
   partitionIndex: int32(),
@@ -48,4 +47,3 @@ export const AlterPartitionResponse = response('AlterPartition', 56, versions(2,
   errorCode: int16(),
   topics: array(ResponseTopicData),
 })
-export type AlterPartitionResponse = Infer<typeof AlterPartitionResponse>

@@ -1,6 +1,6 @@
 // AlterReplicaLogDirs (34): moves replicas between the log directories of a broker.
 
-import { array, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const AlterReplicaLogDir = {
   path: string(),
@@ -10,7 +10,6 @@ export const AlterReplicaLogDir = {
 export const AlterReplicaLogDirsRequest = request('AlterReplicaLogDirs', 34, versions(1, 2, { flexible: 2 }), {
   dirs: array(AlterReplicaLogDir),
 })
-export type AlterReplicaLogDirsRequest = Infer<typeof AlterReplicaLogDirsRequest>
 
 export const AlterReplicaLogDirTopicResult = {
   topicName: string(),
@@ -21,4 +20,3 @@ export const AlterReplicaLogDirsResponse = response('AlterReplicaLogDirs', 34, v
   throttleTimeMs: int32(),
   results: array(AlterReplicaLogDirTopicResult),
 })
-export type AlterReplicaLogDirsResponse = Infer<typeof AlterReplicaLogDirsResponse>

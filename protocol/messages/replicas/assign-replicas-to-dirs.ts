@@ -1,6 +1,6 @@
 // AssignReplicasToDirs (73): broker to controller: in which directory replicas live (KIP-858).
 
-import { array, type Infer, int16, int32, int64, request, response, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, uuid, versions } from '../../schema.ts'
 
 export const RequestTopicData = {
   topicId: uuid(),
@@ -17,7 +17,6 @@ export const AssignReplicasToDirsRequest = request('AssignReplicasToDirs', 73, v
   brokerEpoch: int64({ default: -1n }),
   directories: array(RequestDirectoryData),
 })
-export type AssignReplicasToDirsRequest = Infer<typeof AssignReplicasToDirsRequest>
 
 export const ResponseTopicData = {
   topicId: uuid(),
@@ -34,4 +33,3 @@ export const AssignReplicasToDirsResponse = response('AssignReplicasToDirs', 73,
   errorCode: int16(),
   directories: array(ResponseDirectoryData),
 })
-export type AssignReplicasToDirsResponse = Infer<typeof AssignReplicasToDirsResponse>

@@ -1,6 +1,6 @@
 // DescribeLogDirs (35): log directories of a broker with the sizes of their partitions.
 
-import { array, bool, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const DescribableLogDirTopic = {
   topic: string(),
@@ -10,7 +10,6 @@ export const DescribableLogDirTopic = {
 export const DescribeLogDirsRequest = request('DescribeLogDirs', 35, versions(1, 5, { flexible: 2 }), {
   topics: array(DescribableLogDirTopic, { nullable: true }),
 })
-export type DescribeLogDirsRequest = Infer<typeof DescribeLogDirsRequest>
 
 export const DescribeLogDirsTopic = {
   name: string(),
@@ -36,4 +35,3 @@ export const DescribeLogDirsResponse = response('DescribeLogDirs', 35, versions(
   errorCode: int16({ since: 3 }),
   results: array(DescribeLogDirsResult),
 })
-export type DescribeLogDirsResponse = Infer<typeof DescribeLogDirsResponse>

@@ -1,6 +1,6 @@
 // ElectLeaders (43): asks for the preferred leader, or for an unclean election.
 
-import { array, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const TopicPartitions = {
   topic: string(),
@@ -12,7 +12,6 @@ export const ElectLeadersRequest = request('ElectLeaders', 43, versions(0, 2, { 
   topicPartitions: array(TopicPartitions, { nullable: true }),
   timeoutMs: int32({ default: 60000 }),
 })
-export type ElectLeadersRequest = Infer<typeof ElectLeadersRequest>
 
 export const ReplicaElectionResult = {
   topic: string(),
@@ -28,4 +27,3 @@ export const ElectLeadersResponse = response('ElectLeaders', 43, versions(0, 2, 
   errorCode: int16({ since: 1 }),
   replicaElectionResults: array(ReplicaElectionResult),
 })
-export type ElectLeadersResponse = Infer<typeof ElectLeadersResponse>

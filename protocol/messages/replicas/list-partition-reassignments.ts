@@ -1,6 +1,6 @@
 // ListPartitionReassignments (46): lists the reassignments in progress.
 
-import { array, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const ListPartitionReassignmentsTopics = {
   name: string(),
@@ -16,7 +16,6 @@ export const ListPartitionReassignmentsRequest = request(
     topics: array(ListPartitionReassignmentsTopics, { nullable: true, default: null }),
   },
 )
-export type ListPartitionReassignmentsRequest = Infer<typeof ListPartitionReassignmentsRequest>
 
 export const OngoingTopicReassignment = {
   name: string(),
@@ -39,4 +38,3 @@ export const ListPartitionReassignmentsResponse = response(
     topics: array(OngoingTopicReassignment),
   },
 )
-export type ListPartitionReassignmentsResponse = Infer<typeof ListPartitionReassignmentsResponse>

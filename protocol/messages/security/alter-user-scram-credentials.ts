@@ -1,6 +1,6 @@
 // AlterUserScramCredentials (51): sets and deletes SCRAM credentials.
 
-import { array, bytes, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bytes, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const AlterUserScramCredentialsRequest = request(
   'AlterUserScramCredentials',
@@ -17,7 +17,6 @@ export const AlterUserScramCredentialsRequest = request(
     }),
   },
 )
-export type AlterUserScramCredentialsRequest = Infer<typeof AlterUserScramCredentialsRequest>
 
 export const AlterUserScramCredentialsResponse = response(
   'AlterUserScramCredentials',
@@ -32,4 +31,3 @@ export const AlterUserScramCredentialsResponse = response(
     }),
   },
 )
-export type AlterUserScramCredentialsResponse = Infer<typeof AlterUserScramCredentialsResponse>

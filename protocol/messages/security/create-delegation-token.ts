@@ -1,6 +1,6 @@
 // CreateDelegationToken (38): issues a delegation token.
 
-import { array, bytes, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, bytes, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const CreateDelegationTokenRequest = request('CreateDelegationToken', 38, versions(1, 3, { flexible: 2 }), {
   ownerPrincipalType: string({ since: 3, nullable: true }),
@@ -8,7 +8,6 @@ export const CreateDelegationTokenRequest = request('CreateDelegationToken', 38,
   renewers: array({ principalType: string(), principalName: string() }),
   maxLifetimeMs: int64(),
 })
-export type CreateDelegationTokenRequest = Infer<typeof CreateDelegationTokenRequest>
 
 export const CreateDelegationTokenResponse = response('CreateDelegationToken', 38, versions(1, 3, { flexible: 2 }), {
   errorCode: int16(),
@@ -23,4 +22,3 @@ export const CreateDelegationTokenResponse = response('CreateDelegationToken', 3
   hmac: bytes(),
   throttleTimeMs: int32(),
 })
-export type CreateDelegationTokenResponse = Infer<typeof CreateDelegationTokenResponse>

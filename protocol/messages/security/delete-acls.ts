@@ -1,6 +1,6 @@
 // DeleteAcls (31): removes access control entries that match filters.
 
-import { array, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const DeleteAclsFilter = {
   resourceTypeFilter: int8(),
@@ -15,7 +15,6 @@ export const DeleteAclsFilter = {
 export const DeleteAclsRequest = request('DeleteAcls', 31, versions(1, 3, { flexible: 2 }), {
   filters: array(DeleteAclsFilter),
 })
-export type DeleteAclsRequest = Infer<typeof DeleteAclsRequest>
 
 export const DeleteAclsMatchingAcl = {
   errorCode: int16(),
@@ -39,4 +38,3 @@ export const DeleteAclsResponse = response('DeleteAcls', 31, versions(1, 3, { fl
   throttleTimeMs: int32(),
   filterResults: array(DeleteAclsFilterResult),
 })
-export type DeleteAclsResponse = Infer<typeof DeleteAclsResponse>

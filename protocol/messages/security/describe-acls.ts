@@ -1,6 +1,6 @@
 // DescribeAcls (29): access control entries that match a filter.
 
-import { array, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeAclsRequest = request('DescribeAcls', 29, versions(1, 3, { flexible: 2 }), {
   resourceTypeFilter: int8(),
@@ -11,7 +11,6 @@ export const DescribeAclsRequest = request('DescribeAcls', 29, versions(1, 3, { 
   operation: int8(),
   permissionType: int8(),
 })
-export type DescribeAclsRequest = Infer<typeof DescribeAclsRequest>
 
 export const DescribeAclsResource = {
   resourceType: int8(),
@@ -31,4 +30,3 @@ export const DescribeAclsResponse = response('DescribeAcls', 29, versions(1, 3, 
   errorMessage: string({ nullable: true }),
   resources: array(DescribeAclsResource),
 })
-export type DescribeAclsResponse = Infer<typeof DescribeAclsResponse>

@@ -1,6 +1,6 @@
 // DescribeDelegationToken (41): delegation tokens by owner.
 
-import { array, bytes, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, bytes, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeDelegationTokenOwner = {
   principalType: string(),
@@ -10,7 +10,6 @@ export const DescribeDelegationTokenOwner = {
 export const DescribeDelegationTokenRequest = request('DescribeDelegationToken', 41, versions(1, 3, { flexible: 2 }), {
   owners: array(DescribeDelegationTokenOwner, { nullable: true }),
 })
-export type DescribeDelegationTokenRequest = Infer<typeof DescribeDelegationTokenRequest>
 
 export const DescribedDelegationToken = {
   principalType: string(),
@@ -35,4 +34,3 @@ export const DescribeDelegationTokenResponse = response(
     throttleTimeMs: int32(),
   },
 )
-export type DescribeDelegationTokenResponse = Infer<typeof DescribeDelegationTokenResponse>

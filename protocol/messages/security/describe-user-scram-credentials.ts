@@ -1,6 +1,6 @@
 // DescribeUserScramCredentials (50): which SCRAM mechanisms users have, without the secrets.
 
-import { array, type Infer, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const UserName = {
   name: string(),
@@ -14,7 +14,6 @@ export const DescribeUserScramCredentialsRequest = request(
     users: array(UserName, { nullable: true }),
   },
 )
-export type DescribeUserScramCredentialsRequest = Infer<typeof DescribeUserScramCredentialsRequest>
 
 export const DescribeUserScramCredentialsResult = {
   user: string(),
@@ -34,4 +33,3 @@ export const DescribeUserScramCredentialsResponse = response(
     results: array(DescribeUserScramCredentialsResult),
   },
 )
-export type DescribeUserScramCredentialsResponse = Infer<typeof DescribeUserScramCredentialsResponse>

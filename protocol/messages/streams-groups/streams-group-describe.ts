@@ -3,7 +3,6 @@
 import {
   array,
   bool,
-  type Infer,
   int8,
   int16,
   int32,
@@ -21,7 +20,6 @@ export const StreamsGroupDescribeRequest = request('StreamsGroupDescribe', 89, v
   includeAuthorizedOperations: bool(),
   includeTopologyDescription: bool({ since: 1 }),
 })
-export type StreamsGroupDescribeRequest = Infer<typeof StreamsGroupDescribeRequest>
 
 export const KeyValue = {
   key: string(),
@@ -131,4 +129,3 @@ export const StreamsGroupDescribeResponse = response('StreamsGroupDescribe', 89,
   throttleTimeMs: int32(),
   groups: array(DescribedGroup),
 })
-export type StreamsGroupDescribeResponse = Infer<typeof StreamsGroupDescribeResponse>

@@ -3,7 +3,6 @@
 import {
   array,
   bool,
-  type Infer,
   int8,
   int16,
   int32,
@@ -82,7 +81,6 @@ export const StreamsGroupHeartbeatRequest = request('StreamsGroupHeartbeat', 88,
   taskEndOffsets: array(TaskOffset, { nullable: true, default: null }),
   shutdownApplication: bool(),
 })
-export type StreamsGroupHeartbeatRequest = Infer<typeof StreamsGroupHeartbeatRequest>
 
 export const Status = {
   statusCode: int8(),
@@ -118,4 +116,3 @@ export const StreamsGroupHeartbeatResponse = response('StreamsGroupHeartbeat', 8
   endpointInformationEpoch: int32(),
   partitionsByUserEndpoint: array(EndpointToPartitions, { nullable: true, default: null }),
 })
-export type StreamsGroupHeartbeatResponse = Infer<typeof StreamsGroupHeartbeatResponse>

@@ -1,6 +1,6 @@
 // StreamsGroupTopologyDescriptionUpdate (93): a member submits a human-readable topology description (KIP-1331).
 
-import { array, type Infer, int8, int16, int32, request, response, string, struct, versions } from '../../schema.ts'
+import { array, int8, int16, int32, request, response, string, struct, versions } from '../../schema.ts'
 
 export const TopologyDescriptionNode = {
   name: string(),
@@ -37,7 +37,6 @@ export const StreamsGroupTopologyDescriptionUpdateRequest = request(
     topologyDescription: struct(TopologyDescription),
   },
 )
-export type StreamsGroupTopologyDescriptionUpdateRequest = Infer<typeof StreamsGroupTopologyDescriptionUpdateRequest>
 
 export const StreamsGroupTopologyDescriptionUpdateResponse = response(
   'StreamsGroupTopologyDescriptionUpdate',
@@ -49,4 +48,3 @@ export const StreamsGroupTopologyDescriptionUpdateResponse = response(
     errorMessage: string({ nullable: true, default: null }),
   },
 )
-export type StreamsGroupTopologyDescriptionUpdateResponse = Infer<typeof StreamsGroupTopologyDescriptionUpdateResponse>

@@ -1,6 +1,6 @@
 // GetTelemetrySubscriptions (71): which metrics a client should push, and how often (KIP-714).
 
-import { array, bool, type Infer, int8, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
 
 export const GetTelemetrySubscriptionsRequest = request(
   'GetTelemetrySubscriptions',
@@ -10,7 +10,6 @@ export const GetTelemetrySubscriptionsRequest = request(
     clientInstanceId: uuid(),
   },
 )
-export type GetTelemetrySubscriptionsRequest = Infer<typeof GetTelemetrySubscriptionsRequest>
 
 export const GetTelemetrySubscriptionsResponse = response(
   'GetTelemetrySubscriptions',
@@ -28,4 +27,3 @@ export const GetTelemetrySubscriptionsResponse = response(
     requestedMetrics: array(string()),
   },
 )
-export type GetTelemetrySubscriptionsResponse = Infer<typeof GetTelemetrySubscriptionsResponse>

@@ -1,6 +1,6 @@
 // PushTelemetry (72): metrics of a client.
 
-import { bool, bytes, type Infer, int8, int16, int32, request, response, uuid, versions } from '../../schema.ts'
+import { bool, bytes, int8, int16, int32, request, response, uuid, versions } from '../../schema.ts'
 
 export const PushTelemetryRequest = request('PushTelemetry', 72, versions(0, 0, { flexible: 0 }), {
   clientInstanceId: uuid(),
@@ -9,10 +9,8 @@ export const PushTelemetryRequest = request('PushTelemetry', 72, versions(0, 0, 
   compressionType: int8(),
   metrics: bytes(),
 })
-export type PushTelemetryRequest = Infer<typeof PushTelemetryRequest>
 
 export const PushTelemetryResponse = response('PushTelemetry', 72, versions(0, 0, { flexible: 0 }), {
   throttleTimeMs: int32(),
   errorCode: int16(),
 })
-export type PushTelemetryResponse = Infer<typeof PushTelemetryResponse>

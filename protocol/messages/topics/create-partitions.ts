@@ -1,6 +1,6 @@
 // CreatePartitions (37): gives topics more partitions.
 
-import { array, bool, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int16, int32, request, response, string, versions } from '../../schema.ts'
 
 export const CreatePartitionsAssignment = {
   brokerIds: array(int32()),
@@ -17,7 +17,6 @@ export const CreatePartitionsRequest = request('CreatePartitions', 37, versions(
   timeoutMs: int32(),
   validateOnly: bool(),
 })
-export type CreatePartitionsRequest = Infer<typeof CreatePartitionsRequest>
 
 export const CreatePartitionsResponse = response('CreatePartitions', 37, versions(0, 3, { flexible: 2 }), {
   throttleTimeMs: int32(),
@@ -27,4 +26,3 @@ export const CreatePartitionsResponse = response('CreatePartitions', 37, version
     errorMessage: string({ nullable: true, default: null }),
   }),
 })
-export type CreatePartitionsResponse = Infer<typeof CreatePartitionsResponse>

@@ -1,6 +1,6 @@
 // CreateTopics (19): creates topics, with assignments and configs.
 
-import { array, bool, type Infer, int8, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
 
 export const CreatableTopic = {
   name: string(),
@@ -15,7 +15,6 @@ export const CreateTopicsRequest = request('CreateTopics', 19, versions(2, 7, { 
   timeoutMs: int32({ default: 60000 }),
   validateOnly: bool(),
 })
-export type CreateTopicsRequest = Infer<typeof CreateTopicsRequest>
 
 export const CreatableTopicConfigs = {
   name: string(),
@@ -40,4 +39,3 @@ export const CreateTopicsResponse = response('CreateTopics', 19, versions(2, 7, 
   throttleTimeMs: int32(),
   topics: array(CreatableTopicResult),
 })
-export type CreateTopicsResponse = Infer<typeof CreateTopicsResponse>

@@ -1,6 +1,6 @@
 // DeleteTopics (20): deletes topics by name or by id.
 
-import { array, type Infer, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
 
 export const DeleteTopicState = {
   name: string({ nullable: true, default: null }),
@@ -12,7 +12,6 @@ export const DeleteTopicsRequest = request('DeleteTopics', 20, versions(1, 6, { 
   topics: array(DeleteTopicState, { since: 6 }),
   timeoutMs: int32(),
 })
-export type DeleteTopicsRequest = Infer<typeof DeleteTopicsRequest>
 
 export const DeleteTopicsResponse = response('DeleteTopics', 20, versions(1, 6, { flexible: 4 }), {
   throttleTimeMs: int32(),
@@ -23,4 +22,3 @@ export const DeleteTopicsResponse = response('DeleteTopics', 20, versions(1, 6, 
     errorMessage: string({ since: 5, nullable: true, default: null }),
   }),
 })
-export type DeleteTopicsResponse = Infer<typeof DeleteTopicsResponse>

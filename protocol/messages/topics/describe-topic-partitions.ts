@@ -1,18 +1,6 @@
 // DescribeTopicPartitions (75): partitions of topics page by page, with their eligible leader replicas (KIP-966).
 
-import {
-  array,
-  bool,
-  type Infer,
-  int16,
-  int32,
-  request,
-  response,
-  string,
-  struct,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int16, int32, request, response, string, struct, uuid, versions } from '../../schema.ts'
 
 export const Cursor = {
   topicName: string(),
@@ -24,7 +12,6 @@ export const DescribeTopicPartitionsRequest = request('DescribeTopicPartitions',
   responsePartitionLimit: int32({ default: 2000 }),
   cursor: struct(Cursor, { nullable: true, default: null }),
 })
-export type DescribeTopicPartitionsRequest = Infer<typeof DescribeTopicPartitionsRequest>
 
 export const DescribeTopicPartitionsResponsePartition = {
   errorCode: int16(),
@@ -57,4 +44,3 @@ export const DescribeTopicPartitionsResponse = response(
     nextCursor: struct(Cursor, { nullable: true, default: null }),
   },
 )
-export type DescribeTopicPartitionsResponse = Infer<typeof DescribeTopicPartitionsResponse>

@@ -1,6 +1,6 @@
 // Metadata (3): brokers, topics and who leads which partition: the first thing that every client asks.
 
-import { array, bool, type Infer, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, bool, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
 
 export const MetadataRequestTopic = {
   topicId: uuid({ since: 10 }),
@@ -13,7 +13,6 @@ export const MetadataRequest = request('Metadata', 3, versions(0, 13, { flexible
   includeClusterAuthorizedOperations: bool({ since: 8, until: 10 }),
   includeTopicAuthorizedOperations: bool({ since: 8 }),
 })
-export type MetadataRequest = Infer<typeof MetadataRequest>
 
 export const MetadataResponsePartition = {
   errorCode: int16(),
@@ -48,4 +47,3 @@ export const MetadataResponse = response('Metadata', 3, versions(0, 13, { flexib
   clusterAuthorizedOperations: int32({ since: 8, until: 10, default: -2147483648 }),
   errorCode: int16({ since: 13 }),
 })
-export type MetadataResponse = Infer<typeof MetadataResponse>

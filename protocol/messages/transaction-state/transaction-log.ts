@@ -1,11 +1,10 @@
 // Transactions in `__transaction_state`: the last state of every transactional id.
 
-import { array, type Infer, int8, int16, int32, int64, record, string, versions } from '../../schema.ts'
+import { array, int8, int16, int32, int64, record, string, versions } from '../../schema.ts'
 
 export const TransactionLogKey = record('TransactionLogKey', 0, versions(0, 0), {
   transactionalId: string(),
 })
-export type TransactionLogKey = Infer<typeof TransactionLogKey>
 
 export const PartitionsSchema = {
   topic: string(),
@@ -25,4 +24,3 @@ export const TransactionLogValue = record('TransactionLogValue', 0, versions(0, 
   clientTransactionVersion: int16({ since: 1, tag: 2 }),
   nextProducerEpoch: int16({ since: 1, tag: 3, default: -1 }),
 })
-export type TransactionLogValue = Infer<typeof TransactionLogValue>

@@ -1,6 +1,6 @@
 // AddPartitionsToTxn (24): adds partitions to a transaction; from version 4 on for many transactions, between brokers.
 
-import { array, bool, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const AddPartitionsToTxnTopic = {
   name: string(),
@@ -22,7 +22,6 @@ export const AddPartitionsToTxnRequest = request('AddPartitionsToTxn', 24, versi
   v3AndBelowTopics: array(AddPartitionsToTxnTopic, { until: 3 }),
   transactions: array(AddPartitionsToTxnTransaction, { since: 4 }),
 })
-export type AddPartitionsToTxnRequest = Infer<typeof AddPartitionsToTxnRequest>
 
 export const AddPartitionsToTxnPartitionResult = {
   partitionIndex: int32(),
@@ -45,4 +44,3 @@ export const AddPartitionsToTxnResponse = response('AddPartitionsToTxn', 24, ver
   errorCode: int16({ since: 4 }),
   resultsByTransaction: array(AddPartitionsToTxnResult, { since: 4 }),
 })
-export type AddPartitionsToTxnResponse = Infer<typeof AddPartitionsToTxnResponse>

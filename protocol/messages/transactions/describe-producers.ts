@@ -1,11 +1,10 @@
 // DescribeProducers (61): producers that are active on partitions (KIP-664).
 
-import { array, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeProducersRequest = request('DescribeProducers', 61, versions(0, 0, { flexible: 0 }), {
   topics: array({ name: string(), partitionIndexes: array(int32()) }),
 })
-export type DescribeProducersRequest = Infer<typeof DescribeProducersRequest>
 
 export const PartitionResponse = {
   partitionIndex: int32(),
@@ -30,4 +29,3 @@ export const DescribeProducersResponse = response('DescribeProducers', 61, versi
   throttleTimeMs: int32(),
   topics: array(TopicResponse),
 })
-export type DescribeProducersResponse = Infer<typeof DescribeProducersResponse>

@@ -1,11 +1,10 @@
 // DescribeTransactions (65): state of transactions by transactional id.
 
-import { array, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const DescribeTransactionsRequest = request('DescribeTransactions', 65, versions(0, 0, { flexible: 0 }), {
   transactionalIds: array(string()),
 })
-export type DescribeTransactionsRequest = Infer<typeof DescribeTransactionsRequest>
 
 export const TransactionState = {
   errorCode: int16(),
@@ -22,4 +21,3 @@ export const DescribeTransactionsResponse = response('DescribeTransactions', 65,
   throttleTimeMs: int32(),
   transactionStates: array(TransactionState),
 })
-export type DescribeTransactionsResponse = Infer<typeof DescribeTransactionsResponse>

@@ -1,6 +1,6 @@
 // EndTxn (26): commits or aborts a transaction.
 
-import { bool, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { bool, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const EndTxnRequest = request('EndTxn', 26, versions(0, 5, { flexible: 3 }), {
   transactionalId: string(),
@@ -8,7 +8,6 @@ export const EndTxnRequest = request('EndTxn', 26, versions(0, 5, { flexible: 3 
   producerEpoch: int16(),
   committed: bool(),
 })
-export type EndTxnRequest = Infer<typeof EndTxnRequest>
 
 export const EndTxnResponse = response('EndTxn', 26, versions(0, 5, { flexible: 3 }), {
   throttleTimeMs: int32(),
@@ -16,4 +15,3 @@ export const EndTxnResponse = response('EndTxn', 26, versions(0, 5, { flexible: 
   producerId: int64({ since: 5, default: -1n }),
   producerEpoch: int16({ since: 5, default: -1 }),
 })
-export type EndTxnResponse = Infer<typeof EndTxnResponse>

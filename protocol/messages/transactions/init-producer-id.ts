@@ -1,6 +1,6 @@
 // InitProducerId (22): gives out producer ids and epochs, and fences earlier holders of a transactional id.
 
-import { bool, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { bool, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const InitProducerIdRequest = request('InitProducerId', 22, versions(0, 6, { flexible: 2 }), {
   transactionalId: string({ nullable: true }),
@@ -10,7 +10,6 @@ export const InitProducerIdRequest = request('InitProducerId', 22, versions(0, 6
   enable2Pc: bool({ since: 6 }),
   keepPreparedTxn: bool({ since: 6 }),
 })
-export type InitProducerIdRequest = Infer<typeof InitProducerIdRequest>
 
 export const InitProducerIdResponse = response('InitProducerId', 22, versions(0, 6, { flexible: 2 }), {
   throttleTimeMs: int32(),
@@ -20,4 +19,3 @@ export const InitProducerIdResponse = response('InitProducerId', 22, versions(0,
   ongoingTxnProducerId: int64({ since: 6, default: -1n }),
   ongoingTxnProducerEpoch: int16({ since: 6, default: -1 }),
 })
-export type InitProducerIdResponse = Infer<typeof InitProducerIdResponse>

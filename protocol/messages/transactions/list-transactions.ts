@@ -1,6 +1,6 @@
 // ListTransactions (66): transactions of a coordinator, filtered by state, producer, duration and name.
 
-import { array, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
 export const ListTransactionsRequest = request('ListTransactions', 66, versions(0, 2, { flexible: 0 }), {
   stateFilters: array(string()),
@@ -8,7 +8,6 @@ export const ListTransactionsRequest = request('ListTransactions', 66, versions(
   durationFilter: int64({ since: 1, default: -1n }),
   transactionalIdPattern: string({ since: 2, nullable: true, default: null }),
 })
-export type ListTransactionsRequest = Infer<typeof ListTransactionsRequest>
 
 export const ListTransactionsResponse = response('ListTransactions', 66, versions(0, 2, { flexible: 0 }), {
   throttleTimeMs: int32(),
@@ -20,4 +19,3 @@ export const ListTransactionsResponse = response('ListTransactions', 66, version
     transactionState: string(),
   }),
 })
-export type ListTransactionsResponse = Infer<typeof ListTransactionsResponse>

@@ -35,4 +35,3 @@ export const TxnOffsetCommitResponse = response('TxnOffsetCommit', 28, versions(
   throttleTimeMs: int32(),
   topics: array(TxnOffsetCommitResponseTopic),
 })
-export type TxnOffsetCommitResponse = Infer<typeof TxnOffsetCommitResponse>

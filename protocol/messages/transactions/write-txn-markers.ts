@@ -41,4 +41,3 @@ export const WritableTxnMarkerResult = {
 export const WriteTxnMarkersResponse = response('WriteTxnMarkers', 27, versions(1, 2, { flexible: 1 }), {
   markers: array(WritableTxnMarkerResult),
 })
-export type WriteTxnMarkersResponse = Infer<typeof WriteTxnMarkersResponse>
