@@ -1,6 +1,7 @@
 // EndQuorumEpoch (54): a leader of the metadata quorum resigns.
 
-import { array, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { LeaderEndpoint, NodeEndpoint, ResponseTopicData } from './begin-quorum-epoch.ts'
 
 export const ReplicaInfo = {
   candidateId: int32(),
@@ -20,33 +21,11 @@ export const RequestTopicData = {
   partitions: array(PartitionData),
 }
 
-export const LeaderEndpoint = {
-  name: string(),
-  host: string(),
-  port: uint16(),
-}
-
 export const EndQuorumEpochRequest = request('EndQuorumEpoch', 54, versions(0, 1, { flexible: 1 }), {
   clusterId: string({ nullable: true, default: null }),
   topics: array(RequestTopicData),
   leaderEndpoints: array(LeaderEndpoint, { since: 1 }),
 })
-
-export const ResponseTopicData = {
-  topicName: string(),
-  partitions: array({
-    partitionIndex: int32(),
-    errorCode: int16(),
-    leaderId: int32(),
-    leaderEpoch: int32(),
-  }),
-}
-
-export const NodeEndpoint = {
-  nodeId: int32(),
-  host: string(),
-  port: uint16(),
-}
 
 export const EndQuorumEpochResponse = response('EndQuorumEpoch', 54, versions(0, 1, { flexible: 1 }), {
   errorCode: int16(),

@@ -1,37 +1,14 @@
 // StreamsGroupDescribe (89): state, topology and members of streams groups.
 
-import {
-  array,
-  bool,
-  int8,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  string,
-  struct,
-  uint16,
-  versions,
-} from '../../schema.ts'
+import { array, bool, int8, int16, int32, request, response, string, struct, versions } from '../../schema.ts'
+import { Endpoint, KeyValue, TaskIds, TaskOffset, TopicInfo } from './streams-group-heartbeat.ts'
+import { TopologyDescription } from './streams-group-topology-description-update.ts'
 
 export const StreamsGroupDescribeRequest = request('StreamsGroupDescribe', 89, versions(0, 1, { flexible: 0 }), {
   groupIds: array(string()),
   includeAuthorizedOperations: bool(),
   includeTopologyDescription: bool({ since: 1 }),
 })
-
-export const KeyValue = {
-  key: string(),
-  value: string(),
-}
-
-export const TopicInfo = {
-  name: string(),
-  partitions: int32(),
-  replicationFactor: int16(),
-  topicConfigs: array(KeyValue),
-}
 
 export const Subtopology = {
   subtopologyId: string(),
@@ -44,22 +21,6 @@ export const Subtopology = {
 export const Topology = {
   epoch: int32(),
   subtopologies: array(Subtopology, { nullable: true, default: null }),
-}
-
-export const Endpoint = {
-  host: string(),
-  port: uint16(),
-}
-
-export const TaskOffset = {
-  subtopologyId: string(),
-  partition: int32(),
-  offset: int64(),
-}
-
-export const TaskIds = {
-  subtopologyId: string(),
-  partitions: array(int32()),
 }
 
 export const Assignment = {
@@ -84,30 +45,6 @@ export const Member = {
   assignment: struct(Assignment),
   targetAssignment: struct(Assignment),
   isClassic: bool(),
-}
-
-export const TopologyDescriptionNode = {
-  name: string(),
-  nodeType: int8(),
-  sourceTopics: array(string()),
-  sinkTopic: string({ nullable: true, default: null }),
-  stores: array(string()),
-  successors: array(string()),
-}
-
-export const TopologyDescriptionSubtopology = {
-  subtopologyId: string(),
-  nodes: array(TopologyDescriptionNode),
-}
-
-export const TopologyDescriptionGlobalStore = {
-  source: struct(TopologyDescriptionNode),
-  processor: struct(TopologyDescriptionNode),
-}
-
-export const TopologyDescription = {
-  subtopologies: array(TopologyDescriptionSubtopology),
-  globalStores: array(TopologyDescriptionGlobalStore),
 }
 
 export const DescribedGroup = {
