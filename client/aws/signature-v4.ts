@@ -5,6 +5,7 @@
 //   key                 the secret, passed through one HMAC for each part of that scope
 
 import { createHmac, hash } from 'node:crypto'
+import { compareText } from '../partitions.ts'
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256'
 
@@ -95,5 +96,5 @@ export function percentEncode(text: string): string {
 
 const scopeParts = ({ time, region, service }: Scope): string[] => [time.slice(0, 8), region, service, 'aws4_request']
 const hmac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
-const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
-const sorted = (pairs: Iterable<Pair>): Pair[] => [...pairs].sort(([a, x], [b, y]) => compare(a, b) || compare(x, y))
+const sorted = (pairs: Iterable<Pair>): Pair[] =>
+  [...pairs].sort(([a, x], [b, y]) => compareText(a, b) || compareText(x, y))

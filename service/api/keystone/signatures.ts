@@ -6,6 +6,8 @@
 //   Credential=KEY/DAY/REGION/SERVICE/sdk_request    signs with a key derived for that scope (gophertelekomcloud)
 
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
+import { percentEncode } from '../../../client/aws/signature-v4.ts'
+import { compareText } from '../../../client/partitions.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 
 const ALGORITHM = 'SDK-HMAC-SHA256'
@@ -58,31 +60,25 @@ export function isSignedBy(secret: string, signature: Signature, request: Signed
 /** The forms in which real clients sign the query and the body of this request. All of them cover the body. */
 function queriesAndHashes({ scope }: Signature, request: SignedRequest, body: Uint8Array): Pair[] {
   const pairs: Pair[] = [...request.query]
-  const sorted = joined(pairs.toSorted(([a, x], [b, y]) => compare(a, b) || compare(x, y)))
+  const sorted = joined(pairs.toSorted(([a, x], [b, y]) => compareText(a, b) || compareText(x, y)))
   const forms: Pair[] = [[sorted, sha256(body)]]
   if (scope === null || pairs.length === 0) return forms
   // gophertelekomcloud signs only the first value of a repeated name, and sorts without regard to case.
-  const firsts = [...new Map(pairs.toReversed())].sort(([a], [b]) => compare(a.toLowerCase(), b.toLowerCase()))
+  const firsts = [...new Map(pairs.toReversed())].sort(([a], [b]) => compareText(a.toLowerCase(), b.toLowerCase()))
   forms.push([joined(firsts), forms[0]![1]])
   if (request.method === 'POST' && body.length === 0) {
-    const asForm = joined(pairs.toSorted(([a], [b]) => compare(a, b))).replaceAll('%20', '+')
+    const asForm = joined(pairs.toSorted(([a], [b]) => compareText(a, b))).replaceAll('%20', '+')
     forms.push(['', sha256(asForm)])
   }
   return forms
 }
 
-const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
 const sha256 = (data: string | Uint8Array): string => createHash('sha256').update(data).digest('hex')
 const hmac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
-const joined = (pairs: readonly Pair[]): string => pairs.map((pair) => pair.map(encode).join('=')).join('&')
-
-/** Percent-encodes all but the unreserved characters of RFC 3986. */
-function encode(text: string): string {
-  return encodeURIComponent(text).replace(/[!'()*]/g, (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`)
-}
+const joined = (pairs: readonly Pair[]): string => pairs.map((pair) => pair.map(percentEncode).join('=')).join('&')
 
 /** The router has refused a path that cannot be decoded. */
 function canonicalPath(path: string): string {
-  const encoded = decodeURIComponent(path).split('/').map(encode).join('/')
+  const encoded = decodeURIComponent(path).split('/').map(percentEncode).join('/')
   return encoded.endsWith('/') ? encoded : `${encoded}/`
 }
