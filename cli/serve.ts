@@ -1,12 +1,12 @@
 // `milena serve`: a broker from the command line until a signal.
 
 import { relative } from 'node:path'
-import { Broker, hostAndPort } from '../broker/assembly/broker.ts'
+import { Broker } from '../broker/assembly/broker.ts'
 import { ConfigError } from '../broker/assembly/options.ts'
 import { printable } from '../broker/config/properties.ts'
 import { SUPERVISED_VARIABLE } from '../host/broker-process.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
-import { NetworkError } from '../host/network.ts'
+import { formatAddress, NetworkError } from '../host/network.ts'
 import { readCpuInfo } from '../host/real/cpu-info.ts'
 import { realHost } from '../host/real/host.ts'
 import { enableSse42Crc } from '../protocol/records/crc32c-package.ts'
@@ -75,7 +75,7 @@ function ignoreOutputErrors(): void {
 /** `sinceStartMs`: performance.now() counts from the start of the process. */
 function readyLine(broker: Broker, sinceStartMs: number): string {
   const addresses = broker.listeners.map(({ address, advertised }) => {
-    const [here, announced] = [hostAndPort(address), advertised === null ? 'nobody' : hostAndPort(advertised)]
+    const [here, announced] = [formatAddress(address), advertised === null ? 'nobody' : formatAddress(advertised)]
     return `${here} (${address.name}${announced === here ? '' : `, advertised as ${announced}`})`
   })
   const data = broker.logDirs.map(nearPath).join(', ')

@@ -82,6 +82,8 @@ export interface Connection {
   destroy(): void
 }
 
+export const formatAddress = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`
+
 /** An address in the form of `Connection.remote`. An IPv6 address can be written in many ways. */
 export function canonicalAddress(address: string): string {
   if (!address.includes(':')) return address

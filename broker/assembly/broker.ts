@@ -4,6 +4,7 @@
 
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
+import { formatAddress } from '../../host/network.ts'
 import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { checkProperties } from '../config/properties.ts'
 import { RegistrationError } from '../metadata/broker-lifecycle.ts'
@@ -71,7 +72,7 @@ export class Broker implements AsyncDisposable {
 
   /** HOST:PORT of the first advertised listener, for a client's bootstrap servers. */
   get bootstrap(): string {
-    return hostAndPort(this.listeners.flatMap(({ advertised }) => advertised ?? [])[0]!)
+    return formatAddress(this.listeners.flatMap(({ advertised }) => advertised ?? [])[0]!)
   }
 
   /** Shuts down cleanly, so that the next start needs no recovery. Idempotent. */
@@ -84,11 +85,6 @@ export class Broker implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop()
   }
-}
-
-/** HOST:PORT, with an IPv6 address in brackets. */
-export function hostAndPort({ host, port }: Address): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
 /** Runs every shutdown hook, even if one throws, and then throws the first error. */

@@ -5,6 +5,7 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { formatAddress } from '../../host/network.ts'
 import { realHost } from '../../host/real/host.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { SimulatedDisk } from '../../host/simulated/disk.ts'
@@ -20,7 +21,7 @@ import {
 import { checkProperties, type Properties } from '../config/properties.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { assemble, type ShutdownHook } from './assembly.ts'
-import { Broker, hostAndPort, shutDown } from './broker.ts'
+import { Broker, shutDown } from './broker.ts'
 import { IN_MEMORY_PROPERTIES } from './embedded.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
@@ -154,7 +155,7 @@ class ClusterNode {
       const broker = await Broker.start({ host: machine.host, properties: this.#properties })
       this.#running = { broker, machine }
       this.address = broker.bootstrap
-      const listeners = broker.listeners.map(({ address }) => `${address.name}://${hostAndPort(address)}`)
+      const listeners = broker.listeners.map(({ address }) => `${address.name}://${formatAddress(address)}`)
       this.serviceUrls = broker.serviceUrls
       const service = broker.serviceUrls.length > 0 && { 'milena.service.listeners': broker.serviceUrls.join(',') }
       this.#properties = { ...this.#properties, ...service, listeners: listeners.join(',') }
@@ -187,7 +188,7 @@ async function startController(shared: Properties): Promise<RunningController> {
   const stop = () => shutDown(host, shutdownHooks)
   try {
     const { clusterId, listeners } = await assemble(host, { ...properties, ...own }, shutdownHooks)
-    return { clusterId, address: hostAndPort(listeners[0]!.address), stop }
+    return { clusterId, address: formatAddress(listeners[0]!.address), stop }
   } catch (error) {
     await stop()
     throw error instanceof ListenerError ? new ConfigError(error.message) : error

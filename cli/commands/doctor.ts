@@ -1,9 +1,10 @@
 // milena doctor: goes the way of a client's connection, and names the cause and the cure of what fails.
 
 import type { Command } from 'commander'
-import { formatAddress, WireClient } from '../../client/connection/wire-client.ts'
+import { WireClient } from '../../client/connection/wire-client.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { Address } from '../../host/network.ts'
+import { formatAddress } from '../../host/network.ts'
 import { type KafkaTarget, kafkaTarget } from '../connection/kafka-target.ts'
 import type { Settings } from '../connection/settings.ts'
 import type { Context } from '../context.ts'

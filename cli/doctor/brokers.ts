@@ -1,6 +1,6 @@
 // Examines the address that each broker advertises. Clients use the bootstrap address only to learn these.
 
-import { formatAddress } from '../../client/connection/wire-client.ts'
+import { formatAddress } from '../../host/network.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { type Examiner, examine } from './endpoint.ts'
 import type { Finding } from './finding.ts'

@@ -1,9 +1,10 @@
 // Examines one Kafka address: connects as any command would, and if that fails, finds out why.
 
-import { formatAddress, WireClient } from '../../client/connection/wire-client.ts'
+import { WireClient } from '../../client/connection/wire-client.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
+import { formatAddress } from '../../host/network.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { KafkaTarget } from '../connection/kafka-target.ts'

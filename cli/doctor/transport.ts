@@ -2,8 +2,8 @@
 
 import { X509Certificate } from 'node:crypto'
 import { usageProblem } from '../../broker/security/tls/certificate-usage.ts'
-import { formatAddress } from '../../client/connection/wire-client.ts'
 import type { Address } from '../../host/network.ts'
+import { formatAddress } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 import type { Diagnosis } from './finding.ts'
 import type { Probe, TlsFacts } from './probe.ts'

@@ -4,7 +4,7 @@
 // and then fails, so that a mistyped address is reported at once. Advertised addresses are cached from every Metadata
 // and FindCoordinator response.
 
-import { type Address, NetworkError } from '../../host/network.ts'
+import { type Address, formatAddress, NetworkError } from '../../host/network.ts'
 import { abortable } from '../../host/scheduling/sleep.ts'
 import { HANDSHAKE_FAILED } from '../../host/tls.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
@@ -34,8 +34,6 @@ interface Target extends Address {
 
 const MAX_CACHED_COORDINATORS = 10_000
 const NO_TOPICS = { topics: [], allowAutoTopicCreation: false }
-
-export const formatAddress = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`
 
 export class WireClient implements KafkaClient {
   readonly host: ClientHost & PeerHost

@@ -2,9 +2,9 @@
 
 import { type Static, Type } from 'typebox'
 import { describeLogDirs } from '../../../../client/admin/log-dirs.ts'
-import { formatAddress } from '../../../../client/connection/wire-client.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { Address } from '../../../../host/network.ts'
+import { formatAddress } from '../../../../host/network.ts'
 import { ServiceError } from '../../../errors.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Instance } from '../../../instances/definition.ts'

@@ -1,7 +1,7 @@
 // The overview of the cluster, and that of one project's queues (docs/guides/console.md).
 
 import type { Static } from 'typebox'
-import { formatAddress } from '../../../../client/connection/wire-client.ts'
+import { formatAddress } from '../../../../host/network.ts'
 import { owningGroup } from '../../../../protocol/subscribers.ts'
 import type { Caller, ProjectCaller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
