@@ -1,17 +1,12 @@
 // milena secrets: rotates the key that signs tokens, and the certificate authority of instances.
 
 import { type Command, Option } from 'commander'
+import type { AuthorityView } from '../../service/api/dms/instances/authority.ts'
 import type { Context } from '../context.ts'
 import { destructive, duration, examples } from '../options.ts'
 import { restClient } from '../rest/rest-client.ts'
 
 const AUTHORITY = '/milena/v1/instance-authority'
-
-interface Authority {
-  readonly fingerprint: string
-  readonly next_fingerprint: string | null
-  readonly overlap_ends_at: string | null
-}
 
 export function register(secrets: Command, context: Context): void {
   const { output } = context
@@ -27,7 +22,7 @@ export function register(secrets: Command, context: Context): void {
     return await rest.call<Body>('POST', path, { body })
   }
 
-  function show(authority: Authority | null): void {
+  function show(authority: AuthorityView | null): void {
     if (authority === null) return
     output.result(authority, () =>
       output.fields([
@@ -53,7 +48,7 @@ export function register(secrets: Command, context: Context): void {
   secrets
     .command('authority')
     .description('Show the certificate authority of instances, and its rotation')
-    .action(async () => show(await (await restClient(context)).call<Authority>('GET', AUTHORITY)))
+    .action(async () => show(await (await restClient(context)).call<AuthorityView>('GET', AUTHORITY)))
 
   examples(destructive(secrets.command('rotate-authority')), 'milena secrets rotate-authority --overlap 7d')
     .description('Replace the certificate authority of instances, after an overlap')
@@ -63,13 +58,13 @@ export function register(secrets: Command, context: Context): void {
       const overlapMs = options.endPrevious ? 0 : options.overlap
       const effect = `Clients need the new certificate ${overlapMs === 0 ? 'at once' : 'before the overlap ends'}.`
       const body = overlapMs === undefined ? {} : { overlap_seconds: Math.ceil(overlapMs / 1000) }
-      show(await change<Authority>('rotate the authority', effect, `${AUTHORITY}/rotate`, body))
+      show(await change<AuthorityView>('rotate the authority', effect, `${AUTHORITY}/rotate`, body))
     })
 
   destructive(secrets.command('finish-rotation'))
     .description("End the overlap of the authority's rotation now")
     .action(async () => {
       const effect = 'Clients that trust only the old authority can no longer connect.'
-      show(await change<Authority>('finish the rotation', effect, `${AUTHORITY}/finish-rotation`, {}))
+      show(await change<AuthorityView>('finish the rotation', effect, `${AUTHORITY}/finish-rotation`, {}))
     })
 }

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure, ExitCode } from '../../failure.ts'
 import { duration } from '../../options.ts'
@@ -12,30 +13,6 @@ const PAGE_SIZE = 50
 const POLL_MS = { first: 50, last: 1000 }
 /** Above the two minutes after which the service gives up a creation. */
 const DEFAULT_TIMEOUT_MS = 300_000
-
-export interface Instance {
-  readonly instance_id: string
-  readonly name: string
-  readonly description: string
-  readonly status: string
-  readonly status_reason?: string
-  readonly created_at: string
-  readonly kafka_private_connect_address: string
-  readonly rest_connect_address: string
-  readonly specification: string
-  readonly partition_num: string
-  readonly total_storage_space: number
-  readonly used_storage_bytes?: number
-  readonly node_num: number
-  readonly available_zones: readonly string[]
-  readonly retention_policy: string
-  readonly enable_auto_topic: boolean
-  readonly kafka_security_protocol: string
-  readonly sasl_enabled_mechanisms: readonly string[]
-  /** Empty without logins. */
-  readonly access_user: string
-  readonly disk_encrypted: boolean
-}
 
 export interface InstanceRef {
   readonly rest: RestClient

@@ -1,12 +1,13 @@
 // milena instances restart | delete
 
 import type { Command } from 'commander'
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { readProfiles } from '../../connection/profile-file.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
 import { destructive } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
-import { awaitRunning, awaitStatus, findInstance, type Instance, type WaitOptions, withWaiting } from './api.ts'
+import { awaitRunning, awaitStatus, findInstance, type WaitOptions, withWaiting } from './api.ts'
 
 export function registerLifeCycle(instances: Command, context: Context): void {
   const { output } = context

@@ -1,12 +1,13 @@
 // milena instances list | describe | usage
 
 import type { Command } from 'commander'
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
 import type { Cell } from '../../output/table.ts'
 import { sizeText } from '../../output/units.ts'
 import { restClient } from '../../rest/rest-client.ts'
-import { findInstance, type Instance, type InstanceRef, listInstances, statusText } from './api.ts'
+import { findInstance, type InstanceRef, listInstances, statusText } from './api.ts'
 
 const MIB = 1024 ** 2
 const GIB = 1024 ** 3

@@ -1,5 +1,6 @@
 // What a client needs in order to connect to an instance.
 
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { apiResponse } from '../../core/api.ts'
 import { download } from '../../core/download.ts'
 import { ApiError } from '../../core/http.ts'
@@ -9,7 +10,7 @@ import { CodeBlock, Facts } from '../../ui/display.tsx'
 import { Card, Disclosure, Row } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { loginCommands } from '../queues/connect.tsx'
-import { type Instance, type InstanceProps, instanceUrl } from './instance.ts'
+import { type InstanceProps, instanceUrl } from './instance.ts'
 
 const LOGIN_MODULES = {
   'SCRAM-SHA-512': 'org.apache.kafka.common.security.scram.ScramLoginModule',

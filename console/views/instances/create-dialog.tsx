@@ -1,12 +1,13 @@
 // Orders an instance, by default with logins and TLS.
 
 import { useState } from 'preact/hooks'
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api, inProject } from '../../core/api.ts'
 import { navigate } from '../../core/location.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Disclosure } from '../../ui/layout.tsx'
-import { type Instance, instanceHref, NAME_HINT, NAME_PATTERN, RETENTION_POLICIES } from './instance.ts'
+import { instanceHref, NAME_HINT, NAME_PATTERN, RETENTION_POLICIES } from './instance.ts'
 import { LoginFields } from './login-fields.tsx'
 
 type Policy = Instance['retention_policy']

@@ -1,5 +1,6 @@
 // Dedicated instances as the REST API has them, and their addresses.
 
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api, inProject } from '../../core/api.ts'
 import { ApiError, path } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
@@ -13,31 +14,6 @@ export const NAME_PATTERN = '[A-Za-z][A-Za-z0-9_\\-]*'
 export const NAME_HINT = '4 to 64 letters, digits, _ and -, beginning with a letter'
 
 export const RETENTION_POLICIES = { produce_reject: 'Reject producers', time_base: 'Delete the oldest records' }
-
-export interface Instance {
-  readonly instance_id: string
-  readonly name: string
-  readonly description: string
-  readonly status: string
-  readonly status_reason?: string
-  readonly created_at: string
-  readonly kafka_private_connect_address: string
-  readonly rest_connect_address: string
-  readonly specification: string
-  readonly partition_num: string
-  readonly total_storage_space: number
-  /** Absent unless all brokers respond. */
-  readonly used_storage_bytes?: number
-  readonly node_num: number
-  readonly available_zones: readonly string[]
-  readonly retention_policy: keyof typeof RETENTION_POLICIES
-  readonly enable_auto_topic: boolean
-  readonly kafka_security_protocol: string
-  readonly sasl_enabled_mechanisms: readonly string[]
-  /** Empty without logins. */
-  readonly access_user: string
-  readonly disk_encrypted: boolean
-}
 
 export interface InstanceProps {
   readonly instance: Instance

@@ -1,5 +1,6 @@
 // The instances of the current project.
 
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { formatBytes, NONE } from '../../core/format.ts'
 import { pageLocally, useList } from '../../core/list.ts'
 import { queryParam, setQuery } from '../../core/location.ts'
@@ -11,7 +12,7 @@ import { Page } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { CreateInstanceDialog } from './create-dialog.tsx'
-import { bandwidthOf, capacityOf, type Instance, instanceHref, listInstances } from './instance.ts'
+import { bandwidthOf, capacityOf, instanceHref, listInstances } from './instance.ts'
 import { StatusBadge } from './status.tsx'
 
 const POLL_MS = 3000

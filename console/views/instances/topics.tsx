@@ -1,6 +1,7 @@
 // The topics of an instance.
 
 import { useState } from 'preact/hooks'
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
 import type { Query } from '../../core/http.ts'
@@ -14,7 +15,7 @@ import { Columns, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { type Instance, type InstanceProps, instanceUrl } from './instance.ts'
+import { type InstanceProps, instanceUrl } from './instance.ts'
 
 const POLL_MS = 10_000
 const HOUR_MS = 3_600_000

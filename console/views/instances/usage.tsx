@@ -1,5 +1,6 @@
 // What an instance uses of what was ordered, with charts from Cloud Eye.
 
+import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api, inProject } from '../../core/api.ts'
 import { formatBytes, formatCompact, formatNumber, NONE } from '../../core/format.ts'
 import { queryParam, setQuery } from '../../core/location.ts'
@@ -9,7 +10,7 @@ import { Facts, Stat, Stats, Time } from '../../ui/display.tsx'
 import { Segmented } from '../../ui/fields.tsx'
 import { Card, Columns, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
-import { bandwidthOf, capacityOf, type Instance, type InstanceProps, RETENTION_POLICIES } from './instance.ts'
+import { bandwidthOf, capacityOf, type InstanceProps, RETENTION_POLICIES } from './instance.ts'
 import { Fill } from './status.tsx'
 import { loadTopics } from './topics.tsx'
 

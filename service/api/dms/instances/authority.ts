@@ -1,7 +1,7 @@
 // Showing and rotating the certificate authority of all instances.
 
 import { X509Certificate } from 'node:crypto'
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { bundleOf } from '../../../instances/authority.ts'
@@ -20,6 +20,7 @@ const AuthorityView = Type.Object({
   overlap_ends_at: nullable(Type.String({ description: 'From then on, clients have to trust the next authority' })),
   bundle: Type.String({ description: 'The authorities to trust, in PEM' }),
 })
+export type AuthorityView = Static<typeof AuthorityView>
 
 export function authorityRoutes({ authority, services }: InstanceContext): Route[] {
   const respond = async () => {
