@@ -8,6 +8,7 @@ import { type Address, NetworkError } from '../host/network.ts'
 import type { TlsServerOptions } from '../host/tls.ts'
 import { consoleFileOf, isCrossSiteChange } from './api/console/browsers.ts'
 import type { ConsoleFiles } from './api/console/files.ts'
+import { isAwsRequest } from './api/sqs/detect.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, unavailableFailure } from './http/failure.ts'
 import { networkOf } from './shares/client-network.ts'
 import { maxConnectionsOf } from './shares/shares.ts'
@@ -28,6 +29,8 @@ const CROSS_SITE =
   'Requests from pages of other sites are refused. Behind a proxy, pass the Host header on or set milena.service.url.'
 
 type Handler = Pick<HttpService, 'handle'>
+type Api = 'rest' | 'sqs'
+type Loaders = Readonly<Record<Api, () => Promise<Handler>>>
 
 export class ServiceListeners implements HttpService {
   readonly limits: HttpLimits
@@ -37,9 +40,9 @@ export class ServiceListeners implements HttpService {
   readonly #services: ServicePort
   readonly #log: RateLimitedLog
   readonly #listeners: HttpListener[] = []
-  readonly #handler = Promise.withResolvers<() => Promise<Handler>>()
-  #loading: Promise<Handler> | null = null
-  #loaded: Handler | null = null
+  readonly #loaders = Promise.withResolvers<Loaders>()
+  readonly #loading: Record<Api, Promise<Handler> | null> = { rest: null, sqs: null }
+  readonly #loaded: Record<Api, Handler | null> = { rest: null, sqs: null }
   #console: Promise<ConsoleFiles> | null = null
   #tls: NodeTls | null = null
 
@@ -68,18 +71,19 @@ export class ServiceListeners implements HttpService {
     }
   }
 
-  /** `load` is called by the first request. */
-  serve(load: () => Promise<Handler>): void {
-    this.#handler.resolve(load)
+  /** Each API is loaded by its first request. */
+  serve(loaders: Loaders): void {
+    this.#loaders.resolve(loaders)
   }
 
   handle(request: HttpRequest): Promise<HttpResponse> {
-    const file = consoleFileOf(request)
+    const api = isAwsRequest(request) ? 'sqs' : 'rest'
+    const file = api === 'rest' ? consoleFileOf(request) : null
     if (file !== null) return this.#serveConsole(file, request)
     if (isCrossSiteChange(request, this.#services.config.get('milena.service.url'))) {
       return Promise.resolve(failureResponse(new ApiFailure(403, DMS_ERROR.denied, CROSS_SITE), request.path))
     }
-    return this.#loaded?.handle(request) ?? this.#loadAndHandle(request)
+    return this.#loaded[api]?.handle(request) ?? this.#loadAndHandle(api, request)
   }
 
   onDropped(from: Address | null, reason: string): void {
@@ -104,16 +108,16 @@ export class ServiceListeners implements HttpService {
     }
   }
 
-  async #loadAndHandle(request: HttpRequest): Promise<HttpResponse> {
-    this.#loading ??= this.#handler.promise.then((load) => load())
+  async #loadAndHandle(api: Api, request: HttpRequest): Promise<HttpResponse> {
+    this.#loading[api] ??= this.#loaders.promise.then((loaders) => loaders[api]())
     try {
-      this.#loaded = await this.#loading
+      this.#loaded[api] = await this.#loading[api]
     } catch (error) {
-      this.#loading = null
+      this.#loading[api] = null
       this.#log.write('warn', 'the REST API cannot be loaded', '', { error })
       return failureResponse(unavailableFailure("The API cannot be loaded; see the broker's log."), request.path)
     }
-    return this.#loaded.handle(request)
+    return this.#loaded[api].handle(request)
   }
 
   async #tlsOptions(): Promise<() => TlsServerOptions> {

@@ -48,9 +48,10 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   shutdownHooks.push(startKeyPurge(services, keys))
   const queues = startQueues({ ...options, shares, userStore: identity.userStore, signingKeys: identity.keys })
   shutdownHooks.push(sampleOnDemand(queues))
-  listeners.serve(async () =>
-    (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues }),
-  )
+  listeners.serve({
+    rest: async () => (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues }),
+    sqs: async () => (await import('./api/sqs/table.ts')).createSqsDispatcher(identity, counts, queues),
+  })
   // Again, so that the listeners close before the parts that requests use.
   shutdownHooks.push(() => listeners.close())
 

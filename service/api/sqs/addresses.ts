@@ -1,0 +1,78 @@
+// The URLs and ARNs of queues, and the group that SQS receives from. A project takes the place of an AWS account.
+//
+//   URL   BASE/PROJECT_ID/NAME
+//   ARN   arn:aws:sqs:REGION:PROJECT_ID:NAME
+
+import type { AuditedResource } from '../../../broker/api/service-port.ts'
+import type { Group, Queue } from '../../queues/definition.ts'
+import { queueNamed } from '../../queues/manage-queues.ts'
+import type { Action } from '../../queues/policies.ts'
+import { baseUrl } from '../keystone/common.ts'
+import { regionOf } from './authentication.ts'
+import { quoted, required, SqsFailure } from './errors.ts'
+import type { SqsCall } from './operation.ts'
+
+export const GROUP_NAME = 'sqs'
+
+export interface QueueAddress {
+  /** An id or a name; undefined for the caller's project. */
+  readonly project: string | undefined
+  readonly name: string
+}
+
+/** Clients tell a FIFO queue by its name, so another queue of the mode FIFO needs no message groups. */
+export const isFifo = ({ mode, name }: Queue): boolean => mode === 'FIFO' && name.endsWith('.fifo')
+
+export const urlOf = ({ context, request }: SqsCall, { projectId, name }: Queue): string =>
+  `${baseUrl(context, request)}/${projectId}/${name}`
+
+export const arnOf = ({ request }: SqsCall, { projectId, name }: Pick<Queue, 'projectId' | 'name'>): string =>
+  `arn:aws:sqs:${regionOf(request)}:${projectId}:${name}`
+
+/** The host is ignored, so a URL works at every node. As in AWS, a name alone stands for its URL. */
+export function parseUrl(url: string): QueueAddress {
+  const [name = '', project] = url.replace(/\/$/, '').split('/').slice(-2).reverse()
+  return { project, name }
+}
+
+export function parseArn(arn: string): QueueAddress | null {
+  const [, project, name] = /^arn:[\w-]+:sqs:[\w.-]*:([^:]+):([^:]+)$/.exec(arn) ?? []
+  return name === undefined ? null : { project, name }
+}
+
+/** Authorizes the action. A queue that the caller may not see does not exist. */
+export function queueAt(call: SqsCall, action: Action, address: QueueAddress): Promise<Queue> {
+  return queueNamed(call.context, call.caller, action, projectIdOf(call, address), address.name)
+}
+
+export const queueOfUrl = (call: SqsCall, action: Action, url: string | undefined): Promise<Queue> =>
+  queueAt(call, action, parseUrl(required('QueueUrl', url)))
+
+export function projectIdOf({ context, caller }: SqsCall, { project }: QueueAddress): string {
+  if (project === undefined || project === caller.project.id) return caller.project.id
+  return context.userStore.project(project) ? project : (context.userStore.projectNamed(project)?.key ?? project)
+}
+
+/** The record is written before the call is authorized, so it has the id only of a queue of the caller's project. */
+export function auditedQueue(call: SqsCall, address: QueueAddress | null): AuditedResource[] {
+  if (address === null) return []
+  const projectId = projectIdOf(call, address)
+  const queue = projectId === call.caller.project.id ? call.context.store.named(projectId, address.name) : undefined
+  return [{ type: 'queue', name: quoted(address.name), ...(queue && { id: queue.id }) }]
+}
+
+export const auditedUrl = ({ QueueUrl = '' }: { QueueUrl?: string }, call: SqsCall): AuditedResource[] =>
+  auditedQueue(call, parseUrl(QueueUrl))
+
+/** The group named `sqs`, or else the only one whose workers share the messages. */
+export function findGroup({ groups }: Queue): Group | undefined {
+  const shared = groups.filter(({ isBroadcast }) => !isBroadcast)
+  return shared.length === 1 ? shared[0] : shared.find(({ name }) => name === GROUP_NAME)
+}
+
+export function groupOf(queue: Queue): Group {
+  const group = findGroup(queue)
+  if (group !== undefined) return group
+  const message = `To receive with SQS, the queue needs exactly one shared group, or one named ${GROUP_NAME}.`
+  throw new SqsFailure('UnsupportedOperation', message)
+}

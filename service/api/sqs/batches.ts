@@ -1,0 +1,62 @@
+// What the three batch operations share: the rules for their entries, and a result for each entry.
+
+import { SqsFailure } from './errors.ts'
+
+export const MAX_BATCH_LENGTH = 10
+
+interface Entry {
+  readonly Id?: string
+}
+
+export function checkedEntries<One extends Entry>(operation: string, entries: readonly One[] = []): readonly One[] {
+  if (entries.length === 0) {
+    throw new SqsFailure('EmptyBatchRequest', `There should be at least one ${operation}RequestEntry in the request.`)
+  }
+  if (entries.length > MAX_BATCH_LENGTH) {
+    const message = `Maximum number of entries per request are ${MAX_BATCH_LENGTH}. You have sent ${entries.length}.`
+    throw new SqsFailure('TooManyEntriesInBatchRequest', message)
+  }
+  const ids = entries.map(({ Id = '' }) => Id)
+  if (!ids.every((id) => /^[\w-]{1,80}$/.test(id))) {
+    throw new SqsFailure(
+      'InvalidBatchEntryId',
+      'A batch entry id can only contain alphanumeric characters, hyphens and underscores. ' +
+        'It can be at most 80 letters long.',
+    )
+  }
+  const repeated = ids.find((id, index) => ids.indexOf(id) < index)
+  if (repeated !== undefined) throw new SqsFailure('BatchEntryIdsNotDistinct', `Id ${repeated} repeated.`)
+  return entries
+}
+
+/** `prepare` throws SqsFailure for a bad entry. `apply` gets the others, and resolves to one result for each. */
+export async function applyEach<One extends Entry, Prepared>(
+  entries: readonly One[],
+  prepare: (entry: One) => Prepared,
+  apply: (prepared: Prepared[]) => Promise<(object | SqsFailure)[]>,
+) {
+  const valid: Prepared[] = []
+  const refusals = entries.map((entry) => {
+    try {
+      valid.push(prepare(entry))
+      return null
+    } catch (error) {
+      if (error instanceof SqsFailure) return error
+      throw error
+    }
+  })
+  const applied = valid.length === 0 ? [] : await apply(valid)
+  const [Successful, Failed]: [object[], object[]] = [[], []]
+  for (const [index, { Id }] of entries.entries()) {
+    const result = refusals[index] ?? applied.shift()
+    if (!(result instanceof SqsFailure)) Successful.push({ Id, ...result })
+    else Failed.push({ Id, SenderFault: result.isSendersFault, Code: result.queryCode, Message: result.message })
+  }
+  return { Successful, Failed }
+}
+
+/** The result of an operation on one message, which is applied like a batch of one. */
+export function onlyResult([result]: readonly (object | SqsFailure)[]): object {
+  if (result instanceof SqsFailure) throw result
+  return result!
+}

@@ -1,0 +1,153 @@
+// The attributes of a queue, as a table: how each is shown, and which of the queue's settings it changes.
+
+import { deliveryCounts } from '../../queues/counters.ts'
+import { changedAtMsOf, type Queue, topicOf } from '../../queues/definition.ts'
+import type { QueueChange } from '../../queues/manage-queues.ts'
+import { MAX_LOCK_DURATION_MS, MAX_MESSAGE_SIZE, type QueueSettings, settingsOf } from '../../queues/settings.ts'
+import { arnOf, findGroup, isFifo } from './addresses.ts'
+import { quoted, SqsFailure } from './errors.ts'
+import type { SqsCall } from './operation.ts'
+import { MAX_WAIT_SECONDS } from './receive.ts'
+import { parseAllowPolicy, parseRedrivePolicy, showAllowPolicy, showRedrivePolicy } from './redrive-policies.ts'
+import { MAX_DELAY_SECONDS } from './send.ts'
+
+const DAY_SECONDS = 24 * 60 * 60
+
+/** AWS's defaults. */
+export const NEW_QUEUE: QueueChange = {
+  lockDurationMs: 30_000,
+  waitMs: 0,
+  maxMessageSize: MAX_MESSAGE_SIZE,
+  retentionMs: 4 * DAY_SECONDS * 1000,
+}
+
+interface Row {
+  /** undefined: the queue does not have the attribute. */
+  show(queue: Queue, call: SqsCall): string | number | boolean | undefined
+  /** Absent if the attribute cannot be set. null: the text is invalid. */
+  parse?(text: string, call: SqsCall, name: string): QueueChange | null
+  readonly isFifoOnly?: true
+}
+
+type NumericSetting = {
+  [Name in keyof QueueSettings]: QueueSettings[Name] extends number ? Name : never
+}[keyof QueueSettings]
+
+/** `unit` is what the attribute's 1 is in the setting. */
+const integer = (setting: NumericSetting, minimum: number, maximum: number, unit = 1000): Row => ({
+  show: (queue) => Math.floor(settingsOf(queue)[setting] / unit),
+  parse: (text) =>
+    /^\d{1,10}$/.test(text) && +text >= minimum && +text <= maximum ? { [setting]: +text * unit } : null,
+})
+
+/** An attribute that only this API reads. The first choice is the default. */
+const choice = (name: string, ...choices: string[]): Row => ({
+  show: (queue) => settingsOf(queue).attributes[name] ?? choices[0],
+  parse: (text) => (choices.includes(text) ? { attributes: { [name]: text } } : null),
+  isFifoOnly: true,
+})
+
+/** Only the value that asks for nothing is accepted, so that nobody relies on a protection that is not there. */
+const unsupported = (harmless: RegExp, advice: string): Row => ({
+  show: () => undefined,
+  parse(text, _call, name) {
+    if (harmless.test(text)) return {}
+    throw new SqsFailure('UnsupportedOperation', `The attribute ${name} is not supported. ${advice}`)
+  },
+})
+
+const isBoolean = (text: string): boolean => /^(true|false)$/i.test(text)
+const isTrue = (text: string): boolean => text.toLowerCase() === 'true'
+const ENCRYPTION = 'The operator encrypts queues with milena.encryption.enable.'
+
+const ATTRIBUTES: ReadonlyMap<string, Row> = new Map(
+  Object.entries<Row>({
+    QueueArn: { show: (queue, call) => arnOf(call, queue) },
+    CreatedTimestamp: { show: ({ createdAtMs }) => Math.floor(createdAtMs / 1000) },
+    LastModifiedTimestamp: { show: (queue) => Math.floor(changedAtMsOf(queue) / 1000) },
+    VisibilityTimeout: integer('lockDurationMs', 0, MAX_LOCK_DURATION_MS / 1000),
+    MaximumMessageSize: integer('maxMessageSize', 1024, MAX_MESSAGE_SIZE, 1),
+    MessageRetentionPeriod: integer('retentionMs', 60, 14 * DAY_SECONDS),
+    DelaySeconds: integer('delayMs', 0, MAX_DELAY_SECONDS),
+    ReceiveMessageWaitTimeSeconds: integer('waitMs', 0, MAX_WAIT_SECONDS),
+    RedrivePolicy: { show: showRedrivePolicy, parse: parseRedrivePolicy },
+    RedriveAllowPolicy: { show: showAllowPolicy, parse: parseAllowPolicy },
+    FifoQueue: { show: (queue) => isFifo(queue) || undefined, parse: (text) => (isBoolean(text) ? {} : null) },
+    ContentBasedDeduplication: {
+      show: (queue) => settingsOf(queue).deduplicatesByContent,
+      parse: (text) => (isBoolean(text) ? { deduplicatesByContent: isTrue(text) } : null),
+      isFifoOnly: true,
+    },
+    DeduplicationScope: choice('DeduplicationScope', 'queue', 'messageGroup'),
+    FifoThroughputLimit: choice('FifoThroughputLimit', 'perQueue', 'perMessageGroupId'),
+    Policy: unsupported(/^$/, "Share the queue with its policies in Milena's REST API."),
+    KmsMasterKeyId: unsupported(/^$/, ENCRYPTION),
+    KmsDataKeyReusePeriodSeconds: unsupported(/^\d*$/, ENCRYPTION),
+    SqsManagedSseEnabled: { ...unsupported(/^false$/i, ENCRYPTION), show: () => false },
+  }),
+)
+
+const COUNTERS = ['', 'NotVisible', 'Delayed'].map((suffix) => `ApproximateNumberOfMessages${suffix}`)
+
+const unknownAttribute = (name: string) => new SqsFailure('InvalidAttributeName', `Unknown Attribute ${quoted(name)}.`)
+
+/** Names with their values. */
+export async function readAttributes(call: SqsCall, queue: Queue, names: readonly string[]): Promise<string[][]> {
+  const unknown = names.find((name) => name !== 'All' && !ATTRIBUTES.has(name) && !COUNTERS.includes(name))
+  if (unknown !== undefined) throw unknownAttribute(unknown)
+  const isAsked = (name: string) => names.includes('All') || names.includes(name)
+  const shown = [...ATTRIBUTES].flatMap(([name, { show, isFifoOnly }]) => {
+    const value = isAsked(name) && (!isFifoOnly || isFifo(queue)) ? show(queue, call) : undefined
+    return value === undefined ? [] : [[name, String(value)]]
+  })
+  const group = findGroup(queue)
+  if (group === undefined || !COUNTERS.some(isAsked)) return shown
+  const { context, caller } = call
+  const [{ available, locked, waiting }, delayed] = await Promise.all([
+    deliveryCounts(
+      context,
+      await context.access.readyGroup(caller, 'GetGroups', { queueId: queue.id, groupId: group.id }),
+    ),
+    context.services.delay.countWaiting(topicOf(queue)),
+  ])
+  const counts = [available, locked + waiting, delayed.count]
+  return [...shown, ...COUNTERS.flatMap((name, index) => (isAsked(name) ? [[name, String(counts[index])]] : []))]
+}
+
+/** `queue` is null for a new one. */
+export function changeOf(
+  call: SqsCall,
+  given: Readonly<Record<string, string>>,
+  isFifoQueue: boolean,
+  queue: Queue | null,
+): QueueChange {
+  let change: QueueChange = {}
+  let attributes = queue === null ? {} : settingsOf(queue).attributes
+  for (const [name, text] of Object.entries(given)) {
+    const { parse, isFifoOnly } = ATTRIBUTES.get(name) ?? {}
+    if (parse === undefined) throw unknownAttribute(name)
+    if (isFifoOnly && !isFifoQueue) {
+      throw new SqsFailure('InvalidAttributeName', `You can specify the ${name} only when FifoQueue is set to true.`)
+    }
+    if (name === 'FifoQueue' && queue !== null && isTrue(text) !== isFifoQueue) {
+      const message = 'Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.'
+      throw isFifoQueue ? new SqsFailure('InvalidAttributeValue', message) : unknownAttribute(name)
+    }
+    const parsed = parse(text, call, name)
+    if (parsed === null) throw new SqsFailure('InvalidAttributeValue', `Invalid value for the parameter ${name}.`)
+    attributes = { ...attributes, ...parsed.attributes }
+    change = { ...change, ...parsed, ...(parsed.attributes && { attributes }) }
+  }
+  return change
+}
+
+/** Compares what the texts mean, so that neither the spaces in a policy nor the region in an ARN matter. */
+export function checkSameAttributes(call: SqsCall, queue: Queue, given: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(given)) {
+    const { show, parse } = ATTRIBUTES.get(name)!
+    const meaningOf = (one: string) => (name === 'FifoQueue' ? isTrue(one) : JSON.stringify(parse!(one, call, name)))
+    if (meaningOf(text) === meaningOf(String(show(queue, call) ?? ''))) continue
+    const message = `A queue already exists with the same name and a different value for attribute ${name}`
+    throw new SqsFailure('QueueNameExists', message)
+  }
+}

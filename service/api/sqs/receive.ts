@@ -1,0 +1,139 @@
+// ReceiveMessage.
+
+import { hash } from 'node:crypto'
+import { KEY_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { encodedJson, type RawJson } from '../../http/json-response.ts'
+import { jsonString } from '../../http/record-text.ts'
+import { labelRuleOf, type Queue } from '../../queues/definition.ts'
+import { acknowledgeEach, type Received, receive } from '../../queues/delivery.ts'
+import { DEDUPLICATION_ID_HEADER, headerText } from '../../queues/message-format.ts'
+import { MAX_LOCK_DURATION_MS, settingsOf } from '../../queues/settings.ts'
+import { sourceOf } from '../../queues/transfer/source.ts'
+import { arnOf, groupOf, isFifo, queueOfUrl } from './addresses.ts'
+import { MAX_BATCH_LENGTH } from './batches.ts'
+import { checkRange, invalidValue } from './errors.ts'
+import { type Attribute, digestOf, isBinary } from './message-attributes.ts'
+import { type Message, messageOf, sequenceNumberOf } from './message-format.ts'
+import { type Input, Integer, type Operation, operation, type SqsCall, Text, Texts } from './operation.ts'
+import { ReceiveAttempts } from './receive-attempts.ts'
+import { checkToken } from './send.ts'
+
+export const MAX_WAIT_SECONDS = 20
+/** Of the names and patterns that choose attributes. Each is compared with each attribute. */
+const MAX_ASKED_NAMES = 100
+const EVERY_MESSAGE = labelRuleOf([], 'or')
+
+const input = {
+  QueueUrl: Text,
+  AttributeNames: Texts,
+  MessageSystemAttributeNames: Texts,
+  MessageAttributeNames: Texts,
+  MaxNumberOfMessages: Integer,
+  VisibilityTimeout: Integer,
+  WaitTimeSeconds: Integer,
+  ReceiveRequestAttemptId: Text,
+}
+type Asked = Input<typeof input>
+
+export function receiveOperation(): Operation {
+  const attempts = new ReceiveAttempts()
+  return operation({
+    role: 'user',
+    input,
+    pool: 'polls',
+    handle: (call, asked) => receiveMessages(call, asked, attempts),
+  })
+}
+
+async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAttempts) {
+  const { context, caller, request } = call
+  const queue = await queueOfUrl(call, 'ConsumeMessages', asked.QueueUrl)
+  const poll = { ...pollOf(queue, asked), signal: request.signal }
+  const group = groupOf(queue)
+  const ids = { queueId: queue.id, groupId: group.id }
+  const { clock } = context.services.host
+  const attemptId = isFifo(queue) ? asked.ReceiveRequestAttemptId : undefined
+  const attemptKey = attemptId === undefined ? null : `${caller.user.id} ${group.id} ${attemptId}`
+  const earlier = attemptKey === null ? undefined : attempts.get(attemptKey, clock.monotonic())
+  if (earlier !== undefined) {
+    const { lockDurationMs } = poll
+    const renewals = earlier.handles.map((handle) => ({ handle, status: 'renew' as const, lockDurationMs }))
+    const outcomes = await acknowledgeEach(context, caller, ids, renewals)
+    if (outcomes.every((outcome) => outcome === 'done')) return { Messages: earlier.messages }
+  }
+  const received = await receive(context, caller, ids, poll, { labelRule: group.labelRule ?? EVERY_MESSAGE })
+  if (received.length === 0) return {}
+  const messages: RawJson = encodedJson(received.map((one) => present(call, queue, asked, one)))
+  if (attemptKey !== null) {
+    attempts.set(attemptKey, { handles: received.map(({ handle }) => handle), messages }, clock.monotonic())
+  }
+  return { Messages: messages }
+}
+
+function pollOf(queue: Queue, asked: Asked) {
+  const { MaxNumberOfMessages: maxRecords = 1, WaitTimeSeconds: wait, VisibilityTimeout: timeout } = asked
+  if (maxRecords < 1 || maxRecords > MAX_BATCH_LENGTH) {
+    throw invalidValue('MaxNumberOfMessages', maxRecords, `Must be between 1 and ${MAX_BATCH_LENGTH}, if provided.`)
+  }
+  checkRange('WaitTimeSeconds', wait, 0, MAX_WAIT_SECONDS)
+  checkRange('VisibilityTimeout', timeout, 0, MAX_LOCK_DURATION_MS / 1000)
+  checkToken('ReceiveRequestAttemptId', asked.ReceiveRequestAttemptId)
+  checkRange('MessageAttributeNames.length', asked.MessageAttributeNames?.length, 0, MAX_ASKED_NAMES)
+  const { waitMs, lockDurationMs } = settingsOf(queue)
+  return {
+    maxRecords,
+    waitMs: wait === undefined ? Math.min(waitMs, MAX_WAIT_SECONDS * 1000) : wait * 1000,
+    lockDurationMs: timeout === undefined ? lockDurationMs : timeout * 1000,
+  }
+}
+
+function present(call: SqsCall, queue: Queue, asked: Asked, { record, handle }: Received) {
+  const message = messageOf(queue.id, record)
+  const isAsked = ({ name }: Attribute) => asked.MessageAttributeNames?.some((pattern) => matches(pattern, name))
+  const chosen = [...message.attributes.filter(isAsked), ...message.notices]
+  // A notice replaces an attribute of the same name.
+  const attributes = [...new Map(chosen.map((one) => [one.name, one])).values()]
+  const names = [...(asked.AttributeNames ?? []), ...(asked.MessageSystemAttributeNames ?? [])]
+  const system = Object.entries(names.length === 0 ? {} : systemAttributes(call, queue, record, message)).filter(
+    ([name, value]) => value !== undefined && (names.includes('All') || names.includes(name)),
+  )
+  return {
+    MessageId: message.id,
+    ReceiptHandle: handle,
+    MD5OfBody: hash('md5', message.body),
+    Body: jsonString(message.body, 'utf8'),
+    Attributes: system.length === 0 ? undefined : Object.fromEntries(system),
+    MD5OfMessageAttributes: digestOf(attributes),
+    MessageAttributes: attributes.length === 0 ? undefined : Object.fromEntries(attributes.map(presentAttribute)),
+  }
+}
+
+/** `order.*` stands for the names that begin with `order`. */
+function matches(pattern: string, name: string): boolean {
+  if (pattern === 'All' || pattern === '*' || pattern === name) return true
+  return pattern.endsWith('.*') && name.startsWith(pattern.slice(0, -2))
+}
+
+function presentAttribute({ name, type, value }: Attribute): [string, object] {
+  const shown = isBinary(type)
+    ? { BinaryValue: jsonString(value, 'base64') }
+    : { StringValue: jsonString(value, 'utf8') }
+  return [name, { ...shown, DataType: type }]
+}
+
+function systemAttributes(call: SqsCall, queue: Queue, record: Received['record'], message: Message) {
+  const { store, access, services } = call.context
+  const source = store.get(sourceOf(record)?.queueId ?? '')
+  const isSourceShown = source !== undefined && access.allows(call.caller, 'GetQueue', source)
+  return {
+    SenderId: message.sender,
+    SentTimestamp: String(message.sentAtMs),
+    ApproximateReceiveCount: String(record.deliveryCount),
+    ApproximateFirstReceiveTimestamp: String(Math.floor(record.firstDeliveredAtMs || services.host.clock.now())),
+    MessageGroupId: headerText(record.headers, KEY_HEADER),
+    MessageDeduplicationId: headerText(record.headers, DEDUPLICATION_ID_HEADER),
+    SequenceNumber: isFifo(queue) ? sequenceNumberOf(record.offset) : undefined,
+    AWSTraceHeader: message.trace,
+    DeadLetterQueueSourceArn: isSourceShown ? arnOf(call, source) : undefined,
+  }
+}

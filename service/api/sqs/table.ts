@@ -1,0 +1,55 @@
+// The operations of Amazon SQS's JSON API (docs/reference/sqs.md). This module is loaded by the first such request.
+
+import type { HttpRequest } from '../../../host/http.ts'
+import type { CallCounts } from '../../http/call-counts.ts'
+import { RestDispatcher } from '../../http/dispatcher.ts'
+import type { Match } from '../../http/router.ts'
+import type { Identity } from '../../identity/identity.ts'
+import type { QueueContext } from '../../queues/context.ts'
+import { acknowledgeOperations } from './acknowledge.ts'
+import { signatureV4 } from './authentication.ts'
+import { quoted, SqsFailure, sqsErrors } from './errors.ts'
+import { moveTaskOperations } from './move-tasks.ts'
+import { queueOperations } from './queues.ts'
+import { receiveOperation } from './receive.ts'
+import { errorResponse, isJsonProtocol } from './responses.ts'
+import { sendOperations } from './send.ts'
+import { tagOperations } from './tags.ts'
+
+export function createSqsDispatcher(identity: Identity, counts: CallCounts, context: QueueContext): RestDispatcher {
+  const operations = {
+    ...queueOperations,
+    ...tagOperations,
+    ...sendOperations,
+    ReceiveMessage: receiveOperation(),
+    ...acknowledgeOperations,
+    ...moveTaskOperations,
+  }
+  const byTarget = new Map<string, Match>()
+  for (const [name, operation] of Object.entries(operations)) {
+    const route = operation(context, name)
+    byTarget.set(`AmazonSQS.${name}`, { route, params: {}, api: `SQS ${name}`, isRead: route.access === 'read-only' })
+  }
+  return new RestDispatcher(
+    context,
+    {
+      find: (request) => find(byTarget, request),
+      authentication: signatureV4(identity),
+      errorTables: [sqsErrors],
+      failureResponse: (failure, request) => errorResponse(context.services.host.random, failure, request),
+    },
+    counts,
+  )
+}
+
+/** The path does not matter: some clients send to `/`, and others to the queue's URL. */
+function find(byTarget: ReadonlyMap<string, Match>, request: HttpRequest): Match {
+  if (!isJsonProtocol(request)) {
+    const message = 'Only the JSON protocol of SQS is supported, not the query protocol with XML. Use a newer SDK.'
+    throw new SqsFailure('UnsupportedOperation', message)
+  }
+  const target = request.headers['x-amz-target'] ?? ''
+  const match = request.method === 'POST' ? byTarget.get(target) : undefined
+  if (match !== undefined) return match
+  throw new SqsFailure('InvalidAction', `${request.method} with ${quoted(target)} is not valid for this endpoint.`)
+}
