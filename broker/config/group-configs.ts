@@ -1,10 +1,9 @@
 // Kafka's group configs (KIP-848, KIP-932, KIP-1071), each with the server property that stands in when a group has no
 // value of its own. A row with `doc` acts in Milena.
 
-import { MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
+import { MAX_DELAY_MS, MAX_LABELS } from '../../protocol/records/queue-headers.ts'
 import { boolean, double, int, list, long, offsetReset, splitList, string } from './config-row.ts'
 
-const MAX_LABELS = 3
 const MAX_ANNOTATIONS_LENGTH = 8192
 
 /** A config of topics and of groups. */

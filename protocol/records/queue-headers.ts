@@ -1,7 +1,12 @@
-// The record headers that queues act on. Values are UTF-8 text.
+// The record headers that queues act on, and their limits. Values are UTF-8 text. The console bundles this file, so it
+// uses nothing of Node.js.
 
 /** A label. A record may have several. */
 export const LABEL_HEADER = 'dms.tag'
+/** What the REST API accepts as a label. */
+export const LABEL_PATTERN = /^[\w-]{1,64}$/
+/** For one message, and for the rule of one group. */
+export const MAX_LABELS = 3
 /** The key by which a FIFO group orders the record. A record's own key orders nothing. */
 export const KEY_HEADER = 'dms.key'
 /** The message's id, if it has one. */
@@ -16,7 +21,9 @@ export const CAUSE_HEADER = 'dms.cause'
 export const SENT_AT_HEADER = 'dms.sent.at'
 
 /** For `editHeaders`: those that describe one passage through the dead letters, and so are not copied to the next. */
-export const DEAD_LETTER_HEADERS = [ONLY_GROUP_HEADER, CAUSE_HEADER, '__dlq.errors.'].map((name) => Buffer.from(name))
+export const DEAD_LETTER_HEADERS = [ONLY_GROUP_HEADER, CAUSE_HEADER, '__dlq.errors.'].map((name) =>
+  new TextEncoder().encode(name),
+)
 
 /** For a record in an inlet: milliseconds from its append until it is released, in decimal. */
 export const DELAY_HEADER = 'dms.delay.ms'

@@ -17,8 +17,6 @@ export interface ScanRequest {
 
 export type ScanProgress = Omit<ScanResponse, 'messages'>
 
-export const LABEL_HEADER = 'dms.tag'
-
 /** Also the value of the URL's parameter `message`, which opens the message. */
 export const messageId = ({ partition, offset }: Pick<Message, 'partition' | 'offset'>): string =>
   `${partition}:${offset}`

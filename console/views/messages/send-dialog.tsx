@@ -1,11 +1,11 @@
 // The form that sends one message, new or from a copy of another.
 
 import { useState } from 'preact/hooks'
+import { LABEL_HEADER, LABEL_PATTERN, MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
 import type { Message, Payload } from '../../../service/api/milena/messages/schemas.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { type Pair, PairsField, SelectField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
-import { LABEL_HEADER } from './message.ts'
 import { base64Of, isJson } from './payload.ts'
 import { partitionOptions } from './search-form.tsx'
 
@@ -45,7 +45,6 @@ const FORMATS = [
   { value: 'hex', label: 'Hex' },
   { value: 'null', label: 'Null' },
 ] as const
-const MAX_DELAY_SECONDS = 7 * 24 * 3600
 
 const draftOf = (payload: Payload | null): Draft => ({ format: payload?.encoding ?? 'null', text: payload?.data ?? '' })
 
@@ -62,7 +61,7 @@ function contentOf(noun: string, { format, text }: Draft): Content {
 
 /** A label that the field of labels could not hold stays among the headers. */
 const isPlainLabel = ({ name, value }: Message['headers'][number]): boolean =>
-  name === LABEL_HEADER && value?.encoding === 'utf8' && /^[\w-]{1,64}$/.test(value.data)
+  name === LABEL_HEADER && value?.encoding === 'utf8' && LABEL_PATTERN.test(value.data)
 
 export function SendDialog({ target, partitionCount, noDelayReason, original, onSend, onClose }: SendDialogProps) {
   const oldHeaders = original?.headers.filter((header) => !isPlainLabel(header)) ?? []
@@ -134,7 +133,7 @@ export function SendDialog({ target, partitionCount, noDelayReason, original, on
           label="Delay in seconds"
           type="number"
           min={0}
-          max={MAX_DELAY_SECONDS}
+          max={MAX_DELAY_MS / 1000}
           step="any"
           disabled={noDelayReason !== null}
           hint={noDelayReason ?? 'At most 7 days'}

@@ -7,7 +7,13 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
 import type { OutgoingRecord } from '../../../../client/records/record.ts'
 import { RETRY_FOR_MS } from '../../../../client/retries.ts'
-import { DELAY_HEADER, LABEL_HEADER, MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
+import {
+  DELAY_HEADER,
+  LABEL_HEADER,
+  LABEL_PATTERN,
+  MAX_DELAY_MS,
+  MAX_LABELS,
+} from '../../../../protocol/records/queue-headers.ts'
 import { invalid } from '../../../errors.ts'
 import { textHeader } from '../../../queues/message-format.ts'
 import { isDelayEnabled } from '../topics/describe.ts'
@@ -16,7 +22,6 @@ import { recordCheckOf } from './record-check.ts'
 import { PartitionIndex } from './schemas.ts'
 
 const MAX_HEADERS = 1000
-const MAX_LABELS = 3
 
 /** One schema with several types, because the error of a union would name only its first alternative. */
 const Content = Type.Unsafe<string | null | { encoding: 'utf8' | 'base64'; data: string }>({
@@ -61,7 +66,7 @@ export async function send(
 }
 
 function recordOf({ key = null, value, headers = [], labels = [], partition }: Static<typeof SendRequest>) {
-  if (labels.length > MAX_LABELS || labels.some((label) => !/^[\w-]{1,64}$/.test(label))) {
+  if (labels.length > MAX_LABELS || labels.some((label) => !LABEL_PATTERN.test(label))) {
     throw invalid(`A message has up to ${MAX_LABELS} labels, each of 1 to 64 letters, digits, _ and -.`)
   }
   const own = headers.map((header, index) => {
