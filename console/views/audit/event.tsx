@@ -1,5 +1,6 @@
 // The details of one audit event, and the way from a denial to its cause.
 
+import type { Fields } from '../../../service/api/milena/audit/schemas.ts'
 import { formatCount } from '../../core/format.ts'
 import { queryString } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
@@ -7,7 +8,7 @@ import { currentSession } from '../../core/session.ts'
 import { Badge, CodeBlock, Facts, type Tone } from '../../ui/display.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { AclSentence } from '../security/acl.tsx'
-import type { AuditEvent, Fields } from './search.ts'
+import type { AuditEvent } from './search.ts'
 
 export const OUTCOMES: Readonly<Record<AuditEvent['outcome'], readonly [string, Tone]>> = {
   success: ['Succeeded', 'success'],

@@ -1,44 +1,14 @@
 // Searches the audit trail as a series of bounded requests, which can be stopped and continued.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Event, Events } from '../../../service/api/milena/audit/schemas.ts'
 import { api } from '../../core/api.ts'
 import type { Query } from '../../core/http.ts'
 import type { Acl } from '../security/acl.tsx'
 
-export type Fields = Readonly<Record<string, string | number | boolean | null>>
+export type AuditEvent = Omit<Event, 'acl'> & { readonly acl: Acl | null }
 
-export interface AuditEvent {
-  readonly offset: string
-  readonly time: string
-  readonly node: number
-  readonly kind: string
-  readonly operation: string
-  readonly outcome: 'success' | 'partial' | 'failure' | 'unknown' | 'denied'
-  readonly principal: string | null
-  readonly user: string | null
-  readonly project_id: string | null
-  readonly project_name: string | null
-  readonly client_host: string | null
-  readonly listener: string | null
-  readonly client_id: string | null
-  readonly forwarded: boolean
-  readonly summary: string
-  readonly resources: readonly Fields[]
-  readonly resource_count: number
-  readonly errors: readonly Fields[]
-  readonly status: number | null
-  readonly reason: string | null
-  readonly acl: Acl | null
-  readonly count: number
-}
-
-export interface Found {
-  readonly events: readonly AuditEvent[]
-  /** null: nothing older is left. */
-  readonly cursor: string | null
-  readonly remaining_records: string
-  readonly audit_enabled: boolean
-}
+export type Found = Omit<Events, 'events'> & { readonly events: readonly AuditEvent[] }
 
 const MAX_LIMIT = 1000
 

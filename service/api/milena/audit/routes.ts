@@ -1,20 +1,18 @@
 // The audit trail of the whole cluster, for administrators.
 
 import { Type } from 'typebox'
-import { type AuditEvent, OUTCOMES, summaryOf } from '../../../../client/audit/events.ts'
+import { type AuditEvent, summaryOf } from '../../../../client/audit/events.ts'
 import { matchesFilter } from '../../../../client/audit/filter.ts'
 import { AUDIT_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { type AdminContext, authorize } from '../context.ts'
-import { Decimal, nullable } from '../values.ts'
-import { MAX_SHOWN_RESOURCES, scan } from './scan.ts'
+import { Decimal } from '../values.ts'
+import { scan } from './scan.ts'
+import { Events, MAX_SHOWN_RESOURCES, Outcome } from './schemas.ts'
 
 const MAX_RECORDS = 20_000
 
-const Text = nullable(Type.String())
-const Fields = Type.Object({}, { additionalProperties: true })
-const Outcome = Type.Enum(OUTCOMES)
 const filterText = (description: string) => Type.Optional(Type.String({ maxLength: 1000, description }))
 const filterTime = Type.Optional(
   Type.Integer({ minimum: 0, maximum: 2 ** 53, description: 'Epoch milliseconds, inclusive' }),
@@ -30,38 +28,6 @@ const Query = Type.Object({
   project_id: filterText("Only calls under this project's paths"),
   cursor: Type.Optional(Decimal),
   limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1000, default: 50 })),
-})
-
-const Event = Type.Object({
-  offset: Decimal,
-  time: Type.String(),
-  node: Type.Integer(),
-  kind: Type.String(),
-  operation: Type.String(),
-  outcome: Outcome,
-  principal: Text,
-  user: Text,
-  project_id: Text,
-  project_name: Text,
-  client_host: Text,
-  listener: Text,
-  client_id: Text,
-  forwarded: Type.Boolean(),
-  summary: Type.String(),
-  resources: Type.Array(Fields, { maxItems: MAX_SHOWN_RESOURCES }),
-  resource_count: Type.Integer(),
-  errors: Type.Array(Fields),
-  status: nullable(Type.Integer()),
-  reason: Text,
-  acl: nullable(Fields),
-  count: Type.Integer(),
-})
-
-const Events = Type.Object({
-  events: Type.Array(Event),
-  cursor: nullable(Decimal),
-  remaining_records: Decimal,
-  audit_enabled: Type.Boolean({ description: 'On the node that responds' }),
 })
 
 export const auditRoutes = (context: AdminContext): Route[] => [

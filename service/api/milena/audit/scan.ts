@@ -4,9 +4,6 @@ import type { Requester } from '../../../../broker/api/service-port.ts'
 import { isTrailMissing, type Scan, type ScanOptions, scanAudit } from '../../../../client/audit/trail.ts'
 import type { AdminContext } from '../context.ts'
 
-/** Of one event in a response. An operation can name 4 MiB of them. */
-export const MAX_SHOWN_RESOURCES = 100
-
 const EMPTY: Scan = { events: [], next: null, remaining: 0n, endOffset: 0n }
 
 /** The trail is empty until a node has written its first record. */

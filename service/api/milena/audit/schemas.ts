@@ -1,0 +1,47 @@
+// What a search of the audit log returns.
+
+import { type Static, Type } from 'typebox'
+import { OUTCOMES } from '../../../../client/audit/events.ts'
+import { Decimal, nullable } from '../values.ts'
+
+/** Of one event in a response. An operation can name 4 MiB of them. */
+export const MAX_SHOWN_RESOURCES = 100
+
+const Text = nullable(Type.String())
+export type Fields = Readonly<Record<string, string | number | boolean | null>>
+const Fields = Type.Unsafe<Fields>(Type.Object({}, { additionalProperties: true }))
+export const Outcome = Type.Enum(OUTCOMES)
+
+const Event = Type.Object({
+  offset: Decimal,
+  time: Type.String(),
+  node: Type.Integer(),
+  kind: Type.String(),
+  operation: Type.String(),
+  outcome: Outcome,
+  principal: Text,
+  user: Text,
+  project_id: Text,
+  project_name: Text,
+  client_host: Text,
+  listener: Text,
+  client_id: Text,
+  forwarded: Type.Boolean(),
+  summary: Type.String(),
+  resources: Type.Array(Fields, { maxItems: MAX_SHOWN_RESOURCES }),
+  resource_count: Type.Integer(),
+  errors: Type.Array(Fields),
+  status: nullable(Type.Integer()),
+  reason: Text,
+  acl: nullable(Fields),
+  count: Type.Integer(),
+})
+export type Event = Static<typeof Event>
+
+export const Events = Type.Object({
+  events: Type.Array(Event),
+  cursor: nullable(Decimal),
+  remaining_records: Decimal,
+  audit_enabled: Type.Boolean({ description: 'On the node that responds' }),
+})
+export type Events = Static<typeof Events>
