@@ -26,7 +26,7 @@ import {
   TopicName,
 } from './common.ts'
 import { declaredGroupIds, declareGroup, findAnyGroup, forgetGroup, requireGroup } from './declared-groups.ts'
-import type { Turns } from './turns.ts'
+import type { Turns } from './instance-locks.ts'
 
 const GROUP = `${INSTANCE}/groups/{group}`
 const MAX_DECLARED_GROUPS = 1000

@@ -14,7 +14,7 @@ import { INSTANCE_ERROR } from '../errors.ts'
 import { allPaths, INSTANCE, InstanceParams } from '../schemas.ts'
 import { ANNOTATIONS, annotationsConfig, annotationsOf } from './annotations.ts'
 import { audited, checkDistinct, requireTopic, requireTopics, TopicName, TopicParams } from './common.ts'
-import type { Turns } from './turns.ts'
+import type { Turns } from './instance-locks.ts'
 import { AnyUserName, openSecured, principalOf, userNames } from './users.ts'
 
 /** Read and Write each imply Describe, and Write on any topic entitles to an idempotent producer's id. */

@@ -20,7 +20,7 @@ import { INSTANCE_ERROR, notSupported } from '../errors.ts'
 import { auditedInstance, INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import { integer, invalidParameter, notFound, Paging } from './common.ts'
 import { recordFinishedTask } from './finished-task.ts'
-import type { Turns } from './turns.ts'
+import type { Turns } from './instance-locks.ts'
 
 const CLIENT_QUOTA = v2Paths(`${INSTANCE}/kafka-user-client-quota`)
 const TOPIC_QUOTA = v2Paths(`${INSTANCE}/kafka-topic-quota`)

@@ -34,8 +34,8 @@ import {
   requireTopics,
   TopicName,
 } from './common.ts'
+import type { Turns } from './instance-locks.ts'
 import { configsOf, replicationOf, TopicSettings, TopicView, topicView, VIEW_CONFIGS } from './topic-settings.ts'
-import type { Turns } from './turns.ts'
 
 const TOPICS = `${INSTANCE}/topics`
 const V1_PATHS = [`/v1.0/{project_id}${TOPICS}`]

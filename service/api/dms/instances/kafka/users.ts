@@ -17,7 +17,7 @@ import { needsSasl } from '../../../../instances/errors.ts'
 import { INSTANCE_ERROR } from '../errors.ts'
 import { checkPassword, INSTANCE, InstanceId, InstanceParams, Password, v2Paths } from '../schemas.ts'
 import { audited, invalidParameter, notFound, ShortDescription } from './common.ts'
-import type { Turns } from './turns.ts'
+import type { Turns } from './instance-locks.ts'
 
 const USERS = `${INSTANCE}/users`
 /** Besides the initial user. */
