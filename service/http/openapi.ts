@@ -38,7 +38,7 @@ const errorResponse = (description: string) => ({
   description,
   content: asJson({ $ref: '#/components/schemas/Error' }),
 })
-const passingError = (description: string) => ({
+const retriableError = (description: string) => ({
   ...errorResponse(description),
   headers: { 'Retry-After': { description: 'Seconds', schema: { type: 'integer' } } },
 })
@@ -65,8 +65,8 @@ const COMPONENTS = {
   responses: {
     Unauthorized: errorResponse('The credentials are missing, wrong or expired'),
     Forbidden: errorResponse('A role, a policy or an ACL does not allow the call'),
-    TooManyRequests: passingError('The caller has reached a limit; try again later'),
-    Unavailable: passingError('The node cannot serve the call at present; try again later'),
+    TooManyRequests: retriableError('The caller has reached a limit; try again later'),
+    Unavailable: retriableError('The node cannot serve the call at present; try again later'),
     Error: errorResponse('Another error'),
   },
 }

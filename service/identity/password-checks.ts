@@ -134,7 +134,7 @@ export class PasswordChecks {
     const release = isFirst ? this.#checks.charge(holder, 1) : this.#checks.take(holder)
     if (holder.isAdmin) this.#reserveUsers.add(source)
     try {
-      return await passwords.inTurn(verify, () => (isFirst ? -1 : this.#checks.heldBy(holder)))
+      return await passwords.withPermit(verify, () => (isFirst ? -1 : this.#checks.heldBy(holder)))
     } finally {
       release()
       if (holder.isAdmin) this.#reserveUsers.delete(source)

@@ -27,11 +27,11 @@ export class Passwords {
 
   async hash(password: string): Promise<string> {
     const salt = this.#host.random.fill(new Uint8Array(SALT_SIZE))
-    const key = await this.inTurn(() => this.#derive(password, salt, this.#cost))
+    const key = await this.withPermit(() => this.#derive(password, salt, this.#cost))
     return `scrypt:${this.#cost}:${toBase64(salt)}:${toBase64(key)}`
   }
 
-  /** To be called within `inTurn`. Without a hash it takes as long, so that the time does not reveal who exists. */
+  /** To be called within `withPermit`. Without a hash it takes as long, so that the time does not reveal who exists. */
   async matches(password: string, hash: string | null): Promise<boolean> {
     const [, cost = this.#cost, salt = '', expected = ''] = hash?.split(':') ?? []
     const key = await this.#derive(password, Buffer.from(salt, 'base64'), Number(cost))
@@ -39,7 +39,7 @@ export class Passwords {
   }
 
   /** Runs `work` when fewer than MAX_CONCURRENT others run. The oldest of the lowest rank is next. */
-  inTurn<Result>(work: () => Promise<Result>, rank?: () => number): Promise<Result> {
+  withPermit<Result>(work: () => Promise<Result>, rank?: () => number): Promise<Result> {
     return this.#hashes.run(work, rank)
   }
 

@@ -124,7 +124,7 @@ export class Setup {
     if (disk.exists(this.#pendingPath)) {
       const password = this.#passwordIn(this.#pendingPath) ?? ''
       const hash = this.#userStore.userNamed(ADMIN)?.value.passwordHash ?? null
-      const isInUse = await this.#passwords.inTurn(() => this.#passwords.matches(password, hash))
+      const isInUse = await this.#passwords.withPermit(() => this.#passwords.matches(password, hash))
       if (isInUse) disk.rename(this.#pendingPath, this.#path)
       else disk.remove(this.#pendingPath)
       disk.syncDirectory(this.#logDir)

@@ -1,11 +1,11 @@
-// The parts by which the REST service is shared: the rule of a pool, the turns on the thread, and an instance's turns.
+// The parts by which the REST service is shared: the rule of a pool, the turns on the thread, and an instance's locks.
 
 import t from 'tap'
 import { BrokerConfig } from '../../broker/config/broker-config.ts'
 import type { Host } from '../../host/host.ts'
 import { nextTurn, realTimers } from '../../host/real/time.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { Turns } from '../../service/api/dms/instances/kafka/instance-locks.ts'
+import { InstanceLocks } from '../../service/api/dms/instances/kafka/instance-locks.ts'
 import type { Caller } from '../../service/caller.ts'
 import { Passwords } from '../../service/identity/passwords.ts'
 import { type Holder, Pool, ShareExceeded } from '../../service/shares/pool.ts'
@@ -83,7 +83,7 @@ t.test('a password check of the lowest rank is next', async (t) => {
   const passwords = new Passwords(host, 1)
   const order: number[] = []
   const check = (rank: number) =>
-    passwords.inTurn(
+    passwords.withPermit(
       async () => order.push(rank),
       () => rank,
     )
@@ -92,7 +92,7 @@ t.test('a password check of the lowest rank is next', async (t) => {
 })
 
 t.test('the changes of an instance are shared by its users, and each is confirmed when its turn comes', async (t) => {
-  const turns = new Turns(new Shares({ host, config: new BrokerConfig({}) }))
+  const locks = new InstanceLocks(new Shares({ host, config: new BrokerConfig({}) }))
   const callerOf = (id: string) => ({ user: { id }, project: { id: 'shop' }, domainRole: null }) as Caller
   const { promise: first, resolve } = Promise.withResolvers<void>()
   let isRevoked = false
@@ -100,8 +100,8 @@ t.test('the changes of an instance are shared by its users, and each is confirme
     if (isRevoked) throw new Error('revoked')
     return callerOf('greedy')
   }
-  const many = Promise.allSettled(Array.from({ length: 101 }, () => turns.run('instance', confirm, () => first)))
-  const other = turns.run(
+  const many = Promise.allSettled(Array.from({ length: 101 }, () => locks.run('instance', confirm, () => first)))
+  const other = locks.run(
     'instance',
     () => callerOf('colleague'),
     async () => 'done',

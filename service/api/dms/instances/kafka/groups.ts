@@ -26,7 +26,7 @@ import {
   TopicName,
 } from './common.ts'
 import { declaredGroupIds, declareGroup, findAnyGroup, forgetGroup, requireGroup } from './declared-groups.ts'
-import type { Turns } from './instance-locks.ts'
+import type { InstanceLocks } from './instance-locks.ts'
 
 const GROUP = `${INSTANCE}/groups/{group}`
 const MAX_DECLARED_GROUPS = 1000
@@ -57,7 +57,7 @@ const Failures = Type.Object({
 
 const auditedGroup = ({ params }: { params: Static<typeof GroupParams> }) => audited(params, 'group', [params.group])
 
-export const groupRoutes = (context: InstanceContext, turns: Turns): Route[] => [
+export const groupRoutes = (context: InstanceContext, locks: InstanceLocks): Route[] => [
   route({
     method: 'POST',
     paths: v2Paths(`${INSTANCE}/group`),
@@ -69,7 +69,7 @@ export const groupRoutes = (context: InstanceContext, turns: Turns): Route[] => 
     audit: { name: 'Kafka_create_group', resources: ({ params, body }) => audited(params, 'group', [body.group_name]) },
     handle: async ({ caller, confirm, params, body: { group_name: id, group_desc: description = '' } }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      await turns.run(instance.id, confirm, async () => {
+      await locks.run(instance.id, confirm, async () => {
         if ((await findAnyGroup(client, id)) !== null) throw invalidParameter(`The group ${id} exists already.`)
         await checkRoomFor(client, id)
         await declareGroup(client, id, { description, createdAtMs: client.host.clock.now() })
@@ -88,7 +88,7 @@ export const groupRoutes = (context: InstanceContext, turns: Turns): Route[] => 
     audit: { name: 'Kafka_update_group', resources: auditedGroup },
     handle: async ({ caller, confirm, params, body: { group_desc: description = '' } }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      await turns.run(instance.id, confirm, async () => {
+      await locks.run(instance.id, confirm, async () => {
         const { id, annotations } = await requireGroup(client, params.group)
         await checkRoomFor(client, id)
         await declareGroup(client, id, { ...annotations, description })

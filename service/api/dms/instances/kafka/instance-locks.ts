@@ -7,7 +7,7 @@ import { holderOf } from '../../../../http/admission.ts'
 import type { Pool } from '../../../../shares/pool.ts'
 import type { Shares } from '../../../../shares/shares.ts'
 
-export class Turns {
+export class InstanceLocks {
   readonly #shares: Shares
   /** By instance id. */
   readonly #queues = new Map<string, { readonly changes: Semaphore; readonly pool: Pool }>()
@@ -16,7 +16,7 @@ export class Turns {
     this.#shares = shares
   }
 
-  /** `confirm` is the call's: the caller may have lost its rights when its turn comes. Rejects with ShareExceeded. */
+  /** `confirm` is the call's: the caller may lose its rights while it waits. Rejects with ShareExceeded. */
   async run<Result>(instanceId: string, confirm: () => Caller, change: () => Promise<Result>): Promise<Result> {
     const queue = this.#queues.get(instanceId) ?? {
       changes: new Semaphore(1),

@@ -14,7 +14,7 @@ import { INSTANCE_ERROR } from '../errors.ts'
 import { allPaths, INSTANCE, InstanceParams } from '../schemas.ts'
 import { ANNOTATIONS, annotationsConfig, annotationsOf } from './annotations.ts'
 import { audited, checkDistinct, requireTopic, requireTopics, TopicName, TopicParams } from './common.ts'
-import type { Turns } from './instance-locks.ts'
+import type { InstanceLocks } from './instance-locks.ts'
 import { AnyUserName, openSecured, principalOf, userNames } from './users.ts'
 
 /** Read and Write each imply Describe, and Write on any topic entitles to an idempotent producer's id. */
@@ -36,7 +36,7 @@ const TopicPolicies = Type.Object({ name: TopicName, policies: Type.Array(Policy
 const pathsOf = (path: string) => [`/v1/{project_id}${INSTANCE}${path}`, ...allPaths(INSTANCE + path)]
 const namesOf = (topics: readonly { readonly name: string }[]): string[] => topics.map(({ name }) => name)
 
-export const policyRoutes = (context: InstanceContext, turns: Turns): Route[] => [
+export const policyRoutes = (context: InstanceContext, locks: InstanceLocks): Route[] => [
   route({
     method: 'POST',
     paths: pathsOf('/topics/accesspolicy'),
@@ -52,7 +52,7 @@ export const policyRoutes = (context: InstanceContext, turns: Turns): Route[] =>
     handle: async ({ caller, confirm, params, body: { topics } }) => {
       const { instance, client, accessUser } = await openSecured(context, caller, params.instance_id)
       checkDistinct(namesOf(topics), 'topic')
-      await turns.run(instance.id, confirm, async () => {
+      await locks.run(instance.id, confirm, async () => {
         await requireTopics(client, namesOf(topics))
         const users = await userNames(client)
         for (const { policies } of topics) checkPolicies(policies, users, accessUser)

@@ -20,7 +20,7 @@ import { INSTANCE_ERROR, notSupported } from '../errors.ts'
 import { auditedInstance, INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import { integer, invalidParameter, notFound, Paging } from './common.ts'
 import { recordFinishedTask } from './finished-task.ts'
-import type { Turns } from './instance-locks.ts'
+import type { InstanceLocks } from './instance-locks.ts'
 
 const CLIENT_QUOTA = v2Paths(`${INSTANCE}/kafka-user-client-quota`)
 const TOPIC_QUOTA = v2Paths(`${INSTANCE}/kafka-topic-quota`)
@@ -43,7 +43,7 @@ const ClientQuota = Type.Object({
 })
 type ClientQuota = Static<typeof ClientQuota>
 
-export const quotaRoutes = (context: InstanceContext, turns: Turns): Route[] => [
+export const quotaRoutes = (context: InstanceContext, locks: InstanceLocks): Route[] => [
   route({
     method: 'GET',
     paths: CLIENT_QUOTA,
@@ -72,7 +72,7 @@ export const quotaRoutes = (context: InstanceContext, turns: Turns): Route[] => 
         const { instance, client } = await openInstance(context, caller, params.instance_id)
         const entity = entityOf(body)
         if (entity.user !== undefined && instance.accessUser === null) throw needsSasl()
-        await turns.run(instance.id, confirm, () => changeQuota(client, CHANGES[method], entity, body))
+        await locks.run(instance.id, confirm, () => changeQuota(client, CHANGES[method], entity, body))
         const task = { action: CHANGES[method], quota: describeEntity(entity) }
         return jsonResponse(200, {
           job_id: await recordFinishedTask(context, caller, instance.id, 'kafkaUserClientQuota', task),

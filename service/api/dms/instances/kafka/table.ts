@@ -7,7 +7,7 @@ import { clusterRoutes } from './cluster.ts'
 import { configRoutes } from './configs.ts'
 import { groupViewRoutes } from './group-views.ts'
 import { groupRoutes } from './groups.ts'
-import { Turns } from './instance-locks.ts'
+import { InstanceLocks } from './instance-locks.ts'
 import { messageChangeRoutes } from './message-changes.ts'
 import { messageQueryRoutes } from './message-queries.ts'
 import { policyRoutes } from './policies.ts'
@@ -18,18 +18,18 @@ import { topicRoutes } from './topics.ts'
 import { userRoutes } from './users.ts'
 
 export function kafkaRoutes(context: InstanceContext): Route[] {
-  const turns = new Turns(context.shares)
+  const locks = new InstanceLocks(context.shares)
   return [
-    ...topicRoutes(context, turns),
+    ...topicRoutes(context, locks),
     ...topicDetailRoutes(context),
-    ...userRoutes(context, turns),
-    ...policyRoutes(context, turns),
+    ...userRoutes(context, locks),
+    ...policyRoutes(context, locks),
     ...groupViewRoutes(context),
-    ...groupRoutes(context, turns),
+    ...groupRoutes(context, locks),
     ...messageQueryRoutes(context),
     ...messageChangeRoutes(context),
     ...configRoutes(context),
-    ...quotaRoutes(context, turns),
+    ...quotaRoutes(context, locks),
     ...reassignmentRoutes(context),
     ...clusterRoutes(context),
   ]

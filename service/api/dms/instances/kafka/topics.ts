@@ -34,7 +34,7 @@ import {
   requireTopics,
   TopicName,
 } from './common.ts'
-import type { Turns } from './instance-locks.ts'
+import type { InstanceLocks } from './instance-locks.ts'
 import { configsOf, replicationOf, TopicSettings, TopicView, topicView, VIEW_CONFIGS } from './topic-settings.ts'
 
 const TOPICS = `${INSTANCE}/topics`
@@ -78,7 +78,7 @@ const TopicList = Type.Object({
 
 const Deletion = Type.Object({ id: Type.String(), success: Type.Boolean(), error_msg: Type.Optional(Type.String()) })
 
-export const topicRoutes = (context: InstanceContext, turns: Turns): Route[] => [
+export const topicRoutes = (context: InstanceContext, locks: InstanceLocks): Route[] => [
   createRoute(context, V1_PATHS, newTopicSchema(4, 64, 100)),
   createRoute(context, v2Paths(TOPICS), newTopicSchema(3, 200, MAX_PARTITIONS)),
   listRoute(context, V1_PATHS, v1Flag),
@@ -97,7 +97,7 @@ export const topicRoutes = (context: InstanceContext, turns: Turns): Route[] => 
     },
     handle: async ({ caller, confirm, params, body }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      await turns.run(instance.id, confirm, () => changeTopics(client, instance, body.topics))
+      await locks.run(instance.id, confirm, () => changeTopics(client, instance, body.topics))
       return NO_CONTENT
     },
   }),
@@ -112,7 +112,7 @@ export const topicRoutes = (context: InstanceContext, turns: Turns): Route[] => 
     audit: { name: 'Kafka_delete_topics', resources: ({ params, body }) => audited(params, 'topic', body.topics) },
     handle: async ({ caller, confirm, params, body }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      const topics = await turns.run(instance.id, confirm, () =>
+      const topics = await locks.run(instance.id, confirm, () =>
         deleteTopics(client, instance, [...new Set(body.topics)]),
       )
       // gophertelekomcloud's v2 client reads the result for its one topic at the top level.

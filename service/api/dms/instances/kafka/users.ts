@@ -17,7 +17,7 @@ import { needsSasl } from '../../../../instances/errors.ts'
 import { INSTANCE_ERROR } from '../errors.ts'
 import { checkPassword, INSTANCE, InstanceId, InstanceParams, Password, v2Paths } from '../schemas.ts'
 import { audited, invalidParameter, notFound, ShortDescription } from './common.ts'
-import type { Turns } from './instance-locks.ts'
+import type { InstanceLocks } from './instance-locks.ts'
 
 const USERS = `${INSTANCE}/users`
 /** Besides the initial user. */
@@ -52,7 +52,7 @@ export async function userNames(client: KafkaClient): Promise<string[]> {
 
 export const principalOf = (user: string): string => `User:${user}`
 
-export const userRoutes = (context: InstanceContext, turns: Turns): Route[] => [
+export const userRoutes = (context: InstanceContext, locks: InstanceLocks): Route[] => [
   route({
     method: 'GET',
     paths: v2Paths(USERS),
@@ -93,7 +93,7 @@ export const userRoutes = (context: InstanceContext, turns: Turns): Route[] => [
     }) => {
       const { instance, client, accessUser } = await openSecured(context, caller, params.instance_id)
       checkUserPassword(name, password)
-      await turns.run(instance.id, confirm, async () => {
+      await locks.run(instance.id, confirm, async () => {
         const existing = await userNames(client)
         if (name === accessUser || existing.includes(name)) {
           throw badRequest(INSTANCE_ERROR.userName, `The user ${name} exists already.`)
@@ -119,7 +119,7 @@ export const userRoutes = (context: InstanceContext, turns: Turns): Route[] => [
     handle: async ({ caller, confirm, params, body }) => {
       const { instance, client } = await openSecured(context, caller, params.instance_id)
       const change = { name: params.user_name, password: body.new_password, description: body.user_desc }
-      await turns.run(instance.id, confirm, () => changeUser(context, client, instance, change))
+      await locks.run(instance.id, confirm, () => changeUser(context, client, instance, change))
       return NO_CONTENT
     },
   }),
@@ -141,7 +141,7 @@ export const userRoutes = (context: InstanceContext, turns: Turns): Route[] => [
       if (names.includes(accessUser)) {
         throw badRequest(INSTANCE_ERROR.userName, `${accessUser} is the initial user, which cannot be deleted.`)
       }
-      await turns.run(instance.id, confirm, async () => {
+      await locks.run(instance.id, confirm, async () => {
         const existing = await userNames(client)
         const isKnown = (name: string) => existing.includes(name) || instance.users.some((user) => user.name === name)
         const unknown = names.find((name) => !isKnown(name))
