@@ -1,5 +1,6 @@
 // A whole broker on a simulated machine, and a client that speaks to it in requests of any API and version.
 
+import '../exact-arrays.ts'
 import type { Test } from 'tap'
 import { Broker } from '../../broker/assembly/broker.ts'
 import type { Properties } from '../../broker/config/properties.ts'

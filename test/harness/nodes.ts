@@ -1,5 +1,6 @@
 // Brokers on simulated machines, with their parts exposed and their disks open to inspection. Node 1 is the controller.
 
+import '../exact-arrays.ts'
 import type { LocalClient } from '../../broker/api/local-client/local-client.ts'
 import type { Services } from '../../broker/api/services.ts'
 import { assemble, type ShutdownHook } from '../../broker/assembly/assembly.ts'
