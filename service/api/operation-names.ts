@@ -27,6 +27,7 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     getQueue: `GET ${QUEUE}`,
     updateQueue: `PATCH ${QUEUE}`,
     deleteQueue: `DELETE ${QUEUE}`,
+    purgeQueue: `POST ${QUEUE}/purge`,
     getQueuePolicies: `GET ${QUEUE}/policies`,
     replaceQueuePolicies: `PUT ${QUEUE}/policies`,
     changeQueueTags: `POST ${V2}/queue/{queue_id}/tags/action`,
@@ -52,6 +53,10 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     searchDeadLetters: `POST ${GROUP}/deadletters/search`,
     exportDeadLetters: `POST ${GROUP}/deadletters/export`,
     getDeadLetter: `GET ${GROUP}/deadletters/${RECORD}`,
+    listDeadLetterSources: `GET ${QUEUE}/sources`,
+    startMoveTask: `POST ${QUEUE}/move-tasks`,
+    listMoveTasks: `GET ${QUEUE}/move-tasks`,
+    cancelMoveTask: `POST ${QUEUE}/move-tasks/{task_id}/cancel`,
   },
   Browsing: {
     searchMessages: `POST ${QUEUE}/messages/search`,

@@ -2,6 +2,7 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, put } from '../../broker/coordinator/catalog/entries.ts'
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import type { ActiveCaller } from '../caller.ts'
 import { CommonError, projectDeleted } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
@@ -17,6 +18,8 @@ export const MAX_DELETED_QUEUES = 100
 export class QueueStore {
   readonly #services: ServicePort
   readonly #index: QueueIndex
+  /** Concurrent creations in a project conflict, so n of them would take n² attempts if they did not take turns. */
+  readonly #creations = new Semaphore(1)
   /** By queue id, the calls that wait for its status. */
   readonly #waiters = new Map<string, Set<() => void>>()
 
@@ -54,9 +57,13 @@ export class QueueStore {
   }
 
   async create(caller: ActiveCaller, queue: Queue): Promise<void> {
+    await this.#services.catalog.sync()
+    await this.#creations.run(() => this.#create(caller, queue))
+  }
+
+  async #create(caller: ActiveCaller, queue: Queue): Promise<void> {
     const { catalog, config } = this.#services
     const { id, projectId, name } = queue
-    await catalog.sync()
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       caller.confirm()
       const project = catalog.get(PROJECTS, projectId)

@@ -40,13 +40,20 @@ const NewGroup = Type.Object({
   tag_type: Type.Optional(LabelMatch),
 })
 
-const NewGroups = Type.Array(NewGroup, {
+export const NewGroups = Type.Array(NewGroup, {
   minItems: 1,
   maxItems: MAX_QUOTA,
   ...failsWith(DMS_ERROR.invalidField, { maxItems: QUEUE_ERROR.tooManyGroups }),
 })
 
-const NamedGroup = Type.Object({ id: Type.String(), name: Type.String() })
+export const newGroupsOf = (groups: Static<typeof NewGroups>) =>
+  groups.map(({ name, mode, tags = [], tag_type: match = 'or' }) => ({
+    name,
+    isBroadcast: mode === 'broadcast',
+    labelRule: tags.length === 0 ? null : labelRuleOf(tags, match),
+  }))
+
+export const NamedGroup = Type.Object({ id: Type.String(), name: Type.String() })
 
 const ShownGroup = Type.Object({
   ...NamedGroup.properties,
@@ -110,12 +117,7 @@ export const groupRoutes = (context: QueueContext): Route[] => [
       resources: ({ params, body }) => body.groups.map(({ name }) => ({ type: 'group', name, queue: params.queue_id })),
     },
     handle: async ({ caller, params, body }) => {
-      const asked = body.groups.map(({ name, mode, tags = [], tag_type: match = 'or' }) => ({
-        name,
-        isBroadcast: mode === 'broadcast',
-        labelRule: tags.length === 0 ? null : labelRuleOf(tags, match),
-      }))
-      const groups = await createGroups(context, caller, params.queue_id, asked)
+      const groups = await createGroups(context, caller, params.queue_id, newGroupsOf(body.groups))
       return jsonResponse(201, { groups: groups.map(({ id, name }) => ({ id, name })) })
     },
   }),

@@ -11,6 +11,7 @@ import { changedAtMsOf, QUEUE_MODES, type Queue, topicOf } from '../../../queues
 import { changeQueue, createQueue, deleteQueue, listQueues } from '../../../queues/manage-queues.ts'
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
 import { QUEUE_ERROR } from './errors.ts'
+import { NamedGroup, NewGroups, newGroupsOf } from './groups.ts'
 import { auditedQueue, Counter, name, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
 import { changeOf, OwnSettings, Settings, showSettings } from './settings.ts'
 
@@ -23,6 +24,7 @@ const NewQueue = Type.Object({
   name: name(64, QUEUE_ERROR.queueNameLength),
   queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
   ...Settings.properties,
+  groups: Type.Optional(NewGroups),
 })
 
 const Created = Type.Object({ id: Type.String(), name: Type.String(), kafka_topic: Type.String() })
@@ -72,12 +74,14 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     summary: 'Creates a queue',
     access: 'full',
     body: NewQueue,
-    responses: { 201: Created },
+    responses: { 201: Type.Object({ ...Created.properties, groups: Type.Optional(Type.Array(NamedGroup)) }) },
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
     handle: async ({ caller, body }) => {
       const mode = body.queue_mode ?? 'NORMAL'
-      const queue = await createQueue(context, caller, { name: body.name, mode, ...changeOf(mode, body) })
-      return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue) })
+      const asked = { name: body.name, mode, groups: newGroupsOf(body.groups ?? []), ...changeOf(mode, body) }
+      const queue = await createQueue(context, caller, asked)
+      const groups = body.groups && queue.groups.map(({ id, name }) => ({ id, name }))
+      return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue), groups })
     },
   }),
   route({

@@ -6,6 +6,7 @@ import { browseRoutes } from './browse.ts'
 import { consumeRoutes } from './consume.ts'
 import { groupRoutes } from './groups.ts'
 import { inspectionRoutes } from './inspect.ts'
+import { maintenanceRoutes } from './maintenance.ts'
 import { policyRoutes } from './policies.ts'
 import { definitionRoutes } from './queues.ts'
 import { sendRoute } from './send.ts'
@@ -18,6 +19,7 @@ export const queueRoutes = (context: QueueContext): Route[] => [
   ...consumeRoutes(context),
   ...browseRoutes(context),
   ...inspectionRoutes(context),
+  ...maintenanceRoutes(context),
   ...tagRoutes(context),
   ...policyRoutes(context),
 ]
