@@ -5,7 +5,7 @@ import {
   type ShareOutcome,
   shareRecordFormat,
 } from '../../../../broker/coordinator/share/share-machine.ts'
-import { combine } from '../../../../broker/coordinator/share/share-state.ts'
+import { combine, combineInPlace } from '../../../../broker/coordinator/share/share-state.ts'
 import {
   initializeState,
   type StateResponse,
@@ -87,10 +87,10 @@ function machineOf(updatesPerSnapshot: number) {
     outcome.applied?.()
     return response!
   }
-  const reloaded = (from: number) => {
+  const reloaded = (from: number, end = log.length) => {
     const again = make()
     for (const [offset, { key, value }] of log.entries()) {
-      if (offset >= from) again.replay(shareRecordFormat.decode(key, value)!, offset)
+      if (offset >= from && offset < end) again.replay(shareRecordFormat.decode(key, value)!, offset)
     }
     return again
   }
@@ -172,4 +172,56 @@ t.test('one acknowledgement reads a few batches of a state that has thousands', 
   t.ok(reads < 100, `${reads} reads`)
   t.equal(combined.length, 4999)
   t.strictSame(shown(combined.slice(2499, 2502)), ['4998-4998:2x1', '5000-5002:2x1', '5004-5004:2x1'])
+})
+
+const attempt = (revision: number, holderId = 'holder') => {
+  return { revision, holderId, untilMs: 1000 + revision, firstDeliveredAtMs: 1, reason: '' }
+}
+
+t.test('of two attempts the later revision wins, but never over an acknowledgement', async (t) => {
+  const locked = { ...batch(0, 0, 0, 2), attempt: attempt(1) }
+  const givenBack = { ...batch(0, 0, 0, 1), attempt: attempt(2, '') }
+  t.strictSame(combine([locked], [givenBack], 0), [givenBack])
+  t.strictSame(combine([givenBack], [locked], 0), [givenBack])
+  t.same(shown(combine([batch(0, 0, 2, 2)], [locked], 0)), ['0-0:2x2'])
+})
+
+t.test('merging in place gives what a copy gives', async (t) => {
+  const { random } = simulate(seed).node('a').host
+  let [copied, inPlace] = [[], []]
+  for (let step = 0; step < 1500; step++) {
+    const first = step + random.below(600)
+    const added = [batch(first, first + random.below(step % 100 === 0 ? 300 : 3), random.below(2) * 2, random.below(4))]
+    copied = combine(copied, added, step)
+    inPlace = combineInPlace(inPlace, added, step)
+    if (`${shown(inPlace)}` !== `${shown(copied)}`) return t.strictSame(inPlace, copied, `seed ${seed}`)
+  }
+  t.ok(copied.length > 32)
+})
+
+t.test('a large state is written in parts, and a crash between them loses nothing', async (t) => {
+  const { machine, run, log, reloaded, wake } = machineOf(5)
+  const key = { groupId: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 0 }
+  const write = (batches) => {
+    const asked = { stateEpoch: 0, leaderEpoch: 0, startOffset: 0, deliveryCompleteCount: 0, batches }
+    run((reply) => writeState(machine, key, asked, () => true, reply))
+  }
+  run((reply) => initializeState(machine, key, { stateEpoch: 0, startOffset: 0 }, () => true, reply))
+  const batches = Array.from({ length: 4500 }, (_, offset) => ({
+    ...batch(offset, offset, 0, 1),
+    attempt: attempt(1, `${offset}`.padEnd(128, '€')),
+  }))
+  write(batches)
+  for (let count = 0; count < 30; count++) write([])
+  t.equal(machine.firstNeededOffset(), 0, 'a few updates do not rewrite the state')
+  const snapshotOffset = log.length
+  machine.onLoaded()
+  await wake(300_000)
+  t.ok(log.length > snapshotOffset + 2 && log.every(({ value }) => value.length < 600_000))
+  t.equal(machine.firstNeededOffset(), snapshotOffset)
+  const interrupted = reloaded(0, log.length - 1)
+  t.equal(interrupted.firstNeededOffset(), 0)
+  for (const one of [interrupted, reloaded(snapshotOffset)]) {
+    t.ok(JSON.stringify(one.get(key).batches) === JSON.stringify(batches))
+  }
 })

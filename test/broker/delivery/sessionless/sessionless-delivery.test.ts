@@ -2,7 +2,7 @@ import t from 'tap'
 import { OUTCOME } from '../../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
-import { ACCEPT } from '../../../../protocol/share-record-state.ts'
+import { ACCEPT, RELEASE } from '../../../../protocol/share-record-state.ts'
 import { subscriberId } from '../../../../protocol/subscribers.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { Nodes } from '../../../harness/nodes.ts'
@@ -263,4 +263,42 @@ t.test('a replaced leader does not deliver a record that was confirmed through i
   t.strictSame([texts(records), await acknowledge(records)], [['b'], [CONFIRMED]])
   t.ok(cluster.services(2).replicas.partition('q', 0).isLeader)
   t.strictSame((await simulation.complete(cluster.services(2).sessionless.receive(of(), limits))).records, [])
+})
+
+t.test('independent entries have their own outcomes', async (t) => {
+  const { simulation, sessionless, of, receive, send } = await start()
+  await send(['a', 'b', 'c'])
+  const [a, b, c] = await receive()
+  const entries = [
+    { ...b, memberId: 'other', isSuccess: true },
+    { ...a, isSuccess: false },
+    { ...b, isSuccess: true },
+    { ...b, isSuccess: true, renewalMs: 1000 },
+    { ...c, isSuccess: true, renewalMs: 0 },
+  ]
+  const outcomes = await simulation.complete(sessionless.acknowledgeEach(of(), entries))
+  t.strictSame(outcomes, [INVALID, RELEASED, CONFIRMED, INVALID, CONFIRMED])
+  t.strictSame(texts(await receive({ waitMs: 0 })), ['a', 'c'])
+})
+
+t.test("the back-off applies to a share consumer's release", async (t) => {
+  const { cluster, simulation, client, topicId, receive, send } = await start({ 'milena.retry.delay.ms': '3000' })
+  await send(['a'])
+  const member = await joined(cluster, client, 'g', 'm', ['q'])
+  await simulation.complete(member.fetch())
+  await simulation.complete(member.acknowledge(topicId, 0, [batch(0, 0, RELEASE)]))
+  t.strictSame(await receive({ waitMs: 2500 }), [])
+  t.strictSame(texts(await receive({ waitMs: 1000 })), ['a'])
+})
+
+t.test('one partition holds 120,000 locks, and keeps long ones over a restart', async (t) => {
+  const { cluster, simulation, sessionless, of, receive, send } = await start()
+  for (let part = 0; part < 6; part++) await send(Array(20_001).fill('a'))
+  const options = { maxRecords: 30_000, lockDurationMs: 3_600_000, waitMs: 0 }
+  for (let round = 0; round < 8; round++) await receive(options)
+  const counts = { errorCode: ErrorCode.NONE, available: 6, locked: 120_000, waiting: 0 }
+  t.strictSame(await simulation.complete(sessionless.count(of(), 0)), counts)
+  await cluster.start(1, PROPERTIES)
+  await simulation.run(2000)
+  t.strictSame(await simulation.complete(cluster.services(1).sessionless.count(of(), 0)), counts)
 })

@@ -1,0 +1,33 @@
+import t from 'tap'
+import { ChangeLocks, OUTCOME } from '../../../../broker/delivery/sessionless/calls.ts'
+import { Settler } from '../../../../broker/delivery/sessionless/settler.ts'
+import { UNKNOWN_CALL } from '../../../../broker/network/peers/private-calls.ts'
+import { simulate } from '../../../../host/simulated/simulation.ts'
+import { seed } from '../../../host/implementations.ts'
+
+const { CONFIRMED, RELEASED, UNAVAILABLE } = OUTCOME
+
+t.test('a leader of an earlier release gets no renewal and no delay, and independent entries one by one', async (t) => {
+  const simulation = simulate(seed)
+  const requests: number[][] = []
+  const calls = {
+    attempt: async (_id, call) => (call === ChangeLocks ? UNKNOWN_CALL : null),
+    toBroker: async (_id, call, request) => {
+      const { entries } = call.request.decode(call.request.encodeBytes(request, 0), 0)
+      requests.push(entries.map(({ offset }) => offset))
+      return { outcomes: entries.map(({ isSuccess }) => (isSuccess ? CONFIRMED : RELEASED)) }
+    },
+  }
+  const settler = new Settler({ host: simulation.node('a').host, calls, leaderOf: () => 2, isClosed: () => false })
+  const of = { groupId: 'g', topicId: 'A'.repeat(22) }
+  const lock = { partition: 0, memberId: 'm', stateEpoch: 0, leaderEpoch: 0, expiresAtMs: 0 }
+  const entries = [
+    { isSuccess: false, reason: 'down' },
+    { isSuccess: true },
+    { isSuccess: true, renewalMs: 0 },
+    { isSuccess: false, delayMs: 1 },
+  ].map((entry, offset) => ({ ...lock, offset, ...entry }))
+  t.strictSame(await simulation.complete(settler.each(of, entries)), [RELEASED, CONFIRMED, UNAVAILABLE, UNAVAILABLE])
+  t.strictSame(await simulation.complete(settler.inOrder(of, entries.slice(1, 3), false)), [UNAVAILABLE, UNAVAILABLE])
+  t.strictSame(requests, [[0], [1]])
+})

@@ -1,0 +1,153 @@
+import t from 'tap'
+import { deliveryCounts } from '../../../service/queues/counters.ts'
+import { QUEUES } from '../../../service/queues/definition.ts'
+import { bodies, failure, QueueCluster, type Received } from './queue-cluster.ts'
+
+const INVALID_HANDLE = [400, 10542209]
+const CONFIRMED = { success: 1, fail: 0 }
+const attemptsOf = (count: number) => ({ redrive_policy: 'enable', max_consume_count: count })
+const attempts = (received) => received.map(({ message, delivery_count }) => `${message.body}:${delivery_count}`)
+
+function workerOf(cluster: QueueCluster, group: string, node = 1) {
+  const settle = ({ handler }: Received, status: string, fields = {}) =>
+    cluster.call('POST', `${group}/ack`, { message: [{ handler, status, ...fields }] }, { node })
+  const receive = (query = '', waitSeconds = 1) => cluster.receive(group, `time_wait=${waitSeconds}&${query}`, { node })
+  return { settle, receive }
+}
+
+await t.test('one node', async (t) => {
+  const cluster = await QueueCluster.start(1, { 'milena.queues.partitions': '1' })
+  const { simulation } = cluster.nodes
+  const start = async (definition: object, sent: string[]) => {
+    const created = await cluster.createQueue(definition)
+    await cluster.send(created.queue, sent)
+    return { ...created, ...workerOf(cluster, created.group) }
+  }
+
+  await t.test('a renewal uses no attempt, keeps the handle, and by default repeats the lock', async (t) => {
+    const { receive, settle } = await start(attemptsOf(1), ['a'])
+    const [a] = await receive('lock_seconds=4')
+    for (let round = 0; round < 3; round++) {
+      t.strictSame(await receive('', 3), [])
+      t.strictSame((await settle(a, 'renew')).body, CONFIRMED)
+    }
+    t.strictSame((await settle(a, 'success')).body, CONFIRMED)
+    t.strictSame(failure(await settle(a, 'renew')), INVALID_HANDLE)
+  })
+
+  await t.test('a lock can be ended, and its handle is valid until the next receive', async (t) => {
+    const { receive, settle } = await start({}, ['a', 'b'])
+    const [a, b] = await receive('lock_seconds=43200')
+    for (const one of [a, b]) await settle(one, 'renew', { lock_seconds: 0 })
+    t.strictSame((await settle(b, 'success')).body, CONFIRMED)
+    const again = await receive('lock_seconds=0')
+    t.strictSame([attempts(again), again[0].first_delivered_at], [['a:2'], a.first_delivered_at])
+    await simulation.run(1000)
+    t.strictSame(failure(await settle(a, 'success')), INVALID_HANDLE)
+    t.strictSame((await settle(again[0], 'success')).body, CONFIRMED)
+    t.strictSame(await receive(), [])
+  })
+
+  await t.test('bad durations and misplaced fields change nothing', async (t) => {
+    const { group, receive, settle } = await start({}, ['a'])
+    for (const query of ['lock_seconds=43201', 'lock_seconds=-1', 'lock_seconds=20&ack_wait=20']) {
+      t.equal((await cluster.call('GET', `${group}/messages?${query}`)).status, 400, query)
+    }
+    const [a] = await receive()
+    for (const [status, fields] of [
+      ['renew', { lock_seconds: 43_201 }],
+      ['renew', { delay_time: 1 }],
+      ['fail', { delay_time: -1 }],
+      ['fail', { delay_time: 604_800_001 }],
+      ['success', { lock_seconds: 1 }],
+    ]) {
+      t.equal((await settle(a, status, fields)).status, 400)
+    }
+    t.strictSame((await settle(a, 'success')).body, CONFIRMED)
+  })
+
+  await t.test('a failure waits for its delay, and holds back the others only in a FIFO queue', async (t) => {
+    const { id, queue, receive, settle } = await start({}, ['a', 'b', 'c'])
+    const [a] = await receive('max_msgs=1')
+    await settle(a, 'fail', { delay_time: 10_000 })
+    t.strictSame(failure(await settle(a, 'success')), INVALID_HANDLE)
+    t.strictSame(bodies(await receive('max_msgs=1')), ['b'])
+    const services = cluster.nodes.services(1)
+    const { value } = services.catalog.get(QUEUES, id)
+    const counts = await cluster.complete(deliveryCounts({ services }, { queue: value, group: value.groups[0] }))
+    t.strictSame(counts, { available: 1, locked: 1, waiting: 1 })
+    await cluster.send(queue, ['d'])
+    t.strictSame(bodies(await receive()), ['c', 'd'])
+    t.strictSame(await receive('', 9), [])
+    t.strictSame(attempts(await receive('', 2)), ['a:2'])
+
+    const fifo = await start({ queue_mode: 'FIFO' }, ['a', 'b'])
+    await fifo.settle((await fifo.receive('max_msgs=1'))[0], 'fail', { delay_time: 3000 })
+    t.strictSame(await fifo.receive('', 2), [])
+    t.strictSame(bodies(await fifo.receive('', 2)), ['a', 'b'])
+  })
+
+  await t.test("the queue's back-off grows to its maximum, and the dead letter has the last reason", async (t) => {
+    const backoff = { initial_delay: 2000, factor: 2, max_delay: 5000 }
+    const { group, receive, settle } = await start({ ...attemptsOf(5), backoff }, ['a'])
+    const { clock } = cluster.nodes.node(1).host
+    const waitedSeconds: number[] = []
+    let [a] = await receive()
+    for (const fields of [{ reason: 'first' }, {}, {}, { delay_time: 0 }]) {
+      await settle(a, 'fail', fields)
+      const failedAtMs = clock.monotonic()
+      a = (await receive('', 10))[0]
+      waitedSeconds.push(Math.round((clock.monotonic() - failedAtMs) / 1000))
+    }
+    t.strictSame(waitedSeconds, [2, 4, 5, 0])
+    await settle(a, 'fail', { reason: `<b>${'é'.repeat(600)}` })
+    const [{ origin }] = await cluster.ok('GET', `${group}/deadletters?time_wait=10`)
+    t.strictSame([origin.cause, origin.reason], ['failed', `<b>${'é'.repeat(498)}`])
+  })
+
+  await t.test('a message whose delivery kills the broker uses up its attempts', async (t) => {
+    const { group, receive } = await start(attemptsOf(2), ['a'])
+    for (const expected of ['a:1', 'a:2']) {
+      t.strictSame(attempts(await receive('lock_seconds=5', 30)), [expected])
+      await cluster.startNode(1)
+      await simulation.run(2000)
+    }
+    t.strictSame(await receive('', 6), [])
+    t.strictSame(bodies(await cluster.ok('GET', `${group}/deadletters?time_wait=10`)), ['a'])
+  })
+})
+
+await t.test('delays, attempts, long and renewed locks and their handles survive a change of leader', async (t) => {
+  const cluster = await QueueCluster.start(3, {
+    'milena.queues.partitions': '1',
+    'share.coordinator.state.topic.replication.factor': '3',
+    'share.coordinator.state.topic.min.isr': '2',
+    'offsets.topic.replication.factor': '3',
+  })
+  const { nodes } = cluster
+  const { queue, group, topic } = await cluster.createQueue({})
+  await cluster.send(queue, ['long', 'renewed', 'delayed', 'late', 'taken', 'short'])
+  const before = workerOf(cluster, group)
+  const [long] = await before.receive('max_msgs=1&lock_seconds=301', 10)
+  const [renewed, delayed, late, taken] = await before.receive('max_msgs=4&lock_seconds=2')
+  await before.receive('lock_seconds=300')
+  await before.settle(renewed, 'renew', { lock_seconds: 100 })
+  await before.settle(delayed, 'fail', { delay_time: 45_000 })
+  await before.settle(late, 'renew', { lock_seconds: 5 })
+  t.strictSame(attempts(await before.receive('', 3)), ['taken:2'])
+
+  const { leader } = nodes.services(1).metadata.image.topics.byName(topic).partitions[0]
+  // Node 1 is the controller, so it has to come back.
+  await (leader === 1 ? cluster.startNode(1) : nodes.stop(leader))
+  await nodes.simulation.run(20_000)
+  const after = workerOf(cluster, group)
+  t.strictSame((await after.settle(late, 'success')).body, CONFIRMED)
+  t.strictSame(failure(await after.settle(taken, 'success')), INVALID_HANDLE)
+  const returned = [...(await after.receive('lock_seconds=300')), ...(await after.receive('lock_seconds=300'))]
+  t.strictSame(attempts(returned), ['taken:3', 'short:2'])
+  t.strictSame(await after.receive('', 10), [])
+  const due = await after.receive('', 20)
+  t.strictSame([attempts(due), due[0].first_delivered_at], [['delayed:2'], delayed.first_delivered_at])
+  t.strictSame((await after.settle(renewed, 'renew')).body, CONFIRMED)
+  t.strictSame((await after.settle(long, 'success')).body, CONFIRMED)
+})
