@@ -1,7 +1,9 @@
 // How a message is stored as a Kafka record.
 //
+//   key       the message's key, if it has one
 //   value     the body's JSON text, as it was sent
 //   headers   dms.attributes   the attributes' JSON text
+//             dms.key          the key again; a record's key is the message's only with this header
 //             dms.tag          one for each label
 //             dms.id           the message's id, if the sender asked for one or gave a de-duplication id
 //             dms.deduplication.id      the sender's de-duplication id, only to be shown
@@ -10,11 +12,12 @@
 import { beginningOf, bufferOf } from '../../client/records/text-writer.ts'
 import type { Headers } from '../../protocol/records/headers.ts'
 import type { Header } from '../../protocol/records/log-record.ts'
-import { CAUSE_HEADER, ID_HEADER, LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
+import { CAUSE_HEADER, ID_HEADER, KEY_HEADER, LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
 
 export { ID_HEADER }
 export const ATTRIBUTES_HEADER = 'dms.attributes'
 export const DEDUPLICATION_ID_HEADER = 'dms.deduplication.id'
+export const MAX_KEY_LENGTH = 128
 export const MAX_DEDUPLICATION_ID_LENGTH = 128
 /** Longer than any label, group id or number that Milena compares a header with. */
 const MAX_HEADER_TEXT_SIZE = 1024
@@ -25,6 +28,7 @@ export interface SentMessage {
   readonly attributes: string | null
   readonly labels: readonly string[]
   readonly id: string | null
+  readonly key?: string | null | undefined
 }
 
 export interface MessageRecord extends Headers {
@@ -36,14 +40,18 @@ export interface MessageRecord extends Headers {
 
 export const textHeader = (key: string, text: string): Header => ({ key, value: Buffer.from(text) })
 
-export function toRecord({ body, attributes, labels, id }: SentMessage) {
+export function toRecord({ body, attributes, labels, id, key = null }: SentMessage) {
   const headers = labels.map((label) => textHeader(LABEL_HEADER, label))
   if (attributes !== null) headers.push(textHeader(ATTRIBUTES_HEADER, attributes))
   if (id !== null) headers.push(textHeader(ID_HEADER, id))
-  return { key: null, value: Buffer.from(body), headers }
+  if (key !== null) headers.push(textHeader(KEY_HEADER, key))
+  return { key: key === null ? null : Buffer.from(key), value: Buffer.from(body), headers }
 }
 
-/** The bytes that count towards the size limit: body, attributes and labels. */
+export const keyOf = ({ headers }: Pick<MessageRecord, 'headers'>): string | undefined =>
+  headerText(headers, KEY_HEADER)
+
+/** The bytes that count towards the size limit: body, attributes, labels and key. */
 export function payloadSize({ value, headers }: MessageRecord): number {
   let size = value?.length ?? 0
   for (const header of headers) if (header.key !== ID_HEADER) size += header.value?.length ?? 0

@@ -100,8 +100,9 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     if (records === null || share.isReading) return false
     if (readableEnd === UNREADABLE) return true
     share.followLogStart()
-    records.endRoundIfIdle(readableEnd)
-    if (records.canAcquire() && records.nextFetchOffset() < readableEnd) return true
+    const order = share.keyOrder ?? records
+    order.endRoundIfIdle(readableEnd)
+    if (order.canAcquire() && order.nextFetchOffset() < readableEnd) return true
     share.requestFlush()
     return false
   }

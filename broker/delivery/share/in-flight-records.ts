@@ -37,7 +37,7 @@ export interface DeliverySettings {
   /** Records that are rejected, or released too often, are copied to a dead letter queue before they are archived. */
   readonly hasDeadLetters: boolean
   readonly isQueue: boolean
-  /** Nothing is acquired while a record is acquired, pending, waiting or on its way to the dead letters. */
+  /** key-order.ts chooses the records to acquire. */
   readonly isFifo: boolean
   readonly retryPolicy: RetryPolicy | null
 }
@@ -137,7 +137,7 @@ export class InFlightRecords {
     return this.#startOffset
   }
 
-  /** After the last record that was ever acquired. */
+  /** After the last record that was ever acquired, or that a FIFO group has looked at. */
   get nextOffset(): number {
     return this.#nextOffset
   }
@@ -176,10 +176,8 @@ export class InFlightRecords {
     return first
   }
 
-  /** False if the group has reached its limit of record locks, or must wait to keep the order. */
+  /** False if the group has reached its limit of record locks. */
   canAcquire(): boolean {
-    const { waiting, locked, finishing, other } = this.counts
-    if (this.#settings().isFifo && waiting + locked + finishing + other > 0) return false
     return this.nextFetchOffset() !== this.#nextOffset || this.freeLocks() > 0
   }
 
@@ -234,14 +232,11 @@ export class InFlightRecords {
 
   /** Acquires for a queue group. The selection has applied the limits on records and bytes. */
   acquireSelected(ask: Acquisition, { lastOffset, skipped }: Selection): AcquiredRecords[] {
-    const { isFifo } = this.#settings()
     // The state may have changed during a read from disk.
-    if (!this.canAcquire() || (isFifo && ask.fetchOffset !== this.nextFetchOffset())) return NOTHING
+    if (!this.canAcquire()) return NOTHING
     if (ask.fetchOffset >= this.#nextOffset) this.#roundOffset = 0
     if (this.freeLocks() > 0) this.#extendTo(lastOffset)
-    for (let index = 0; index < skipped.count; index++) {
-      this.#archive(skipped.bases[index]!, skipped.lasts[index]!, isAvailable)
-    }
+    this.#archiveSkipped(skipped)
     const acquired: AcquiredRecords[] = []
     const { runs } = this.#runs
     for (let index = this.#runs.indexFrom(ask.fetchOffset); index < runs.length; index++) {
@@ -254,11 +249,28 @@ export class InFlightRecords {
       index = this.#acquireRange(index, first, isSuspect ? first : lastOffset, ask)
       acquired.push({ firstOffset: first, lastOffset: runs[index]!.last, deliveryCount: runs[index]!.deliveryCount })
       if (!isSuspect) continue
-      if (!isFifo) this.#roundOffset = first + 1
+      this.#roundOffset = first + 1
       break
     }
     this.#advance()
     return acquired
+  }
+
+  /** Adds the offsets up to `lastOffset` without acquiring any, and archives the available ones among `skipped`. */
+  passOver({ lastOffset, skipped }: Selection): void {
+    this.#extendTo(lastOffset)
+    this.#archiveSkipped(skipped)
+    this.#advance()
+  }
+
+  /** Acquires the available record at `first`, with the rest of its run up to `last`. */
+  lock(first: number, last: number, ask: Lock): AcquiredRecords {
+    const found = this.#runs.at(first)
+    if (found === undefined || !isAvailable(found)) {
+      throw new Error(`assertion: ${first} is locked while it is ${found?.indexedKind}`)
+    }
+    const run = this.#runs.runs[this.#acquireRange(this.#runs.indexFrom(first), first, last, ask)]!
+    return { firstOffset: first, lastOffset: run.last, deliveryCount: run.deliveryCount }
   }
 
   /** Acquires one given record, out of order. Returns its delivery count, or 0 if it is not available. */
@@ -390,6 +402,12 @@ export class InFlightRecords {
   #archiveCompacted(from: number, end: number): void {
     this.#archive(from, end - 1, isAvailable)
     this.#advance()
+  }
+
+  #archiveSkipped(skipped: FetchedBatches): void {
+    for (let index = 0; index < skipped.count; index++) {
+      this.#archive(skipped.bases[index]!, skipped.lasts[index]!, isAvailable)
+    }
   }
 
   #archiveAborted(aborted: FetchedBatches): void {
@@ -713,7 +731,9 @@ export class InFlightRecords {
 
   #inFlightCount(): number {
     const { available, locked, finishing, other } = this.counts
-    if (this.#settings().isQueue) return available + locked + finishing + other
+    const { isQueue, isFifo } = this.#settings()
+    // The available records of a FIFO group are its look-ahead, which has a limit of its own.
+    if (isQueue) return (isFifo ? 0 : available) + locked + finishing + other
     return this.isEmpty ? 0 : this.#nextOffset - this.#startOffset
   }
 }
@@ -727,7 +747,7 @@ function throttledCount(run: InFlightRun, throttledFrom: number, maxDeliveryCoun
 }
 
 /** The last offset of the batch that holds `offset`; the offset itself when none does. */
-function endOfBatch(fetched: FetchedBatches, offset: number): number {
+export function endOfBatch(fetched: FetchedBatches, offset: number): number {
   for (let index = 0; index < fetched.count; index++) {
     if (fetched.lasts[index]! < offset) continue
     return fetched.bases[index]! <= offset ? fetched.lasts[index]! : offset

@@ -48,7 +48,7 @@ export interface FetchedShare
       SharePartition,
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     >,
-    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership'> {
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder'> {
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
   readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'abortedTransactions' | 'segments'>
@@ -72,6 +72,8 @@ const NOTHING: readonly AcquiredRecords[] = []
 /** One read is for about as many records as may be acquired; some are larger than the last ones were. */
 const READ_SLACK = 1.25
 const MIN_READ_SIZE = 64 * 1024
+/** For a FIFO group that looks past the backlog of its blocked keys. */
+const SEARCH_READ_SIZE = 512 * 1024
 /** Reads of one partition in a row that bring nothing to acquire: aborted transactions, say. The next fetch goes on. */
 const MAX_EMPTY_READS = 8
 
@@ -207,7 +209,8 @@ export class ShareFetch extends Deadline {
       if (share === null || errorCode !== ErrorCode.NONE || share.errorCode !== ErrorCode.NONE) return true
       const { records } = share
       if (share.readableEnd === UNREADABLE) return true
-      if (records?.canAcquire() === true) size += share.readableCount(records) * share.recordSize
+      if (records === null || !(share.keyOrder ?? records).canAcquire()) continue
+      size += share.readableCount(records) * share.recordSize
     }
     return !isSomewhere || size >= minSize
   }
@@ -235,17 +238,19 @@ export class ShareFetch extends Deadline {
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
     share.followLogStart()
     const end = share.readableEnd
-    records.endRoundIfIdle(end)
-    if (!records.canAcquire()) return DONE
-    const { partition } = share
-    const fetchOffset = records.nextFetchOffset()
+    const { partition, keyOrder } = share
+    const order = keyOrder ?? records
+    order.endRoundIfIdle(end)
+    if (!order.canAcquire()) return DONE
+    const fetchOffset = order.nextFetchOffset()
     if (end === UNREADABLE) target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
     if (fetchOffset >= end) {
       share.requestFlush()
       return DONE
     }
     if (!target.isVerified && share.mayBeReplaced) return this.#verify(target, share, records)
-    const wanted = Math.max(MIN_READ_SIZE, (maxRecords - this.#acquiredCount) * share.recordSize * READ_SLACK)
+    const minSize = keyOrder?.isSearching ? SEARCH_READ_SIZE : MIN_READ_SIZE
+    const wanted = Math.max(minSize, (maxRecords - this.#acquiredCount) * share.recordSize * READ_SLACK)
     const size = Math.min(Math.ceil(wanted), maxSize - this.#size)
     const granted = this.#memory.grant(size)
     if (granted === 0 && size > 0) return DONE
@@ -330,7 +335,8 @@ export class ShareFetch extends Deadline {
     }
     if (acquired.length === 0) {
       releaseAll(slices)
-      return records.nextFetchOffset() !== fetchOffset && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
+      const hasMoved = (share.keyOrder ?? records).nextFetchOffset() !== fetchOffset
+      return hasMoved && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
     share.watchLocks()
     const kept = batches.keep(acquired[0]!.firstOffset, acquired[acquired.length - 1]!.lastOffset)
@@ -349,12 +355,21 @@ export class ShareFetch extends Deadline {
     aborted: FetchedBatches | null,
   ): AcquiredRecords[] {
     const { fetchOffset, isRecordLimit, maxRecords } = ask
-    const selection = select(batches, aborted, share.settings.filter, {
+    const { keyOrder, settings } = share
+    const { filter } = settings
+    const maxPayloadSize = (this.#limits.sessionless?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize
+    const needsOne = this.#acquiredCount === 0
+    if (keyOrder) {
+      const { acquired, payloadSize } = keyOrder.acquire(ask, { batches, aborted, filter, maxPayloadSize, needsOne })
+      this.#payloadSize += payloadSize
+      return acquired
+    }
+    const selection = select(batches, aborted, filter, {
       fetchOffset,
       isRecordLimit,
       maxRecords: fetchOffset < records.nextOffset ? maxRecords : Math.min(maxRecords, records.freeLocks()),
-      maxPayloadSize: (this.#limits.sessionless?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize,
-      needsOne: this.#acquiredCount === 0,
+      maxPayloadSize,
+      needsOne,
     })
     const acquired = records.acquireSelected(ask, selection)
     if (acquired.length > 0) this.#payloadSize += selection.payloadSize

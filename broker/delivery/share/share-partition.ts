@@ -19,6 +19,7 @@ import type { DeadLetters } from './dead-letters.ts'
 import { type Acknowledgement, InFlightRecords } from './in-flight-records.ts'
 import type { InFlightRun } from './in-flight-run.ts'
 import { EARLIEST, initialOffset } from './initial-offset.ts'
+import { KeyOrder } from './key-order.ts'
 import { LeaderLease } from './leader-lease.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import { queueStateBatches, stateBatches } from './stored-runs.ts'
@@ -74,6 +75,7 @@ export class SharePartition {
   readonly #lease: LeaderLease
   #stateEpoch = 0
   #records: InFlightRecords | null = null
+  #keyOrder: KeyOrder | null = null
   /** Set once it is fenced. */
   #errorCode: number = ErrorCode.NONE
   /** A fetch is reading from disk. A second one would read the same records. */
@@ -109,6 +111,17 @@ export class SharePartition {
   /** Null: it is not loaded yet, or fenced. */
   get records(): InFlightRecords | null {
     return this.#errorCode === ErrorCode.NONE ? this.#records : null
+  }
+
+  /** Chooses what a FIFO group acquires. Null for other groups, and whenever `records` is. */
+  get keyOrder(): KeyOrder | null {
+    const { records } = this
+    if (records !== null && this.settings.isFifo) this.#keyOrder ??= new KeyOrder(records, () => this.onSkipped())
+    else {
+      if (records !== null) records.onChange = null
+      this.#keyOrder = null
+    }
+    return this.#keyOrder
   }
 
   /** The error that it was fenced with; NONE while it is loading or active. */
@@ -165,7 +178,7 @@ export class SharePartition {
 
   /** About how many records may be read from where a fetch would go on. */
   readableCount(records: InFlightRecords): number {
-    return Math.max(0, this.readableEnd - records.nextFetchOffset())
+    return Math.max(0, this.readableEnd - (this.keyOrder ?? records).nextFetchOffset())
   }
 
   addWaiter(waiter: ShareWaiter): void {

@@ -76,8 +76,10 @@ async function windowsOf(context: QueueContext, target: QueueGroup, partition: n
 
 function summarise({ services }: QueueContext, { group }: QueueGroup, { partition, subscriber, state }: Window) {
   const { isFifo, maxRecordLocks } = services.shares.settingsOf(group.id)
+  // A FIFO group's state includes the messages that the broker has only looked at.
+  const runs = state.runs.filter((run) => !isFifo || run.state !== AVAILABLE || run.deliveryCount > 0)
   const count = (wanted: number) =>
-    state.runs.reduce((sum, run) => sum + (run.state === wanted ? run.lastOffset - run.firstOffset + 1 : 0), 0)
+    runs.reduce((sum, run) => sum + (run.state === wanted ? run.lastOffset - run.firstOffset + 1 : 0), 0)
   const [locked, returned, dying] = [count(ACQUIRED), count(AVAILABLE), count(ARCHIVING)]
   let blocker: (typeof BLOCKERS)[number] | undefined
   if (isFifo && locked > 0) blocker = 'fifo_order'
@@ -87,7 +89,7 @@ function summarise({ services }: QueueContext, { group }: QueueGroup, { partitio
     partition,
     subscriber,
     message_offset: state.startOffset,
-    next_offset: state.nextOffset,
+    next_offset: isFifo ? (runs.at(-1)?.lastOffset ?? state.startOffset - 1) + 1 : state.nextOffset,
     locked,
     returned,
     max_locks: maxRecordLocks,

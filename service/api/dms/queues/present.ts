@@ -14,6 +14,7 @@ import {
   DEDUPLICATION_ID_HEADER,
   headerText,
   ID_HEADER,
+  keyOf,
   lastValue,
   type MessageRecord,
 } from '../../../queues/message-format.ts'
@@ -38,6 +39,7 @@ export function toMessage(record: MessageRecord) {
     body_encoding: encoding === 'base64' ? encoding : undefined,
     attributes: attributesOf(headers),
     tags: headers.flatMap(({ key, value }) => (key === LABEL_HEADER && value ? jsonString(value, 'utf8') : [])),
+    key: keyOf({ headers }),
     deduplication_id: headerText(headers, DEDUPLICATION_ID_HEADER),
     truncated: isTooLarge || headerCountOf(record) > headers.length || undefined,
   }

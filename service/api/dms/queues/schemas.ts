@@ -56,6 +56,7 @@ export const StoredMessage = Type.Object({
     body_encoding: Type.Optional(oneOf(['base64'])),
     attributes: Type.Object({}),
     tags: Type.Array(Type.String()),
+    key: Type.Optional(Type.String()),
     deduplication_id: Type.Optional(Type.String()),
     truncated: Type.Optional(Type.Boolean({ description: 'The record is too large to show whole' })),
   }),

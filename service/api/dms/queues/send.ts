@@ -8,7 +8,7 @@ import { commonErrors, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
-import { MAX_DEDUPLICATION_ID_LENGTH, toRecord } from '../../../queues/message-format.ts'
+import { MAX_DEDUPLICATION_ID_LENGTH, MAX_KEY_LENGTH, toRecord } from '../../../queues/message-format.ts'
 import type { Outgoing } from '../../../queues/outgoing.ts'
 import { send } from '../../../queues/send.ts'
 import { MAX_MESSAGE_SIZE } from '../../../queues/settings.ts'
@@ -29,6 +29,14 @@ const Message = Type.Object({
   body: Type.Unknown(),
   attributes: Type.Optional(Type.Object({})),
   tags: Type.Optional(Labels),
+  key: Type.Optional(
+    Type.String({
+      minLength: 1,
+      maxLength: MAX_KEY_LENGTH,
+      description: 'A FIFO queue keeps the order of the messages with one key, and delivers other keys in parallel',
+      ...failsWith(DMS_ERROR.requestFormat),
+    }),
+  ),
   delayTime: Delay,
   delay_time: Delay,
   deduplication_id: Type.Optional(
@@ -99,6 +107,7 @@ function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: str
       attributes: attributes?.text ?? null,
       labels: message.tags ?? [],
       id,
+      key: message.key,
     }),
     delayMs: delayMs === undefined ? undefined : Math.trunc(delayMs),
     deduplicationId: message.deduplication_id,

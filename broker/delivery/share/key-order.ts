@@ -1,0 +1,275 @@
+// Chooses the records that a FIFO group delivers next. The records of one key go out in order, and none of them while
+// another is busy: locked, pending, waiting for a retry, or on its way to the dead letters. Other keys go on.
+//
+//    startOffset                   indexedTo
+//   ──────┼────────────────────────────┼───────────────────▶  log
+//         │ open records, by key       │ keys not known yet; read when no known key is free
+//
+// Nothing here is persisted. Whether a record is busy is always asked of InFlightRecords, and the keys are read from
+// the log again after the state is loaded. A busy record whose key is not known yet holds back every key.
+//
+// Free keys are served by the age of their first record. A suspect (in-flight-records.ts) is delivered alone, and
+// suspects get every other response at most, so that a record that always fails does not starve the other keys.
+
+import { DueHeap } from '../delay/due-heap.ts'
+import {
+  type AcquiredRecords,
+  type Acquisition,
+  endOfBatch,
+  type FetchedBatches,
+  type InFlightRecords,
+} from './in-flight-records.ts'
+import { type InFlightRun, isAvailable, isCompleted } from './in-flight-run.ts'
+import { KeyIndex, keyHashOf, type Lane, NO_KEY } from './key-index.ts'
+import type { ReadBatches } from './read-batches.ts'
+import { type SelectionFilter, type SelectionLimits, select } from './selection.ts'
+
+/** What a fetch has read, and the bytes that its response has left. */
+export interface KeyedRead extends Pick<SelectionLimits, 'maxPayloadSize' | 'needsOne'> {
+  readonly batches: ReadBatches
+  readonly aborted: FetchedBatches | null
+  readonly filter: SelectionFilter
+}
+
+export class KeyOrder {
+  readonly #records: InFlightRecords
+  readonly #onSkipped: () => void
+  readonly #index = new KeyIndex()
+  /** Every open record below this offset is in the index. */
+  #indexedTo: number
+  /** The start offset that the index has followed. */
+  #startOffset: number
+  /** The last busy offset from #indexedTo on, or -1; null if it has to be looked for again. */
+  #lastBusyAhead: number | null = null
+  /** The lanes whose records have changed since they were last looked at. */
+  readonly #changed = new Set<Lane>()
+  /** An entry has a free lane's first offset, and its ticket as `size`. It is void if the lane has another ticket. */
+  readonly #free = new DueHeap()
+  /** The same for free lanes that begin with a suspect, in the order of their tickets. */
+  readonly #suspects = new DueHeap()
+  #lastTicket = 0
+  #isSuspectsTurn = true
+  /** The last read brought nothing to deliver, so a backlog of blocked keys is being passed. */
+  isSearching = false
+
+  constructor(records: InFlightRecords, onSkipped: () => void) {
+    this.#records = records
+    this.#onSkipped = onSkipped
+    this.#indexedTo = records.startOffset
+    this.#startOffset = records.startOffset
+    records.onChange = (first, last) => this.#onChange(first, last)
+  }
+
+  /** False at the limit of record locks, and if no key within the look-ahead is free. */
+  canAcquire(): boolean {
+    this.#update()
+    return this.#records.freeLocks() > 0 && (this.#index.room > 0 || this.#nextLane() !== undefined)
+  }
+
+  /** Where to read on: at the key whose turn it is, or else where the keys are not known yet. */
+  nextFetchOffset(): number {
+    this.#update()
+    return this.#nextLane()?.head?.first ?? this.#indexedTo
+  }
+
+  /** Gives the suspects their turn if nothing else below `readableEnd` can be acquired. */
+  endRoundIfIdle(readableEnd: number): void {
+    if (!this.#isSuspectsTurn && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) {
+      this.#isSuspectsTurn = true
+    }
+  }
+
+  /** The state may have changed during the read, so this relies on nothing that was decided before it. */
+  acquire(ask: Acquisition, read: KeyedRead): { acquired: AcquiredRecords[]; payloadSize: number } {
+    this.#update()
+    if (ask.fetchOffset <= this.#indexedTo) this.#indexMore(read)
+    const offsets = this.#plan(ask, read.batches)
+    this.isSearching = offsets.length === 0
+    return offsets.length === 0 ? { acquired: [], payloadSize: 0 } : this.#lock(offsets, ask, read)
+  }
+
+  // Following the records
+
+  #onChange(first: number, last: number): void {
+    if (last >= this.#indexedTo) this.#lastBusyAhead = null
+    this.#index.forEach(first, last, (stretch) => {
+      const { lane } = stretch
+      lane.busyUpTo = Math.max(lane.busyUpTo, Math.min(last, stretch.last))
+      this.#changed.add(lane)
+    })
+  }
+
+  #update(): void {
+    const { startOffset } = this.#records
+    // Retention removes records without a change of their state.
+    if (startOffset > this.#startOffset) this.#onChange(this.#startOffset, startOffset - 1)
+    this.#startOffset = startOffset
+    this.#indexedTo = this.#firstOpen(this.#indexedTo)
+    if (this.#changed.size === 0) return
+    for (const lane of this.#changed) this.#refresh(lane)
+    this.#changed.clear()
+  }
+
+  /** Drops the lane's completed records, and lets it wait for a consumer if it is free. */
+  #refresh(lane: Lane): void {
+    lane.ticket = 0
+    while (lane.head !== null) {
+      const { head } = lane
+      this.#index.trim(lane, this.#firstOpen(head.first))
+      if (lane.head === head) break
+    }
+    if (lane.head === null || this.#isBlocked(lane)) return
+    lane.busyUpTo = -1
+    lane.ticket = ++this.#lastTicket
+    const { first } = lane.head
+    if (this.#records.isSuspect(this.#records.runFrom(first)!)) this.#suspects.push(lane.ticket, first, lane.ticket)
+    else this.#free.push(first, first, lane.ticket)
+  }
+
+  #isBlocked({ head, busyUpTo }: Lane): boolean {
+    for (let stretch = head; stretch !== null && stretch.first <= busyUpTo; stretch = stretch.next) {
+      for (const run of this.#runsIn(stretch.first, Math.min(stretch.last, busyUpTo))) if (isBusy(run)) return true
+    }
+    return false
+  }
+
+  #isBusyAhead(): boolean {
+    if (this.#lastBusyAhead === null) {
+      this.#lastBusyAhead = -1
+      for (const run of this.#runsIn(this.#indexedTo, Infinity)) if (isBusy(run)) this.#lastBusyAhead = run.last
+    }
+    return this.#lastBusyAhead >= this.#indexedTo
+  }
+
+  /** The first offset from `offset` on that is not completed. */
+  #firstOpen(offset: number): number {
+    const from = Math.max(offset, this.#records.startOffset)
+    for (const run of this.#runsIn(from, Infinity)) if (!isCompleted(run)) return Math.max(from, run.first)
+    return Math.max(from, this.#records.nextOffset)
+  }
+
+  *#runsIn(first: number, last: number): Generator<InFlightRun> {
+    const records = this.#records
+    for (
+      let run = records.runFrom(first);
+      run !== undefined && run.first <= last;
+      run = records.runFrom(run.last + 1)
+    ) {
+      yield run
+    }
+  }
+
+  /** Learns the keys of the records that were read, and archives the records that are not for the group. */
+  #indexMore({ batches, aborted, filter }: KeyedRead): void {
+    const from = this.#indexedTo
+    const keyHashes = new Map<number, number>()
+    const accepts: SelectionFilter['accepts'] = (headers, offset) => {
+      const keyHash = keyHashOf(headers)
+      const isAccepted = filter.accepts(headers, offset)
+      if (isAccepted) keyHashes.set(offset, keyHash)
+      return isAccepted
+    }
+    const limits = { fetchOffset: from, maxRecords: this.#index.room, isRecordLimit: true, ...ANY_SIZE }
+    const { lastOffset, skipped } = select(batches, aborted, { accepts }, limits)
+    if (lastOffset < from) return
+    this.#records.passOver({ lastOffset, skipped })
+    if (skipped.count > 0) this.#onSkipped()
+    for (const run of this.#runsIn(from, lastOffset)) {
+      if (isCompleted(run)) continue
+      for (let offset = Math.max(from, run.first); offset <= Math.min(lastOffset, run.last); offset++) {
+        const lane = this.#index.add(offset, keyHashes.get(offset) ?? NO_KEY)
+        if (isBusy(run)) lane.busyUpTo = offset
+        if (isBusy(run) || lane.head!.first === offset) this.#changed.add(lane)
+      }
+    }
+    this.#indexedTo = lastOffset + 1
+    this.#update()
+  }
+
+  // Choosing
+
+  #nextLane(): Lane | undefined {
+    if (this.#isBusyAhead()) return undefined
+    return (this.#isSuspectsTurn ? this.#firstOf(this.#suspects) : undefined) ?? this.#firstOf(this.#free)
+  }
+
+  #firstOf(heap: DueHeap): Lane | undefined {
+    for (let entry = heap.first; entry !== null; entry = heap.first) {
+      const lane = this.#index.laneAt(entry.offset)
+      if (lane?.ticket === entry.size) return lane
+      heap.removeFirst()
+    }
+    return undefined
+  }
+
+  /** The offsets for one response, ascending. Of each lane they are the first ones, and all are within `batches`. */
+  #plan(ask: Acquisition, batches: FetchedBatches): number[] {
+    const limit = Math.min(ask.maxRecords, this.#records.freeLocks())
+    if (limit <= 0 || this.#isBusyAhead()) return []
+    const lastRead = batches.lasts[batches.count - 1] ?? -1
+    const suspect = this.#firstOf(this.#suspects)?.head?.first ?? -1
+    const hasSuspect = suspect >= ask.fetchOffset && suspect <= lastRead
+    const offsets: number[] = []
+    while (offsets.length < limit && !(hasSuspect && this.#isSuspectsTurn)) {
+      const lane = this.#firstOf(this.#free)
+      if (lane === undefined || lane.head!.first > lastRead) break
+      // The next update gives the lane a new ticket, unless it is blocked by then.
+      lane.ticket = 0
+      this.#changed.add(lane)
+      if (lane.head!.first < ask.fetchOffset) continue
+      let upTo = lastRead
+      for (const offset of this.#deliverable(lane)) {
+        if (offset > upTo) break
+        if (offsets.push(offset) === limit) upTo = ask.isRecordLimit ? offset : endOfBatch(batches, offset)
+      }
+    }
+    this.#isSuspectsTurn = offsets.length > 0 || !hasSuspect
+    return this.#isSuspectsTurn ? offsets.sort((a, b) => a - b) : [suspect]
+  }
+
+  /** The open offsets of a free lane, up to its first suspect. */
+  *#deliverable(lane: Lane): Generator<number> {
+    for (let stretch = lane.head; stretch !== null; stretch = stretch.next) {
+      for (const run of this.#runsIn(stretch.first, stretch.last)) {
+        if (isCompleted(run)) continue
+        if (this.#records.isSuspect(run)) return
+        const last = Math.min(stretch.last, run.last)
+        for (let offset = Math.max(stretch.first, run.first); offset <= last; offset++) yield offset
+      }
+    }
+  }
+
+  /** Locks the first of the offsets that fit. Compaction or a new label rule may have taken some from the group. */
+  #lock(offsets: readonly number[], ask: Acquisition, { batches, aborted, filter, ...sizes }: KeyedRead) {
+    const planned = new Set(offsets)
+    const accepts: SelectionFilter['accepts'] = (headers, at) => planned.has(at) && filter.accepts(headers, at)
+    const limits = { fetchOffset: offsets[0]!, maxRecords: offsets.length, isRecordLimit: true, ...sizes }
+    const { lastOffset, skipped, payloadSize } = select(batches, aborted, { accepts }, limits)
+    const ranges: { first: number; last: number }[] = []
+    let gap = 0
+    for (const offset of offsets) {
+      if (offset > lastOffset) break
+      while (gap < skipped.count && skipped.lasts[gap]! < offset) gap++
+      const range = ranges.at(-1)
+      if (gap < skipped.count && skipped.bases[gap]! <= offset) this.#skip(offset)
+      else if (range?.last === offset - 1) range.last = offset
+      else ranges.push({ first: offset, last: offset })
+    }
+    const acquired: AcquiredRecords[] = []
+    for (const { first, last } of ranges) {
+      for (let offset = first; offset <= last; offset = acquired.at(-1)!.lastOffset + 1) {
+        acquired.push(this.#records.lock(offset, last, ask))
+      }
+    }
+    return { acquired, payloadSize }
+  }
+
+  #skip(offset: number): void {
+    this.#records.passOver({ lastOffset: offset, skipped: { count: 1, bases: [offset], lasts: [offset] } })
+    this.#onSkipped()
+  }
+}
+
+const ANY_SIZE = { maxPayloadSize: Number.POSITIVE_INFINITY, needsOne: true }
+
+const isBusy = (run: InFlightRun): boolean => !isAvailable(run) && !isCompleted(run)
