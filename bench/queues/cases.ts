@@ -4,6 +4,7 @@
 //   wire      send, receive and acknowledge over the Kafka wire, all at once
 //   wake      from a REST send to the response of a consumer that waits
 //   backlog   a REST receive with 10 million messages waiting, beside one with 10,000
+//   keys      100 REST workers drain a FIFO queue with 1,000 keys, beside a NORMAL queue
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -20,6 +21,8 @@ const SEND_CONNECTIONS = 64
 /** The Java consumer's max.poll.records. */
 const RECORDS_PER_FETCH = 500
 const CONSUMERS_PER_PARTITION = 2
+const KEYS = 1000
+const WORKERS = 100
 
 const messagesOf = (length: number) => ({
   messages: Array.from({ length }, () => ({ body: 'x'.repeat(MESSAGE_SIZE) })),
@@ -30,6 +33,7 @@ export const CASES: Readonly<Record<string, (service: Service, scale: number) =>
   wire,
   wake,
   backlog,
+  keys,
 }
 
 async function send(service: Service, scale: number): Promise<Figures> {
@@ -154,9 +158,57 @@ async function backlog(service: Service, scale: number): Promise<Figures> {
   }
 }
 
+async function keys(service: Service, scale: number): Promise<Figures> {
+  const queues = { NORMAL: await service.createQueue('normal'), FIFO: await service.createQueue('fifo', 'FIFO') }
+  const connections = await Promise.all(Array.from({ length: WORKERS }, () => service.connect()))
+  const requestsPerWorker = Math.ceil(100 * scale)
+  const count = WORKERS * requestsPerWorker * MESSAGES_PER_REQUEST
+  const rates = { NORMAL: 0, FIFO: 0 }
+  // The modes take turns, and the best round of each counts.
+  for (const mode of ['NORMAL', 'FIFO', 'NORMAL', 'FIFO', 'NORMAL', 'FIFO'] as const) {
+    const queue = queues[mode]
+    const sending = connections.map(async (connection) => {
+      for (let left = requestsPerWorker; left > 0; left--) {
+        const messages = messagesOf(MESSAGES_PER_REQUEST).messages.map((message) =>
+          mode === 'FIFO' ? { ...message, key: `key-${Math.floor(Math.random() * KEYS)}` } : message,
+        )
+        await connection.send(service.request('POST', `${queue.path}/messages`, { messages }))
+      }
+    })
+    await Promise.all(sending)
+    rates[mode] = Math.max(rates[mode], await drain(service, connections, queue, count))
+  }
+  for (const connection of connections) connection.close()
+  return {
+    'NORMAL messages/s': rates.NORMAL,
+    'FIFO messages/s': rates.FIFO,
+    'FIFO ÷ NORMAL': rates.FIFO / rates.NORMAL,
+  }
+}
+
+/** Resolves to the messages per second, up to the last acknowledgement. */
+async function drain(service: Service, connections: readonly HttpConnection[], queue: Queue, count: number) {
+  const request = service.request('GET', `${queue.groupPath}/messages?time_wait=1`)
+  const startedAt = performance.now()
+  let endedAt = startedAt
+  let left = count
+  const working = connections.map(async (connection) => {
+    while (left > 0) {
+      const response = await connection.send(request)
+      if (response === '[]') continue
+      const confirmed = await acknowledge(service, connection, queue, response)
+      left -= confirmed
+      endedAt = performance.now()
+    }
+  })
+  await Promise.all(working)
+  return (count * 1000) / (endedAt - startedAt)
+}
+
 async function acknowledge(service: Service, connection: HttpConnection, queue: Queue, response: string) {
   const consumed: { handler: string }[] = JSON.parse(response)
   const message = consumed.map(({ handler }) => ({ handler, status: 'success' }))
   const { success } = JSON.parse(await connection.send(service.request('POST', `${queue.groupPath}/ack`, { message })))
   if (success !== message.length) throw new Error(`${success} of ${message.length} messages are confirmed`)
+  return message.length
 }
