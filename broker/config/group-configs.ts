@@ -50,7 +50,7 @@ export const groupConfigs = {
     doc: 'Delivery attempts per record, or -1 for no limit. Replaces `share.delivery.count.limit`.',
   }),
   'milena.fifo.enable': boolean(false, {
-    doc: 'The share group gets no record of a partition while an earlier one is locked.',
+    doc: 'The share group gets no record while another with the same `dms.key` header, or also without one, is locked.',
   }),
   'milena.labels': list('', {
     check: labelsFault,
