@@ -27,6 +27,7 @@ import {
   type MessageRecord,
   textHeader,
 } from '../../queues/message-format.ts'
+import { MAX_MESSAGE_SIZE } from '../../queues/settings.ts'
 import { sentAtMsOf } from '../../queues/transfer/source.ts'
 import { type Attribute, isName, isNumber, isSqsText, isType } from './message-attributes.ts'
 
@@ -82,10 +83,12 @@ export function messageOf(queueId: string, record: LockedRecord): Message & { re
   const value = isTooLarge ? beginningOf(whole, TRUNCATED_SIZE) : whole
   const isText = isSqsBytes(value)
   const details = detailsOf(headers)
-  const all = isTooLarge ? [] : attributesOf(headers, details?.types ?? {})
+  // Reading the JSON of REST's attributes takes time and heap, and only a Kafka producer can make it this large.
+  const lacksAttributes = isTooLarge || (lastValue(headers, ATTRIBUTES_HEADER)?.length ?? 0) > MAX_MESSAGE_SIZE
+  const all = lacksAttributes ? [] : attributesOf(headers, details?.types ?? {})
   const attributes = all.slice(0, MAX_READ_ATTRIBUTES)
   const notices = isText ? [] : [textAttribute('milena.body.encoding', 'base64')]
-  if (isTooLarge || all.length > attributes.length || headerCountOf(record) > headers.length) {
+  if (lacksAttributes || all.length > attributes.length || headerCountOf(record) > headers.length) {
     notices.push(textAttribute('milena.truncated', 'true'))
   }
   const id = headerText(headers, ID_HEADER) ?? ''

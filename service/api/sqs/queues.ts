@@ -3,7 +3,7 @@
 import { deadLetterSources } from '../../queues/dead-letter-queues.ts'
 import { labelRuleOf, type Queue } from '../../queues/definition.ts'
 import { QueueError } from '../../queues/errors.ts'
-import { changeQueue, createQueue, deleteQueue, listQueues } from '../../queues/manage-queues.ts'
+import { changeQueue, createQueue, deleteQueue, listQueues, type NewQueue } from '../../queues/manage-queues.ts'
 import { ACTIONS } from '../../queues/policies.ts'
 import { purgeQueue } from '../../queues/purge.ts'
 import { auditedUrl, GROUP_NAME, isFifo, queueAt, queueOfUrl, urlOf } from './addresses.ts'
@@ -117,16 +117,16 @@ async function create(
   const known = context.store.named(caller.project.id, name)
   const isFifoQueue = Attributes['FifoQueue']?.toLowerCase() === 'true' || (known !== undefined && isFifo(known))
   checkName(name, isFifoQueue)
-  const change = changeOf(call, Attributes, isFifoQueue, null)
+  const definition: NewQueue = {
+    name,
+    mode: isFifoQueue ? 'FIFO' : 'NORMAL',
+    groups: [{ name: GROUP_NAME, isBroadcast: false, labelRule: labelRuleOf([], 'or') }],
+    tags: parseTags({ name, tags: [] }, tags),
+    ...NEW_QUEUE,
+    ...changeOf(call, Attributes, isFifoQueue, null),
+  }
   try {
-    return await createQueue(context, caller, {
-      name,
-      mode: isFifoQueue ? 'FIFO' : 'NORMAL',
-      groups: [{ name: GROUP_NAME, isBroadcast: false, labelRule: labelRuleOf([], 'or') }],
-      tags: parseTags({ name, tags: [] }, tags),
-      ...NEW_QUEUE,
-      ...change,
-    })
+    if (known === undefined) return await createQueue(context, caller, definition)
   } catch (error) {
     if (!(error instanceof QueueError && error.reason === 'queue-exists')) throw error
   }

@@ -7,7 +7,7 @@ import { jsonString } from '../../http/record-text.ts'
 import { labelRuleOf, type Queue } from '../../queues/definition.ts'
 import { acknowledgeEach, type Received, receive } from '../../queues/delivery.ts'
 import { DEDUPLICATION_ID_HEADER, headerText } from '../../queues/message-format.ts'
-import { MAX_LOCK_DURATION_MS, settingsOf } from '../../queues/settings.ts'
+import { MAX_LOCK_DURATION_MS, MAX_MESSAGE_SIZE, settingsOf } from '../../queues/settings.ts'
 import { sourceOf } from '../../queues/transfer/source.ts'
 import { arnOf, groupOf, isFifo, queueOfUrl } from './addresses.ts'
 import { MAX_BATCH_LENGTH } from './batches.ts'
@@ -21,6 +21,8 @@ import { checkToken } from './send.ts'
 export const MAX_WAIT_SECONDS = 20
 /** Of the names and patterns that choose attributes. Each is compared with each attribute. */
 const MAX_ASKED_NAMES = 100
+/** AWS too may return fewer messages than were asked for. */
+const MAX_RESPONSE_SIZE = 2 * MAX_MESSAGE_SIZE
 const EVERY_MESSAGE = labelRuleOf([], 'or')
 
 const input = {
@@ -48,7 +50,7 @@ export function receiveOperation(): Operation {
 async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAttempts) {
   const { context, caller, request } = call
   const queue = await queueOfUrl(call, 'ConsumeMessages', asked.QueueUrl)
-  const poll = { ...pollOf(queue, asked), signal: request.signal }
+  const poll = { ...pollOf(queue, asked), maxPayloadSize: MAX_RESPONSE_SIZE, signal: request.signal }
   const group = groupOf(queue)
   const ids = { queueId: queue.id, groupId: group.id }
   const { clock } = context.services.host

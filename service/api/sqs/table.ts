@@ -3,6 +3,7 @@
 import type { HttpRequest } from '../../../host/http.ts'
 import type { CallCounts } from '../../http/call-counts.ts'
 import { RestDispatcher } from '../../http/dispatcher.ts'
+import type { Route } from '../../http/route.ts'
 import type { Match } from '../../http/router.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { QueueContext } from '../../queues/context.ts'
@@ -16,7 +17,8 @@ import { errorResponse, isJsonProtocol } from './responses.ts'
 import { sendOperations } from './send.ts'
 import { tagOperations } from './tags.ts'
 
-export function createSqsDispatcher(identity: Identity, counts: CallCounts, context: QueueContext): RestDispatcher {
+/** A route's summary is the name of its operation. */
+export function sqsRoutes(context: QueueContext): Route[] {
   const operations = {
     ...queueOperations,
     ...tagOperations,
@@ -25,9 +27,13 @@ export function createSqsDispatcher(identity: Identity, counts: CallCounts, cont
     ...acknowledgeOperations,
     ...moveTaskOperations,
   }
+  return Object.entries(operations).map(([name, operation]) => operation(context, name))
+}
+
+export function createSqsDispatcher(identity: Identity, counts: CallCounts, context: QueueContext): RestDispatcher {
   const byTarget = new Map<string, Match>()
-  for (const [name, operation] of Object.entries(operations)) {
-    const route = operation(context, name)
+  for (const route of sqsRoutes(context)) {
+    const name = route.summary
     byTarget.set(`AmazonSQS.${name}`, { route, params: {}, api: `SQS ${name}`, isRead: route.access === 'read-only' })
   }
   return new RestDispatcher(

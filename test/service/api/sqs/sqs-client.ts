@@ -1,8 +1,8 @@
 // A client for the SQS API of simulated nodes, which signs as an AWS SDK does.
 
-import { authorizationOf, formatTime, sha256Hex } from '../../../client/aws/signature-v4.ts'
-import type { QueueCluster } from '../queues/queue-cluster.ts'
-import { type RestClient, type RestResponse, SERVICE_PORT } from '../rest-client.ts'
+import { authorizationOf, formatTime, sha256Hex } from '../../../../client/aws/signature-v4.ts'
+import type { QueueCluster } from '../../queues/queue-cluster.ts'
+import { type RestClient, type RestResponse, SERVICE_PORT } from '../../rest-client.ts'
 
 export interface AccessKey {
   readonly access: string
