@@ -11,6 +11,7 @@ import { NetworkError } from '../host/network.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import { ConfigError } from './assembly/options.ts'
 
+export type { SqsEnvironment } from '../client/aws/sqs-environment.ts'
 export type { DiskErrorReason } from '../host/disk.ts'
 export type { Address } from '../host/network.ts'
 export { Broker } from './assembly/broker.ts'

@@ -2,6 +2,7 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { type SqsEnvironment, sqsEnvironment } from '../../client/aws/sqs-environment.ts'
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { formatAddress } from '../../host/network.ts'
@@ -23,6 +24,8 @@ export class Broker implements AsyncDisposable {
   readonly httpListeners: readonly Address[]
   /** The URLs of the REST API, such as `http://127.0.0.1:9292`; empty unless `milena.service.listeners` is set. */
   readonly serviceUrls: readonly string[]
+  /** The environment variables with which an AWS SDK uses this broker; null without the option `sqs`. */
+  readonly sqsEnvironment: SqsEnvironment | null
   /** Absolute paths of the data directories; empty when the data is in memory. */
   readonly logDirs: readonly string[]
   /** Resolves if the broker stops by itself: another process has its node.id, or it has lost the cluster's metadata. */
@@ -46,7 +49,8 @@ export class Broker implements AsyncDisposable {
     const shutdownHooks: ShutdownHook[] = []
     try {
       const facts = await assemble(host, properties, shutdownHooks, options.signal)
-      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, shutdownHooks)
+      const sqs = given.sqs ? await openSqs(facts) : null
+      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, sqs, host, shutdownHooks)
     } catch (error) {
       await shutDown(host, shutdownHooks)
       throw error instanceof ListenerError || error instanceof RegistrationError || error instanceof KeyUnavailable
@@ -55,12 +59,13 @@ export class Broker implements AsyncDisposable {
     }
   }
 
-  private constructor(facts: BrokerFacts, host: Host, shutdownHooks: ShutdownHook[]) {
+  private constructor(facts: BrokerFacts, sqs: SqsEnvironment | null, host: Host, shutdownHooks: ShutdownHook[]) {
     this.clusterId = facts.clusterId
     this.nodeId = facts.nodeId
     this.listeners = facts.listeners
     this.httpListeners = facts.httpListeners
     this.serviceUrls = facts.serviceUrls
+    this.sqsEnvironment = sqs
     this.logDirs = facts.logDirs
     this.#host = host
     this.#shutdownHooks = shutdownHooks
@@ -101,4 +106,14 @@ export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promi
   }
   held?.cancel()
   if (faults.length > 0) throw faults[0]
+}
+
+/** A broker on disk keeps its access key, so the environment stays valid if the port does. */
+async function openSqs({ services, serviceUrls: [url] }: BrokerFacts): Promise<SqsEnvironment> {
+  if (services === undefined || url === undefined)
+    throw new ConfigError('The option sqs needs milena.service.listeners')
+  const { accessKeyOf } = await import('../../service/identity/access-keys.ts')
+  const key = await accessKeyOf(services, 'admin', 'Broker.start')
+  if (key === null) throw new ConfigError('The option sqs needs the REST user admin, which does not exist')
+  return sqsEnvironment(url, key.id, key.secret)
 }

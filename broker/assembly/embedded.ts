@@ -1,6 +1,7 @@
 // The defaults of a broker that runs inside a test or an application.
 
 import type { Host } from '../../host/host.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
 import { realHost } from '../../host/real/host.ts'
 import { memoryDisk } from '../../host/simulated/memory-disk.ts'
 import type { Properties } from '../config/properties.ts'
@@ -16,8 +17,14 @@ const PROPERTIES: Properties = {
 /** An fsync costs nothing in memory, so the journal would gain nothing. */
 export const IN_MEMORY_PROPERTIES: Properties = { ...PROPERTIES, 'milena.journal.size': '0' }
 
+const SQS_PROPERTIES: Properties = {
+  'milena.service.listeners': 'http://127.0.0.1:0',
+  // A test suite may create a queue for each test.
+  'milena.queues.max.per.project': '1000',
+}
+
 /** A caller that brings its own host gets none of these defaults. */
-export function embedded({ host, properties }: CheckedOptions): {
+export function embedded({ host, properties, sqs }: CheckedOptions): {
   host: Host
   properties: Properties
   isInMemory: boolean
@@ -25,8 +32,11 @@ export function embedded({ host, properties }: CheckedOptions): {
   if (host !== undefined) return { host, properties, isInMemory: false }
   const real = realHost({ logLevel: 'warn' })
   const isOnDisk = properties['log.dirs'] !== undefined || properties['log.dir'] !== undefined
-  if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...properties }, isInMemory: false }
-  const inMemory = { ...IN_MEMORY_PROPERTIES, ...properties }
+  const forSqs = sqs ? SQS_PROPERTIES : {}
+  if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...forSqs, ...properties }, isInMemory: false }
+  // In memory there is no file for a generated password, and a caller that only uses SQS needs none.
+  const password: Properties = sqs ? { 'milena.service.admin.password': randomUuid(real.random) } : {}
+  const inMemory = { ...IN_MEMORY_PROPERTIES, ...forSqs, ...password, ...properties }
   return {
     host: { ...real, disk: memoryDisk(real.timers), configDisk: real.disk, startBroker: undefined },
     properties: inMemory,

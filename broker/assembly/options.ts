@@ -12,6 +12,8 @@ export interface BrokerOptions {
   readonly properties?: Readonly<Record<string, PropertyValue>> | undefined
   /** Aborts a start that is waiting for the cluster's controller; `start` then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
+  /** Serves Amazon SQS's API, by default on a free port, and provides `sqsEnvironment` for an AWS SDK. */
+  readonly sqs?: boolean | undefined
   /** Milena's internal I/O layer, for its own tests. This is not a host name: set the `listeners` property for that. */
   readonly host?: Host | undefined
 }
@@ -24,6 +26,7 @@ export class ConfigError extends Error {
 export interface CheckedOptions {
   readonly properties: Properties
   readonly host: Host | undefined
+  readonly sqs: boolean
 }
 
 const SET_LISTENERS = "set the address with properties: { listeners: 'PLAINTEXT://HOST:PORT' }"
@@ -31,7 +34,7 @@ const SET_LISTENERS = "set the address with properties: { listeners: 'PLAINTEXT:
 /** Throws ConfigError. */
 export function readOptions(options: BrokerOptions): CheckedOptions {
   if (!isRecord(options)) throw new ConfigError('Broker.start takes an object, such as { properties: { … } }')
-  const { host, properties, signal, ...others } = options
+  const { host, properties, signal, sqs = false, ...others } = options
   for (const [name, value] of Object.entries(others)) {
     if (value !== undefined) throw new ConfigError(`Unknown option ${name}: ${adviceFor(name)}`)
   }
@@ -41,11 +44,12 @@ export function readOptions(options: BrokerOptions): CheckedOptions {
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
     throw new ConfigError('The option signal must be an AbortSignal')
   }
+  if (typeof sqs !== 'boolean') throw new ConfigError('The option sqs must be true or false')
   if (!isRecord(properties ?? {})) {
     throw new ConfigError("The option properties must be a plain object, such as { 'num.partitions': 3 }")
   }
   const given = Object.entries(properties ?? {}).filter(([, value]) => value !== undefined && value !== null)
-  return { host, properties: Object.fromEntries(given.map(([name, value]) => [name, textOf(name, value)])) }
+  return { host, sqs, properties: Object.fromEntries(given.map(([name, value]) => [name, textOf(name, value)])) }
 }
 
 /** Does not look at the prototype, which differs between realms such as Jest's. */

@@ -35,6 +35,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'consume', summary: 'Print the records of a topic', load: () => import('./consume.ts') },
   { name: 'groups', summary: 'Show the lag of groups, and reset their offsets', load: () => import('./groups.ts') },
   { name: 'queues', summary: 'Send to queues, receive, and redrive dead letters', load: () => import('./queues.ts') },
+  { name: 'sqs-env', summary: 'Print the variables for an AWS SDK', load: () => import('./sqs-env.ts') },
   { name: 'instances', summary: 'Create and delete dedicated Kafka instances', load: () => import('./instances.ts') },
   { name: 'configs', summary: 'Show and change configs', load: () => import('./configs.ts') },
   { name: 'acls', summary: 'Allow and deny operations', load: () => import('./acls.ts') },

@@ -25,24 +25,29 @@ export interface StoredSession extends Session {
   readonly needsProof?: boolean
 }
 
-const tokensPath = (): string => join(dirname(profilesPath()), 'tokens.json')
+export const tokensPath = (): string => join(dirname(profilesPath()), 'tokens.json')
 
-/** Newest first. The file is only a cache, so one that is missing or damaged has no sessions. */
-export function readSessions(): StoredSession[] {
-  if (!existsSync(tokensPath())) return []
+/** Newest first. */
+export const readSessions = (): StoredSession[] =>
+  readPrivateList<StoredSession>(
+    tokensPath(),
+    (one) => [one?.service, one?.user, one?.origin].every((text) => typeof text === 'string') && isToken(one?.token),
+  )
+
+/** The file is only a cache, so one that is missing or damaged has no entries. */
+export function readPrivateList<Entry>(path: string, isValid: (one: Partial<Entry> | null) => boolean): Entry[] {
+  if (!existsSync(path)) return []
   let parsed: unknown
   try {
     // A copy or a restore may have opened the file to other users.
-    const { mode, uid } = statSync(tokensPath())
-    if (uid === process.geteuid?.() && mode & 0o044) chmodSync(tokensPath(), 0o600)
-    parsed = JSON.parse(readFileSync(tokensPath(), 'utf8'))
+    const { mode, uid } = statSync(path)
+    if (uid === process.geteuid?.() && mode & 0o044) chmodSync(path, 0o600)
+    parsed = JSON.parse(readFileSync(path, 'utf8'))
   } catch (error) {
     if (error instanceof SyntaxError) return []
-    throw new CommandFailure(`${tokensPath()} cannot be read: ${(error as Error).message}`)
+    throw new CommandFailure(`${path} cannot be read: ${(error as Error).message}`)
   }
-  const isSession = (one: Partial<StoredSession> | null) =>
-    [one?.service, one?.user, one?.origin].every((text) => typeof text === 'string') && isToken(one?.token)
-  return Array.isArray(parsed) ? parsed.filter(isSession) : []
+  return Array.isArray(parsed) ? parsed.filter(isValid) : []
 }
 
 /** Whether the value can be sent in a header. */
@@ -56,12 +61,14 @@ export function storeSession(session: StoredSession): void {
 }
 
 /** Throws CommandFailure. */
-export function writeSessions(sessions: readonly StoredSession[]): void {
-  const path = tokensPath()
+export const writeSessions = (sessions: readonly StoredSession[]): void => writePrivateList(tokensPath(), sessions)
+
+/** Throws CommandFailure. */
+export function writePrivateList(path: string, entries: readonly object[]): void {
   const temporary = `${path}.${process.pid}.tmp`
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    writeFileSync(temporary, `${JSON.stringify(sessions, null, 2)}\n`, { mode: 0o600, flag: 'wx' })
+    writeFileSync(temporary, `${JSON.stringify(entries, null, 2)}\n`, { mode: 0o600, flag: 'wx' })
     renameSync(temporary, path)
   } catch (error) {
     if (existsSync(temporary)) rmSync(temporary)

@@ -2,14 +2,12 @@
 
 import * as Type from 'typebox'
 import { ABSENT, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
-import type { Random } from '../../../host/host.ts'
 import type { ActiveCaller } from '../../caller.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
+import { newAccessKey } from '../../identity/access-keys.ts'
 import type { Identity } from '../../identity/identity.ts'
-import { storeSecret } from '../../identity/stored-secrets.ts'
 import { ACCESS_KEYS, type AccessKey, USERS } from '../../identity/user-store.ts'
-import { accessKeyContext } from './authenticator.ts'
 import {
   ById,
   changeAs,
@@ -26,8 +24,6 @@ import { checkNoEscalation } from './users.ts'
 
 const MAX_KEYS_PER_USER = 10
 const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
-/** Base 32, so that each random byte gives five unbiased bits. */
-const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'
 
 const Status = Type.Enum(['active', 'inactive'])
 const keyView = {
@@ -46,9 +42,6 @@ const viewOf = ({ key, value }: Entry<AccessKey>) => ({
   status: value.isActive ? 'active' : 'inactive',
   create_time: keystoneTime(value.createdAtMs),
 })
-
-const randomText = (random: Random, length: number): string =>
-  Array.from(random.fill(new Uint8Array(length)), (byte) => ALPHABET[byte % ALPHABET.length]).join('')
 
 function visibleKey({ services }: Identity, caller: ActiveCaller, id: string): Entry<AccessKey> {
   const key = services.catalog.get(ACCESS_KEYS, id)
@@ -75,12 +68,9 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
       }) => [{ type: 'access-key', user: userName(identity, id) ?? id }],
     },
     handle: async ({ caller, body }) => {
-      const { random, clock } = identity.services.host
       const { user_id: userId = caller.user.id, description = '' } = body.credential
       checkSelfOrAdmin(caller, userId)
-      const [id, secret] = [randomText(random, 20), randomText(random, 40)]
-      const stored = await storeSecret(identity.services, secret, accessKeyContext(id))
-      const key = { userId, secret: stored, description, isActive: true, createdAtMs: clock.now() }
+      const { id, secret, key } = await newAccessKey(identity.services, userId, description)
       await changeAs(identity, caller, () => {
         const user = existingUser(identity, userId)
         checkNoEscalation(identity, caller, user.value.name)

@@ -7,9 +7,9 @@ import type { Caller, Named, Role } from '../../caller.ts'
 import type { Authentication } from '../../http/dispatcher.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import type { ReadBody } from '../../http/route.ts'
+import { secretOf } from '../../identity/access-keys.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
-import { readSecret } from '../../identity/stored-secrets.ts'
 import { type Claims, Tokens } from '../../identity/tokens.ts'
 import { ACCESS_KEYS, DOMAIN, principalOf, roleOf, type User } from '../../identity/user-store.ts'
 import { LISTENER_NAME } from '../../listeners.ts'
@@ -48,8 +48,6 @@ export interface SignedRequest {
 
 const invalid = (message: string) => new ApiFailure(401, DMS_ERROR.invalidToken, message)
 const wrongSignature = () => invalid('The access key is unknown or disabled, or the signature does not match.')
-
-export const accessKeyContext = (accessKey: string): string => `${ACCESS_KEYS.name}/${accessKey}`
 
 export class Authenticator implements Authentication {
   readonly tokens: Tokens
@@ -124,7 +122,7 @@ export class Authenticator implements Authentication {
     if (activeKey() === null) await this.#identity.sync()
     const key = activeKey()
     if (key === null) throw signed.unknownKey()
-    const secret = await readSecret(services, key.secret, accessKeyContext(signed.accessKey))
+    const secret = await secretOf(services, { key: signed.accessKey, value: key })
     const user = () => userStore.user(key.userId)?.value
     const claimed = user()
     const isAdmin = claimed !== undefined && roleOf(claimed, null) === 'admin'
