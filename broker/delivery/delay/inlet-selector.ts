@@ -27,7 +27,8 @@ export class InletSelector implements Selector {
   }
 
   get hasIndexedAll(): boolean {
-    return this.#indexedEnd >= Math.max(this.cursor.seen, stableEnd(this.#partition))
+    const isUnused = this.#partition.log.logEndOffset === 0
+    return isUnused || this.#indexedEnd >= Math.max(this.cursor.seen, stableEnd(this.#partition))
   }
 
   async open(cursor: Cursor, isStopped: () => boolean): Promise<void> {

@@ -99,6 +99,7 @@ export class Mover implements PartitionWatcher {
 
   /** After a failure the selector may be ahead of what is stored, so the mover starts again from the claim. */
   async #run(): Promise<void> {
+    await this.#untilWritten()
     for (const backoff = new Backoff(RETRY); !this.#isStopped; ) {
       try {
         await this.#resume()
@@ -109,6 +110,15 @@ export class Mover implements PartitionWatcher {
         this.selector = this.move.newSelector()
         await sleep(this.#parts.host.timers, backoff.next())
       }
+    }
+  }
+
+  /** Most inlets never get a record, and a claim costs a replicated write. The first mover creates the topic. */
+  async #untilWritten(): Promise<void> {
+    if (this.#parts.metadata.image.topics.byName(MOVES_TOPIC) === undefined) return
+    while (!this.#isStopped && this.move.source.log.logEndOffset === 0) {
+      this.#hasNews = false
+      await this.#sleep(Infinity)
     }
   }
 

@@ -38,7 +38,11 @@ export class Movers implements DelayReport {
   readonly lateness = new Latencies()
   readonly #parts: DelayParts
   readonly #store: MovesStore
-  readonly #movers = new Map<string, Mover>()
+  /** By the name of the inlet or the view, and then by `moveKey`. */
+  readonly #movers = new Map<string, Map<string, Mover>>()
+  readonly #views = new Set<string>()
+  /** Those that were created or deleted, or whose leaders have changed, since the last update. */
+  readonly #changedTopics = new Set<string>()
   #isUpdateDue = false
   #isClosed = false
 
@@ -63,14 +67,21 @@ export class Movers implements DelayReport {
       if (mover === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
       return { errorCode: mover.discardBefore(Number(endOffset)) ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT }
     })
-    replicas.onLeaderChange(() => this.#updateSoon())
-    metadata.subscribe((_image, { createdTopics, deletedTopics }) => {
-      if (createdTopics.length + deletedTopics.length > 0) this.#updateSoon()
+    for (const [{ type, name }, values] of metadata.image.configs) {
+      if (type === RESOURCE.topic && values.has(VIEW_SOURCE_ID)) this.#views.add(name)
+    }
+    replicas.onLeaderChange((topic) => this.#updateSoon(topic))
+    metadata.subscribe(({ configs }, { createdTopics, deletedTopics }) => {
+      for (const { name } of [...deletedTopics, ...createdTopics]) {
+        if (configs.of(RESOURCE.topic, name).has(VIEW_SOURCE_ID)) this.#views.add(name)
+        else this.#views.delete(name)
+        this.#updateSoon(name)
+      }
     })
   }
 
   *reports(): Generator<MoverReport> {
-    for (const { move, selector, isRetrying } of this.#movers.values()) {
+    for (const { move, selector, isRetrying } of this.#allMovers()) {
       const { source, target } = move
       const waiting = selector instanceof InletSelector ? selector.index.count : null
       const unread = Math.max(0, source.highWatermark - Math.max(selector.cursor.seen, source.log.logStartOffset))
@@ -80,11 +91,12 @@ export class Movers implements DelayReport {
 
   close(): void {
     this.#isClosed = true
-    for (const mover of this.#movers.values()) mover.stop()
+    for (const mover of this.#allMovers()) mover.stop()
     this.#store.close()
   }
 
-  #updateSoon(): void {
+  #updateSoon(topic: string): void {
+    this.#changedTopics.add(topic)
     if (this.#isUpdateDue) return
     this.#isUpdateDue = true
     this.#parts.host.timers.endOfTurn(() => {
@@ -93,30 +105,46 @@ export class Movers implements DelayReport {
     })
   }
 
+  /** A view's movers depend on its source, which does not know its views, so every view is looked at. */
   #update(): void {
+    const names = new Set([...this.#changedTopics, ...this.#views])
+    this.#changedTopics.clear()
+    for (const name of names) this.#updateTopic(name)
+  }
+
+  #updateTopic(name: string): void {
+    const movers = this.#movers.get(name) ?? new Map<string, Mover>()
     const wanted = new Map<string, Move>()
-    for (const move of this.#moves()) wanted.set(moveKey(move.source.topicId, move.source.index, move.target.id), move)
-    for (const [key, mover] of this.#movers) {
+    for (const move of this.#movesOf(name)) {
+      wanted.set(moveKey(move.source.topicId, move.source.index, move.target.id), move)
+    }
+    for (const [key, mover] of movers) {
       const source = wanted.get(key)?.source
       if (source === mover.move.source && source.leaderEpoch === mover.leaderEpoch) continue
       mover.stop()
-      this.#movers.delete(key)
+      movers.delete(key)
     }
     for (const [key, move] of wanted) {
-      if (!this.#movers.has(key)) this.#movers.set(key, new Mover(this.#parts, this.#store.topic, move))
+      if (!movers.has(key)) movers.set(key, new Mover(this.#parts, this.#store.topic, move))
     }
+    if (movers.size > 0) this.#movers.set(name, movers)
+    else this.#movers.delete(name)
   }
 
-  *#moves(): Generator<Move> {
+  /** None unless the topic is an inlet or a view. */
+  *#movesOf(name: string): Generator<Move> {
     const { configs, topics } = this.#parts.metadata.image
-    for (const [{ type, name }, values] of configs) {
-      const topic = type === RESOURCE.topic ? topics.byName(name) : undefined
-      if (topic === undefined) continue
-      const target = topics.byId(values.get(DELAY_TARGET_ID) ?? '')
-      if (target !== undefined) yield* this.#led(topic).map((inlet) => this.#release(inlet, target))
-      const source = topics.byId(values.get(VIEW_SOURCE_ID) ?? '')
-      if (source !== undefined) yield* this.#led(source).map((partition) => this.#fill(partition, topic))
-    }
+    const topic = topics.byName(name)
+    if (topic === undefined) return
+    const values = configs.of(RESOURCE.topic, name)
+    const target = topics.byId(values.get(DELAY_TARGET_ID) ?? '')
+    if (target !== undefined) yield* this.#led(topic).map((inlet) => this.#release(inlet, target))
+    const source = topics.byId(values.get(VIEW_SOURCE_ID) ?? '')
+    if (source !== undefined) yield* this.#led(source).map((partition) => this.#fill(partition, topic))
+  }
+
+  *#allMovers(): Generator<Mover> {
+    for (const movers of this.#movers.values()) yield* movers.values()
   }
 
   #led({ id, partitions }: TopicImage): Partition[] {
@@ -152,8 +180,9 @@ export class Movers implements DelayReport {
 
   #inletMover(inletId: string, index: number): Mover | undefined {
     const { configs, topics } = this.#parts.metadata.image
-    const targetId = configs.of(RESOURCE.topic, topics.byId(inletId)?.name ?? '').get(DELAY_TARGET_ID) ?? ''
-    return this.#movers.get(moveKey(inletId, index, targetId))
+    const name = topics.byId(inletId)?.name ?? ''
+    const targetId = configs.of(RESOURCE.topic, name).get(DELAY_TARGET_ID) ?? ''
+    return this.#movers.get(name)?.get(moveKey(inletId, index, targetId))
   }
 
   #count(inletId: string, indexes: readonly number[], bucketMinutes: number) {
