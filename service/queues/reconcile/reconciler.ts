@@ -17,6 +17,8 @@ const LOG_FROM_RETRY_MS = 1000
 /** Changes of users and of the metadata come in bursts, and each look at all queues has a cost. */
 const USERS_DELAY_MS = 20
 const METADATA_DELAY_MS = 5000
+/** With thousands of queues, the checks would otherwise keep the node busy for as long as the metadata changes. */
+const METADATA_DELAY_PER_THOUSAND_MS = 20_000
 const MAX_CONCURRENT = 8
 
 export class Reconciler {
@@ -48,7 +50,8 @@ export class Reconciler {
     let seen = metadata.image
     metadata.subscribe((image) => {
       const isSame = image.topics === seen.topics && image.configs === seen.configs && image.acls === seen.acls
-      if (!isSame) this.#checkAllAfter(METADATA_DELAY_MS)
+      const thousands = Math.floor(this.#context.started.size / 1000)
+      if (!isSame) this.#checkAllAfter(METADATA_DELAY_MS + thousands * METADATA_DELAY_PER_THOUSAND_MS)
       seen = image
     })
     this.#onLeaderChange()

@@ -1,7 +1,7 @@
 // The topics and the group configs that a queue's definition stands for.
 
 import { type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
-import { HOUR_MS, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
+import { HOUR_MS, hasLargeBatches, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
 
 export type Configs = Readonly<Record<string, string>>
 /** A null value deletes the config. */
@@ -39,8 +39,7 @@ function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: bool
 }
 
 export function wantedTopics(queue: Queue): WantedTopic[] {
-  // The limit is not lowered with the setting, because delayed messages and dead letters of the former size may return.
-  const maxBatchSize = queue.settings?.maxMessageSize === undefined ? MAX_BATCH_SIZE : MAX_LARGE_BATCH_SIZE
+  const maxBatchSize = hasLargeBatches(queue) ? MAX_LARGE_BATCH_SIZE : MAX_BATCH_SIZE
   const configs = {
     ...topicConfigs(settingsOf(queue).retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
     ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
