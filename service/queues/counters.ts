@@ -9,7 +9,7 @@ import { committedOffsets } from './consumer-groups.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { type Group, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
-import { END, type Extent, extentOf, offsetsAt } from './offsets.ts'
+import { END, type Extent, extentOf, offsetsAt, unexpiredExtentOf } from './offsets.ts'
 
 const TIME_LIMIT_MS = 5000
 
@@ -51,7 +51,7 @@ export function queueCounters(context: QueueContext, queue: Queue): Promise<Queu
 /** null while a leader or a coordinator does not respond. */
 export function groupCounters(context: QueueContext, queue: Queue, group: Group): Promise<GroupCounters | null> {
   return ifAvailable(context, async () => {
-    const extent = await extentOf(context, topicImage(context, topicOf(queue)))
+    const extent = await unexpiredExtentOf(context, queue)
     const available = sum(await groupLags(context, { queue, group }, extent))
     const dead = group.deadLetters === null ? null : await extentOf(context, topicImage(context, group.deadLetters))
     const produced = sum(extent.ends)

@@ -2,9 +2,12 @@
 
 import { BROKER } from '../../broker/api/service-port.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
+import { earliestTime } from '../../host/earliest-time.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { QueueContext } from './context.ts'
+import { type QueueContext, topicImage } from './context.ts'
+import { type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
+import { settingsOf } from './settings.ts'
 
 export const END = -1
 export const BEGINNING = -2
@@ -38,4 +41,13 @@ export interface Extent {
 export async function extentOf(context: QueueContext, topic: TopicImage): Promise<Extent> {
   const [starts, ends] = await Promise.all([offsetsAt(context, topic, BEGINNING), offsetsAt(context, topic, END)])
   return { topic, starts, ends }
+}
+
+/** The part of a queue's log that has not expired, which may start later than the log does. */
+export async function unexpiredExtentOf(context: QueueContext, queue: Queue): Promise<Extent> {
+  const extent = await extentOf(context, topicImage(context, topicOf(queue)))
+  const limitMs = Math.floor(earliestTime(context.services.host.clock) - settingsOf(queue).retentionMs)
+  if (limitMs < queue.createdAtMs) return extent
+  const found = await offsetsAt(context, extent.topic, limitMs)
+  return { ...extent, starts: extent.ends.map((end, index) => (found[index]! < 0 ? end : Math.min(end, found[index]!))) }
 }

@@ -14,8 +14,10 @@ import { ARCHIVING, RENEW, type StateBatch } from '../../../protocol/share-recor
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
+import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { DeadLetters } from './dead-letters.ts'
+import { Expiry } from './expiry.ts'
 import { type Acknowledgement, InFlightRecords } from './in-flight-records.ts'
 import type { InFlightRun } from './in-flight-run.ts'
 import { EARLIEST, initialOffset } from './initial-offset.ts'
@@ -73,6 +75,8 @@ export class SharePartition {
   /** The leader epoch used to read and write the state. The partition's own epoch may move on. */
   readonly leaderEpoch: number
   readonly #lease: LeaderLease
+  /** null unless the partition is a queue's. */
+  #expiry: Expiry | null = null
   #stateEpoch = 0
   #records: InFlightRecords | null = null
   #keyOrder: KeyOrder | null = null
@@ -205,6 +209,7 @@ export class SharePartition {
     }
     this.#stateEpoch = stateEpoch
     if (this.leaderEpoch > 0 && this.settings.isQueue) this.#lease.onTakeover()
+    if (this.settings.isQueue && isQueueTopic(this.partition.topic)) await this.#followExpiry()
     const start = startOffset >= 0 ? startOffset : await this.#initialOffset()
     if (this.#errorCode !== ErrorCode.NONE) return
     if (start === UNREADABLE) {
@@ -217,6 +222,17 @@ export class SharePartition {
     if (isSubscriber(this.key.groupId)) this.#keepAlive(this.#records)
     this.#deadLetter(this.#records.runs)
     this.expireLocks()
+  }
+
+  #followExpiry(): Promise<void> {
+    this.#expiry = new Expiry(this.#options.host, this.partition, {
+      onMoved: () => {
+        this.followLogStart()
+        this.wake()
+      },
+      onBug: (error) => this.#onBug('cannot look for expired records', error),
+    })
+    return this.#expiry.follow()
   }
 
   /** Also writes at once, because a subscriber that polls rarely is evicted between its calls. */
@@ -239,7 +255,7 @@ export class SharePartition {
 
   /** Must be called before anything is read or acquired. */
   followLogStart(): void {
-    this.#records?.moveStart(this.partition.log.logStartOffset)
+    this.#records?.moveStart(Math.max(this.partition.log.logStartOffset, this.#expiry?.endOffset ?? 0))
   }
 
   /** Called after records were acquired: schedules their lock timeout and, in a queue group, their write. */
@@ -446,6 +462,7 @@ export class SharePartition {
     this.#skippedTimer?.cancel()
     this.#deliveryTimer?.cancel()
     this.#keepAliveTimer?.cancel()
+    this.#expiry?.stop()
     this.#options.onFenced(this)
     this.wake()
   }

@@ -96,6 +96,24 @@ await t.test('a message of 1 MiB passes a delay, a dead letter queue and a move 
 })
 
 for (const queue_mode of ['NORMAL', 'FIFO']) {
+  await t.test(
+    `a ${queue_mode} queue neither delivers nor counts a message that is older than its retention`,
+    async (t) => {
+      const { queue, group } = await cluster.createQueue({ queue_mode, retention_seconds: 60 })
+      await cluster.send(queue, ['failed', 'unseen'])
+      await cluster.ack(group, await cluster.receive(group, 'max_msgs=1'), ['fail'])
+      await cluster.ok('POST', `${queue}/messages`, { messages: [{ body: 'delayed', delay_time: 100_000 }] })
+      await simulation.run(58_000)
+      await cluster.send(queue, ['young'])
+      await simulation.run(3000)
+      t.match(await cluster.counters(queue), [{ available: 1 }])
+      const received = await cluster.receive(group)
+      t.strictSame(bodies(received), ['young'])
+      await cluster.ack(group, received)
+      t.strictSame(bodies(await cluster.receive(group, 'time_wait=60')), ['delayed'])
+    },
+  )
+
   await t.test(`a purge empties a ${queue_mode} queue for good`, async (t) => {
     const { queue, group } = await cluster.createQueue({ queue_mode, ...REDRIVE })
     await cluster.ok('POST', `${queue}/purge`)
