@@ -54,6 +54,7 @@ await t.test('a dead letter reaches its queue whole, and a move task returns it 
   const [letter] = await cluster.receive(target.group)
   t.strictSame(letter.message, message)
   t.equal(letter.message_id, sent.message_id)
+  t.match(letter.source, { queue_id: source.id, group_id: source.groupId, sent: sent.timestamp })
   t.strictSame(
     (await cluster.ok('GET', `${target.queue}/sources`)).queues.map(({ id }) => id),
     [source.id],

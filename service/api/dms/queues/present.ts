@@ -17,7 +17,9 @@ import {
   keyOf,
   lastValue,
   type MessageRecord,
+  originOf,
 } from '../../../queues/message-format.ts'
+import { sentAtMsOf, sourceOf } from '../../../queues/transfer/source.ts'
 
 /** JSON from a Kafka producer that is nested deeper is returned as a string, since clients' parsers recurse. */
 const MAX_DEPTH = 200
@@ -52,7 +54,16 @@ export const toStoredMessage = (record: (LogRecord & { readonly partition: numbe
   partition: record.partition,
   message_offset: record.offset,
   timestamp: record.timestamp,
+  source: showSource(record),
 })
+
+/** Only a message that has become a dead letter has a source. */
+function showSource(record: MessageRecord & { readonly timestamp: number | bigint }) {
+  const source = sourceOf(record)
+  if (source === null) return undefined
+  const sent = sentAtMsOf({ ...record, timestamp: Number(record.timestamp) })
+  return { queue_id: source.queueId, group_id: source.groupId ?? undefined, sent, ...originOf(record) }
+}
 
 /** A record without dms.attributes has its other headers as attributes: text as it is, and other bytes in base64. */
 function attributesOf(headers: readonly Header[]): unknown {

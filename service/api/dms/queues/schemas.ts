@@ -50,6 +50,21 @@ export const Offset = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGE
 /** Absent while a leader does not respond. */
 export const Counter = Type.Optional(Type.Integer())
 
+export const Origin = Type.Object({
+  cause: Type.String(),
+  reason: Type.Optional(Type.String({ description: 'What the worker said of the last failure' })),
+  delivery_count: Type.Integer(),
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+})
+
+const Source = Type.Object({
+  queue_id: Type.String(),
+  group_id: Type.Optional(Type.String()),
+  sent: Type.Integer({ description: 'When the message entered its first queue' }),
+  ...Origin.properties,
+})
+
 export const StoredMessage = Type.Object({
   message: Type.Object({
     body: Type.Unknown(),
@@ -64,14 +79,7 @@ export const StoredMessage = Type.Object({
   partition: Type.Integer(),
   message_offset: Type.Integer(),
   timestamp: Type.Integer(),
-})
-
-export const Origin = Type.Object({
-  cause: Type.String(),
-  reason: Type.Optional(Type.String({ description: 'What the worker said of the last failure' })),
-  delivery_count: Type.Integer(),
-  partition: Type.Integer(),
-  message_offset: Type.Integer(),
+  source: Type.Optional(Source),
 })
 
 export const auditedQueue = ({ params }: { readonly params: Static<typeof QueueParams> }) => [
