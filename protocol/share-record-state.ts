@@ -71,3 +71,11 @@ export function continues(batch: StateBatch, next: StateBatch): boolean {
     one?.reason === other?.reason
   )
 }
+
+/**
+ * The records below `endOffset` that a share group has yet to complete (KIP-1226). A position or a count that is not
+ * known, -1, counts as 0. The lag is negative if the group was set past the end.
+ */
+export function shareLag(endOffset: number, state: { startOffset: number; deliveryCompleteCount: number }): number {
+  return endOffset - Math.max(0, state.startOffset) - Math.max(0, state.deliveryCompleteCount)
+}

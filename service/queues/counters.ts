@@ -2,6 +2,7 @@
 // node and survive restarts. docs/reference/queues.md says when they are bounds.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { shareLag } from '../../protocol/share-record-state.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { ServiceError } from '../errors.ts'
 import type { QueueGroup } from './access.ts'
@@ -102,8 +103,7 @@ function shareLags({ services }: QueueContext, groupId: string, { topic, starts,
   const partitions = ends.map(async (end, partition) => {
     const state = await services.shareState.summarise({ groupId, topicId: topic.id, partition })
     if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The position cannot be read', state.errorCode)
-    const lag = end - Math.max(0, state.startOffset) - Math.max(0, state.deliveryCompleteCount)
-    return Math.max(0, Math.min(lag, end - starts[partition]!))
+    return Math.max(0, Math.min(shareLag(end, state), end - starts[partition]!))
   })
   return Promise.all(partitions)
 }

@@ -3,6 +3,8 @@
 
 import { BROKER } from '../../broker/api/service-port.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
+import { setGroupOffsets } from '../../client/admin/group-offsets.ts'
+import { ClientError } from '../../client/errors.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { invalid } from '../errors.ts'
 import type { GrantedGroup, QueueGroup } from './access.ts'
@@ -20,21 +22,17 @@ export type ResetTarget =
   | { readonly partition: number | null; readonly offset: number }
   | { readonly offsetsByPartition: ReadonlyMap<number, number> }
 
-type Position = { readonly partitionIndex: number; readonly startOffset: bigint }
-
-const HAS_MEMBERS: ReadonlySet<number> = new Set([ErrorCode.NON_EMPTY_GROUP, ErrorCode.UNKNOWN_MEMBER_ID])
-
 /** Where a reset would move the group in each partition, and its lag before and after. Changes nothing. */
 export async function previewReset(context: QueueContext, found: GrantedGroup, target: ResetTarget) {
   const { extent, positions } = await planReset(context, found, target)
   const lags = await groupLags(context, found, extent)
-  const moves = positions.map(async ({ partitionIndex: partition, startOffset }) => ({
+  const moves = positions.map(async ({ partition, offset }) => ({
     partition,
     // The leader's start offset, because the persisted one is an acknowledgement behind.
     offset: Math.max(extent.starts[partition]!, (await groupState(context, found, partition)).startOffset),
-    newOffset: Number(startOffset),
+    newOffset: Number(offset),
     lag: lags[partition]!,
-    newLag: extent.ends[partition]! - Number(startOffset),
+    newLag: extent.ends[partition]! - Number(offset),
   }))
   const partitions = await Promise.all(moves)
   found.caller.confirm()
@@ -59,7 +57,7 @@ async function planReset(context: QueueContext, { queue, group }: QueueGroup, ta
   const positions = indexes.map((index) => {
     const wanted = wantedIn(index)
     const offset = wanted < 0 ? ends[index]! : Math.max(starts[index]!, Math.min(ends[index]!, wanted))
-    return { partitionIndex: index, startOffset: BigInt(offset) }
+    return { topic: topic.name, partition: index, offset: BigInt(offset) }
   })
   return { extent, positions }
 }
@@ -70,33 +68,14 @@ function partitionsOf(target: ResetTarget, topic: TopicImage): number[] {
 }
 
 export async function reset(context: QueueContext, { caller, queue, group }: GrantedGroup, target: ResetTarget) {
-  const { extent, positions } = await planReset(context, { queue, group }, target)
-  const move = (await committedOffsets(context, { queue, group })) === null ? moveShareGroup : moveConsumerGroup
-  caller.confirm()
-  const errorCode = await move(context, group.id, extent.topic, positions)
-  if (HAS_MEMBERS.has(errorCode)) throw new QueueError('group-has-members')
-  if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The position cannot be changed', errorCode)
-}
-
-async function moveShareGroup(context: QueueContext, groupId: string, topic: TopicImage, partitions: Position[]) {
-  const request = { groupId, topics: [{ topicName: topic.name, partitions }] }
-  const response = await context.localClient.toGroupCoordinator(BROKER, groupId, 'AlterShareGroupOffsets', request)
-  return firstError(response && [response, ...response.responses.flatMap((one) => one.partitions)])
-}
-
-async function moveConsumerGroup(context: QueueContext, groupId: string, topic: TopicImage, positions: Position[]) {
-  const partitions = positions.map(({ partitionIndex, startOffset }) => ({
-    partitionIndex,
-    committedOffset: startOffset,
-    committedMetadata: '',
-  }))
-  const topics = [{ name: topic.name, topicId: topic.id, partitions }]
-  const request = { groupId, generationIdOrMemberEpoch: -1, memberId: '', topics }
-  const response = await context.localClient.toGroupCoordinator(BROKER, groupId, 'OffsetCommit', request)
-  return firstError(response?.topics.flatMap((one) => one.partitions) ?? null)
-}
-
-function firstError(results: readonly { readonly errorCode: number }[] | null): number {
-  if (results === null) return ErrorCode.COORDINATOR_NOT_AVAILABLE
-  return results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)?.errorCode ?? ErrorCode.NONE
+  const { positions } = await planReset(context, { queue, group }, target)
+  const type = (await committedOffsets(context, { queue, group })) === null ? 'share' : 'consumer'
+  const client = context.localClient.as({ ...BROKER, confirm: () => void caller.confirm() })
+  try {
+    await setGroupOffsets(client, { id: group.id, type }, positions)
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error
+    if (error.errorCode === ErrorCode.NON_EMPTY_GROUP) throw new QueueError('group-has-members')
+    throw kafkaFailure('The position cannot be changed', error.errorCode)
+  }
 }

@@ -3,6 +3,7 @@
 
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { shareLag } from '../../../../protocol/share-record-state.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { type KnownState, knownState } from '../../../coordinator/group/share/state-plans.ts'
 import { coordinatorApiError } from '../../../coordinator/runtime/coordinator-errors.ts'
@@ -78,8 +79,7 @@ async function describeTopic(
     if (errorCode !== ErrorCode.NONE) return { ...row, errorCode, errorMessage }
     const end = (await endOffsets)(topicName, partitionIndex)
     const isLagKnown = end !== undefined && startOffset >= 0 && deliveryCompleteCount >= 0
-    // Below 0 when the start was set past the end.
-    const lag = isLagKnown ? end - startOffset - deliveryCompleteCount : NONE
+    const lag = isLagKnown ? shareLag(end, summary) : NONE
     return { ...row, startOffset: BigInt(startOffset), leaderEpoch, lag: BigInt(lag) }
   })
   return { topicName, topicId: topicId ?? ZERO_UUID, partitions: rows }
