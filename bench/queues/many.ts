@@ -38,7 +38,9 @@ async function timeOneUse(): Promise<void> {
       .map((one) => one[at]!)
       .sort((a, b) => a - b)
       [ROUNDS >> 1]!.toFixed(1)
-  process.stdout.write(`median ms: create ${median(0)}, send, receive and acknowledge ${median(1)}, delete ${median(2)}\n`)
+  process.stdout.write(
+    `median ms: create ${median(0)}, send, receive and acknowledge ${median(1)}, delete ${median(2)}\n`,
+  )
 }
 
 function report(what: string, startMs: number): void {

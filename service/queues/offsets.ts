@@ -49,5 +49,8 @@ export async function unexpiredExtentOf(context: QueueContext, queue: Queue): Pr
   const limitMs = Math.floor(earliestTime(context.services.host.clock) - settingsOf(queue).retentionMs)
   if (limitMs < queue.createdAtMs) return extent
   const found = await offsetsAt(context, extent.topic, limitMs)
-  return { ...extent, starts: extent.ends.map((end, index) => (found[index]! < 0 ? end : Math.min(end, found[index]!))) }
+  return {
+    ...extent,
+    starts: extent.ends.map((end, index) => (found[index]! < 0 ? end : Math.min(end, found[index]!))),
+  }
 }
