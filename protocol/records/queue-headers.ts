@@ -17,7 +17,9 @@ export const STAMP_HEADER = 'dms.deduplication.stamp'
 export const ONLY_GROUP_HEADER = 'dms.only.group'
 /** Why a dead letter's last delivery ended: rejected, failed or timeout; unknown after a change of leader. */
 export const CAUSE_HEADER = 'dms.cause'
-/** On a message that is or was a dead letter: when it entered its first queue, in milliseconds since the Unix epoch. */
+/** On a dead letter: the timestamp of its original. */
+export const TIMESTAMP_HEADER = '__dlq.errors.timestamp'
+/** On a message that has passed a dead letter queue: when it entered its first queue, in epoch milliseconds. */
 export const SENT_AT_HEADER = 'dms.sent.at'
 
 /** For `editHeaders`: those that describe one passage through the dead letters, and so are not copied to the next. */

@@ -14,7 +14,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { BatchBuilder, buildBatchWithin } from '../../../protocol/records/builder.ts'
 import { editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
-import { CAUSE_HEADER, DEAD_LETTER_HEADERS, SENT_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { CAUSE_HEADER, DEAD_LETTER_HEADERS, TIMESTAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { Ending } from './in-flight-run.ts'
 import { type OffsetRange, SourceRecords } from './source-records.ts'
@@ -154,9 +154,7 @@ export class DeadLetters {
       const letter = letters[next.letter]!
       const headers = headersOf(letter, offset)
       if (copiesHeaders) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
-      if (copiesHeaders && source?.headers.every(({ key }) => key !== SENT_AT_HEADER)) {
-        headers.push({ key: SENT_AT_HEADER, value: encoder.encode(String(source.timestamp)) })
-      }
+      if (copiesHeaders && source) headers.push({ key: TIMESTAMP_HEADER, value: encoder.encode(`${source.timestamp}`) })
       const copied = copiesHeaders && source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
       const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)
       const whole = { key: source?.key ?? null, value: source?.value ?? null, headers, encodedHeaders }

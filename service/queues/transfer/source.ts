@@ -1,7 +1,7 @@
 // Where a message in a dead letter queue came from, as its headers say.
 
 import { isQueueTopic } from '../../../broker/metadata/derived-topics.ts'
-import { SENT_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { SENT_AT_HEADER, TIMESTAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { queueIdOf } from '../definition.ts'
 import { headerText, type MessageRecord } from '../message-format.ts'
 
@@ -14,6 +14,6 @@ export function sourceOf({ headers }: MessageRecord): { queueId: string; groupId
 
 /** When the message entered its first queue. */
 export function sentAtMsOf({ headers, timestamp }: MessageRecord & { readonly timestamp: number }): number {
-  const stated = Number(headerText(headers, SENT_AT_HEADER))
+  const stated = Number(headerText(headers, SENT_AT_HEADER) ?? headerText(headers, TIMESTAMP_HEADER))
   return Number.isSafeInteger(stated) ? stated : timestamp
 }

@@ -4,12 +4,13 @@
 import { type LockedRecord, OUTCOME, type Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
-import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER, SENT_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { type QueueNode, topicImage } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
-import { textHeader } from '../message-format.ts'
+import { lastValue, textHeader } from '../message-format.ts'
 import { append, choosePartition } from '../send.ts'
+import { sentAtMsOf } from './source.ts'
 
 export const MAX_RECORDS_PER_STEP = 500
 /** Records of this size together fit into one batch of any queue. */
@@ -102,17 +103,18 @@ async function appendCopies(node: QueueNode, from: Subscription, to: Destination
   const index = choosePartition(node, topic)
   const isOwnLetter = to.queue.groups.some(({ deadLetters }) => deadLetters === from.groupId)
   if (!isOwnLetter) await encryption.inherit(metadata.image.topics.byId(from.topicId)?.name ?? '', topic.name, index)
-  const marks = to.groupId === null ? [] : [textHeader(ONLY_GROUP_HEADER, to.groupId)]
-  const copies = records.map(({ key, value, headers, encodedHeaders }) => {
-    const all = encodedHeaders ?? encodeHeaders(headers)
-    return {
-      key,
-      value,
-      headers: [],
-      encodedHeaders: editHeaders(all, to.keepsOrigin ? [] : DEAD_LETTER_HEADERS, marks),
-    }
-  })
+  const copies = records.map((record) => copyOf(record, to))
   const failure = await append(node, topic.name, index, copies)
   if (failure !== null && failure.reason !== 'too-large') throw failure
   return failure === null
+}
+
+function copyOf(record: LockedRecord, { groupId, keepsOrigin }: Destination) {
+  const { key, value, headers, encodedHeaders } = record
+  const added = groupId === null ? [] : [textHeader(ONLY_GROUP_HEADER, groupId)]
+  if (keepsOrigin && lastValue(headers, SENT_AT_HEADER) === undefined) {
+    added.push(textHeader(SENT_AT_HEADER, String(sentAtMsOf(record))))
+  }
+  const edited = editHeaders(encodedHeaders ?? encodeHeaders(headers), keepsOrigin ? [] : DEAD_LETTER_HEADERS, added)
+  return { key, value, headers: [], encodedHeaders: edited }
 }
