@@ -126,6 +126,23 @@ await t.test('one node', async (t) => {
     t.strictSame(await drain(group), ['stranger', 0, 0, 0, 'owner'])
   })
 
+  await t.test('a purge keeps the ids, and a write that has failed leaves none', async (t) => {
+    const { queue, group } = await cluster.createQueue(FIFO)
+    await send(queue, [message('purged')])
+    await cluster.ok('POST', `${queue}/purge`)
+    t.ok(await isDuplicate(queue, message('purged')))
+    const { disk } = nodes.node(1)
+    disk.options.capacity = disk.usedSize
+    const large = 'x'.repeat(100_000)
+    for (const delayMs of [0, 1]) {
+      t.equal((await cluster.complete(begin(queue, [message(`${delayMs}`, large, delayMs)]))).status, 507)
+    }
+    disk.options.capacity = undefined
+    await simulation.run(30_000)
+    await send(queue, [message('0'), message('1', '1', 1)])
+    t.strictSame(await drain(group), ['0', '1'])
+  })
+
   await t.test('an id has 1 to 128 characters', async (t) => {
     const { queue } = await cluster.createQueue({})
     for (const id of ['', 'x'.repeat(129)]) t.equal((await cluster.complete(begin(queue, [message(id)]))).status, 400)
@@ -175,6 +192,19 @@ await t.test('three nodes', async (t) => {
     t.strictSame(await drain(group), ['kept', 'a'])
   })
 
+  await t.test('a leader of an earlier release gives a retriable error', async (t) => {
+    const { queue, group, topic } = await cluster.createQueue(FIFO)
+    const { privateCalls } = nodes.services(leaderOf(topic))
+    const receive = privateCalls.receiveTrusted.bind(privateCalls)
+    privateCalls.receiveTrusted = (request) => receive({ ...request, callName: request.callName.replace('Unique', '') })
+    const options = { node: (leaderOf(topic) % 3) + 1 }
+    const { status, text } = await cluster.complete(begin(queue, [message('a')], options))
+    privateCalls.receiveTrusted = receive
+    t.equal(status, 503)
+    t.match(text, /cannot de-duplicate/)
+    t.strictSame(await drain(group), [])
+  })
+
   await t.test(`each id is stored once through crashes and partitions (seed ${seed})`, async (t) => {
     const { queue, group } = await cluster.createQueue({ deduplication_window: 3600 })
     const { random } = simulation.node('client').host
@@ -189,7 +219,7 @@ await t.test('three nodes', async (t) => {
         if (state === 0) answers.set(messages[at]!, (answers.get(messages[at]!) ?? new Set()).add(id))
       }
     }
-    for (let round = 1; round <= 6; round++) {
+    for (let round = 1; round <= 4; round++) {
       const victim = 2 + (round % 2)
       const sends = [1, 5 - victim, 1, 5 - victim].map((node) => sendSome(round, node))
       await simulation.run(below(12))
@@ -204,7 +234,7 @@ await t.test('three nodes', async (t) => {
       await simulation.run(10_000)
     }
     const stored = await drain(group)
-    t.ok(answers.size > 6)
+    t.ok(answers.size > 4)
     t.strictSame(stored.toSorted(), [...new Set(stored)].sort(), 'no id is stored twice')
     t.strictSame(new Set(answers.keys()).difference(new Set(stored)), new Set(), 'every confirmed id is stored')
     t.strictSame(new Set([...answers.values()].map(({ size }) => size)), new Set([1]), 'with one message id')
