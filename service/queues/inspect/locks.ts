@@ -1,4 +1,5 @@
-// Who holds which messages of a group, until when and on which attempt, and what stops further deliveries.
+// Who holds which messages of a group, until when and on which attempt; which wait for a retry; and what stops further
+// deliveries.
 
 import { BROKER, holderOf } from '../../../broker/api/service-port.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -12,7 +13,7 @@ import { kafkaFailure } from '../errors.ts'
 import { type DeliveryState, groupState, shareState } from './delivery-state.ts'
 
 export const BLOCKERS = ['fifo_order', 'lock_limit', 'dead_letter_write'] as const
-/** Of one response. The ones with the lowest offsets are kept. */
+/** Of one response. The locks with the lowest offsets are kept, and as many of the retries that are due first. */
 export const MAX_LOCKS = 1000
 
 interface Window {
@@ -20,6 +21,10 @@ interface Window {
   readonly subscriber: string | undefined
   readonly state: DeliveryState
 }
+
+type Run = DeliveryState['runs'][number]
+
+const isWaiting = ({ state, dueAtMs }: Run): boolean => state === AVAILABLE && dueAtMs > 0
 
 export async function describeLocks(context: QueueContext, target: QueueGroup) {
   const { partitions } = topicImage(context, topicOf(target.queue))
@@ -40,9 +45,20 @@ export async function describeLocks(context: QueueContext, target: QueueGroup) {
         delivery_count: run.deliveryCount,
       })),
   )
+  const retries = windows.flatMap(({ partition, subscriber, state }) =>
+    state.runs.filter(isWaiting).map((run) => ({
+      partition,
+      subscriber,
+      first_offset: run.firstOffset,
+      last_offset: run.lastOffset,
+      due: run.dueAtMs,
+      delivery_count: run.deliveryCount,
+    })),
+  )
   return {
     locks: locks.sort((a, b) => a.first_offset - b.first_offset).slice(0, MAX_LOCKS),
-    complete: locks.length <= MAX_LOCKS,
+    retries: retries.sort((a, b) => a.due - b.due).slice(0, MAX_LOCKS),
+    complete: locks.length <= MAX_LOCKS && retries.length <= MAX_LOCKS,
     partitions: windows.map((window) => summarise(context, target, window)),
   }
 }
@@ -81,8 +97,9 @@ function summarise({ services }: QueueContext, { group }: QueueGroup, { partitio
   const count = (wanted: number) =>
     runs.reduce((sum, run) => sum + (run.state === wanted ? run.lastOffset - run.firstOffset + 1 : 0), 0)
   const [locked, returned, dying] = [count(ACQUIRED), count(AVAILABLE), count(ARCHIVING)]
+  const waiting = runs.filter(isWaiting).reduce((sum, run) => sum + run.lastOffset - run.firstOffset + 1, 0)
   let blocker: (typeof BLOCKERS)[number] | undefined
-  if (isFifo && locked > 0) blocker = 'fifo_order'
+  if (isFifo && locked + waiting > 0) blocker = 'fifo_order'
   else if (dying > 0 && (isFifo || dying >= maxRecordLocks)) blocker = 'dead_letter_write'
   else if (locked + returned + dying >= maxRecordLocks) blocker = 'lock_limit'
   return {
@@ -91,7 +108,8 @@ function summarise({ services }: QueueContext, { group }: QueueGroup, { partitio
     message_offset: state.startOffset,
     next_offset: isFifo ? (runs.at(-1)?.lastOffset ?? state.startOffset - 1) + 1 : state.nextOffset,
     locked,
-    returned,
+    returned: returned - waiting,
+    waiting,
     max_locks: maxRecordLocks,
     blocked_by: blocker,
   }

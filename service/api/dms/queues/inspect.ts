@@ -30,6 +30,15 @@ const Locks = Type.Object({
       delivery_count: Type.Integer(),
     }),
   ),
+  retries: Type.Array(
+    Type.Object({
+      ...place,
+      first_offset: Type.Integer(),
+      last_offset: Type.Integer(),
+      due: Type.Integer(),
+      delivery_count: Type.Integer(),
+    }),
+  ),
   complete: Type.Boolean(),
   partitions: Type.Array(
     Type.Object({
@@ -38,6 +47,7 @@ const Locks = Type.Object({
       next_offset: Type.Integer({ description: 'Nothing from here on has been delivered' }),
       locked: Type.Integer(),
       returned: Type.Integer({ description: 'Messages between the two that wait for a delivery' }),
+      waiting: Type.Integer({ description: 'Messages whose retry is not due yet' }),
       max_locks: Type.Integer(),
       blocked_by: Type.Optional(oneOf(BLOCKERS)),
     }),
