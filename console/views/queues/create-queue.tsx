@@ -8,7 +8,7 @@ import { FormDialog } from '../../ui/dialog.tsx'
 import { SelectField, TextField } from '../../ui/fields.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { MODES, type Mode, NAME_PATTERN, queueHref, queueUrl } from './queue.ts'
-import { NEW_SETTINGS, SettingFields, settingsBody } from './setting-fields.tsx'
+import { areValid, NEW_SETTINGS, SettingFields, type Settings, settingsBody } from './setting-fields.tsx'
 
 const MODE_OPTIONS = Object.entries(MODES).map(([value, { label }]) => ({ value: value as Mode, label }))
 
@@ -16,7 +16,7 @@ export function CreateQueueDialog({ onClose }: { onClose(): void }) {
   const [name, setName] = useState('')
   const [mode, setMode] = useState<Mode>('NORMAL')
   const [group, setGroup] = useState('default')
-  const [settings, setSettings] = useState(NEW_SETTINGS)
+  const [settings, setSettings] = useState<Settings>(NEW_SETTINGS)
 
   const create = async () => {
     const body = { name, queue_mode: mode, ...settingsBody(mode, settings) }
@@ -30,7 +30,13 @@ export function CreateQueueDialog({ onClose }: { onClose(): void }) {
     navigate(queueHref(queue), { replace: true })
   }
   return (
-    <FormDialog title="Create a queue" submitLabel="Create" onSubmit={create} onClose={onClose}>
+    <FormDialog
+      title="Create a queue"
+      submitLabel="Create"
+      canSubmit={areValid(settings)}
+      onSubmit={create}
+      onClose={onClose}
+    >
       <TextField
         label="Name"
         required

@@ -17,6 +17,7 @@ import type { Column } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
 import { messageId } from '../messages/message.ts'
+import { PayloadLine } from '../messages/payload-view.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { type Group, groupUrl, type Queue, type QueueProps, queueHref } from './queue.ts'
 
@@ -29,6 +30,7 @@ const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
 
 interface Origin {
   readonly cause: string
+  readonly reason?: string
   readonly delivery_count: number
   readonly partition: number
   readonly message_offset: number
@@ -157,6 +159,17 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
           onChange={changeCause}
         />
       </Toolbar>
+      {queue.dead_letter_queue_id !== undefined && (
+        <Notice
+          action={
+            <LinkButton small href={queueHref({ id: queue.dead_letter_queue_id })}>
+              Open it
+            </LinkButton>
+          }
+        >
+          Dead letters go on to this queue's dead letter queue.
+        </Notice>
+      )}
       <ErrorNotice error={redrive.error ?? causes.error} />
       {!canUse && (total === 0 ? empty : <Notice>Reading and redriving dead letters needs the role user.</Notice>)}
       {canUse && (
@@ -235,6 +248,12 @@ function causeOptions(total: number, chosen: string, data: Causes | undefined) {
   ]
 }
 
+/** The opened letter has the whole reason among its headers. */
+const Reason = ({ text }: { text: string }) =>
+  text === '' ? null : (
+    <PayloadLine payload={{ data: text, encoding: 'utf8', size: text.length, truncated: false }} length={24} />
+  )
+
 function columnsOf(queue: Queue): Column<Letter>[] {
   const original = ({ partition, message_offset: offset }: Origin) => `${partition}:${offset}`
   return [
@@ -250,6 +269,7 @@ function columnsOf(queue: Queue): Column<Letter>[] {
         </>
       ),
     },
+    { title: 'Reason', kind: 'narrow', cell: ({ origin }) => <Reason text={origin.reason ?? ''} /> },
     { title: 'Attempts', kind: 'number', cell: ({ origin }) => origin.delivery_count },
     {
       title: 'Original',

@@ -1,4 +1,4 @@
-// Who holds which messages of a group, and how far each partition's deliveries have come.
+// Who holds which messages of a group, which wait for a retry, and how far each partition's deliveries have come.
 
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
@@ -13,7 +13,7 @@ import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { type Group, groupUrl, POLL_MS, type Queue, type QueueProps, queueHref } from './queue.ts'
 
 const BLOCKERS = {
-  fifo_order: 'FIFO order: waits for the locked messages',
+  fifo_order: 'FIFO order: a key waits for its earlier messages',
   lock_limit: 'Too many open messages',
   dead_letter_write: 'Dead letters are being written',
 }
@@ -23,19 +23,30 @@ interface Place {
   readonly subscriber?: string
 }
 
-interface Lock extends Place {
+interface Range extends Place {
   readonly first_offset: number
   readonly last_offset: number
-  readonly holder: string
-  readonly locked_until: number
   readonly delivery_count: number
 }
+
+interface Lock extends Range {
+  readonly holder: string
+  readonly locked_until: number
+}
+
+interface Retry extends Range {
+  readonly due: number
+}
+
+/** The retries that are due first. */
+const MAX_SHOWN_RETRIES = 50
 
 interface Window extends Place {
   readonly message_offset: number
   readonly next_offset: number
   readonly locked: number
   readonly returned: number
+  readonly waiting: number
   readonly max_locks: number
   readonly blocked_by?: keyof typeof BLOCKERS
 }
@@ -56,13 +67,13 @@ export function Locks({ queue, groups }: QueueProps) {
 function GroupLocks({ queue, group }: { queue: Queue; group: Group }) {
   const url = groupUrl(queue, group, '/locks')
   const list = useList()
-  type Described = { locks: Lock[]; complete: boolean; partitions: Window[] }
+  type Described = { locks: Lock[]; retries: Retry[]; complete: boolean; partitions: Window[] }
   const described = useResource((signal) => api<Described>('GET', url, { signal }), [url], { pollMs: POLL_MS })
   const places = [
     group.mode === 'broadcast' && { title: 'Subscriber', cell: (row: Place) => row.subscriber },
     { title: 'Partition', kind: 'narrow' as const, cell: (row: Place) => row.partition },
   ]
-  const offsets = ({ partition, first_offset: first, last_offset: last }: Lock) => {
+  const offsets = ({ partition, first_offset: first, last_offset: last }: Range) => {
     const text = first === last ? first : `${first}–${last}`
     const link = queueHref(queue, 'messages', { message: `${partition}:${first}` })
     return canInProject('user') ? <a href={link}>{text}</a> : text
@@ -70,9 +81,9 @@ function GroupLocks({ queue, group }: { queue: Queue; group: Group }) {
   const limit = queue.max_consume_count === undefined ? '' : ` of ${queue.max_consume_count}`
   return (
     <Loaded resource={described}>
-      {({ locks, complete, partitions }) => (
+      {({ locks, retries, complete, partitions }) => (
         <>
-          {!complete && <Notice>The group has more locks than are shown.</Notice>}
+          {!complete && <Notice>The group has more locks or retries than are shown.</Notice>}
           <Table<Lock>
             label="Locks"
             {...pageLocally(locks, list, (lock) => lock.holder)}
@@ -90,6 +101,25 @@ function GroupLocks({ queue, group }: { queue: Queue; group: Group }) {
               { title: 'Lock ends', kind: 'narrow', cell: (lock) => <Time value={lock.locked_until} relative /> },
             ]}
           />
+          {retries.length > 0 && (
+            <Card
+              title="Waiting for a retry"
+              description={retries.length > MAX_SHOWN_RETRIES && `The ${MAX_SHOWN_RETRIES} that are due first`}
+              flush
+            >
+              <Table<Retry>
+                label="Waiting for a retry"
+                rows={retries.slice(0, MAX_SHOWN_RETRIES)}
+                rowKey={(retry) => `${retry.subscriber}:${retry.partition}:${retry.first_offset}`}
+                columns={[
+                  ...places,
+                  { title: 'Offsets', kind: 'number', cell: offsets },
+                  { title: 'Failed attempt', kind: 'number', cell: (retry) => retry.delivery_count + limit },
+                  { title: 'Retry', kind: 'fill', cell: (retry) => <Time value={retry.due} relative /> },
+                ]}
+              />
+            </Card>
+          )}
           {partitions.length > 0 && (
             <Card title="Delivery windows" description="From the oldest open message to the next new one" flush>
               <Table<Window>
@@ -101,7 +131,8 @@ function GroupLocks({ queue, group }: { queue: Queue; group: Group }) {
                   { title: 'Starts at', kind: 'number', cell: (window) => window.message_offset },
                   { title: 'Next new', kind: 'number', cell: (window) => window.next_offset },
                   { title: 'Locked', kind: 'number', cell: (window) => formatNumber(window.locked) },
-                  { title: 'To retry', kind: 'number', cell: (window) => formatNumber(window.returned) },
+                  { title: 'Available', kind: 'number', cell: (window) => formatNumber(window.returned) },
+                  { title: 'Waiting', kind: 'number', cell: (window) => formatNumber(window.waiting) },
                   { title: 'Limit', kind: 'number', cell: (window) => formatNumber(window.max_locks) },
                   { title: 'Status', cell: status },
                 ]}

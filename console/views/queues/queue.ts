@@ -11,7 +11,7 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
 export const MODES = {
   NORMAL: { label: 'Standard', hint: 'Workers receive in parallel; the order is not guaranteed.' },
-  FIFO: { label: 'FIFO', hint: 'Strict order; a group gets nothing while earlier messages are locked.' },
+  FIFO: { label: 'FIFO', hint: 'Messages with one key come in order; different keys go on in parallel.' },
   KAFKA_HA: { label: 'Kafka, durable', hint: 'Also for consumer groups. No delay and no dead letters.' },
   KAFKA_HT: { label: 'Kafka, fast', hint: 'Responds before the fsync. No delay and no dead letters.' },
 } as const
@@ -27,14 +27,23 @@ export interface Queue {
   readonly name: string
   readonly description: string
   readonly queue_mode: Mode
-  /** The retention in minutes. */
-  readonly reservation: number
   readonly created: number
   readonly kafka_topic: string
   readonly partition_count: number
   readonly group_count: number
   /** Absent without dead letters. */
   readonly max_consume_count?: number
+  readonly dead_letter_queue_id?: string
+  readonly retention_seconds: number
+  readonly max_msg_size_byte: number
+  /** The default lock, the default wait and the window are in seconds. */
+  readonly ack_wait: number
+  readonly time_wait: number
+  readonly deduplication_window: number
+  readonly deduplicate_by_content: boolean
+  /** All delays are in milliseconds. */
+  readonly delay_time: number
+  readonly backoff?: Readonly<Record<'initial_delay' | 'factor' | 'max_delay' | 'jitter', number>>
   readonly produced_messages?: number
   readonly delayed_messages?: number
   readonly available_messages?: number

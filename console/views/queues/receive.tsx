@@ -1,4 +1,4 @@
-// Receives messages by hand, as a worker would, and acknowledges or fails them.
+// Receives messages by hand, as a worker would, and acknowledges them, fails them or renews their locks.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
@@ -7,12 +7,13 @@ import { formatNumber } from '../../core/format.ts'
 import { path } from '../../core/http.ts'
 import { useAction, useResource } from '../../core/resource.ts'
 import { Button, LinkButton } from '../../ui/button.tsx'
-import { Badge, Time, useNow } from '../../ui/display.tsx'
+import { Badge, Facts, Time, useNow } from '../../ui/display.tsx'
 import { Form, SelectField, TextField } from '../../ui/fields.tsx'
-import { Card, Toolbar } from '../../ui/layout.tsx'
+import { Card, Columns, Disclosure, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, ErrorNotice, Loaded, Notice } from '../../ui/states.tsx'
 import { Labels } from '../messages/message-panel.tsx'
 import { PayloadBlock } from '../messages/payload-view.tsx'
+import { DurationField, type DurationRange, durationFault, parseDuration } from './duration-field.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { type Group, groupUrl, type Queue, type QueueProps, queueHref, queueUrl } from './queue.ts'
 
@@ -21,9 +22,13 @@ const LOCKS = [
   { value: '30', label: '30 seconds' },
   { value: '120', label: '2 minutes' },
   { value: '300', label: '5 minutes' },
+  { value: '3600', label: '1 hour' },
+  { value: '43200', label: '12 hours' },
 ]
+const RETRY_DELAYS: DurationRange = ['0', '7d']
 
 interface Received {
+  readonly message: { readonly key?: string }
   readonly handler: string
   readonly partition: number
   readonly message_offset: number
@@ -32,11 +37,15 @@ interface Received {
 
 export interface Held extends Received {
   readonly group: Group
+  readonly lockMs: number
   /** On this browser's clock. */
   readonly untilMs: number
 }
 
-type Outcome = { readonly kind: 'empty' } | { readonly kind: 'success' | 'fail'; readonly message: Held }
+/** `later` is a failure after which the message waits. */
+type Settlement = 'success' | 'fail' | 'later'
+
+type Outcome = { readonly kind: 'empty' } | { readonly kind: Settlement; readonly message: Held }
 
 interface ReceiveProps extends QueueProps {
   held: readonly Held[]
@@ -57,21 +66,23 @@ export function Receive({ queue, groups, reload, held, setHeld }: ReceiveProps) 
   const receive = useAction(async (from: Group) => {
     setOutcome(null)
     const rule = { tag: from.tags, tag_type: from.tag_type, client_id: from.mode === 'broadcast' ? subscriber : null }
-    const query = { max_msgs: count, ack_wait: lock, time_wait: 2, ...rule }
+    const query = { max_msgs: count, lock_seconds: lock, time_wait: 2, ...rule }
     const received = await api<Received[]>('GET', groupUrl(queue, from, '/messages'), { query, signal: leaving.signal })
-    const untilMs = Date.now() + Number(lock) * 1000
-    const fresh = received.map((one) => ({ ...one, group: from, untilMs }))
+    const lockMs = Number(lock) * 1000
+    const fresh = received.map((one) => ({ ...one, group: from, lockMs, untilMs: Date.now() + lockMs }))
     setHeld((old) => [...fresh, ...old.filter((one) => one.untilMs > Date.now())])
     if (received.length === 0) setOutcome({ kind: 'empty' })
   })
   if (group === undefined) return <NoGroups queue={queue} />
 
-  const onSettled = (message: Held, kind: 'success' | 'fail' | null) => {
-    setHeld((old) => old.filter((one) => one !== message))
+  const onSettled = (message: Held, kind: Settlement | null) => {
+    setHeld((old) => old.filter(({ handler }) => handler !== message.handler))
     setOutcome(kind && { kind, message })
     controls.current?.querySelector<HTMLElement>('[type=submit]')?.focus()
     reload()
   }
+  const onRenewed = ({ handler }: Held) =>
+    setHeld((old) => old.map((one) => (one.handler === handler ? { ...one, untilMs: Date.now() + one.lockMs } : one)))
   return (
     <>
       <Notice tone="warning" title="Receiving consumes">
@@ -96,7 +107,12 @@ export function Receive({ queue, groups, reload, held, setHeld }: ReceiveProps) 
       <ErrorNotice error={receive.error} />
       <div role="status">{outcome && <OutcomeNotice queue={queue} outcome={outcome} />}</div>
       {held.map((message) => (
-        <HeldMessage key={message.handler} {...{ queue, message }} onSettled={(kind) => onSettled(message, kind)} />
+        <HeldMessage
+          key={message.handler}
+          {...{ queue, message }}
+          onSettled={(kind) => onSettled(message, kind)}
+          onRenewed={() => onRenewed(message)}
+        />
       ))}
       {held.length === 0 && outcome === null && (
         <EmptyState icon="message" title="You hold no messages">
@@ -118,27 +134,44 @@ function OutcomeNotice({ queue, outcome }: { queue: Queue; outcome: Outcome }) {
   if (kind === 'success') return <Notice tone="success">The message is acknowledged.</Notice>
   const failed = `${attemptText(queue, message)} failed.`
   if (message.delivery_count < (queue.max_consume_count ?? Infinity)) {
-    return <Notice>{failed} The message can be received again.</Notice>
+    return (
+      <Notice>
+        {failed} The message can be received again{kind === 'later' && ' after its delay'}.
+      </Notice>
+    )
   }
+  const { dead_letter_queue_id: id } = queue
   const show = (
-    <LinkButton small href={queueHref(queue, 'dead-letters', { group: message.group.name })}>
+    <LinkButton small href={id ? queueHref({ id }) : queueHref(queue, 'dead-letters', { group: message.group.name })}>
       Show dead letters
     </LinkButton>
   )
   return <Notice action={show}>{failed} The message is now a dead letter.</Notice>
 }
 
-/** `onSettled` gets null when an expired message is dismissed. */
-function HeldMessage(props: { queue: Queue; message: Held; onSettled(kind: 'success' | 'fail' | null): void }) {
-  const { queue, message, onSettled } = props
+interface HeldMessageProps {
+  queue: Queue
+  message: Held
+  /** null: an expired message is dismissed. */
+  onSettled(kind: Settlement | null): void
+  onRenewed(): void
+}
+
+function HeldMessage({ queue, message, onSettled, onRenewed }: HeldMessageProps) {
+  const [delay, setDelay] = useState('')
+  const [reason, setReason] = useState('')
   const { handler, partition, message_offset: offset, group, untilMs } = message
   // The body in the response to a receive has been through JSON.parse, which rounds large numbers.
   const url = queueUrl(queue, path`/messages/${partition}/${offset}`)
   const content = useResource((signal) => api<Message>('GET', url, { signal }), [url])
-  const settle = useAction(async (status: 'success' | 'fail') => {
-    await api('POST', groupUrl(queue, group, '/ack'), { body: { message: [{ handler, status }] } })
-    onSettled(status)
+  const settle = useAction(async (status: 'success' | 'fail' | 'renew') => {
+    const delayMs = delay === '' ? undefined : parseDuration(delay)
+    const failure = status === 'fail' && { delay_time: delayMs, reason: reason || undefined }
+    await api('POST', groupUrl(queue, group, '/ack'), { body: { message: [{ handler, status, ...failure }] } })
+    if (status === 'renew') onRenewed()
+    else onSettled(failure && (delayMs ?? queue.backoff?.initial_delay ?? 0) > 0 ? 'later' : status)
   })
+  const canFail = delay === '' || durationFault(delay, RETRY_DELAYS) === null
   const isExpired = useNow() >= untilMs
   const actions = isExpired ? (
     <>
@@ -147,7 +180,10 @@ function HeldMessage(props: { queue: Queue; message: Held; onSettled(kind: 'succ
     </>
   ) : (
     <>
-      <Button icon="close" disabled={settle.isBusy} onClick={() => settle.run('fail')}>
+      <Button icon="clock" disabled={settle.isBusy} onClick={() => settle.run('renew')}>
+        Renew lock
+      </Button>
+      <Button icon="close" disabled={settle.isBusy || !canFail} onClick={() => settle.run('fail')}>
         Fail
       </Button>
       <Button icon="check" disabled={settle.isBusy} onClick={() => settle.run('success')}>
@@ -167,11 +203,29 @@ function HeldMessage(props: { queue: Queue; message: Held; onSettled(kind: 'succ
       <Loaded resource={content}>
         {({ labels, value }) => (
           <>
+            {message.message.key !== undefined && (
+              <Facts facts={[['Key', <span class="mono">{message.message.key}</span>]]} />
+            )}
             {labels.length > 0 && <Labels labels={labels} />}
             {value && <PayloadBlock label="Body" payload={value} fileName={`${queue.name}-${partition}-${offset}`} />}
           </>
         )}
       </Loaded>
+      {!isExpired && (
+        <Disclosure summary="Delay and reason of a failure">
+          <Columns>
+            <DurationField
+              label="Retry after"
+              range={RETRY_DELAYS}
+              hint="Such as 30s or 5m; up to 7d"
+              placeholder={queue.backoff === undefined ? 'At once' : "The queue's back-off"}
+              value={delay}
+              onChange={setDelay}
+            />
+            <TextField label="Reason" hint="A dead letter shows it" value={reason} onChange={setReason} />
+          </Columns>
+        </Disclosure>
+      )}
     </Card>
   )
 }

@@ -13,7 +13,9 @@ import { isJson, membersOf } from '../messages/payload.ts'
 import { isKafkaMode, labelsFault, labelsIn, type Queue, queueUrl } from './queue.ts'
 
 const MAX_DELAY_SECONDS = 7 * 24 * 3600
+const MAX_NAME_LENGTH = 128
 const ATTRIBUTES_HEADER = 'dms.attributes'
+const KEY_HEADER = 'dms.key'
 
 export interface QueueSendDialogProps {
   queue: Queue
@@ -28,22 +30,30 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
   const [body, setBody] = useState(original?.value?.data ?? '')
   const [labels, setLabels] = useState(original?.labels.join(', ') ?? '')
   const [delay, setDelay] = useState('')
+  const [key, setKey] = useState(headerText(original, KEY_HEADER) ?? '')
+  const [deduplicationId, setDeduplicationId] = useState('')
   const [attributes, setAttributes] = useState(pairsOf(oldAttributes))
   const canDelay = !isKafkaMode(queue.queue_mode)
 
   const send = async () => {
     const isUnchanged = JSON.stringify(attributes) === JSON.stringify(pairsOf(oldAttributes))
     const attributeText = isUnchanged ? oldAttributes : attributesJson(attributes, oldAttributes)
-    const delayMs = Math.round(Number(delay) * 1000)
+    const delayMs = delay === '' ? queue.delay_time : Math.round(Number(delay) * 1000)
     // Written as text, so that numbers keep every digit.
     const members = [
       `"body":${isJson(body) ? body : JSON.stringify(body)}`,
       `"attributes":${attributeText === '{}' ? 'null' : attributeText}`,
       `"tags":${JSON.stringify(labelsIn(labels))}`,
       `"delay_time":${delayMs}`,
+      `"key":${JSON.stringify(key || null)}`,
+      `"deduplication_id":${JSON.stringify(deduplicationId || null)}`,
     ]
-    await api('POST', queueUrl(queue, '/messages'), { rawBody: `{"messages":[{${members.join()}}]}` })
-    toast(delayMs > 0 ? `Sent the message; it is due in ${formatDuration(delayMs)}` : 'Sent the message')
+    const rawBody = `{"messages":[{${members.join()}}]}`
+    const { messages } = await api<{ messages: { duplicate?: boolean }[] }>('POST', queueUrl(queue, '/messages'), {
+      rawBody,
+    })
+    if (messages[0]?.duplicate) toast('The message is a duplicate, and was not stored again', 'warning')
+    else toast(delayMs > 0 ? `Sent the message; it is due in ${formatDuration(delayMs)}` : 'Sent the message')
     onSent()
   }
   const isText = body !== '' && !isJson(body)
@@ -87,9 +97,32 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
           max={MAX_DELAY_SECONDS}
           step="any"
           disabled={!canDelay}
+          placeholder={String(queue.delay_time / 1000)}
           hint={canDelay ? 'At most 7 days' : 'Only standard and FIFO queues delay messages'}
           value={delay}
           onChange={setDelay}
+        />
+      </Columns>
+      <Columns>
+        <TextField
+          label="Key"
+          mono
+          maxLength={MAX_NAME_LENGTH}
+          hint={
+            queue.queue_mode === 'FIFO'
+              ? 'Messages with one key are delivered in order'
+              : 'Only a FIFO queue keeps the order per key'
+          }
+          value={key}
+          onChange={setKey}
+        />
+        <TextField
+          label="De-duplication id"
+          mono
+          maxLength={MAX_NAME_LENGTH}
+          hint={`A repetition within ${formatDuration(queue.deduplication_window * 1000)} is not stored`}
+          value={deduplicationId}
+          onChange={setDeduplicationId}
         />
       </Columns>
       <PairsField label="Attributes" noun="attribute" value={attributes} onChange={setAttributes} />
@@ -97,9 +130,12 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
   )
 }
 
+const headerText = (message: Message | undefined, header: string): string | undefined =>
+  message?.headers.findLast(({ name }) => name === header)?.value?.data
+
 /** The JSON text of an object. */
 function attributesText(message: Message | undefined): string {
-  const text = message?.headers.findLast(({ name }) => name === ATTRIBUTES_HEADER)?.value?.data
+  const text = headerText(message, ATTRIBUTES_HEADER)
   return text?.startsWith('{') && isJson(text) ? text : '{}'
 }
 

@@ -1,8 +1,8 @@
-// A queue's definition, its tags and policies, and its deletion.
+// A queue's definition, its tags, policies and move tasks, and its purge and deletion.
 
 import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
-import { formatCount } from '../../core/format.ts'
+import { formatBytes, formatCount, formatDuration } from '../../core/format.ts'
 import { href, navigate, queryParam, setQuery } from '../../core/location.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
@@ -10,16 +10,23 @@ import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Facts, Time } from '../../ui/display.tsx'
 import { Card } from '../../ui/layout.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { MoveTasks } from './move-tasks.tsx'
 import { Policies } from './policies.tsx'
-import { MODES, type QueueProps, queueUrl } from './queue.ts'
-import { SettingFields, settingsBody, settingsOf } from './setting-fields.tsx'
+import { MODES, type Queue, type QueueProps, queueHref, queueUrl } from './queue.ts'
+import { areValid, SettingFields, settingsBody, settingsOf } from './setting-fields.tsx'
 import { Tags } from './tags.tsx'
 
 export function QueueSettings(props: QueueProps) {
   const { queue } = props
   const [isDeleting, setDeleting] = useState(false)
+  const [isPurging, setPurging] = useState(false)
   const canChange = canInProject('full')
-  const attempts = queue.max_consume_count
+  const { max_consume_count: attempts, dead_letter_queue_id: targetId } = queue
+  const purge = async () => {
+    await api('POST', queueUrl(queue, '/purge'))
+    toast(`Purged the queue ${queue.name}`)
+    props.reload()
+  }
   const remove = async () => {
     await api('DELETE', queueUrl(queue))
     navigate(href('/queues'), { replace: true })
@@ -30,6 +37,7 @@ export function QueueSettings(props: QueueProps) {
       <Button icon="edit" onClick={() => setQuery({ edit: 1 })}>
         Edit settings
       </Button>
+      <Button onClick={() => setPurging(true)}>Purge</Button>
       <Button kind="danger" icon="trash" onClick={() => setDeleting(true)}>
         Delete queue
       </Button>
@@ -42,7 +50,19 @@ export function QueueSettings(props: QueueProps) {
           facts={[
             ['Type', MODES[queue.queue_mode].label],
             ['Dead letters', attempts === undefined ? 'Off' : `After ${formatCount(attempts, 'attempt')}`],
-            ['Retention', formatCount(queue.reservation / 60, 'hour')],
+            targetId !== undefined && [
+              'Dead letter queue',
+              <a class="mono" href={queueHref({ id: targetId })}>
+                {targetId}
+              </a>,
+            ],
+            ['Back-off', backoffText(queue)],
+            ['Lock', formatDuration(queue.ack_wait * 1000)],
+            ['Wait', formatDuration(queue.time_wait * 1000)],
+            queue.delay_time > 0 && ['Delay', formatDuration(queue.delay_time)],
+            ['De-duplication', deduplicationText(queue)],
+            ['Largest message', formatBytes(queue.max_msg_size_byte)],
+            ['Retention', formatDuration(queue.retention_seconds * 1000)],
             ['Partitions', queue.partition_count],
             ['Created', <Time value={queue.created} />],
             ['Id', <span class="mono">{queue.id}</span>],
@@ -51,6 +71,18 @@ export function QueueSettings(props: QueueProps) {
       </Card>
       <Policies queue={queue} onChange={props.reload} />
       <Tags queue={queue} />
+      <MoveTasks {...props} />
+      {isPurging && (
+        <ConfirmByName
+          title="Purge the queue"
+          name={queue.name}
+          confirmLabel="Purge"
+          onConfirm={purge}
+          onClose={() => setPurging(false)}
+        >
+          <p>All its messages are deleted for good, including the locked and delayed ones and the dead letters.</p>
+        </ConfirmByName>
+      )}
       {canChange && queryParam('edit') !== '' && <EditDialog {...props} />}
       {isDeleting && (
         <ConfirmByName
@@ -67,10 +99,20 @@ export function QueueSettings(props: QueueProps) {
   )
 }
 
+function backoffText({ backoff }: Queue): string {
+  if (backoff === undefined) return 'None'
+  const { initial_delay: firstMs, factor, max_delay: maxMs, jitter } = backoff
+  return `${formatDuration(firstMs)}, times ${factor} up to ${formatDuration(maxMs)}, jitter ${jitter}`
+}
+
+const deduplicationText = (queue: Queue): string =>
+  `For ${formatDuration(queue.deduplication_window * 1000)}, by id${queue.deduplicate_by_content ? ' or content' : ''}`
+
 function EditDialog({ queue, reload }: QueueProps) {
-  const [settings, setSettings] = useState(settingsOf(queue))
+  const [before] = useState(settingsOf(queue))
+  const [settings, setSettings] = useState(before)
   const save = async () => {
-    await api('PATCH', queueUrl(queue), { body: settingsBody(queue.queue_mode, settings) })
+    await api('PATCH', queueUrl(queue), { body: settingsBody(queue.queue_mode, settings, before) })
     toast('Saved the settings')
     reload()
   }
@@ -78,15 +120,11 @@ function EditDialog({ queue, reload }: QueueProps) {
     <FormDialog
       title={`Edit ${queue.name}`}
       submitLabel="Save"
+      canSubmit={areValid(settings)}
       onSubmit={save}
       onClose={() => setQuery({ edit: null })}
     >
-      <SettingFields
-        mode={queue.queue_mode}
-        keepsDeadLetters={queue.max_consume_count !== undefined}
-        value={settings}
-        onChange={setSettings}
-      />
+      <SettingFields mode={queue.queue_mode} queue={queue} value={settings} onChange={setSettings} />
     </FormDialog>
   )
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import type { Flow } from '../flow.ts'
 
 const NAME = 'queues-orders'
+const JOBS = 'queues-jobs'
 const SCRIPT = '<script>alert(1)</script><img src=x onerror=alert(2)>'
 const LARGE_NUMBER = '12345678901234567890'
 
@@ -28,6 +29,13 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await click('Receive')
     await click(action)
     await admin.sees(outcome)
+  }
+  const inspectBothWidths = async (name: string) => {
+    const size = page.viewportSize()!
+    await admin.inspect(name)
+    await page.setViewportSize({ width: 380, height: 800 })
+    await admin.inspect(`${name}-narrow`)
+    await page.setViewportSize(size)
   }
   let url = ''
   const counters = async () => {
@@ -158,10 +166,92 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.inspect('connect')
   })
 
+  await step('edits the settings for jobs, and refuses a duration that is out of range', async () => {
+    const { id } = await broker.rest('POST', '/v2/{project}/queues', { name: JOBS, queue_mode: 'FIFO' })
+    await broker.rest('POST', `/v2/{project}/queues/${id}/groups`, { groups: [{ name: 'workers' }] })
+    await admin.open(`/queues/${JOBS}/settings`)
+    await click('Edit settings')
+    await dialog.getByLabel('Keep dead letters').check()
+    await dialog.getByLabel('Attempts').fill('2')
+    await dialog.getByText('Locks and retries').click()
+    await dialog.getByText('Messages and de-duplication').click()
+    await dialog.getByLabel('Lock', { exact: true }).fill('13h')
+    await admin.sees('From 0 to 12h')
+    assert.ok(await dialog.getByRole('button', { name: 'Save' }).isDisabled())
+    const values = { Lock: '10m', 'First back-off': '1h', Retention: '14d', 'De-duplication window': '1h' }
+    for (const [label, text] of Object.entries(values)) await dialog.getByLabel(label, { exact: true }).fill(text)
+    await inspectBothWidths('job-settings')
+    await submit('Save')
+    await admin.sees('1 h, times 2 up to 1 h')
+    const queue = await broker.rest('GET', `/v2/{project}/queues/${id}`)
+    assert.deepEqual([queue.ack_wait, queue.retention_seconds, queue.deduplication_window], [600, 1_209_600, 3600])
+  })
+
+  await step('sends with a key and a de-duplication id, renews a lock, and fails with a reason', async () => {
+    const fill = async () => {
+      await dialog.getByLabel('Key').fill('customer-12')
+      await dialog.getByLabel('De-duplication id').fill('charge-7')
+    }
+    await tab('Receive')
+    await send('charge', () => fill().then(() => inspectBothWidths('job-send')))
+    await send('charge again', fill)
+    await admin.sees('The message is a duplicate')
+    await page.getByLabel('Lock for').selectOption('12 hours')
+    await click('Receive')
+    await admin.sees('customer-12')
+    const renewal = page.waitForResponse(/\/ack$/)
+    await click('Renew lock')
+    assert.deepEqual(await (await renewal).json(), { success: 1, fail: 0 })
+    await page.getByText('Delay and reason of a failure').click()
+    await page.getByLabel('Retry after').fill('0')
+    await inspectBothWidths('job-receive')
+    await click('Fail')
+    await admin.sees('Attempt 1 of 2 failed. The message can be received again.')
+    await click('Receive')
+    await page.getByText('Delay and reason of a failure').click()
+    await page.getByLabel('Reason').fill('The card has expired')
+    await click('Fail')
+    await page.getByRole('link', { name: 'Show dead letters' }).click()
+    await admin.sees('The card has expired')
+    await inspectBothWidths('job-dead-letters')
+  })
+
+  await step('shows a message that waits for its retry, purges the queue, and moves a message', async () => {
+    await tab('Receive')
+    await send('retried')
+    await receiveAnd('Fail', 'can be received again after its delay')
+    await tab('Locks')
+    await page.getByRole('table', { name: 'Waiting for a retry' }).getByText('1 of 2').waitFor()
+    await inspectBothWidths('job-locks')
+    await tab('Settings')
+    await click('Purge')
+    await dialog.getByLabel(`Type ${JOBS} to confirm`).fill(JOBS)
+    await submit('Purge')
+    await tab('Messages')
+    await admin.sees('No messages yet')
+    await tab('Settings')
+    await send('moved')
+    await broker.rest('POST', '/v2/{project}/queues', { name: `${JOBS}-target`, queue_mode: 'FIFO' })
+    await click('Move messages')
+    await dialog.getByLabel('Target').selectOption(`${JOBS}-target`)
+    await inspectBothWidths('job-move')
+    await submit('Move')
+    await admin.sees('Completed')
+    await inspectBothWidths('job-definition')
+    await admin.open(`/queues/${url.split('/').at(-1)}/connect`)
+    await admin.sees(`milena queues send ${NAME}`)
+    for (const name of [JOBS, `${JOBS}-target`]) {
+      const [{ id }] = (await broker.rest('GET', `/v2/{project}/queues?name=${name}`)).queues
+      await broker.rest('DELETE', `/v2/{project}/queues/${id}`)
+    }
+  })
+
   await step('a read-only user sees counters, but no message and no control', async () => {
     await broker.createUser('queues-viewer', 'read-only', 'project')
     const viewer = await visit('queues-viewer', '/queues')
-    const controls = viewer.page.locator('main').getByRole('button', { name: /create|send|add|edit|delete|redrive/i })
+    const controls = viewer.page
+      .locator('main')
+      .getByRole('button', { name: /create|send|add|edit|delete|redrive|purge|move /i })
     await viewer.sees(NAME)
     await viewer.inspect('list')
     assert.equal(await controls.count(), 0)
