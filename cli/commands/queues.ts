@@ -3,10 +3,12 @@
 import type { Command } from 'commander'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
+import { registerAck } from './queues/ack.ts'
 import { registerDeadLetters } from './queues/dead-letters.ts'
 import { registerDefinitions } from './queues/definitions.ts'
 import { registerGroups } from './queues/groups.ts'
 import { registerInspection } from './queues/inspect.ts'
+import { registerMaintenance } from './queues/maintenance.ts'
 import { registerReceive } from './queues/receive.ts'
 import { registerSend } from './queues/send.ts'
 
@@ -23,7 +25,9 @@ export function register(queues: Command, context: Context): void {
   registerDefinitions(queues, context)
   registerSend(queues, context)
   registerReceive(queues, context)
+  registerAck(queues, context)
   registerInspection(queues, context)
   registerDeadLetters(queues, context)
+  registerMaintenance(queues, context)
   registerGroups(queues, context)
 }

@@ -8,6 +8,14 @@ import { type RestClient, restClient } from '../../rest/rest-client.ts'
 
 const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 
+/** The delays are in milliseconds. */
+export interface Backoff {
+  readonly initial_delay: number
+  readonly factor: number
+  readonly max_delay: number
+  readonly jitter: number
+}
+
 export interface Queue {
   readonly id: string
   readonly name: string
@@ -20,6 +28,17 @@ export interface Queue {
   readonly partition_count: number
   readonly group_count: number
   readonly max_consume_count?: number
+  readonly max_msg_size_byte: number
+  /** A node of release 898b9a1e sends none of the settings from here to `allowed_source_ids`. */
+  readonly retention_seconds?: number
+  readonly ack_wait?: number
+  readonly time_wait?: number
+  readonly delay_time?: number
+  readonly backoff?: Backoff
+  readonly deduplication_window?: number
+  readonly deduplicate_by_content?: boolean
+  readonly dead_letter_queue_id?: string
+  readonly allowed_source_ids?: readonly string[]
   readonly produced_messages?: number
   readonly delayed_messages?: number
   readonly available_messages?: number

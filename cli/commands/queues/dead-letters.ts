@@ -9,6 +9,7 @@ import type { Column } from '../../output/table.ts'
 import { countOf } from '../../output/units.ts'
 import { findGroup, type GroupRef, groupOption } from './api.ts'
 import {
+  columnIfUsed,
   contentColumns,
   type FilterOptions,
   filterOf,
@@ -95,7 +96,8 @@ async function list(context: Context, target: GroupRef, options: LetterOptions &
     ['CAUSE', (one) => one.origin?.cause],
     ['ATTEMPTS', (one) => one.origin?.delivery_count],
     ['MESSAGE', (one) => one.origin && positionText(one.origin)],
-    ...contentColumns(context),
+    ...columnIfUsed(context, letters, 'REASON', (one) => one.origin?.reason),
+    ...contentColumns(context, letters),
   ]
   output.table(letters, columns, `The group ${group.name} has no ${isChoice([], options) ? 'such ' : ''}dead letters.`)
   if (letters.length === 0) return

@@ -1,26 +1,20 @@
 // milena queues list | create | describe | update | delete
 
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
-import { destructive, duration, examples, integer, repeated } from '../../options.ts'
+import { destructive, examples, repeated } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
 import { restClient } from '../../rest/rest-client.ts'
-import { findQueue, type Group, listGroups, listQueues, type Queue } from './api.ts'
+import { findQueue, type Group, listGroups, listQueues, type Queue, type QueueRef } from './api.ts'
 import { groupName, printGroups } from './groups.ts'
 import { timeText } from './messages.ts'
+import { type SettingOptions, settingOptions, settingRows, settingsBody } from './settings.ts'
 
 const DEFAULT_ATTEMPTS = 3
 const DEFAULT_GROUP = 'default'
-const HOUR_MS = 3_600_000
 const MODES = ['normal', 'fifo', 'kafka-ha', 'kafka-ht']
-
-interface SettingOptions {
-  readonly description?: string
-  readonly maxAttempts?: number
-  readonly retention?: number
-}
 
 interface CreateOptions extends SettingOptions {
   readonly mode: string
@@ -63,6 +57,7 @@ export function registerDefinitions(queues: Command, context: Context): void {
     ),
     'milena queues create orders',
     'milena queues create payments --fifo --max-attempts 5 --group billing --group audit',
+    'milena queues create jobs --lock 10m --backoff 5s --backoff-max 15m --retention 14d',
   )
     .description(`Create a queue, with dead letters and a group named ${DEFAULT_GROUP} unless you say otherwise`)
     .argument('<name>')
@@ -70,7 +65,12 @@ export function registerDefinitions(queues: Command, context: Context): void {
       new Option('--mode <mode>', 'The Kafka modes have no delay and no dead letters').choices(MODES).default('normal'),
     )
     .addOption(new Option('--fifo', 'The same as --mode fifo').conflicts('mode'))
-    .addOption(new Option('--no-dead-letters', 'Deliver a failing message until it expires').conflicts('maxAttempts'))
+    .addOption(
+      new Option('--no-dead-letters', 'Deliver a failing message until it expires').conflicts([
+        'maxAttempts',
+        'deadLetterQueue',
+      ]),
+    )
     .option('-g, --group <name>', 'A group to create; may be repeated', repeated(groupName))
     .addOption(new Option('--no-groups', 'Create no group').conflicts('group'))
     .action((name: string, options: CreateOptions) => create(context, name, options))
@@ -85,8 +85,9 @@ export function registerDefinitions(queues: Command, context: Context): void {
         found.listed ?? found.rest.call<Queue>('GET', found.path),
         listGroups(found, true),
       ])
+      const printQueue = await queuePrinter(context, found, queue)
       output.result({ ...queue, groups }, () => {
-        printQueue(context, queue)
+        printQueue()
         output.line()
         printGroups(context, name, groups)
       })
@@ -95,13 +96,13 @@ export function registerDefinitions(queues: Command, context: Context): void {
   settingOptions(queues.command('update'), 'Attempts before a message becomes a dead letter; enables dead letters')
     .description('Change the settings that are given')
     .argument('<queue>')
-    .action(async (name: string, { description, maxAttempts, retention }: SettingOptions) => {
-      if ((description ?? maxAttempts ?? retention) === undefined) {
-        throw new UsageError('give --description, --max-attempts or --retention')
-      }
-      const { rest, path } = await findQueue(context, name)
-      const queue = await rest.call<Queue>('PATCH', path, { body: settingsOf(description, maxAttempts, retention) })
-      output.result(queue, () => printQueue(context, queue))
+    .action(async (name: string, options: SettingOptions) => {
+      if (Object.keys(options).length === 0) throw new UsageError('give a setting; --help lists them')
+      const found = await findQueue(context, name)
+      const { rest, path } = found
+      const body = await settingsBody(context, options, found.listed ?? (await rest.call<Queue>('GET', path)))
+      const queue = await rest.call<Queue>('PATCH', path, { body })
+      output.result(queue, await queuePrinter(context, found, queue))
     })
 
   destructive(queues.command('delete'))
@@ -119,24 +120,6 @@ export function registerDefinitions(queues: Command, context: Context): void {
     })
 }
 
-const settingOptions = (command: Command, attemptsText: string): Command =>
-  command
-    .option('--description <text>', 'What the queue is for')
-    .option('--max-attempts <count>', attemptsText, integer(1, 100))
-    .option('--retention <duration>', 'For the Kafka modes: 1h to 72h', hours)
-
-function hours(text: string): number {
-  const count = duration(text) / HOUR_MS
-  if (Number.isInteger(count) && count >= 1 && count <= 72) return count
-  throw new InvalidArgumentError('Write whole hours from 1h to 72h.')
-}
-
-const settingsOf = (description?: string, attempts?: number, retentionHours?: number) => ({
-  description,
-  retention_hours: retentionHours,
-  ...(attempts !== undefined && { redrive_policy: 'enable', max_consume_count: attempts }),
-})
-
 async function create(context: Context, name: string, options: CreateOptions): Promise<void> {
   if (!/^[\w-]{1,64}$/.test(name)) throw new UsageError("a queue's name has 1 to 64 letters, digits, _ and -")
   const mode = options.fifo ? 'fifo' : options.mode
@@ -144,8 +127,8 @@ async function create(context: Context, name: string, options: CreateOptions): P
     options.maxAttempts ?? (options.deadLetters && !mode.startsWith('kafka') ? DEFAULT_ATTEMPTS : undefined)
   const names = options.groups ? [...new Set(options.group ?? [DEFAULT_GROUP])] : []
   const rest = await restClient(context)
-  const settings = settingsOf(options.description, attempts, options.retention)
-  const body = { name, queue_mode: mode.toUpperCase().replace('-', '_'), ...settings }
+  const queue = { name, queue_mode: mode.toUpperCase().replace('-', '_') }
+  const body = { ...queue, ...(await settingsBody(context, { ...options, maxAttempts: attempts }, queue)) }
   const created = await rest.call<{ id: string }>('POST', `${await rest.projectPath()}/queues`, { body })
   let groups: Group[] = []
   try {
@@ -166,19 +149,19 @@ async function create(context: Context, name: string, options: CreateOptions): P
   context.output.result({ ...created, groups }, `Created the queue ${name} with ${groupsText} and ${lettersText}.`)
 }
 
-function printQueue({ output }: Context, queue: Queue): void {
-  const attempts = queue.max_consume_count
-  output.fields([
-    ['Name', queue.name],
-    ['Id', queue.id],
-    ['Description', queue.description],
-    ['Mode', queue.queue_mode],
-    ['Dead letters', attempts === undefined ? 'no' : `after ${countOf(attempts, 'attempt')}`],
-    ['Retention', countOf(queue.reservation / 60, 'hour')],
-    ['Partitions', queue.partition_count],
-    ['Produced', queue.produced_messages],
-    ['Delayed', queue.delayed_messages],
-    ['Created', timeText(queue.created)],
-    ['Kafka topic', queue.kafka_topic],
-  ])
+async function queuePrinter({ output }: Context, found: QueueRef, queue: Queue): Promise<() => void> {
+  const settings = await settingRows(found, queue)
+  return () =>
+    output.fields([
+      ['Name', queue.name],
+      ['Id', queue.id],
+      ['Description', queue.description],
+      ['Mode', queue.queue_mode],
+      ...settings,
+      ['Partitions', queue.partition_count],
+      ['Produced', queue.produced_messages],
+      ['Delayed', queue.delayed_messages],
+      ['Created', timeText(queue.created)],
+      ['Kafka topic', queue.kafka_topic],
+    ])
 }

@@ -37,16 +37,18 @@ interface Fate {
   readonly detail: string
 }
 
+interface Range {
+  readonly partition: number
+  readonly subscriber?: string
+  readonly first_offset: number
+  readonly last_offset: number
+  readonly delivery_count: number
+}
+
 interface Locks {
-  readonly locks: readonly {
-    readonly partition: number
-    readonly subscriber?: string
-    readonly first_offset: number
-    readonly last_offset: number
-    readonly holder: string
-    readonly locked_until: number
-    readonly delivery_count: number
-  }[]
+  readonly locks: readonly (Range & { readonly holder: string; readonly locked_until: number })[]
+  /** A node of release 898b9a1e does not send this. */
+  readonly retries?: readonly (Range & { readonly due: number })[]
   readonly complete: boolean
   readonly partitions: readonly { readonly partition: number; readonly blocked_by?: string }[]
 }
@@ -59,7 +61,7 @@ interface Delayed {
 }
 
 const BLOCKERS: Readonly<Record<string, string>> = {
-  fifo_order: 'a FIFO queue delivers nothing while earlier messages are locked',
+  fifo_order: 'a message of a FIFO queue waits until the earlier ones with its key are done',
   lock_limit: 'it has reached the limit of open messages',
   dead_letter_write: 'dead letters are being written',
 }
@@ -89,7 +91,7 @@ export function registerInspection(queues: Command, context: Context): void {
 
   queues
     .command('locks')
-    .description('Show who holds which message, until when, and on which attempt')
+    .description('Show who holds which message, until when, and on which attempt, and what waits for a retry')
     .argument('<queue>')
     .option('-g, --group <group>', 'Only this group')
     .action((queue: string, { group }: { group?: string }) => locks(context, queue, group))
@@ -116,7 +118,7 @@ async function peek(context: Context, queue: string, options: PeekOptions): Prom
     ['MESSAGE', positionText],
     ['TIME', (one) => timeText(one.timestamp)],
     ...(group === undefined ? [] : inGroup),
-    ...contentColumns(context),
+    ...contentColumns(context, messages),
   ]
   context.output.result(messages, () => context.output.table(messages, columns, 'No message was found.'))
 }
@@ -132,6 +134,8 @@ async function fate(context: Context, queue: string, { partition, message_offset
     output.fields([
       ['Message', positionText(found)],
       ['Time', timeText(found.timestamp)],
+      ['Key', found.message.key],
+      ['De-duplication id', found.message.deduplication_id],
       ['Labels', found.message.tags],
       ['Attributes', toJson(found.message.attributes)],
       ['Body', bodyText(found)],
@@ -160,23 +164,28 @@ async function locks(context: Context, name: string, only: string | undefined): 
     })),
   )
   if (output.isJson) return output.json(groups)
-  output.table(
-    groups.flatMap(({ group, locks }) => locks.map((lock) => ({ group, ...lock }))),
+  const range: Column<Range & { group: string }>[] = [
+    ['GROUP', ({ group, subscriber }) => (subscriber === undefined ? group : `${group}/${subscriber}`)],
     [
-      ['GROUP', ({ group, subscriber }) => (subscriber === undefined ? group : `${group}/${subscriber}`)],
-      [
-        'MESSAGES',
-        ({ partition, first_offset: first, last_offset: last }) =>
-          `${partition}:${first}${last > first ? `-${last}` : ''}`,
-      ],
-      ['ATTEMPT', (lock) => lock.delivery_count],
-      ['UNTIL', (lock) => timeText(lock.locked_until)],
-      ['HOLDER', (lock) => lock.holder],
+      'MESSAGES',
+      ({ partition, first_offset: first, last_offset: last }) =>
+        `${partition}:${first}${last > first ? `-${last}` : ''}`,
     ],
+    ['ATTEMPT', (row) => row.delivery_count],
+  ]
+  const held = groups.flatMap(({ group, locks }) => locks.map((lock) => ({ group, ...lock })))
+  const waiting = groups.flatMap(({ group, retries = [] }) => retries.map((retry) => ({ group, ...retry })))
+  output.table(
+    held,
+    [...range, ['UNTIL', (lock) => timeText(lock.locked_until)], ['HOLDER', (lock) => lock.holder]],
     'No message is locked.',
   )
+  if (waiting.length > 0) {
+    if (held.length > 0) output.line()
+    output.table(waiting, [...range, ['RETRY-AT', (retry) => timeText(retry.due)]], '')
+  }
   for (const { group, complete, partitions } of groups) {
-    if (!complete) output.note(`The group ${group} has more locks than are shown.`)
+    if (!complete) output.note(`The group ${group} has more locks or retries than are shown.`)
     for (const { partition, blocked_by: blocker } of partitions) {
       if (blocker !== undefined) output.note(`Partition ${partition} of ${group} is blocked: ${BLOCKERS[blocker]}.`)
     }
@@ -192,7 +201,7 @@ async function delayed(context: Context, queue: string, options: { messages?: bo
     const columns: Column<Message>[] = [
       ['SENT', (one) => timeText(one.timestamp)],
       ['DUE', (one) => timeText(one.due ?? one.timestamp)],
-      ...contentColumns(context),
+      ...contentColumns(context, messages),
     ]
     return output.result(messages, () => output.table(messages, columns, none))
   }

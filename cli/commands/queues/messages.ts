@@ -23,6 +23,8 @@ export interface Message extends Position {
     readonly body_encoding?: 'base64'
     readonly attributes: JsonSource
     readonly tags: readonly string[]
+    readonly key?: string
+    readonly deduplication_id?: string
     /** The response lacks some of the record's value or headers. */
     readonly truncated?: boolean
   }
@@ -31,12 +33,13 @@ export interface Message extends Position {
   readonly state?: string
   readonly delivery_count?: number
   readonly due?: number
-  readonly origin?: Position & { readonly cause: string; readonly delivery_count: number }
+  readonly origin?: Position & { readonly cause: string; readonly delivery_count: number; readonly reason?: string }
 }
 
 export interface FilterOptions {
   readonly search?: string
   readonly label?: string
+  readonly key?: string
   readonly field?: [path: string, value: string]
 }
 
@@ -44,6 +47,7 @@ export const filterOptions = (command: Command): Command =>
   command
     .option('--search <text>', 'Only messages that contain this text, in any letter case', searchText)
     .option('--label <label>', 'Only messages with this label')
+    .option('--key <key>', 'Only messages with this key', searchText)
     .option('--field <path=value>', 'Only messages whose JSON body has this value, as in order.id=7', keyValue)
 
 /** Every message contains the empty text, so an unset shell variable would have `discard` take all letters. */
@@ -52,11 +56,13 @@ function searchText(text: string): string {
   return text
 }
 
-export const isFiltered = ({ search, label, field }: FilterOptions): boolean => (search ?? label ?? field) !== undefined
+export const isFiltered = ({ search, label, key, field }: FilterOptions): boolean =>
+  (search ?? label ?? key ?? field) !== undefined
 
-export const filterOf = ({ search, label, field }: FilterOptions) => ({
+export const filterOf = ({ search, label, key, field }: FilterOptions) => ({
   text: search,
   label,
+  key,
   json_path: field?.[0],
   json_value: field?.[1],
 })
@@ -134,12 +140,23 @@ export const bodyText = (one: Message): string =>
 
 export const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
 
-/** Long bodies are cut on a terminal only. */
-export function contentColumns({ output }: Context): Column<Message>[] {
-  const cut = (text: string) =>
-    output.isTerminal && text.length > MAX_CELL_LENGTH ? `${text.slice(0, MAX_CELL_LENGTH).toWellFormed()}…` : text
+/** Long texts are cut on a terminal only. The column KEY is there if a message has a key. */
+export function contentColumns(context: Context, messages: readonly Message[]): Column<Message>[] {
   return [
+    ...columnIfUsed(context, messages, 'KEY', ({ message }) => message.key),
     ['LABELS', ({ message }) => message.tags],
-    ['BODY', (one) => cut(bodyText(one))],
+    ['BODY', (one) => cellText(context, bodyText(one))],
   ]
 }
+
+export function columnIfUsed(
+  context: Context,
+  messages: readonly Message[],
+  title: string,
+  textOf: (one: Message) => string | undefined,
+): Column<Message>[] {
+  return messages.some(textOf) ? [[title, (one) => cellText(context, textOf(one) ?? '') || null]] : []
+}
+
+const cellText = ({ output }: Context, text: string): string =>
+  output.isTerminal && text.length > MAX_CELL_LENGTH ? `${text.slice(0, MAX_CELL_LENGTH).toWellFormed()}…` : text

@@ -1,16 +1,17 @@
-// milena queues receive | ack
+// milena queues receive
 
-import { text } from 'node:stream/consumers'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
-import { duration, examples, integer } from '../../options.ts'
+import { examples, integer } from '../../options.ts'
 import { escapeControls, escapeControlsInLines } from '../../output/escape.ts'
 import { toJson } from '../../output/json.ts'
 import { countOf } from '../../output/units.ts'
 import { fitsInLine } from '../../records/plain-lines.ts'
+import { checkFailure, type FailureOptions, failureOptions, settle } from './ack.ts'
 import { findGroup, type GroupRef, groupOption } from './api.ts'
+import { durationText, seconds } from './durations.ts'
 import {
   bodyText,
   isString,
@@ -24,15 +25,15 @@ import {
 
 /** The limits of one request. */
 const MAX_RECEIVED = 10
-const MAX_HANDLES = 100
 const MAX_WAIT_SECONDS = 60
+/** The locks that DMS's own parameter takes. Earlier releases know only that one. */
+const ACK_WAIT = { min: 15, max: 300 }
 
 type Received = Message & { readonly handler: string; readonly delivery_count: number }
 
-interface ReceiveOptions {
+interface ReceiveOptions extends FailureOptions {
   readonly group?: string
   readonly ack?: boolean
-  readonly fail?: boolean
   readonly max?: number
   readonly all?: boolean
   readonly follow?: boolean
@@ -44,7 +45,7 @@ interface ReceiveOptions {
 
 export function registerReceive(queues: Command, context: Context): void {
   examples(
-    queues.command('receive'),
+    failureOptions(queues.command('receive')),
     'milena queues receive orders --ack',
     'milena queues receive orders --ack --all --json > orders.jsonl',
     'milena queues receive orders --fail --max 3     (a failed message comes again, so this can be its three attempts)',
@@ -62,39 +63,23 @@ export function registerReceive(queues: Command, context: Context): void {
     )
     .option(
       '--wait <duration>',
-      'How long to wait for a message: 1s to 60s (default: 3s)',
-      seconds(1, MAX_WAIT_SECONDS),
+      "How long to wait for a message: 1s to 60s (default: the queue's)",
+      seconds('1s', '60s'),
     )
-    .option('--lock <duration>', 'How long a message stays locked: 15s to 300s (default: 30s)', seconds(15, 300))
+    .option(
+      '--lock <duration>',
+      "How long a message stays locked: up to 12h (default: the queue's)",
+      seconds('0', '12h'),
+    )
     .option('--subscriber <name>', 'Your name in a broadcast group')
     .action(async (queue: string, options: ReceiveOptions) => {
       if ((options.all || options.follow) && !options.ack) {
         throw new UsageError('--all and --follow need --ack, or the same messages would come again and again')
       }
+      checkFailure(options)
       if (options.whole && context.output.isJson) throw new UsageError('give --json or --whole, not both')
       await receive(context, await findGroup(context, queue, options.group), options)
     })
-
-  examples(queues.command('ack'), 'milena queues receive orders --max 10 --json | tee done | milena queues ack orders')
-    .description('Acknowledge received messages by their handles')
-    .argument('<queue>')
-    .argument('[handles...]', 'Without any, the standard input has handles or the lines of receive --json')
-    .addOption(groupOption())
-    .option('--fail', 'Fail them instead')
-    .action(async (queue: string, given: string[], options: { group?: string; fail?: boolean }) => {
-      if (given.length === 0 && process.stdin.isTTY) throw new UsageError('give the handles that receive has printed')
-      const target = await findGroup(context, queue, options.group)
-      const handles = given.length > 0 ? given : handlesIn(await text(process.stdin), options.fail === true)
-      await settle(target, handles, options.fail === true)
-      const verb = options.fail ? 'Failed' : 'Acknowledged'
-      context.output.result({ [verb.toLowerCase()]: handles.length }, `${verb} ${countOf(handles.length, 'message')}.`)
-    })
-}
-
-const seconds = (min: number, max: number) => (value: string) => {
-  const count = Math.ceil(duration(value) / 1000)
-  if (count >= min && count <= max) return count
-  throw new InvalidArgumentError(`Write a duration from ${min}s to ${max}s.`)
 }
 
 async function receive(context: Context, target: GroupRef, options: ReceiveOptions): Promise<void> {
@@ -111,7 +96,7 @@ async function receive(context: Context, target: GroupRef, options: ReceiveOptio
     const query = {
       max_msgs: Math.min(MAX_RECEIVED, max - count),
       time_wait: follow ? MAX_WAIT_SECONDS : (options.wait ?? (count === 0 ? undefined : 1)),
-      ack_wait: lock,
+      [lock !== undefined && lock >= ACK_WAIT.min && lock <= ACK_WAIT.max ? 'ack_wait' : 'lock_seconds']: lock,
       client_id: subscriber,
       tag: group.tags,
       tag_type: group.tag_type,
@@ -126,8 +111,8 @@ async function receive(context: Context, target: GroupRef, options: ReceiveOptio
     noteTruncated(context, received)
     // A message of which only a part was printed is not acknowledged either.
     const handles = received.filter((one) => fail || !isTruncated(one)).map(({ handler }) => handler)
-    if (ack || fail) await settle(target, handles, fail === true)
-    if (fail) for (const one of received) output.note(failureText(target, one))
+    if (ack || fail) await settle(target, handles, options)
+    if (fail) for (const one of received) output.note(failureText(target, one, options.delay))
     else if (!ack && !output.isJson) for (const one of received) output.note(lockText(target, one, lock))
     const partial = received.filter(isTruncated)
     if (partial.length > 0 && (ack || options.whole)) throw partialFailure(target, partial)
@@ -168,52 +153,20 @@ function attemptText({ queue }: GroupRef, { delivery_count: attempt }: Received)
   return limit === undefined ? `attempt ${attempt}` : `attempt ${attempt} of ${limit}`
 }
 
-function failureText(target: GroupRef, one: Received): string {
-  const isLast = one.delivery_count >= (target.queue.listed?.max_consume_count ?? Infinity)
-  const next = isLast
-    ? `It is a dead letter: milena queues dead-letters ${target.words}`
-    : 'It will be delivered again.'
+function failureText(target: GroupRef, one: Received, delayMs: number | undefined): string {
+  const { listed } = target.queue
+  const isLast = one.delivery_count >= (listed?.max_consume_count ?? Infinity)
+  const backoff = listed?.backoff === undefined ? '' : " after the queue's back-off"
+  const when = delayMs === undefined ? backoff : ` in ${durationText(delayMs)}`
+  const dead =
+    listed?.dead_letter_queue_id === undefined
+      ? `It is a dead letter: milena queues dead-letters ${target.words}`
+      : 'It goes to the dead letter queue.'
+  const next = isLast ? dead : `It will be delivered again${when}.`
   return `Message ${positionText(one)} failed ${attemptText(target, one)}. ${next}`
 }
 
-function lockText(target: GroupRef, one: Received, lockSeconds = 30): string {
+function lockText(target: GroupRef, one: Received, lockSeconds = target.queue.listed?.ack_wait ?? 30): string {
   const state = `Message ${positionText(one)} is locked for ${lockSeconds} s, on ${attemptText(target, one)}.`
   return `${state} Acknowledge it with:\n  milena queues ack ${target.words} ${one.handler}`
-}
-
-async function settle({ rest, path }: GroupRef, handles: readonly string[], isFailure: boolean): Promise<void> {
-  // A response does not say whether a failure after the first had a valid handle, so failures go one by one.
-  const step = isFailure ? 1 : MAX_HANDLES
-  for (let done = 0; done < handles.length; done += step) {
-    const message = handles
-      .slice(done, done + step)
-      .map((handler) => ({ handler, status: isFailure ? 'fail' : 'success' }))
-    const { success } = await rest.call<{ success: number }>('POST', `${path}/ack`, { body: { message } })
-    if (isFailure || success === message.length) continue
-    const problem = `only ${done + success} of ${handles.length} were acknowledged`
-    throw new CommandFailure(`${problem}: the next handle is invalid or has expired, and the rest will come again`)
-  }
-}
-
-function handlesIn(input: string, isFailure: boolean): string[] {
-  const lines = input.split('\n').map((line) => line.trim())
-  return lines.flatMap((line, index) => {
-    if (!line.startsWith('{')) return line === '' ? [] : line
-    const { handler, message } = parsed(line) ?? {}
-    if (message?.truncated === true && !isFailure) {
-      const problem = `line ${index + 1} has only a part of its message, so nothing is acknowledged`
-      throw new CommandFailure(`${problem}; give its handle instead to acknowledge it all the same`)
-    }
-    if (typeof handler === 'string') return handler
-    throw new CommandFailure(`line ${index + 1} has no handle; it must come from milena queues receive --json`)
-  })
-}
-
-function parsed(line: string): { handler?: unknown; message?: { truncated?: unknown } } | null {
-  try {
-    return JSON.parse(line)
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
-  }
 }

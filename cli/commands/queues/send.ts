@@ -1,6 +1,6 @@
 // milena queues send
 
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { textOf } from '../../../client/records/record.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
@@ -15,6 +15,7 @@ import { labels } from './messages.ts'
 /** The limits of one request. */
 const MAX_MESSAGES = 10
 const MAX_PAYLOAD_SIZE = 512 * 1024
+const MAX_NAME_LENGTH = 128
 const MAX_DELAY_MS = 7 * 24 * 3_600_000
 
 interface SendOptions {
@@ -22,6 +23,8 @@ interface SendOptions {
   readonly label?: string[]
   readonly attribute?: [string, string][]
   readonly delay?: number
+  readonly key?: string
+  readonly deduplicationId?: string
   readonly text?: boolean
   readonly raw?: boolean
   readonly whole?: boolean
@@ -34,12 +37,19 @@ interface Input {
   readonly text: string | null
 }
 
+interface SendResult {
+  readonly state: number
+  readonly duplicate?: boolean
+  readonly error?: string
+}
+
 export function registerSend(queues: Command, context: Context): void {
   examples(
     queues.command('send'),
     `milena queues send orders '{"order": 1}' --label urgent --attribute source=shop`,
     'milena queues send orders --delay 10m < orders.jsonl',
     'milena queues send orders --whole --file order.json',
+    `milena queues send payments '{"charge": 7}' --key customer-12 --deduplication-id charge-7`,
   )
     .description('Send messages. Valid JSON is sent as it is, and any other text as a string')
     .argument('<queue>')
@@ -50,10 +60,15 @@ export function registerSend(queues: Command, context: Context): void {
     .option('--text', 'Send everything as a string, valid JSON too')
     .option('--label <label>', 'A label for every message; up to three', labels)
     .option('--attribute <name=value>', 'An attribute for every message; may be repeated', repeated(keyValue))
-    .option('--delay <duration>', 'Deliver after this time, at most 7d', duration)
+    .option('--delay <duration>', 'Deliver after this time, at most 7d (default: that of the queue)', duration)
+    .option('--key <key>', 'A key for every message; a FIFO queue keeps the order within each key', shortName)
+    .option('--deduplication-id <id>', 'Store the one message only if no recent one had this id', shortName)
     .action(async (name: string, bodies: string[], options: SendOptions) => {
       if (bodies.length > 0 && options.file !== undefined) throw new UsageError('give bodies or --file, not both')
       if (bodies.length > 0 && options.whole) throw new UsageError('--whole reads the standard input or --file FILE')
+      if (options.deduplicationId !== undefined && bodies.length !== 1 && !options.whole) {
+        throw new UsageError('--deduplication-id names one message; give one body, or --whole')
+      }
       if ((options.delay ?? 0) > MAX_DELAY_MS) throw new UsageError('--delay is at most 7d')
       if (bodies.some((body) => body.includes('\ufffd'))) {
         context.output.warn('a body has U+FFFD, which replaces the bytes of an argument that are not UTF-8')
@@ -73,8 +88,16 @@ export function registerSend(queues: Command, context: Context): void {
         if (sender.count > 0) context.output.note(`${sent} sent before the command stopped.`)
         throw error
       }
-      context.output.result({ queue: name, sent: sender.count }, `Sent ${countOf(sender.count, 'message')} to ${name}.`)
+      const { count: sent, duplicateCount: duplicates } = sender
+      const dropped = `${countOf(duplicates, 'duplicate was', 'duplicates were')} not stored again`
+      const text = `Sent ${countOf(sent, 'message')} to ${name}${duplicates > 0 ? `; ${dropped}` : ''}.`
+      context.output.result({ queue: name, sent, ...(duplicates > 0 && { duplicates }) }, text)
     })
+}
+
+function shortName(text: string): string {
+  if (text.length >= 1 && text.length <= MAX_NAME_LENGTH) return text
+  throw new InvalidArgumentError(`Write 1 to ${MAX_NAME_LENGTH} characters.`)
 }
 
 async function* inputsOf(context: Context, options: SendOptions): AsyncGenerator<Input[]> {
@@ -104,7 +127,9 @@ function documentOf(bytes: Buffer): string | null {
 
 /** Collects messages into requests, and sends those one after the other. */
 class Sender {
+  /** Including the duplicates. */
   count = 0
+  duplicateCount = 0
   readonly #queue: QueueRef
   readonly #isText: boolean
   /** The JSON members that follow each body, with the closing brace. */
@@ -112,13 +137,14 @@ class Sender {
   #batch: { readonly place: string; readonly json: string }[] = []
   #size = 0
 
-  constructor(queue: QueueRef, { label = [], attribute, delay, text = false }: SendOptions) {
+  constructor(queue: QueueRef, { label = [], attribute, delay, key, deduplicationId, text = false }: SendOptions) {
     this.#queue = queue
     this.#isText = text
     // Written as text, so that the names keep their order, and the service sees one that is repeated.
     const pairs = attribute?.map((pair) => pair.map((part) => JSON.stringify(part)).join(':'))
     const attributes = pairs === undefined ? '' : `"attributes":{${pairs.join()}},`
-    this.#rest = attributes + JSON.stringify({ tags: label, delay_time: delay }).slice(1)
+    const others = { tags: label, delay_time: delay, key, deduplication_id: deduplicationId }
+    this.#rest = attributes + JSON.stringify(others).slice(1)
   }
 
   /** Everything before a bad input is sent, so that the user can go on from there. */
@@ -140,14 +166,21 @@ class Sender {
     this.#batch = []
     this.#size = 0
     const body = `{"messages":[${batch.map(({ json }) => json).join()}]}`
+    let results: readonly SendResult[]
     try {
-      await this.#queue.rest.call('POST', `${this.#queue.path}/messages`, { body })
+      const { rest, path } = this.#queue
+      results = (await rest.call<{ messages: SendResult[] }>('POST', `${path}/messages`, { body })).messages
     } catch (error) {
       if (!(error instanceof CommandFailure)) throw error
       const places = batch.length === 1 ? batch[0]!.place : `${batch[0]!.place} to ${batch.at(-1)!.place}`
       throw new CommandFailure(`${places}: ${error.message}`, error.exitCode, error.hint)
     }
-    this.count += batch.length
+    const failed = batch.filter((_, at) => results[at]!.state !== 0)
+    this.count += batch.length - failed.length
+    this.duplicateCount += results.filter(({ duplicate }) => duplicate).length
+    if (failed.length === 0) return
+    const { error } = results.find(({ state }) => state !== 0)!
+    throw new CommandFailure(`${failed.map(({ place }) => place).join(', ')}: ${error}`)
   }
 }
 

@@ -142,6 +142,79 @@ export const suite: CliSuite = async (cli, report) => {
     assert.equal((await cli.run(['__complete', 'queues', 'receive', 'cli-lines', '--group', ''])).stdout, 'a\nb\n')
   })
 
+  await report.check('settings are stored, changed one at a time, and shown', async () => {
+    const given = '--lock 10m --wait 5s --retention 14d --max-size 1048576 --max-attempts 500 --deduplication-window 1m'
+    await queues(`create cli-jobs --fifo ${given} --backoff 2s --backoff-jitter 0.5`)
+    await queues('update cli-jobs --backoff-max 90s --delay 1500ms --deduplicate-by-content --no-allow-source')
+    const { stdout } = await queues('describe cli-jobs')
+    const lines = stdout.split('\n').map((line) => line.replace(/:? {2,}/, ': '))
+    assert.deepEqual(lines.slice(4, 13), [
+      'Dead letters: after 500 attempts',
+      'Back-off: 2s, times 2 up to 1m30s, jitter 0.5',
+      'Lock: 10m',
+      'Wait: 5s',
+      'Delay: 1s500ms',
+      'De-duplication: for 1m, by id or content',
+      'Largest message: 1.0 MiB',
+      'Retention: 14d',
+      'Allowed sources: none',
+    ])
+    for (const words of ['', '--lock 13h', '--backoff-jitter 2']) {
+      await queues(`update cli-jobs ${words}`.trim(), { exitCode: 2 })
+    }
+    await queues('update cli-orders --backoff-factor 3', { exitCode: 2 })
+    await queues('update cli-jobs --delay 0 --backoff 0 --no-deduplicate-by-content --deduplication-window 1h')
+  })
+
+  await report.check('a duplicate is not stored, and a locked key holds back only its own messages', async () => {
+    await queues('send cli-jobs a1 --key a --deduplication-id first')
+    const repeated = await cli.json('queues send cli-jobs again --key a --deduplication-id first')
+    assert.deepEqual(repeated, { queue: 'cli-jobs', sent: 1, duplicates: 1 })
+    await queues('send cli-jobs x y --deduplication-id both', { exitCode: 2 })
+    await queues('send cli-jobs a2 --key a')
+    await queues('send cli-jobs b1 --key b')
+    assert.match((await queues('peek cli-jobs --key b')).stdout, /KEY .*\n0:2 +\S+ +b .* b1\n$/)
+    const { stdout: input } = await queues('receive cli-jobs --lock 12h --json')
+    assert.equal((await queues('receive cli-jobs --ack')).stdout, 'b1\n')
+
+    const lockedUntil = async () =>
+      (await cli.json<{ locks: { locked_until: number }[] }[]>('queues locks cli-jobs'))[0]!.locks[0]!.locked_until
+    const before = await lockedUntil()
+    assert.deepEqual(await cli.json('queues renew cli-jobs --lock 1h', { input }), { renewed: 1 })
+    assert.ok((await lockedUntil()) < before)
+    await queues('ack cli-jobs --delay 1h', { input, exitCode: 2 })
+    await queues('ack cli-jobs --fail --delay 1h', { input })
+    assert.match((await queues('locks cli-jobs')).stdout, /RETRY-AT\ndefault +0:0 +1 /)
+  })
+
+  await report.check('purge deletes all messages, but not with --dry-run', async () => {
+    await queues('purge cli-jobs --dry-run')
+    assert.equal((await cli.json<Row[]>('queues peek cli-jobs')).length, 3)
+    await queues('purge cli-jobs')
+    assert.deepEqual(await cli.json('queues peek cli-jobs'), [])
+  })
+
+  await report.check('a dead letter shows its reason, and is moved back from a dead letter queue', async () => {
+    await queues('create cli-source --max-attempts 1')
+    await queues('send cli-source job')
+    await cli.run(['queues', 'receive', 'cli-source', '--fail', '--reason', 'no such account'])
+    await deadLetters('cli-source', 1)
+    assert.match((await queues('dead-letters cli-source')).stdout, /REASON.*\n.* no such account /)
+    await queues('discard cli-source --all')
+    await queues('create cli-failed --allow-source cli-source')
+    assert.match(
+      (await queues('update cli-source --dead-letter-queue cli-failed')).stdout,
+      /1 attempt, into cli-failed/,
+    )
+    await queues('send cli-source other')
+    await queues('receive cli-source --fail')
+    await queues('receive cli-failed --wait 60s --lock 0')
+    await queues('move cli-failed')
+    assert.equal((await queues('receive cli-source --wait 60s --ack')).stdout, 'other\n')
+    assert.match((await queues('moves cli-failed')).stdout, / (running|completed) /)
+    await queues('moves cli-failed --cancel none', { exitCode: 5 })
+  })
+
   await report.check('logout revokes the token, and an access key signs requests', async () => {
     const [{ token }] = JSON.parse(readFileSync(tokens, 'utf8'))
     await cli.run('logout')

@@ -1,0 +1,117 @@
+// milena queues ack | renew
+
+import { text } from 'node:stream/consumers'
+import type { Command } from 'commander'
+import { UsageError } from '../../arguments.ts'
+import type { Context } from '../../context.ts'
+import { CommandFailure } from '../../failure.ts'
+import { examples } from '../../options.ts'
+import { countOf } from '../../output/units.ts'
+import { findGroup, type GroupRef, groupOption } from './api.ts'
+import { milliseconds, seconds } from './durations.ts'
+
+/** The limit of one request. */
+const MAX_HANDLES = 100
+
+export interface FailureOptions {
+  readonly fail?: boolean
+  readonly delay?: number
+  readonly reason?: string
+}
+
+export const failureOptions = (command: Command): Command =>
+  command
+    .option(
+      '--delay <duration>',
+      "With --fail: deliver again after this time, at most 7d (default: the queue's back-off)",
+      milliseconds('0', '7d'),
+    )
+    .option('--reason <text>', 'With --fail: what went wrong, which a dead letter shows')
+
+export function checkFailure({ fail, delay, reason }: FailureOptions): void {
+  if (!fail && (delay ?? reason) !== undefined) throw new UsageError('--delay and --reason need --fail')
+}
+
+export function registerAck(queues: Command, context: Context): void {
+  const command = (name: string) =>
+    queues
+      .command(name)
+      .argument('<queue>')
+      .argument('[handles...]', 'Without any, the standard input has handles or the lines of receive --json')
+      .addOption(groupOption())
+  const find = async (queue: string, given: string[], group: string | undefined, allowsParts: boolean) => {
+    if (given.length === 0 && process.stdin.isTTY) throw new UsageError('give the handles that receive has printed')
+    const target = await findGroup(context, queue, group)
+    return { target, handles: given.length > 0 ? given : handlesIn(await text(process.stdin), allowsParts) }
+  }
+  const report = (verb: string, count: number) =>
+    context.output.result({ [verb.toLowerCase()]: count }, `${verb} ${countOf(count, 'message')}.`)
+
+  examples(
+    failureOptions(command('ack').option('--fail', 'Fail them instead')),
+    'milena queues receive orders --max 10 --json | tee done | milena queues ack orders',
+    "milena queues ack orders HANDLE --fail --delay 5m --reason 'the bank did not respond'",
+  )
+    .description('Acknowledge received messages by their handles')
+    .action(async (queue: string, given: string[], options: FailureOptions & { group?: string }) => {
+      checkFailure(options)
+      const { target, handles } = await find(queue, given, options.group, options.fail === true)
+      await settle(target, handles, options)
+      report(options.fail ? 'Failed' : 'Acknowledged', handles.length)
+    })
+
+  examples(command('renew'), 'milena queues renew orders HANDLE --lock 1h')
+    .description('Extend or shorten the locks of received messages, which counts no attempt')
+    .option(
+      '--lock <duration>',
+      'The lock ends after this time from now: up to 12h; 0 ends it (default: that of the receive)',
+      seconds('0', '12h'),
+    )
+    .action(async (queue: string, given: string[], { group, lock }: { group?: string; lock?: number }) => {
+      const { target, handles } = await find(queue, given, group, true)
+      await confirmAll(target, handles, { status: 'renew', lock_seconds: lock }, 'renewed')
+      report('Renewed', handles.length)
+    })
+}
+
+export async function settle(target: GroupRef, handles: readonly string[], options: FailureOptions): Promise<void> {
+  if (!options.fail) return await confirmAll(target, handles, { status: 'success' }, 'acknowledged')
+  // A response does not say whether a failure after the first had a valid handle, so failures go one by one.
+  for (const handler of handles) {
+    const message = [{ handler, status: 'fail', delay_time: options.delay, reason: options.reason }]
+    await target.rest.call('POST', `${target.path}/ack`, { body: { message } })
+  }
+}
+
+async function confirmAll({ rest, path }: GroupRef, handles: readonly string[], entry: object, verb: string) {
+  for (let done = 0; done < handles.length; done += MAX_HANDLES) {
+    const message = handles.slice(done, done + MAX_HANDLES).map((handler) => ({ handler, ...entry }))
+    const { success } = await rest.call<{ success: number }>('POST', `${path}/ack`, { body: { message } })
+    if (success === message.length) continue
+    const problem = `only ${done + success} of ${handles.length} were ${verb}`
+    throw new CommandFailure(`${problem}: the next handle is invalid or has expired, and the rest will come again`)
+  }
+}
+
+function handlesIn(input: string, allowsParts: boolean): string[] {
+  const lines = input.split('\n').map((line) => line.trim())
+  return lines.flatMap((line, index) => {
+    if (!line.startsWith('{')) return line === '' ? [] : line
+    const { handler, message } = parsed(line) ?? {}
+    if (message?.truncated === true && !allowsParts) {
+      const problem = `line ${index + 1} has only a part of its message, so nothing is acknowledged`
+      throw new CommandFailure(`${problem}; give its handle instead to acknowledge it all the same`)
+    }
+    if (typeof handler === 'string') return handler
+    throw new CommandFailure(`line ${index + 1} has no handle; it must come from milena queues receive --json`)
+  })
+}
+
+function parsed(line: string): { handler?: unknown; message?: { truncated?: unknown } } | null {
+  try {
+    return JSON.parse(line)
+  } catch (error) {
+    if (error instanceof SyntaxError) return null
+    throw error
+  }
+}
