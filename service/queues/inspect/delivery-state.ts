@@ -48,13 +48,24 @@ function atPosition(position: number): DeliveryState {
 
 export function deliveryOf({ startOffset, nextOffset, runs }: DeliveryState, offset: number): Delivery {
   if (offset >= nextOffset) return { state: 'waiting' }
-  const run = offset < startOffset ? undefined : runs.find(({ lastOffset }) => offset <= lastOffset)
+  const run = offset < startOffset ? undefined : runFrom(runs, offset)
   if (run === undefined || run.firstOffset > offset) return { state: 'completed' }
   if (run.state === AVAILABLE) return { state: 'waiting', run }
   if (run.state === ACQUIRED) return { state: 'locked', run }
   if (run.state === ARCHIVING) return { state: 'dying', run }
   // Completed neighbours are merged into one run, so its delivery count is not that of any one message.
   return { state: run.state === ACKNOWLEDGED ? 'acknowledged' : 'completed' }
+}
+
+/** The first run that ends at or after the offset. A search asks for each message, among up to 500,000 runs. */
+function runFrom(runs: DeliveryState['runs'], offset: number): Delivery['run'] {
+  let [low, high] = [0, runs.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (runs[middle]!.lastOffset < offset) low = middle + 1
+    else high = middle
+  }
+  return runs[low]
 }
 
 export const isOpen = ({ state }: Delivery): boolean => state === 'waiting' || state === 'locked'
