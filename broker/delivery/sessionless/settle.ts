@@ -4,7 +4,8 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACCEPT, RELEASE } from '../../../protocol/share-record-state.ts'
-import type { Acknowledgement, InFlightRecords } from '../share/in-flight-records.ts'
+import type { Acknowledgement } from '../share/acknowledgement.ts'
+import type { InFlightRecords } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'

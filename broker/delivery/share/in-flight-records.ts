@@ -21,7 +21,9 @@ import type { Host } from '../../../host/host.ts'
 import type { ApiError } from '../../../protocol/api-error.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import * as state from '../../../protocol/share-record-state.ts'
-import * as fault from './acknowledge-errors.ts'
+import { type Acknowledgement, acknowledgementFault } from './acknowledgement.ts'
+import type { AcquiredRecords, Acquisition, FetchedBatches, Lock, Selection } from './acquisition.ts'
+import { acquireAgain, acquiredRanges, newRuns, type Span } from './batch-acquisition.ts'
 import { type InFlightRun, isAvailable, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
 import { InFlightRuns, MAX_LISTED_DELIVERIES } from './in-flight-runs.ts'
 import { type RetryPolicy, retryDelayMs } from './retry-delay.ts'
@@ -42,60 +44,12 @@ export interface DeliverySettings {
   readonly retryPolicy: RetryPolicy | null
 }
 
-/** The offsets of the batches that were read, in order. Entries from `count` on are unused. */
-export interface FetchedBatches {
-  readonly count: number
-  readonly bases: readonly number[]
-  readonly lasts: readonly number[]
-}
-
-export interface Acquisition {
-  readonly memberId: string
-  /** KIP-1206: not a record more than `maxRecords`; otherwise whole batches. */
-  readonly isRecordLimit: boolean
-  readonly batchSize: number
-  readonly maxRecords: number
-  /** Where the batches were read from. */
-  readonly fetchOffset: number
-  readonly nowMs: number
-  /** Replaces the group's lock duration. */
-  readonly lockDurationMs?: number | undefined
-}
-
-type Lock = Pick<Acquisition, 'memberId' | 'nowMs' | 'lockDurationMs'>
-
-/** The offsets from the fetch offset to `lastOffset` are for the group, except for `skipped`. */
-export interface Selection {
-  readonly lastOffset: number
-  readonly skipped: FetchedBatches
-}
-
-/** Fields as in ShareFetchResponse. */
-export interface AcquiredRecords {
-  readonly firstOffset: number
-  lastOffset: number
-  readonly deliveryCount: number
-}
-
-/** `types`: one for all, or one for each offset. */
-export interface Acknowledgement {
-  readonly firstOffset: number
-  readonly lastOffset: number
-  readonly types: readonly number[]
-  /** For RELEASE in a queue group: replaces the group's back-off. */
-  readonly delayMs?: number | undefined
-  /** For RELEASE in a queue group: shown on the dead letter, if this was the last delivery. */
-  readonly reason?: string | undefined
-}
-
 /** A lock that is longer than this survives its leader. */
 export const MAX_VOLATILE_LOCK_MS = 300_000
 /** Per partition. While this many records wait for their retry, no new ones are delivered. */
 export const MAX_WAITING_RECORDS = 150_000
 
 const NOTHING: AcquiredRecords[] = []
-/** Batches that have failed before are delivered in smaller pieces, but not after the first failure. */
-const MIN_THROTTLED_DELIVERIES = MAX_LISTED_DELIVERIES
 /** The persisted count is an int16, and a queue group may have no delivery limit. */
 const MAX_COUNTED_DELIVERIES = 32_767
 
@@ -200,7 +154,7 @@ export class InFlightRecords {
   /** A record is a suspect after two deliveries, and in any case before its last one. */
   isSuspect({ deliveryCount }: Pick<InFlightRun, 'deliveryCount'>): boolean {
     if (deliveryCount === 0) return false
-    return deliveryCount >= Math.min(MIN_THROTTLED_DELIVERIES, this.#settings().maxDeliveryCount - 1)
+    return deliveryCount >= Math.min(MAX_LISTED_DELIVERIES, this.#settings().maxDeliveryCount - 1)
   }
 
   /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
@@ -224,10 +178,14 @@ export class InFlightRecords {
     if (ask.fetchOffset < base) this.#archiveCompacted(ask.fetchOffset, base)
     this.#acquisitions++
     const from = Math.max(base, this.#startOffset)
-    const left = this.#acquireAgain(ask, from, upTo, limit)
-    if (left > 0 && upTo >= this.#nextOffset) this.#acquireNew(ask, fetched, from, upTo, left)
+    const left = acquireAgain(this.#runs, ask, { from, upTo, limit }, this.#settings().maxDeliveryCount, (run) =>
+      this.#give(run, ask),
+    )
+    if (left > 0 && upTo >= this.#nextOffset) {
+      this.#acquireNew(ask, fetched, { from: Math.max(this.#nextOffset, from), upTo, limit: left })
+    }
     if (aborted !== null) this.#archiveAborted(aborted)
-    return this.#acquiredRanges(from, upTo)
+    return acquiredRanges(this.#runs, this.#acquisitions, from, upTo)
   }
 
   /** Acquires for a queue group. The selection has applied the limits on records and bytes. */
@@ -297,61 +255,12 @@ export class InFlightRecords {
     return at
   }
 
-  /** Acquires records for redelivery. Returns how many more may be acquired. */
-  #acquireAgain(ask: Acquisition, from: number, upTo: number, limit: number): number {
-    const { runs } = this.#runs
-    const { maxDeliveryCount } = this.#settings()
-    const throttledFrom = Math.max(MIN_THROTTLED_DELIVERIES, Math.ceil(maxDeliveryCount / 2))
-    let left = limit
-    /** The batch of the last acquired run. The rest of that batch is acquired too, unless a record limit applies. */
-    let batchFirst = -1
-    if (this.counts.available === 0) return left
-    for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
-      if (left <= 0 && (ask.isRecordLimit || runs[index]!.batchFirst !== batchFirst)) break
-      if (runs[index]!.first > upTo) break
-      if (!isAvailable(runs[index]!)) continue
-      index = this.#runs.cut(index, from)
-      const run = runs[index]!
-      const isThrottled = run.deliveryCount >= throttledFrom
-      // A record that has failed often is delivered alone, so that it does not make its neighbours fail.
-      if (isThrottled && left < limit) return 0
-      let count = Math.min(run.last, upTo) - run.first + 1
-      if (ask.isRecordLimit) count = Math.min(count, left)
-      if (isThrottled) count = Math.min(count, throttledCount(run, throttledFrom, maxDeliveryCount))
-      if (count < run.count) this.#runs.cut(index, run.first + count)
-      run.deliveryCount++
+  #acquireNew(ask: Acquisition, fetched: FetchedBatches, span: Span): void {
+    if (this.isEmpty) this.#startOffset = span.from
+    for (const run of newRuns(ask, fetched, span)) {
       this.#give(run, ask)
-      batchFirst = run.batchFirst
-      left -= count
-      if (isThrottled) return 0
+      this.#add(run)
     }
-    return left
-  }
-
-  #acquireNew(ask: Acquisition, fetched: FetchedBatches, from: number, upTo: number, limit: number): void {
-    const first = Math.max(this.#nextOffset, from)
-    let last = upTo
-    if (last - first + 1 > limit) {
-      last = first + limit - 1
-      if (!ask.isRecordLimit) last = Math.min(upTo, endOfBatch(fetched, last))
-    }
-    if (this.isEmpty) this.#startOffset = first
-    let begin = first
-    if (!ask.isRecordLimit && last - first + 1 > ask.batchSize) {
-      for (let index = 0; index < fetched.count && fetched.bases[index]! <= last; index++) {
-        const base = fetched.bases[index]!
-        if (base - begin < ask.batchSize) continue
-        this.#addAcquired(begin, base - 1, ask)
-        begin = base
-      }
-    }
-    this.#addAcquired(begin, last, ask)
-  }
-
-  #addAcquired(first: number, last: number, ask: Acquisition): void {
-    const run = new Run(first, last, state.ACQUIRED, 1)
-    this.#give(run, ask)
-    this.#add(run)
   }
 
   /** Runs are ordered and disjoint, so that no record has two states. */
@@ -376,26 +285,6 @@ export class InFlightRecords {
     run.isLockKept = lockDurationMs > MAX_VOLATILE_LOCK_MS
     run.firstDeliveredAtMs ||= this.#host.clock.now()
     this.#runs.unsaved.add(run)
-  }
-
-  /** The ranges of the current acquisition. Adjacent runs that were cut from one batch are merged. */
-  #acquiredRanges(from: number, upTo: number): AcquiredRecords[] {
-    const { runs } = this.#runs
-    const ranges: AcquiredRecords[] = []
-    let before: InFlightRun | null = null
-    for (let index = this.#runs.indexFrom(from); index < runs.length && runs[index]!.first <= upTo; index++) {
-      const run = runs[index]!
-      if (run.acquisition !== this.#acquisitions || run.state !== state.ACQUIRED) continue
-      const last = ranges[ranges.length - 1]
-      const isSame =
-        before?.batchFirst === run.batchFirst &&
-        last?.lastOffset === run.first - 1 &&
-        last.deliveryCount === run.deliveryCount
-      if (isSame) last.lastOffset = run.last
-      else ranges.push({ firstOffset: run.first, lastOffset: run.last, deliveryCount: run.deliveryCount })
-      before = run
-    }
-    return ranges
   }
 
   /** Archives the available offsets that compaction has removed. */
@@ -440,21 +329,9 @@ export class InFlightRecords {
     nowMs: number,
     changed: InFlightRun[],
   ): ApiError | null {
-    let end = -1
-    for (const one of acknowledgements) {
-      const { firstOffset, lastOffset, types } = one
-      // Overlap with the previous acknowledgement is an error, unless it lies below the start offset.
-      const isTwice = firstOffset <= end && end >= this.#startOffset
-      const twice = isTwice
-        ? this.#runs.runs[this.#runs.indexFrom(Math.max(firstOffset, this.#startOffset))]
-        : undefined
-      const isWholeTwice = twice?.isWhole === true
-      const found = this.#acknowledgeProblem(memberId, one)
-      if (found !== null) return found
-      if (isTwice) return isWholeTwice ? fault.NOT_ACQUIRED : fault.OFFSET_NOT_ACQUIRED
-      // A renewed record is still acquired.
-      end = types[types.length - 1] === state.RENEW ? lastOffset - 1 : lastOffset
-    }
+    const window = { inFlight: this.#runs, startOffset: this.#startOffset, nextOffset: this.#nextOffset }
+    const fault = acknowledgementFault(window, memberId, acknowledgements, this.#settings().mayRenew)
+    if (fault !== null) return fault
     for (const one of acknowledgements) {
       const { firstOffset, lastOffset, types } = one
       if (types.length === 1) {
@@ -467,30 +344,6 @@ export class InFlightRecords {
       }
     }
     return null
-  }
-
-  #acknowledgeProblem(memberId: string, { firstOffset, lastOffset, types }: Acknowledgement): ApiError | null {
-    const start = this.#startOffset
-    // The log start offset has moved past these records.
-    if (lastOffset < start) return null
-    const { runs } = this.#runs
-    if (runs.length === 0 || (firstOffset < runs[0]!.first && firstOffset >= start)) return fault.NOT_FOUND
-    if (firstOffset >= this.#nextOffset) return fault.FIRST_PAST
-    if (lastOffset >= this.#nextOffset) return fault.LAST_PAST
-    const from = Math.max(firstOffset, start)
-    let isAny = false
-    for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
-      const run = runs[index]!
-      if (run.first > lastOffset) break
-      isAny = true
-      const { isWhole, batchFirst, batchCount } = run
-      if (run.state !== state.ACQUIRED) return isWhole ? fault.NOT_ACQUIRED : fault.OFFSET_NOT_ACQUIRED
-      if (run.isPending) return fault.IS_PENDING
-      if (run.memberId !== memberId) return isWhole ? fault.NOT_OWNER : fault.NOT_OWNER_OF_OFFSET
-      if (types.length > 1 || batchFirst < firstOffset || batchFirst + batchCount - 1 > lastOffset) run.isWhole = false
-    }
-    if (!isAny) return fault.NOT_FOUND
-    return types.includes(state.RENEW) && !this.#settings().mayRenew ? fault.NO_RENEWAL : null
   }
 
   #acknowledgeRange(
@@ -739,18 +592,3 @@ export class InFlightRecords {
 }
 
 const byOffset = (one: InFlightRun, other: InFlightRun): number => one.first - other.first
-
-/** Half of the batch after half of the deliveries, then a quarter, …, and one record the last time. */
-function throttledCount(run: InFlightRun, throttledFrom: number, maxDeliveryCount: number): number {
-  if (maxDeliveryCount > 2 && run.deliveryCount === maxDeliveryCount - 1) return 1
-  return Math.max(1, run.batchCount >> (run.deliveryCount - throttledFrom + 1))
-}
-
-/** The last offset of the batch that holds `offset`; the offset itself when none does. */
-export function endOfBatch(fetched: FetchedBatches, offset: number): number {
-  for (let index = 0; index < fetched.count; index++) {
-    if (fetched.lasts[index]! < offset) continue
-    return fetched.bases[index]! <= offset ? fetched.lasts[index]! : offset
-  }
-  return offset
-}

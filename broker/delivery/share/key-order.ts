@@ -12,13 +12,8 @@
 // suspects get every other response at most, so that a record that always fails does not starve the other keys.
 
 import { DueHeap } from '../delay/due-heap.ts'
-import {
-  type AcquiredRecords,
-  type Acquisition,
-  endOfBatch,
-  type FetchedBatches,
-  type InFlightRecords,
-} from './in-flight-records.ts'
+import { type AcquiredRecords, type Acquisition, endOfBatch, type FetchedBatches } from './acquisition.ts'
+import type { InFlightRecords } from './in-flight-records.ts'
 import { type InFlightRun, isAvailable, isCompleted } from './in-flight-run.ts'
 import { KeyIndex, keyHashOf, type Lane, NO_KEY } from './key-index.ts'
 import type { ReadBatches } from './read-batches.ts'

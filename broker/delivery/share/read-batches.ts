@@ -6,7 +6,7 @@ import { batchProducerId, hasProducerId, isControl, isTransactional, viewOf } fr
 import { controlTypeOf } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
-import type { FetchedBatches } from './in-flight-records.ts'
+import type { FetchedBatches } from './acquisition.ts'
 
 const cursor = new BatchCursor()
 

@@ -1,10 +1,7 @@
 import t, { type Test } from 'tap'
-import {
-  type Acknowledgement,
-  type DeliverySettings,
-  type FetchedBatches,
-  InFlightRecords,
-} from '../../../../broker/delivery/share/in-flight-records.ts'
+import type { Acknowledgement } from '../../../../broker/delivery/share/acknowledgement.ts'
+import type { FetchedBatches } from '../../../../broker/delivery/share/acquisition.ts'
+import { type DeliverySettings, InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
 import type { InFlightRun } from '../../../../broker/delivery/share/in-flight-run.ts'
 import { stateBatches } from '../../../../broker/delivery/share/stored-runs.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
