@@ -49,11 +49,20 @@ export const FEATURES: readonly Feature[] = [
   { name: 'transaction.version', min: 0, max: 2 },
 ]
 
-/** Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. */
-export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 1 }
+/**
+ * Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. The
+ * highest level is 1 in the release 898b9a1e.
+ */
+export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 2 }
 
 export function isMilena(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
   return broker.features.some(({ name }) => name === MILENA_FEATURE.name)
+}
+
+export function isEarlierMilena(broker: {
+  readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
+}): boolean {
+  return broker.features.some((one) => one.name === MILENA_FEATURE.name && one.maxSupportedVersion < MILENA_FEATURE.max)
 }
 
 /** Levels of metadata.version that changed what records hold: a downgrade past one could lose something. */

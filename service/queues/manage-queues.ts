@@ -1,6 +1,8 @@
 // Creates, finds, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
 
+import { isEarlierMilena } from '../../broker/api/service-port.ts'
 import type { ProjectCaller } from '../caller.ts'
+import { unavailable } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
 import { checkDeadLetterQueue, checkRoomForDeadLetters } from './dead-letter-queues.ts'
@@ -12,6 +14,8 @@ import { checkSettings, type QueueSettings, settingsOf, wholeHours } from './set
 import { withTags } from './tags.ts'
 
 export const MAX_ATTEMPTS = 1000
+/** The release 898b9a1e ignores a higher limit, and then writes dead letters without their content. */
+const MAX_EARLIER_ATTEMPTS = 100
 
 type Optional<Members> = { readonly [Name in keyof Members]?: Members[Name] | undefined }
 
@@ -104,6 +108,10 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
   const { description = queue.description, hasDeadLetters: _, maxConsumeCount: __, ...asked } = change
   const given = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined))
   const maxConsumeCount = attemptsAfter(queue, change)
+  const { brokers } = context.services.metadata.image
+  if ((change.maxConsumeCount ?? 0) > MAX_EARLIER_ATTEMPTS && [...brokers.values()].some(isEarlierMilena)) {
+    throw unavailable(`More than ${MAX_EARLIER_ATTEMPTS} attempts are possible once all nodes have been upgraded.`)
+  }
   // A group keeps its dead letter topic for good, so that no change of the settings loses a dead letter.
   const withDeadLetters = (group: Group): Group => {
     if (maxConsumeCount === null || group.deadLetters !== null) return group
