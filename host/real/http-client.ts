@@ -18,7 +18,10 @@ export async function sendHttp(request: OutgoingRequest): Promise<HttpReply> {
     const client = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http')
     const secure = tls && (await optionsFor(url.hostname, tls))
     const options = { ...secure, method, headers: { ...DEFAULT_HEADERS, ...headers }, signal }
-    return await exchange(client.request(url, options), body, maxSize)
+    const reply = await exchange(client.request(url, options), body, maxSize)
+    // The abort closes the connection, which looks like the end of a body that has no stated length.
+    signal.throwIfAborted()
+    return reply
   } catch (error) {
     if (error instanceof NetworkError || !(error instanceof Error)) throw error
     if (signal.aborted) throw new NetworkError('ETIMEDOUT', `no response within ${timeoutMs} ms`)
@@ -36,7 +39,9 @@ async function optionsFor(hostname: string, tls: TlsClientOptions) {
 /** Sends the request, and reads a body of at most `maxSize` bytes. Rejects with NetworkError or an error of Node.js. */
 async function exchange(request: ClientRequest, body: string | undefined, maxSize: number): Promise<HttpReply> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    request.on('response', resolve).on('error', reject).end(body)
+    // After a switch of protocols Node.js emits neither a response nor an error, and no longer heeds an abort.
+    const onClose = () => reject(new NetworkError('EPROTO', 'the connection ended without an HTTP response'))
+    request.on('response', resolve).on('error', reject).on('close', onClose).end(body)
   })
   const chunks: Uint8Array[] = []
   let size = 0

@@ -15,8 +15,6 @@ const DEFAULT_TIMEOUT_MS = 5000
 const MAX_REDIRECTS = 5
 const REDIRECTS = [301, 302, 303, 307, 308]
 const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504]
-/** The codes of Node.js for a connection that the server has closed. */
-const TRANSIENT_CODES = ['ECONNRESET', 'UND_ERR_SOCKET']
 /** RFC 6749, 5.2. Any other text of a response could be a secret. */
 const OAUTH_ERRORS = /^(invalid_(request|client|grant|scope)|unauthorized_client|unsupported_grant_type|access_denied)$/
 const UNTRUSTED = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/
@@ -76,7 +74,7 @@ export class Endpoint {
       if (error instanceof DiskError) throw this.error(error.message)
       if (!(error instanceof NetworkError)) throw error
       const cure = UNTRUSTED.test(error.code) ? '; name its authority in the JAAS option ssl.truststore.location' : ''
-      throw this.error(error.message + cure, TRANSIENT_CODES.includes(error.code))
+      throw this.error(error.message + cure, error.code === 'ECONNRESET')
     }
   }
 
