@@ -6,6 +6,7 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { isSameSecret } from '../../client/connection/sasl/scram-keys.ts'
+import { DiskError } from '../../host/disk.ts'
 import type { HttpRequest } from '../../host/http.ts'
 import { abortable, sleep } from '../../host/scheduling/sleep.ts'
 import { CommonError, ServiceError } from '../errors.ts'
@@ -82,10 +83,20 @@ export class PasswordChecks {
   }
 
   #provenSource({ password, hash, deviceProof }: PasswordAttempt): string | null {
-    const generated = mayBeGenerated(password) ? this.#identity.generatedPassword() : null
-    if (generated !== null && isSameSecret(password, generated)) return 'owner'
+    if (this.#isGenerated(password)) return 'owner'
     const device = hash === null || deviceProof === undefined ? null : deviceOf(this.#identity, deviceProof, hash)
     return device === null ? null : `device-${device}`
+  }
+
+  #isGenerated(password: string): boolean {
+    try {
+      const generated = mayBeGenerated(password) ? this.#identity.generatedPassword() : null
+      return generated !== null && isSameSecret(password, generated)
+    } catch (error) {
+      // The hash decides the login, so a failing disk or a lack of descriptors must not keep the administrator out.
+      if (error instanceof DiskError) return false
+      throw error
+    }
   }
 
   async #verifyInLine(claim: Claim, signal: AbortSignal): Promise<void> {

@@ -258,12 +258,21 @@ t.test('a device cookie or the generated password gets an administrator past a f
   t.equal((await attempt('admin', ADMIN_PASSWORD, cookieOf(first))).status, 429, 'one of the previous password')
 })
 
+t.test('the generated password works while its file cannot be read', async (t) => {
+  const nodes = await Nodes.start(1, GENERATED_PASSWORD)
+  await nodes.simulation.run(15_000)
+  const password = passwordAt(nodes, 1)
+  nodes.writeFile(1, PASSWORD_FILE, 'x'.repeat(5000))
+  t.equal((await logIn(nodes, 'admin', password, '10.0.0.2')).status, 201)
+})
+
 t.test('the signatures of real clients verify, and no longer after any change', async (t) => {
   for (const { client, method, target, headers, body } of SIGNED_REQUESTS) {
     const request = { method, ...parseTarget(target)!, headers }
     const verifies = (change: object, text = body, secret = SIGNING_SECRET) =>
       isSignedBy(secret, parseAuthorization(headers['authorization']!)!, { ...request, ...change }, Buffer.from(text))
     t.ok(verifies({}), `${client}: ${method} ${target}`)
+    t.equal(parseAuthorization(headers['authorization']!.replace('SignedHeaders=', '$&a;a;')), null, 'a repeated name')
     const changes = [
       { method: 'DELETE' },
       { path: `${request.path}x` },

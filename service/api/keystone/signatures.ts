@@ -31,8 +31,13 @@ type Pair = readonly [name: string, value: string]
 export function parseAuthorization(header: string): Signature | null {
   const [, access, credential, scope = null, signedHeaders = '', hex = ''] = AUTHORIZATION.exec(header) ?? []
   const accessKey = access ?? credential
-  return accessKey === undefined ? null : { accessKey, scope, signedHeaders, value: Buffer.from(hex, 'hex') }
+  if (accessKey === undefined || repeatsHeader(signedHeaders.split(';'))) return null
+  return { accessKey, scope, signedHeaders, value: Buffer.from(hex, 'hex') }
 }
+
+/** Each mention copies the header into the canonical request, so 16 KiB of headers could expand to 32 MiB. */
+export const repeatsHeader = (signedHeaders: readonly string[]): boolean =>
+  new Set(signedHeaders).size < signedHeaders.length
 
 /** The time of X-Sdk-Date; NaN if it is missing or malformed. */
 export function signingTimeMs({ headers }: SignedRequest): number {

@@ -16,6 +16,7 @@ import type { Authentication } from '../../http/dispatcher.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { DOMAIN, type User } from '../../identity/user-store.ts'
 import { Authenticator, MAX_CLOCK_SKEW_MS, type SignedRequest } from '../keystone/authenticator.ts'
+import { repeatsHeader } from '../keystone/signatures.ts'
 import { SqsFailure } from './errors.ts'
 
 /** Without these a captured request could be sent again to another cluster, at any time, or as another operation. */
@@ -58,6 +59,7 @@ function signedRequest(request: HttpRequest, authorization: Authorization | null
   }
   const unsigned = REQUIRED_HEADERS.find((name) => !signedHeaders.includes(name))
   if (unsigned !== undefined) throw incomplete(`The header ${unsigned} must be one of the SignedHeaders.`)
+  if (repeatsHeader(signedHeaders)) throw incomplete('SignedHeaders must name each header once.')
   const time = headers['x-amz-date'] ?? ''
   const skewMs = Math.abs(nowMs - parseTime(time))
   if (Number.isNaN(skewMs)) throw incomplete('A signed request needs X-Amz-Date, as yyyyMMddTHHmmssZ.')
