@@ -17,9 +17,21 @@ export interface Attempt {
 /** Counts the messages twice, because the handles are in them and beside them. */
 const sizeOf = ({ messages }: Attempt): number => ENTRY_OVERHEAD + 2 * messages.text.length
 
+interface Entry extends Attempt {
+  readonly userId: string
+  readonly endsAtMs: number
+}
+
+interface Share {
+  /** Oldest first. */
+  readonly keys: Set<string>
+  size: number
+}
+
 export class ReceiveAttempts {
   /** Oldest first. */
-  readonly #entries = new Map<string, Attempt & { readonly endsAtMs: number }>()
+  readonly #entries = new Map<string, Entry>()
+  readonly #byUser = new Map<string, Share>()
   #size = 0
 
   get(key: string, nowMs: number): Attempt | undefined {
@@ -27,19 +39,33 @@ export class ReceiveAttempts {
     return entry !== undefined && entry.endsAtMs > nowMs ? entry : undefined
   }
 
-  set(key: string, attempt: Attempt, nowMs: number): void {
+  /** The user who holds most makes room, so that one with large messages does not push out the others. */
+  set(userId: string, key: string, attempt: Attempt, nowMs: number): void {
     this.#delete(key)
-    this.#entries.set(key, { ...attempt, endsAtMs: nowMs + LIFETIME_MS })
-    this.#size += sizeOf(attempt)
     for (const [oldest, { endsAtMs }] of this.#entries) {
-      if (this.#size <= MAX_SIZE && endsAtMs > nowMs) break
+      if (endsAtMs > nowMs) break
       this.#delete(oldest)
+    }
+    this.#entries.set(key, { ...attempt, userId, endsAtMs: nowMs + LIFETIME_MS })
+    const share = this.#byUser.get(userId) ?? { keys: new Set(), size: 0 }
+    this.#byUser.set(userId, share)
+    share.keys.add(key)
+    share.size += sizeOf(attempt)
+    this.#size += sizeOf(attempt)
+    while (this.#size > MAX_SIZE) {
+      const largest = [...this.#byUser.values()].reduce((most, one) => (one.size > most.size ? one : most))
+      this.#delete(largest.keys.values().next().value!)
     }
   }
 
   #delete(key: string): void {
     const entry = this.#entries.get(key)
-    if (entry !== undefined) this.#size -= sizeOf(entry)
+    if (entry === undefined) return
+    const share = this.#byUser.get(entry.userId)!
     this.#entries.delete(key)
+    share.keys.delete(key)
+    share.size -= sizeOf(entry)
+    this.#size -= sizeOf(entry)
+    if (share.keys.size === 0) this.#byUser.delete(entry.userId)
   }
 }

@@ -67,7 +67,8 @@ async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAtt
   if (received.length === 0) return {}
   const messages: RawJson = encodedJson(received.map((one) => present(call, queue, asked, one)))
   if (attemptKey !== null) {
-    attempts.set(attemptKey, { handles: received.map(({ handle }) => handle), messages }, clock.monotonic())
+    const handles = received.map(({ handle }) => handle)
+    attempts.set(caller.user.id, attemptKey, { handles, messages }, clock.monotonic())
   }
   return { Messages: messages }
 }

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { AUDIT_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { QueueCluster } from '../../queues/queue-cluster.ts'
-import { errorOf, SqsClient } from './sqs-client.ts'
+import { errorOf, SqsClient, signedHeaders } from './sqs-client.ts'
 
 const INVALID = '400 InvalidParameterValue'
 const [DENIED, NO_QUEUE, UNSUPPORTED] = ['403 AccessDenied', '400 NonExistentQueue', '400 UnsupportedOperation']
@@ -132,6 +132,9 @@ await t.test('only a complete, fresh and matching signature is accepted, before 
   ] as const
   for (const [client, how, expected] of cases) t.equal(await client.error('ListQueues', '[', how), `403 ${expected}`)
   t.equal(await sqs.error('ListQueues', '[', { skewMs: 14 * 60_000 }), '400 SerializationException')
+  const headers = signedHeaders(sqs.key, 'node1', 'ListQueues', '{}', nodes.node(1).host.clock.now(), {})
+  headers.authorization = headers.authorization.replace('SignedHeaders=', '$&host;')
+  t.equal(errorOf(await admin.call('POST', '/', {}, { headers })), `403 ${INCOMPLETE}`, 'a repeated name')
   t.equal(await sqs.error('Nonsense'), '400 InvalidAction')
   t.equal(await sqs.error('PurgeQueue'), '400 MissingParameter')
   const withToken = await admin.call('POST', '/', {}, { headers: { 'x-amz-target': 'AmazonSQS.ListQueues' } })
@@ -167,4 +170,16 @@ await t.test('roles and policies decide as over REST, also after a long poll, an
   t.equal(denials[0].api, 'SQS SendMessage')
   const changes = new Set((await audited('outcome')).map(({ api }) => api))
   t.ok(['createQueue', 'updateQueue', 'createQueueTag', 'deleteQueue'].every((api) => changes.has(api)))
+})
+
+await t.test('a shared queue does not show the name of a dead letter queue that is not shared', async (t) => {
+  const { arn } = await sqs.createQueue('private-name')
+  const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: arn, maxReceiveCount: 1 })
+  await jobs.ok('SetQueueAttributes', { Attributes: { RedrivePolicy } })
+  const guest = await SqsClient.of(cluster, await admin.addUser('guest', 'full', 'guests'))
+  const [{ id }] = (await cluster.ok('GET', '/queues?name=jobs')).queues
+  const policies = [{ effect: 'Allow', users: ['guest'], actions: ['DMS:GetQueue'] }]
+  await cluster.ok('PUT', `/queues/${id}/policies`, { policies })
+  t.match((await guest.queue(jobs.url).attributes('RedrivePolicy')).RedrivePolicy, /:[\da-f-]{36}"/)
+  t.strictSame(await jobs.attributes('RedrivePolicy'), { RedrivePolicy })
 })
