@@ -113,7 +113,7 @@ export class RestDispatcher {
       response = await this.#run(route, call)
       // During a long poll this node may have lost the catalog, and missed a revocation.
       if (route.pool === 'polls') await authenticate()
-      if (match.isRead || route.pool === 'searches') confirm()
+      if (match.isRead || route.pool === 'polls' || route.pool === 'searches') confirm()
     } catch (error) {
       const failure = this.#failureOf(error, request)
       if (caller && found && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, found, request, failure)
