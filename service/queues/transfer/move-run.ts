@@ -105,7 +105,10 @@ export class MoveRun {
     return { groupId, topicId: topicImage(this.#node, topicOf(queue)).id }
   }
 
-  /** Any producer can write the headers that name a source, so they choose a queue and grant nothing. */
+  /**
+   * Any producer can write the headers that name a source. They therefore only choose among the queues that send their
+   * dead letters here; otherwise that producer could write to every queue with the rights of the task's user.
+   */
   #destinationOf(record: LockedRecord): Destination {
     const { store, access } = this.#node
     const { sourceId, targetId } = this.#task
@@ -116,6 +119,10 @@ export class MoveRun {
     const queue = store.get(origin.queueId)
     if (queue === undefined) throw unknownQueue(origin.queueId)
     access.enforce(this.#starter(), 'ProduceMessages', queue)
+    if (targetId === null && queue.settings?.deadLetterQueueId !== sourceId) {
+      const message = `${named(record)} names a queue whose dead letter queue is not this one. Choose a target.`
+      throw new QueueError('move-task-target', message)
+    }
     // If that group has been deleted, a message for it alone would reach nobody.
     const groupId = queue.groups.find(({ id }) => id === origin.groupId)?.id ?? null
     return { queue, groupId, keepsOrigin: false }

@@ -177,6 +177,17 @@ await t.test('a move task that cannot go on fails, and loses nothing', async (t)
   t.strictSame(bodies(all).sort(), numbers(10))
 })
 
+await t.test('a made-up dead letter does not reach a queue that is no source', async (t) => {
+  const [{ target }, other] = [await pair(), await cluster.createQueue({})]
+  const headers = [{ key: '__dlq.errors.topic', value: Buffer.from(other.topic) }]
+  const record = { key: null, value: Buffer.from('"made up"'), headers }
+  await cluster.complete(cluster.nodes.services(1).producer.send(target.topic, 0, [record]))
+  await cluster.ok('POST', `${target.queue}/move-tasks`, {})
+  t.match(await endOfTask(cluster, target.queue), { status: 'failed', failure: /dead letter queue is not this one/ })
+  t.ok(await isEmpty(other.group))
+  t.strictSame(bodies(await take(cluster, target.group, 1)), ['made up'])
+})
+
 await t.test('a move task and the forwarding go on at the next leader of the catalog', async (t) => {
   const replicated = {
     'share.coordinator.state.topic.replication.factor': '3',
