@@ -4,7 +4,7 @@
 //   string to sign      AWS4-HMAC-SHA256 \n time \n DAY/REGION/SERVICE/aws4_request \n SHA-256 of the canonical request
 //   key                 the secret, passed through one HMAC for each part of that scope
 
-import { createHmac, hash } from 'node:crypto'
+import { createHmac, createSecretKey, hash, type KeyObject } from 'node:crypto'
 import { compareText } from '../partitions.ts'
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256'
@@ -14,6 +14,8 @@ const AUTHORIZATION = new RegExp(
   String.raw`^${ALGORITHM} ${CREDENTIAL}, *SignedHeaders=([\w;.-]+), *Signature=([0-9a-f]{64})$`,
 )
 const TIME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/
+
+const MAX_CACHED_KEYS = 1000
 
 type Pair = readonly [name: string, value: string]
 
@@ -86,7 +88,20 @@ export function signatureOf(secret: string, scope: Scope, parts: SignedParts): s
   ].join('\n')
   const names = scopeParts(scope)
   const toSign = [ALGORITHM, scope.time, names.join('/'), sha256Hex(Buffer.from(canonical, 'latin1'))].join('\n')
-  return hmac(names.reduce<string | Buffer>(hmac, `AWS4${secret}`), toSign).toString('hex')
+  return hmac(signingKey(secret, names), toSign).toString('hex')
+}
+
+/** A key serves for a day, and deriving it takes longer than all the rest of a signature. */
+const signingKeys = new Map<string, KeyObject>()
+
+function signingKey(secret: string, names: readonly string[]): KeyObject {
+  const id = JSON.stringify([secret, ...names])
+  const known = signingKeys.get(id)
+  if (known !== undefined) return known
+  const key = createSecretKey(names.reduce(hmac, Buffer.from(`AWS4${secret}`)))
+  if (signingKeys.size >= MAX_CACHED_KEYS) signingKeys.clear()
+  signingKeys.set(id, key)
+  return key
 }
 
 /** Encodes all but the unreserved characters of RFC 3986. */
@@ -95,6 +110,6 @@ export function percentEncode(text: string): string {
 }
 
 const scopeParts = ({ time, region, service }: Scope): string[] => [time.slice(0, 8), region, service, 'aws4_request']
-const hmac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
+const hmac = (key: KeyObject | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
 const sorted = (pairs: Iterable<Pair>): Pair[] =>
   [...pairs].sort(([a, x], [b, y]) => compareText(a, b) || compareText(x, y))

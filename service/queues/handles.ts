@@ -3,7 +3,7 @@
 //
 //   base64url( MAC, 16 bytes │ JSON array of the fields )
 
-import { createHmac, timingSafeEqual } from 'node:crypto'
+import { createHmac, createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto'
 import type { MessageLock, Subscription } from '../../broker/delivery/sessionless/calls.ts'
 
 /** The purpose of the MAC key. Another layout needs another purpose. */
@@ -59,8 +59,12 @@ export function decodeHandle(key: Uint8Array, text: string): Handle | null {
   }
 }
 
+/** In Node 24 an HMAC takes five times as long if its key is given as bytes. */
+const keyObjects = new WeakMap<Uint8Array, KeyObject>()
+
 function macOf(key: Uint8Array, payload: Uint8Array): Buffer {
-  const mac = createHmac('sha256', key).update(payload).digest().subarray(0, MAC_SIZE)
+  if (!keyObjects.has(key)) keyObjects.set(key, createSecretKey(key))
+  const mac = createHmac('sha256', keyObjects.get(key)!).update(payload).digest().subarray(0, MAC_SIZE)
   // The handle then begins with a letter, and never with a hyphen, which a command line would take for an option.
   mac[0]! &= 0x7f
   return mac
