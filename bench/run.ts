@@ -18,6 +18,7 @@ npm run bench -- detail …            the detailed cases beside Kafka: --cases 
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
 npm run bench -- starved …           false fencings of both clusters beside busy loops: --minutes N --loops N
 npm run bench -- queues [CASE …]     queues over REST and the wire: send, wire, wake, backlog; --scale X
+npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
 npm run bench -- limits              what the machine itself can do
@@ -109,6 +110,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)
+  else if (command === 'sqs') await (await import('./queues/sqs.ts')).sqs(args)
   else if (command === 'instances') await (await import('./instances.ts')).instances()
   else if (command === 'growth') await (await import('./growth/run.ts')).growth(args)
   else if (command === 'limits') await (await import('./limits.ts')).limits()

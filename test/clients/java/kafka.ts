@@ -8,13 +8,12 @@ import { Child, type RunOptions, run } from '../harness.ts'
 
 export const JAR_SETS = ['tools', 'broker', 'streams', 'connect', 'openstack4j'] as const
 
+export const jars = (set: (typeof JAR_SETS)[number]): Promise<string> =>
+  jarsOfPom(join(import.meta.dirname, `${set}.xml`), `kafka-${set}`)
+
 /** A folder per content of the pom, complete once it has its final name. */
-export async function jars(set: (typeof JAR_SETS)[number]): Promise<string> {
-  const pom = join(import.meta.dirname, `${set}.xml`)
-  const dir = join(
-    cacheDir(),
-    `kafka-${set}-${createHash('sha256').update(readFileSync(pom)).digest('hex').slice(0, 12)}`,
-  )
+export async function jarsOfPom(pom: string, name: string): Promise<string> {
+  const dir = join(cacheDir(), `${name}-${createHash('sha256').update(readFileSync(pom)).digest('hex').slice(0, 12)}`)
   if (existsSync(dir)) return dir
   const incomplete = `${dir}.${process.pid}`
   mkdirSync(incomplete, { recursive: true })

@@ -1,0 +1,157 @@
+// npm run bench -- sqs [--rounds N] [--seconds N] [--workers N]: workers send, receive and delete batches of 10 messages
+// of 100 bytes through Milena's SQS API, its REST API, and ElasticMQ. Milena fsyncs; ElasticMQ has only memory. All
+// run in a network namespace with loopback alone, which needs root.
+
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { authorizationOf, formatTime, sha256Hex } from '../../client/aws/signature-v4.ts'
+import { freePorts } from '../../test/clients/brokers.ts'
+import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../test/clients/cluster/network.ts'
+import { Child, run, until } from '../../test/clients/harness.ts'
+import { jarsOfPom } from '../../test/clients/java/kafka.ts'
+import { describe, machine } from '../machine.ts'
+import { type Load, measured } from '../sampler.ts'
+import { type Figures, median } from '../statistics.ts'
+import { markdown } from '../table.ts'
+import { HttpConnection } from './http-connection.ts'
+import { Service } from './service.ts'
+
+const BATCH_LENGTH = 10
+const BODY = 'x'.repeat(100)
+/** The JVM needs about this many rounds to compile ElasticMQ's hot code. */
+const WARM_UP_ROUNDS = 4
+const COLUMNS = ['messages/s', 'CPU µs/record', 'CPU cores', 'others cores']
+
+interface Subject {
+  readonly address: string
+  readonly pid: number
+  /** Sends a batch, and receives and deletes up to one. Resolves to the number of deleted messages. */
+  cycle(connection: HttpConnection): Promise<number>
+}
+
+interface AccessKey {
+  readonly access: string
+  readonly secret: string
+}
+
+export async function sqs(args: readonly string[]): Promise<void> {
+  const number = (value: number) => ({ type: 'string', default: `${value}` }) as const
+  const options = { rounds: number(5), seconds: number(5), workers: number(32) }
+  const { values } = parseArgs({ args: [...args], options })
+  const jars = await jarsOfPom(join(import.meta.dirname, 'elasticmq.xml'), 'elasticmq')
+  if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
+  await run('ip', ['link', 'set', 'lo', 'up'])
+
+  const service = await Service.start()
+  const [port] = await freePorts(1)
+  const settings = [`rest-sqs.bind-port=${port}`, 'rest-sqs.bind-hostname=127.0.0.1', 'rest-stats.enabled=false']
+  const properties = settings.map((setting) => `-D${setting}`)
+  const elasticMq = new Child('java', ['-Xmx1G', ...properties, '-cp', `${jars}/*`, 'org.elasticmq.server.Main'])
+  try {
+    await until('ElasticMQ has started', () => elasticMq.lines.some((line) => /ElasticMQ server .*started/.test(line)))
+    const subjects = {
+      SQS: await sqsSubject(service.address, service.broker.pid, await service.session.createAccessKey()),
+      REST: await restSubject(service),
+      ElasticMQ: await sqsSubject(`127.0.0.1:${port}`, elasticMq.pid!, { access: 'dummy', secret: 'dummy' }),
+    }
+    const rounds: Record<string, Figures>[] = []
+    for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
+      const figures: Record<string, Figures> = {}
+      for (const [name, subject] of Object.entries(subjects)) {
+        figures[name] = await measured(subject.pid, () => load(subject, Number(values.workers), Number(values.seconds)))
+      }
+      if (round >= 0) rounds.push(figures)
+    }
+    process.stdout.write(`${describe(machine())}\n\n${report(rounds)}`)
+  } finally {
+    elasticMq.kill('SIGKILL')
+    await service.broker.dispose()
+  }
+}
+
+async function load({ address, cycle }: Subject, workers: number, seconds: number): Promise<Load> {
+  const startedAt = performance.now()
+  let records = 0
+  const lanes = Array.from({ length: workers }, async () => {
+    const connection = await HttpConnection.open(address)
+    while (performance.now() < startedAt + seconds * 1000) {
+      const deleted = await cycle(connection)
+      records += deleted
+    }
+    connection.close()
+  })
+  await Promise.all(lanes)
+  return { records, figures: { 'messages/s': (records * 1000) / (performance.now() - startedAt) } }
+}
+
+/** A ratio is taken within each round, because the machine's speed drifts. */
+function report(rounds: readonly Record<string, Figures>[]): string {
+  const medians = Object.keys(rounds[0]!).map((name) => [
+    name,
+    ...COLUMNS.map((column) => median(rounds.map((round) => round[name]![column]!))),
+  ])
+  const ratios = ['REST', 'ElasticMQ'].flatMap((other) =>
+    COLUMNS.slice(0, 2).map((column) => {
+      const all = rounds.map((round) => round['SQS']![column]! / round[other]![column]!)
+      return [`${column}, SQS ÷ ${other}`, median(all), Math.min(...all), Math.max(...all)]
+    }),
+  )
+  return [
+    markdown({ title: 'Send, receive and delete', columns: ['API', ...COLUMNS], rows: medians }),
+    markdown({ title: 'Ratios', columns: ['figure', 'median', 'lowest', 'highest'], rows: ratios }),
+  ].join('\n')
+}
+
+async function sqsSubject(address: string, pid: number, key: AccessKey): Promise<Subject> {
+  const call = async (connection: HttpConnection, operation: string, input: object) =>
+    JSON.parse(await connection.send(signedRequest(address, key, operation, JSON.stringify(input))))
+  const batch = async (connection: HttpConnection, operation: string, entries: readonly object[]) => {
+    const Entries = entries.map((entry, index) => ({ Id: `m${index}`, ...entry }))
+    const { Successful, Failed } = await call(connection, operation, { QueueUrl, Entries })
+    if (Successful.length !== entries.length) throw new Error(`${operation}: ${JSON.stringify(Failed)}`)
+    return entries.length
+  }
+  const first = await HttpConnection.open(address)
+  const { QueueUrl } = await call(first, 'CreateQueue', { QueueName: 'sqs' })
+  first.close()
+  const messages = Array.from({ length: BATCH_LENGTH }, () => ({ MessageBody: BODY }))
+  const asked = { QueueUrl, MaxNumberOfMessages: BATCH_LENGTH, WaitTimeSeconds: 1 }
+  const cycle = async (connection: HttpConnection) => {
+    await batch(connection, 'SendMessageBatch', messages)
+    const received: { ReceiptHandle: string }[] = (await call(connection, 'ReceiveMessage', asked)).Messages ?? []
+    const handles = received.map(({ ReceiptHandle }) => ({ ReceiptHandle }))
+    return handles.length === 0 ? 0 : batch(connection, 'DeleteMessageBatch', handles)
+  }
+  return { address, pid, cycle }
+}
+
+function signedRequest(host: string, { access, secret }: AccessKey, operation: string, body: string): Buffer {
+  const time = formatTime(Date.now())
+  const headers = Object.entries({
+    'content-type': 'application/x-amz-json-1.0',
+    host,
+    'x-amz-date': time,
+    'x-amz-target': `AmazonSQS.${operation}`,
+  })
+  const parts = { method: 'POST', path: '/', query: [], headers, bodyHash: sha256Hex(body) }
+  const authorization = authorizationOf(access, secret, { time, region: 'local', service: 'sqs' }, parts)
+  const all = [...headers, ['authorization', authorization], ['content-length', Buffer.byteLength(body)]]
+  return Buffer.from(`POST / HTTP/1.1\r\n${all.map((header) => `${header.join(': ')}\r\n`).join('')}\r\n${body}`)
+}
+
+async function restSubject(service: Service): Promise<Subject> {
+  const { path, groupPath } = await service.createQueue('rest')
+  const messages = Array.from({ length: BATCH_LENGTH }, () => ({ body: BODY }))
+  const cycle = async (connection: HttpConnection) => {
+    const sent = await connection.send(service.request('POST', `${path}/messages`, { messages }))
+    if (sent.includes('"state":1')) throw new Error(`a message is refused: ${sent}`)
+    const receiving = service.request('GET', `${groupPath}/messages?time_wait=1`)
+    const received: { handler: string }[] = JSON.parse(await connection.send(receiving))
+    if (received.length === 0) return 0
+    const message = received.map(({ handler }) => ({ handler, status: 'success' }))
+    const { success } = JSON.parse(await connection.send(service.request('POST', `${groupPath}/ack`, { message })))
+    if (success !== message.length) throw new Error(`${success} of ${message.length} messages are confirmed`)
+    return message.length
+  }
+  return { address: service.address, pid: service.broker.pid, cycle }
+}
