@@ -51,6 +51,8 @@ export interface Queue extends StoredSettings {
   readonly createdAtMs: number
   /** When the settings were last changed. Absent until then. */
   readonly changedAtMs?: number
+  /** A de-duplication id counts only until the next purge. Absent until the first. */
+  readonly purgeCount?: number
   readonly groups: readonly Group[]
   /** Deleted groups whose resources may still exist. */
   readonly deletedGroups: readonly Group[]

@@ -30,6 +30,8 @@ export async function purgeQueue(context: QueueContext, caller: ProjectCaller, q
     const response = await localClient.toLeader(BROKER, name, partitionIndex, 'DeleteRecords', request)
     return response?.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.LEADER_NOT_AVAILABLE
   }
+  // Otherwise a message that is sent again would be dropped as the duplicate of one that is gone.
+  await context.store.update(caller, queueId, (next) => ({ ...next, purgeCount: (next.purgeCount ?? 0) + 1 }))
   // The topics are emptied in the order in which messages pass through them, so that none slips from one into the next.
   if (!isKafkaMode(queue.mode)) {
     await empty(context, caller, inletName(topicOf(queue)), (...partition) => services.delay.discard(...partition))

@@ -49,6 +49,7 @@ export async function sendUnique(
     const kept = headers.filter((header) => header.key !== ID_HEADER)
     if (deduplicationId !== undefined) kept.push(textHeader(DEDUPLICATION_ID_HEADER, deduplicationId))
     const parts = [projectId, deduplicationId ?? newUuid(services.host.random), deduplicationScope ?? '']
+    if (queue.purgeCount !== undefined) parts.push(`purge ${queue.purgeCount}`)
     // Here the key chooses the partition, so only messages with one key can be compared.
     if (isKafkaMode(queue.mode) && key !== null) parts.push(Buffer.from(key).toString('base64'))
     const fingerprint = fingerprintOf(target, parts)
