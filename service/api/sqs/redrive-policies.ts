@@ -31,7 +31,9 @@ export function parseRedrivePolicy(text: string, call: SqsCall): QueueChange {
     const range = `valid values are from 1 to ${MAX_RECEIVE_COUNT} both inclusive.`
     throw refusal(`Invalid value for maxReceiveCount: ${quoted(count)}, ${range}`)
   }
-  const target = visibleQueue(call, policy.get('deadLetterTargetArn'))
+  const arn = policy.get('deadLetterTargetArn')
+  if (typeof arn !== 'string' || parseArn(arn) === null) throw refusal('Invalid value for deadLetterTargetArn.')
+  const target = visibleQueue(call, arn)
   if (target === undefined) throw refusal('Dead letter target does not exist.')
   return { deadLetterQueueId: target.id, maxConsumeCount: +count }
 }
