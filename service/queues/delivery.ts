@@ -129,7 +129,11 @@ async function lock(
   throw kafkaFailure('Messages cannot be read', errorCode)
 }
 
-export type Acknowledgement = { readonly handle: string } & (
+export type Acknowledgement = {
+  readonly handle: string
+  /** Unless the queue is FIFO, the handle stays valid when the message is received again. For `acknowledgeEach`. */
+  readonly followsMessage?: boolean
+} & (
   | { readonly status: 'success' }
   /** Without `delayMs` the queue's back-off applies. */
   | { readonly status: 'fail'; readonly delayMs?: number | undefined; readonly reason?: string | undefined }
@@ -139,9 +143,10 @@ export type Acknowledgement = { readonly handle: string } & (
 
 /**
  * `not-in-flight`: the message was acknowledged or received again, or the group was reset. `invalid-handle`: the group
- * has not issued the handle. After `unavailable`, the entry may or may not have been applied.
+ * has not issued the handle. After `unavailable`, the entry may or may not have been applied. With `followsMessage`,
+ * `not-in-flight` means that the message is gone, and `expired` that it is not.
  */
-export type AcknowledgementOutcome = 'done' | 'not-in-flight' | 'invalid-handle' | 'unavailable'
+export type AcknowledgementOutcome = 'done' | 'not-in-flight' | 'expired' | 'invalid-handle' | 'unavailable'
 
 /** Resolves to the number of leading entries that are confirmed. A bad first entry is an error and changes nothing. */
 export async function acknowledge(
@@ -187,7 +192,9 @@ export async function acknowledgeEach(
   const expected = messagesOf(context, found)
   const valid = handlesOf(context, entries).flatMap((handle, at) => {
     if (handle === null || !isOf(expected, handle)) return []
-    return { at, groupId: handle.subscription.groupId, settlement: settlementOf(found.queue, handle, entries[at]!) }
+    const entry = entries[at]!
+    const settlement = { ...settlementOf(found.queue, handle, entry), followsRecord: entry.followsMessage }
+    return { at, groupId: handle.subscription.groupId, settlement }
   })
   const outcomes = entries.map((): AcknowledgementOutcome => 'invalid-handle')
   // The subscribers of a broadcast group have a subscription each.
@@ -233,5 +240,6 @@ function cutReason(reason: string): string {
 
 function outcomeOf(outcome: number): AcknowledgementOutcome {
   if (outcome === OUTCOME.UNAVAILABLE) return 'unavailable'
+  if (outcome === OUTCOME.EXPIRED) return 'expired'
   return outcome === OUTCOME.INVALID ? 'not-in-flight' : 'done'
 }

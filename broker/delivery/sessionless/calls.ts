@@ -75,8 +75,11 @@ const claimRequest = {
 export type ClaimRequest = Body<typeof claimRequest>
 export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, acquired)
 
-/** What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. */
-export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3 } as const
+/**
+ * What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. EXPIRED takes
+ * the place of INVALID for an entry with `followsRecord` whose record is still in the queue.
+ */
+export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3, EXPIRED: 4 } as const
 
 const settleRequest = {
   ...subscription,
@@ -98,10 +101,19 @@ export interface Settlement extends MessageLock {
   /** For a failure in a queue group; it replaces the group's back-off. */
   readonly delayMs?: number | undefined
   readonly reason?: string | undefined
+  /** Unless the group is FIFO, the entry applies also if another member has acquired the record since. */
+  readonly followsRecord?: boolean | undefined
 }
 
 /** The fields are those of a Settlement, with NOT_GIVEN for a duration that is left out. */
-const lockChange = { ...lock, isSuccess: bool(), renewalMs: int32(), delayMs: int32(), reason: string() }
+const lockChange = {
+  ...lock,
+  isSuccess: bool(),
+  renewalMs: int32(),
+  delayMs: int32(),
+  reason: string(),
+  followsRecord: bool(),
+}
 export type LockChange = Body<typeof lockChange>
 
 const changeRequest = {

@@ -3,9 +3,10 @@
 // released without being counted, so that one bad record does not take its neighbours to the dead letters.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { ACCEPT, RELEASE } from '../../../protocol/share-record-state.ts'
+import { ACCEPT, ACQUIRED, AVAILABLE, RELEASE } from '../../../protocol/share-record-state.ts'
 import type { Acknowledgement } from '../share/acknowledgement.ts'
 import type { InFlightRecords } from '../share/in-flight-records.ts'
+import type { InFlightRun } from '../share/in-flight-run.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
@@ -33,10 +34,17 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
   const changes = new Map<SharePartition, Changes>()
   const ended = new Set<string>()
   const apply = (at: number, entry: LockChange, isStopped: boolean): number => {
-    const { partition, offset, memberId, isSuccess, renewalMs } = entry
+    const { partition, offset, isSuccess, renewalMs } = entry
     const share = opened[indexes.indexOf(partition)]!
     if (typeof share === 'number' || share.records === null) return OUTCOME.UNAVAILABLE
-    if (ended.has(`${partition}:${offset}`) || !holdsLock(context, share, share.records, entry)) return OUTCOME.INVALID
+    if (ended.has(`${partition}:${offset}`)) return OUTCOME.INVALID
+    let { memberId } = entry
+    if (!holdsLock(context, share, share.records, entry)) {
+      const run = entry.followsRecord ? openRun(share, share.records, entry) : null
+      if (run === null) return OUTCOME.INVALID
+      memberId = run.holderId
+      if (share.settings.isFifo || !share.records.reclaim(memberId, offset)) return OUTCOME.EXPIRED
+    }
     const { acknowledged, relocked } = changesOf(changes, share)
     if (renewalMs !== NOT_GIVEN) {
       share.records.renew(offset, context.host.clock.monotonic() + renewalMs)
@@ -79,6 +87,15 @@ function holdsLock(context: LeaderContext, share: SharePartition, records: InFli
   // The records before this one may have gone to another member, and both would then work on one sequence.
   if (lock.renewalMs !== NOT_GIVEN && share.settings.isFifo && !isPredecessors) return false
   return records.reclaim(memberId, offset) || (isPredecessors && takesOver(context, share, records, lock))
+}
+
+/** The run of the lock's record, if that record is locked or will be delivered again. */
+function openRun(share: SharePartition, records: InFlightRecords, lock: LockChange): InFlightRun | null {
+  const { offset, stateEpoch, leaderEpoch } = lock
+  const run = records.runFrom(offset)
+  if (run === undefined || run.first > offset || stateEpoch !== share.stateEpoch) return null
+  const isSameRecord = share.partition.log.epochForOffset(offset) <= leaderEpoch
+  return isSameRecord && (run.state === ACQUIRED || run.state === AVAILABLE) ? run : null
 }
 
 /** A new leader trusts a lock that its predecessor has not persisted, unless it knows of another delivery. */

@@ -111,8 +111,20 @@ export class Settler {
 
 export function changeOf(entry: Settlement): LockChange {
   const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, isSuccess } = entry
-  const { renewalMs = NOT_GIVEN, delayMs = NOT_GIVEN, reason = '' } = entry
-  return { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, isSuccess, renewalMs, delayMs, reason }
+  const { renewalMs = NOT_GIVEN, delayMs = NOT_GIVEN, reason = '', followsRecord = false } = entry
+  return {
+    partition,
+    offset,
+    memberId,
+    stateEpoch,
+    leaderEpoch,
+    expiresAtMs,
+    isSuccess,
+    renewalMs,
+    delayMs,
+    reason,
+    followsRecord,
+  }
 }
 
 const allUnavailable = ({ entries }: ChangeRequest): number[] => entries.map(() => OUTCOME.UNAVAILABLE)

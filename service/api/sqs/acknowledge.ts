@@ -6,7 +6,7 @@ import { type Acknowledgement, type AcknowledgementOutcome, acknowledgeEach } fr
 import { MAX_LOCK_DURATION_MS } from '../../queues/settings.ts'
 import { groupOf, queueOfUrl } from './addresses.ts'
 import { applyEach, checkedEntries, onlyResult } from './batches.ts'
-import { checkRange, quoted, required, SqsFailure } from './errors.ts'
+import { checkRange, invalidValue, quoted, required, SqsFailure } from './errors.ts'
 import { type Input, Integer, operation, optionals, type SqsCall, Text } from './operation.ts'
 
 const entry = { ReceiptHandle: Text, VisibilityTimeout: Integer }
@@ -15,12 +15,14 @@ type Prepare = (given: Input<typeof entry>) => Acknowledgement
 const deletion: Prepare = ({ ReceiptHandle }) => ({
   handle: required('ReceiptHandle', ReceiptHandle),
   status: 'success',
+  followsMessage: true,
 })
 
 const renewal: Prepare = ({ ReceiptHandle, VisibilityTimeout }) => {
   const handle = required('ReceiptHandle', ReceiptHandle)
   checkRange('VisibilityTimeout', VisibilityTimeout, 0, MAX_LOCK_DURATION_MS / 1000)
-  return { handle, status: 'renew', lockDurationMs: required('VisibilityTimeout', VisibilityTimeout) * 1000 }
+  const lockDurationMs = required('VisibilityTimeout', VisibilityTimeout) * 1000
+  return { handle, status: 'renew', lockDurationMs, followsMessage: true }
 }
 
 const single = (prepare: Prepare) =>
@@ -54,12 +56,14 @@ async function apply({ context, caller }: SqsCall, queue: Queue, entries: readon
   const outcomes = await acknowledgeEach(context, caller, { queueId: queue.id, groupId: groupOf(queue).id }, entries)
   // SDKs retry a request that fails, but not the entries of a batch.
   if (outcomes.every((outcome) => outcome === 'unavailable')) throw unavailable()
-  return outcomes.map((outcome, index) => failureOf(entries[index]!, outcome) ?? {})
+  return outcomes.map((outcome, index) => failureOf(queue, entries[index]!, outcome) ?? {})
 }
 
 const unavailable = () => new SqsFailure('ServiceUnavailable', 'The change may not be stored. Try again.')
 
-function failureOf({ handle, status }: Acknowledgement, outcome: AcknowledgementOutcome): SqsFailure | null {
+function failureOf(queue: Queue, { handle, status }: Acknowledgement, outcome: AcknowledgementOutcome) {
+  const isDeletion = status === 'success'
+  const refusal = (reason: string) => invalidValue('ReceiptHandle', handle, reason)
   switch (outcome) {
     case 'done':
       return null
@@ -69,8 +73,11 @@ function failureOf({ handle, status }: Acknowledgement, outcome: Acknowledgement
       const message = `The input receipt handle "${quoted(handle)}" is not a valid receipt handle.`
       return new SqsFailure('ReceiptHandleIsInvalid', message)
     }
-    // As in AWS, a deletion with an old handle succeeds, whether or not the message is gone.
     case 'not-in-flight':
-      return status === 'success' ? null : new SqsFailure('MessageNotInflight', 'The message is not in flight.')
+      return isDeletion ? null : refusal('Message does not exist or is not available for visibility timeout change.')
+    case 'expired':
+      if (queue.mode === 'FIFO') return refusal('The receipt handle has expired.')
+      // In AWS too, a deletion with an old handle may succeed and leave the message in a standard queue.
+      return isDeletion ? null : new SqsFailure('MessageNotInflight', 'The message is not in flight.')
   }
 }

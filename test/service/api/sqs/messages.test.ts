@@ -61,11 +61,8 @@ await t.test('delays, long polls and visibility timeouts hold messages back for 
   t.strictSame(await queue.ok('ReceiveMessage', { WaitTimeSeconds: 0 }), {})
   t.strictSame(await queue.bodies({ VisibilityTimeout: 1800 }), ['soon'])
   t.strictSame([await queue.bodies(), await queue.bodies(), await queue.bodies()], [[], [], ['now']])
-  t.equal(
-    await queue.error('ChangeMessageVisibility', { ReceiptHandle, VisibilityTimeout: 1 }),
-    '400 MessageNotInflight',
-  )
   await queue.ok('PurgeQueue')
+  t.equal(await queue.error('ChangeMessageVisibility', { ReceiptHandle, VisibilityTimeout: 1 }), INVALID)
   t.strictSame(await queue.counts(), [0, 0, 0])
 })
 
