@@ -3,13 +3,15 @@
 //   node test/clients/manual.ts [PAGE…]
 //
 // The blocks of a page run in one shell, in order, and the first command that fails ends the page. The shell starts in
-// an empty directory in which `npm start`, `npm run cluster`, `./milena` and `milena` work. It has a network of its own
-// with loopback alone, so the default ports are free, and every process that it starts ends with it.
+// an empty directory in which `npm start`, `npm run cluster`, `./milena` and `milena` work, and in which the SQS clients
+// are installed. It has a network of its own with loopback alone, so the default ports are free, and every process that
+// it starts ends with it.
 //
 // A comment on the line before a block changes how the block is run:
 //
 //   <!-- test: server -->       It serves until Ctrl-C. The page goes on once the block has printed its ready line.
-//   <!-- test: restart -->      The same, after stopping the servers of the earlier blocks.
+//   <!-- test: server TEXT -->  The same, once it has printed the text.
+//   <!-- test: restart -->      As `server`, after stopping the servers of the earlier blocks.
 //   <!-- test: stop -->         It runs after stopping the servers of the earlier blocks.
 //   <!-- test: fails -->        It must end with an error.
 //   <!-- test: output -->       The previous block must have printed each of its lines; … stands for any text.
@@ -22,6 +24,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { milenaCommand } from './built.ts'
 import { Child, expect, Report } from './harness.ts'
+import { forgetAwsSettings } from './sqs/environment.ts'
+import { sqsModules } from './sqs/install.ts'
 
 const PAGES = [
   'README.md',
@@ -35,6 +39,7 @@ const PAGES = [
   'docs/guides/encryption.md',
   'docs/guides/etcd.md',
   'docs/guides/monitor.md',
+  'docs/guides/queues-over-rest.md',
   'docs/guides/sasl.md',
   'docs/guides/security.md',
 ]
@@ -46,7 +51,7 @@ const PRELUDE = `set -eo pipefail
 ip link set lo up
 servers=()
 await_ready() {
-  until grep -qs ', ready in ' "$1"; do kill -0 "\${servers[-1]}"; sleep 0.1; done
+  until grep -qsF "$2" "$1"; do kill -0 "\${servers[-1]}"; sleep 0.1; done
 }
 stop_servers() {
   for group in "\${servers[@]}"; do kill -TERM -- "-$group"; done
@@ -77,8 +82,9 @@ function blocksOf(page: string): Block[] {
 }
 
 function scriptOf({ line, mark, argument, text }: Block, log: string): string {
+  const ready = argument || ', ready in '
   // Job control gives the server a process group, which a signal reaches as a whole, as one from a terminal does.
-  const server = `set -m\n(\n${text}) >${log} 2>&1 &\nservers+=($!)\nset +m\nawait_ready ${log}`
+  const server = `set -m\n(\n${text}) >${log} 2>&1 &\nservers+=($!)\nset +m\nawait_ready ${log} '${ready}'`
   const commands = `{\n${text}} >${log} 2>&1`
   switch (mark) {
     case 'run':
@@ -113,6 +119,7 @@ function prepare(scratch: string): string {
   symlinkSync(process.execPath, join(bin, 'node'))
   symlinkSync(join(bin, 'milena'), join(clone, 'milena'))
   symlinkSync(join(checkout, 'dist'), join(clone, 'dist'))
+  symlinkSync(modules, join(clone, 'node_modules'))
   const { start, cluster } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).scripts
   writeFileSync(join(clone, 'package.json'), JSON.stringify({ scripts: { start, cluster } }))
   return `export PATH='${bin}':$PATH XDG_CONFIG_HOME='${scratch}' npm_config_update_notifier=false\ncd '${clone}'`
@@ -149,6 +156,8 @@ async function runPage(page: string, scratch: string): Promise<void> {
   }
 }
 
+const modules = await sqsModules()
+forgetAwsSettings()
 const report = new Report('manual')
 for (const page of process.argv.length > 2 ? process.argv.slice(2) : PAGES) {
   const scratch = mkdtempSync(join(tmpdir(), 'milena-manual-'))
