@@ -1,6 +1,6 @@
-// npm run bench -- sqs [--rounds N] [--seconds N] [--workers N]: workers send, receive and delete batches of 10 messages
-// of 100 bytes through Milena's SQS API, its REST API, and ElasticMQ. Milena fsyncs; ElasticMQ has only memory. All
-// run in a network namespace with loopback alone, which needs root.
+// npm run bench -- sqs [--rounds N] [--seconds N] [--workers N]: workers send, receive and delete batches of 10
+// messages of 100 bytes through Milena's SQS API, its REST API, and ElasticMQ. Milena fsyncs; ElasticMQ has only
+// memory. All run in a network namespace with loopback alone, which needs root.
 
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'

@@ -3,9 +3,9 @@
 //   node test/clients/manual.ts [PAGE…]
 //
 // The blocks of a page run in one shell, in order, and the first command that fails ends the page. The shell starts in
-// an empty directory in which `npm start`, `npm run cluster`, `./milena` and `milena` work, and in which the SQS clients
-// are installed. It has a network of its own with loopback alone, so the default ports are free, and every process that
-// it starts ends with it.
+// an empty directory in which `npm start`, `npm run cluster`, `./milena` and `milena` work, and in which the SQS
+// clients are installed. It has a network of its own with loopback alone, so the default ports are free, and every
+// process that it starts ends with it.
 //
 // A comment on the line before a block changes how the block is run:
 //

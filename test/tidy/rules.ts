@@ -120,6 +120,8 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'node:path': ['storage', 'broker', 'service'],
   'node:url': ['broker/security/sasl'],
   kafkajs: ['test', 'bench'],
+  '@aws-sdk/client-sqs': ['test/clients/sqs'],
+  'sqs-consumer': ['test/clients/sqs'],
   '@platformatic/kafka': ['test', 'bench'],
   milena: ['test', 'bench'],
   tap: ['test'],

@@ -76,8 +76,8 @@ export type ClaimRequest = Body<typeof claimRequest>
 export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, acquired)
 
 /**
- * What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. EXPIRED takes
- * the place of INVALID for an entry with `followsRecord` whose record is still in the queue.
+ * What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. EXPIRED
+ * takes the place of INVALID for an entry with `followsRecord` whose record is still in the queue.
  */
 export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3, EXPIRED: 4 } as const
 

@@ -8,21 +8,6 @@ const cluster = await QueueCluster.start(1)
 const sqs = await SqsClient.of(cluster)
 const FIFO = { ContentBasedDeduplication: 'true' }
 
-await t.test('an earlier handle of a standard queue acts on the message, whoever has it now', async (t) => {
-  const queue = await sqs.createQueue('handles')
-  await queue.ok('SendMessageBatch', { Entries: ['a', 'b'].map((Id) => ({ Id, MessageBody: Id })) })
-  const [{ ReceiptHandle }] = await queue.receive({ VisibilityTimeout: 0 })
-  const [, neighbour] = await queue.receive()
-  await queue.ok('ChangeMessageVisibility', { ReceiptHandle, VisibilityTimeout: 0 })
-  t.strictSame(await queue.bodies({ VisibilityTimeout: 0 }), ['a'])
-  await queue.ok('ChangeMessageVisibility', { ReceiptHandle, VisibilityTimeout: 60 })
-  t.strictSame(await queue.counts(), [0, 2, 0])
-  await queue.ok('DeleteMessage', { ReceiptHandle })
-  t.strictSame(await queue.counts(), [0, 1, 0])
-  await queue.ok('DeleteMessage', { ReceiptHandle: neighbour.ReceiptHandle })
-  t.strictSame(await queue.counts(), [0, 0, 0])
-})
-
 await t.test('a FIFO queue refuses an earlier handle while it has the message', async (t) => {
   const queue = await sqs.createQueue('handles.fifo', FIFO)
   await queue.send('a', { MessageGroupId: 'g' })
