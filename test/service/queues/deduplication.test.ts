@@ -126,11 +126,11 @@ await t.test('one node', async (t) => {
     t.strictSame(await drain(group), ['stranger', 0, 0, 0, 'owner'])
   })
 
-  await t.test('a purge keeps the ids, and a write that has failed leaves none', async (t) => {
+  await t.test('a purge forgets the ids, and a write that has failed leaves none', async (t) => {
     const { queue, group } = await cluster.createQueue(FIFO)
     await send(queue, [message('purged')])
     await cluster.ok('POST', `${queue}/purge`)
-    t.ok(await isDuplicate(queue, message('purged')))
+    t.notOk(await isDuplicate(queue, message('purged')))
     const { disk } = nodes.node(1)
     disk.options.capacity = disk.usedSize
     const large = 'x'.repeat(100_000)
@@ -140,7 +140,7 @@ await t.test('one node', async (t) => {
     disk.options.capacity = undefined
     await simulation.run(30_000)
     await send(queue, [message('0'), message('1', '1', 1)])
-    t.strictSame(await drain(group), ['0', '1'])
+    t.strictSame(await drain(group), ['purged', '0', '1'])
   })
 
   await t.test('an id has 1 to 128 characters', async (t) => {
