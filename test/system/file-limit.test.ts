@@ -11,7 +11,8 @@ import { batchOf } from '../harness/broker.ts'
 import { WireClient } from '../harness/wire-client.ts'
 import { linuxOnly, startWithFileLimit } from '../low-file-limit.ts'
 
-const FILE_LIMIT = 128
+/** Kafka clients leave 1/32 of the limit to the REST API, which must exceed the error of the broker's count. */
+const FILE_LIMIT = 512
 const PARTITIONS = Array.from({ length: FILE_LIMIT + 22 }, (_, index) => index)
 
 const accepted = (offset: bigint) => PARTITIONS.map(() => [ErrorCode.NONE, offset])
@@ -76,7 +77,7 @@ t.test('a broker short of descriptors closes idle files, then refuses clients, a
       ({ ok }) => ok,
       () => false,
     )
-  t.ok(await eventually(isRestServed), 'Kafka clients leave room for the REST API')
+  t.ok(await eventually(isRestServed), 'Kafka clients leave room for the REST API', { log: broker.log() })
 
   for (const client of clients) client.close()
   t.ok(await eventually(async () => (await readiness()).status === 200), 'ready again when the clients have left')
