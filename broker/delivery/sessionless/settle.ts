@@ -38,8 +38,11 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
     const share = opened[indexes.indexOf(partition)]!
     if (typeof share === 'number' || share.records === null) return OUTCOME.UNAVAILABLE
     if (ended.has(`${partition}:${offset}`)) return OUTCOME.INVALID
+    // This broker has been replaced as the leader, and does not know it yet.
+    if (entry.leaderEpoch > share.leaderEpoch) return OUTCOME.UNAVAILABLE
     let { memberId } = entry
     if (!holdsLock(context, share, share.records, entry)) {
+      if (entry.followsRecord && isUndecided(share, share.records, entry)) return OUTCOME.UNAVAILABLE
       const run = entry.followsRecord ? openRun(share, share.records, entry) : null
       if (run === null) return OUTCOME.INVALID
       memberId = run.holderId
@@ -84,9 +87,16 @@ function holdsLock(context: LeaderContext, share: SharePartition, records: InFli
   share.followLogStart()
   if (records.isHeldBy(memberId, offset, context.host.clock.monotonic())) return true
   const isPredecessors = lock.leaderEpoch < share.leaderEpoch
+  const isStillRunning = isPredecessors && lock.expiresAtMs > context.host.clock.now()
   // The records before this one may have gone to another member, and both would then work on one sequence.
-  if (lock.renewalMs !== NOT_GIVEN && share.settings.isFifo && !isPredecessors) return false
+  if (lock.renewalMs !== NOT_GIVEN && share.settings.isFifo && !isStillRunning) return false
   return records.reclaim(memberId, offset) || (isPredecessors && takesOver(context, share, records, lock))
+}
+
+/** Whether a change of the lock's record may still be rolled back, so that nobody may be told that it is gone. */
+function isUndecided(share: SharePartition, records: InFlightRecords, { offset, stateEpoch }: LockChange): boolean {
+  const run = records.runFrom(offset)
+  return run?.isPending === true && run.first <= offset && stateEpoch === share.stateEpoch
 }
 
 /** The run of the lock's record, if that record is locked or will be delivered again. */

@@ -75,7 +75,8 @@ export class Settler {
         const request = { ...of, entries: changes, isStopped: false, needsValidFirst: false, isIndependent: true }
         for (const [index, result] of (await this.#send(leaderId, request)).entries()) {
           if (result === OUTCOME.UNAVAILABLE) open.push(places[index]!)
-          else outcomes[places[index]!] = isRetry ? afterRetry(result) : result
+          // With `followsRecord`, INVALID says that the record is gone, whichever attempt did that.
+          else outcomes[places[index]!] = isRetry && !changes[index]!.followsRecord ? afterRetry(result) : result
         }
       })
       await Promise.all(sends)

@@ -8,7 +8,7 @@ import { batchOf } from '../../../harness/broker.ts'
 import { Nodes } from '../../../harness/nodes.ts'
 import { batch, joined, prepareGroup, values } from '../share/harness.ts'
 
-const { CONFIRMED, RELEASED, INVALID } = OUTCOME
+const { CONFIRMED, RELEASED, INVALID, UNAVAILABLE } = OUTCOME
 const PROPERTIES = { 'errors.deadletterqueue.auto.create.topics.enable': 'true' }
 const texts = (records) => records.map(({ value }) => Buffer.from(value).toString())
 const labelled = (entries) =>
@@ -263,6 +263,60 @@ t.test('a replaced leader does not deliver a record that was confirmed through i
   t.strictSame([texts(records), await acknowledge(records)], [['b'], [CONFIRMED]])
   t.ok(cluster.services(2).replicas.partition('q', 0).isLeader)
   t.strictSame((await simulation.complete(cluster.services(2).sessionless.receive(of(), limits))).records, [])
+})
+
+// SQS reports INVALID and EXPIRED as a successful deletion, so neither may be the outcome of a handle that is valid.
+const deletionOf = (record) => [{ ...record, isSuccess: true, followsRecord: true }]
+
+t.test('a replaced leader does not judge a lock of its successor', async (t) => {
+  const { cluster, simulation, client, of, receive, acknowledge, send } = await start({}, [2, 3])
+  await send(['a', 'b'])
+  await acknowledge(await receive({ maxRecords: 1, waitMs: 5000 }))
+  simulation.network.delay('node1', 'node2', 3000)
+  const topics = [{ name: 'q', partitions: [{ partitionIndex: 0, replicas: [3] }] }]
+  await client.request('AlterPartitionReassignments', 0, { timeoutMs: 5000, topics })
+  const [b] = await receive({ waitMs: 1000 })
+  t.ok(cluster.services(2).replicas.partition('q', 0).isLeader)
+  const [outcome] = await simulation.complete(cluster.services(2).sessionless.acknowledgeEach(of(), deletionOf(b)))
+  t.ok(outcome === CONFIRMED || outcome === UNAVAILABLE, `the outcome is ${outcome}`)
+})
+
+t.test('a repeated deletion has no outcome while the first one may still be rolled back', async (t) => {
+  const { cluster, simulation, sessionless, of, receive, send } = await start()
+  await send(['a'])
+  const [a] = await receive()
+  const { shareCoordinator } = cluster.services(1)
+  const { promise: failure, resolve: fail } = Promise.withResolvers()
+  shareCoordinator.write = () => failure
+  const first = sessionless.acknowledge(of(), deletionOf(a))
+  await simulation.run(4900)
+  const second = sessionless.acknowledgeEach(of(), deletionOf(a))
+  await simulation.run(200)
+  delete shareCoordinator.write
+  fail({ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null })
+  t.strictSame([await simulation.complete(first), await simulation.complete(second)], [[UNAVAILABLE], [CONFIRMED]])
+  t.strictSame(await receive({ waitMs: 40_000 }), [])
+})
+
+t.test('a repeated deletion finds its record gone once the first one is durable', async (t) => {
+  const { simulation, sessionless, of, receive, send } = await start()
+  await send(['a'])
+  const [a] = await receive()
+  const both = [0, 1].map(() => sessionless.acknowledgeEach(of(), deletionOf(a)))
+  t.strictSame(await simulation.complete(Promise.all(both)), [[CONFIRMED], [INVALID]])
+})
+
+t.test("a FIFO group renews a predecessor's lock only while it lasts", async (t) => {
+  const { cluster, simulation, sessionless, of, receive, send } = await start({ 'milena.fifo.enable': 'true' }, [2, 3])
+  await send(['a', 'b'])
+  const [a, b] = await receive({ waitMs: 5000 })
+  const renew = (record) =>
+    simulation.complete(sessionless.acknowledgeEach(of(), [{ ...record, isSuccess: true, renewalMs: 1000 }]))
+  await cluster.stop(2)
+  t.strictSame(await renew(a), [CONFIRMED])
+  await simulation.run(30_000)
+  t.strictSame(texts(await receive({ maxRecords: 1 })), ['a'])
+  t.strictSame(await renew(b), [INVALID], 'another member works on the record before it')
 })
 
 t.test('independent entries have their own outcomes', async (t) => {
