@@ -125,7 +125,7 @@ class SwappedMember extends LastingClient {
     let heartbeatAt = 0
     while (!this.isStopped && this.client === client) {
       if (this.host.clock.monotonic() >= heartbeatAt) {
-        await this.#heartbeat(client)
+        await this.#heartbeat(client, heartbeatAt === 0)
         heartbeatAt = this.host.clock.monotonic() + HEARTBEAT_MS
       }
       for (const partition of this.#wanted) await this.#consume(client, partition)
@@ -133,15 +133,20 @@ class SwappedMember extends LastingClient {
     }
   }
 
-  async #heartbeat(client: WireClient): Promise<void> {
+  /**
+   * The first heartbeat of a connection carries every field, as a real client's does. The response that held an
+   * assignment may have been lost, and the coordinator repeats an assignment only to such a request.
+   */
+  async #heartbeat(client: WireClient, isFirst: boolean): Promise<void> {
     const isJoining = this.#epoch === 0
+    const isFull = isJoining || isFirst
     const topicPartitions = this.#wanted.length === 0 ? [] : [{ topicId: this.#topicId, partitions: [...this.#wanted] }]
     const response = await this.responseOf(client, 'ConsumerGroupHeartbeat', 1, {
       groupId: GROUP,
       memberId: this.#memberId,
       memberEpoch: this.#epoch,
-      rebalanceTimeoutMs: isJoining ? SUBSCRIPTION_MS : -1,
-      subscribedTopicNames: isJoining ? [this.#group.topic] : null,
+      rebalanceTimeoutMs: isFull ? SUBSCRIPTION_MS : -1,
+      subscribedTopicNames: isFull ? [this.#group.topic] : null,
       topicPartitions: isJoining ? [] : topicPartitions,
     })
     if (FENCED.has(response.errorCode)) {
