@@ -24,7 +24,7 @@ export interface HttpCall {
   readonly method: string
   /** Percent-encoded, with its query. */
   readonly path: string
-  readonly headers?: Readonly<Record<string, string>>
+  readonly headers?: Readonly<Record<string, string>> | undefined
   readonly body?: string | undefined
   readonly signal?: AbortSignal | undefined
 }
@@ -106,9 +106,12 @@ export class HttpService {
 
   /** A call that is refused because the caller's share of the node is used up has had no effect, so it is repeated. */
   async #sendWithinShare(call: HttpCall) {
-    for (let leftMs = MAX_TOTAL_DELAY_MS; ; ) {
-      const response = await this.#send(call)
+    for (let leftMs = MAX_TOTAL_DELAY_MS, { headers } = call; ; ) {
+      const response = await this.#send({ ...call, headers })
       if (response.status !== 429 || response.headers['x-milena-share'] === undefined) return response
+      // A login that waits behind failed ones keeps its place in the line with this cookie.
+      const cookie = response.headers['set-cookie']?.map((header) => header.split(';', 1)[0]).join('; ')
+      if (cookie !== undefined) headers = { ...headers, cookie }
       // The random part keeps commands that were refused together from returning together.
       const delayMs = 1000 * (Math.max(0, Number(response.headers['retry-after'])) + Math.random() / 2)
       leftMs -= delayMs

@@ -90,7 +90,7 @@ export class LoginFailures {
   }
 }
 
-export function tooManyFailures(waitMs: number): CommonError {
+function tooManyFailures(waitMs: number): CommonError {
   const seconds = Math.max(1, Math.ceil(waitMs / 1000))
   return throttled(`Too many logins have failed from this address; try again in ${seconds} s.`, seconds * 1000)
 }

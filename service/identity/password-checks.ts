@@ -1,14 +1,14 @@
 // Checks passwords, within the limits on failed and on pending logins.
 //
 // A guesser may share its victim's address, so an attempt beyond the limit for a user waits in a line instead of being
-// refused. A guesser can still fill that line. An administrator gets past it with a proof that a guesser cannot have:
-// that of a device (device-proofs.ts), or the node's generated password, which is too long to guess.
+// refused (login-lines.ts). An administrator gets past that line with a proof that a guesser cannot have: that of a
+// device (device-proofs.ts), or the node's generated password, which is too long to guess.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { isSameSecret } from '../../client/connection/sasl/scram-keys.ts'
 import { DiskError } from '../../host/disk.ts'
 import type { HttpRequest } from '../../host/http.ts'
-import { abortable, sleep } from '../../host/scheduling/sleep.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { CommonError, ServiceError } from '../errors.ts'
 import { LISTENER_NAME } from '../listeners.ts'
 import { networkOf } from '../shares/client-network.ts'
@@ -16,12 +16,10 @@ import { type Holder, type Pool, ShareExceeded } from '../shares/pool.ts'
 import type { Shares } from '../shares/shares.ts'
 import { deviceOf } from './device-proofs.ts'
 import type { Identity } from './identity.ts'
-import { LoginFailures, tooManyFailures } from './login-failures.ts'
+import { LoginFailures } from './login-failures.ts'
+import { LoginLines } from './login-lines.ts'
 import { mayBeGenerated } from './setup.ts'
 import { roleOf } from './user-store.ts'
-
-/** The last in a line waits for 96 s, and a response may take 120 s. */
-const MAX_LINE_LENGTH = 8
 
 export interface PasswordAttempt {
   readonly userName: string
@@ -29,6 +27,8 @@ export interface PasswordAttempt {
   /** Null for a user who cannot log in. */
   readonly hash: string | null
   readonly deviceProof?: string | undefined
+  /** From the StillWaiting error of the attempt that this one repeats. */
+  readonly ticket?: string | undefined
 }
 
 interface Claim extends PasswordAttempt {
@@ -36,12 +36,6 @@ interface Claim extends PasswordAttempt {
   readonly source: string
   readonly isAdmin: boolean
   readonly isProven: boolean
-}
-
-interface Line {
-  length: number
-  /** Resolves when all that are in the line have left it. */
-  emptied: Promise<unknown>
 }
 
 export class PasswordChecks {
@@ -52,11 +46,12 @@ export class PasswordChecks {
   /** The sources with a pending check that was entitled to the administrators' reserve. */
   readonly #reserveUsers = new Set<string>()
   /** By source and user. */
-  readonly #lines = new Map<string, Line>()
+  readonly #lines: LoginLines
 
   constructor(identity: Identity, shares: Shares) {
     this.#identity = identity
     this.#failures = new LoginFailures(identity.services.host.clock)
+    this.#lines = new LoginLines(identity.services.host)
     this.#checks = shares.pool('password_checks')
     this.#delayed = shares.pool('delayed_logins')
   }
@@ -99,26 +94,14 @@ export class PasswordChecks {
     }
   }
 
-  async #verifyInLine(claim: Claim, signal: AbortSignal): Promise<void> {
-    const key = keyOf(claim)
-    const waitMs = this.#waitMs(claim)
-    const line = this.#lines.get(key) ?? { length: 0, emptied: Promise.resolve() }
-    if (line.length >= MAX_LINE_LENGTH) throw tooManyFailures(waitMs)
-    const release = this.#delayed.take(this.#holderOf(claim, this.#isKnown(claim)))
-    const ahead = line.emptied
-    const left = Promise.withResolvers<void>()
-    line.emptied = ahead.then(() => left.promise)
-    line.length++
-    this.#lines.set(key, line)
-    try {
-      await abortable(ahead, signal)
-      const { timers } = this.#identity.services.host
-      while (!(await this.#verifyIfAllowed(claim))) await sleep(timers, this.#waitMs(claim), signal)
-    } finally {
-      release()
-      left.resolve()
-      if (--line.length === 0) this.#lines.delete(key)
-    }
+  #verifyInLine(claim: Claim, signal: AbortSignal): Promise<void> {
+    // A blocked network gets its error at once, and takes no place.
+    this.#waitMs(claim)
+    const { timers } = this.#identity.services.host
+    const takeSlot = () => this.#delayed.take(this.#holderOf(claim, this.#isKnown(claim)))
+    return this.#lines.inTurn(keyOf(claim), { ticket: claim.ticket, signal }, takeSlot, async (ended) => {
+      while (!(await this.#verifyIfAllowed(claim))) await sleep(timers, this.#waitMs(claim), ended)
+    })
   }
 
   /** Resolves to true if the password is right, and to false if the source has no attempt left for now. */

@@ -19,7 +19,11 @@ const POOLS = {
   // Each of these asks its instance four times a second.
   instance_polls: { what: 'waiting requests', capacity: (connections) => Math.min(2000, 0.6 * connections) },
   password_checks: { what: 'password checks', capacity: (connections) => Math.min(256, connections / 8) },
-  delayed_logins: { what: 'logins that wait after failures', capacity: (connections) => connections / 100 },
+  // These also get what the password checks leave of their eighth.
+  delayed_logins: {
+    what: 'logins that wait after failures',
+    capacity: (connections) => Math.max(connections / 100, connections / 8 - 256),
+  },
   bodies: { what: 'memory for request bodies', capacity: () => 64 * MIB },
   unverified_bodies: { what: 'memory for signed request bodies', capacity: () => 32 * MIB },
   responses: { what: 'memory for unread responses', capacity: () => 64 * MIB },

@@ -204,10 +204,10 @@ t.test('failed logins are limited by address, also when they arrive together', a
   await nodes.simulation.run(11_000)
   const atOnce = checkedCount()
   t.ok(atOnce === 5 || atOnce === 6, `${atOnce} are checked, two at a time`)
-  t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.6.6.6')), '429 DMS.10240407', 'the line is full')
   t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.0.0.2')), '201')
   await nodes.simulation.run(60_000)
   t.equal(checkedCount(), 10, 'five more in a minute')
+  await nodes.simulation.run(60_000)
   t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.6.6.6')), '201')
   t.strictSame(['1:2:3:4:5:6:7:8', '1::8', '::ffff:1.2.3.4'].map(networkOf), ['1:2:3:4', '1:0:0:0', '::ffff:1.2.3.4'])
 })
@@ -232,8 +232,69 @@ t.test('the right password gets its turn at an address from which somebody keeps
   t.ok(clock.monotonic() - startMs <= 24_000)
 })
 
+for (const connectionCount of [8, 24]) {
+  t.test(
+    `each of a guesser's ${connectionCount} connections delays a login by 12 s, and gains no guess`,
+    async (t) => {
+      const { nodes } = await start()
+      const { clock } = nodes.node(1).host
+      const send = (password: string, cookie: string) =>
+        new RestClient(nodes).send('POST', TOKENS, loginBody('admin', password), { headers: { cookie } })
+      const untilChecked = async (password: string) => {
+        let response = await send(password, '')
+        for (let count = 0; count < 20 && response.status === 429; count++) {
+          response = await send(password, response.headers['Set-Cookie']!.split(';')[0]!)
+        }
+        return response.status
+      }
+      let guessCount = 0
+      const startMs = clock.monotonic()
+      const guessing = async () => {
+        while (guessCount < 1000 && (await untilChecked('guess')) === 401) guessCount++
+      }
+      for (let count = 0; count < connectionCount; count++) void guessing()
+      await nodes.simulation.run(1000)
+      let status = 0
+      void untilChecked(ADMIN_PASSWORD).then((checked) => (status = checked))
+      await nodes.simulation.run(12_000 * (connectionCount + 2))
+      t.equal(status, 201)
+      t.ok(guessCount <= 6 + (clock.monotonic() - startMs) / 12_000, `${guessCount} guesses`)
+    },
+  )
+}
+
+t.test('a ticket keeps a place for one repetition, and an unused one frees its slot', async (t) => {
+  const { nodes } = await start(1, { 'milena.service.max.connections': '2400' })
+  const send = (password: string, cookie = '') =>
+    new RestClient(nodes).send('POST', TOKENS, loginBody('admin', password), { headers: { cookie } })
+  const tickets: string[] = []
+  let refusedCount = 0
+  const guess = async (cookie = '') => {
+    const { status, headers } = await send('guess', cookie)
+    if (headers['Set-Cookie'] !== undefined) tickets.push(headers['Set-Cookie'].split(';')[0]!)
+    else if (status === 429) refusedCount++
+  }
+  const refusedOf = async (cookies: string[]) => {
+    refusedCount = 0
+    for (const cookie of cookies) void guess(cookie)
+    await nodes.simulation.run(100)
+    return refusedCount
+  }
+  const fresh = Array(40).fill('')
+  await refusedOf(fresh)
+  await refusedOf(fresh)
+  await nodes.simulation.run(111_000)
+  await refusedOf(fresh)
+  t.strictSame(
+    [await refusedOf(['milena_ticket=0']), await refusedOf([tickets[0]!]), await refusedOf([tickets[0]!])],
+    [1, 0, 1],
+  )
+  await nodes.simulation.run(15_000)
+  t.ok(fresh.length - (await refusedOf(fresh)) >= tickets.length - 1, `${tickets.length} tickets`)
+})
+
 t.test('a device cookie or the generated password gets an administrator past a full line', async (t) => {
-  const nodes = await Nodes.start(1, GENERATED_PASSWORD)
+  const nodes = await Nodes.start(1, { ...GENERATED_PASSWORD, 'milena.service.max.connections': '1000' })
   await nodes.simulation.run(15_000)
   const send = (name: string, password: string, cookie = '') =>
     new RestClient(nodes).send('POST', TOKENS, loginBody(name, password), { headers: { cookie } })

@@ -5,10 +5,11 @@ import { put } from '../../../broker/coordinator/catalog/entries.ts'
 import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
 import type { ActiveCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
-import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
+import { ApiFailure, DMS_ERROR, shareFailure } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import { newDeviceProof } from '../../identity/device-proofs.ts'
+import { StillWaiting, TICKET_LIFETIME_MS } from '../../identity/login-lines.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import type { Claims } from '../../identity/tokens.ts'
 import { DOMAIN, newId, roleOf, USERS } from '../../identity/user-store.ts'
@@ -128,26 +129,32 @@ async function byPassword({ identity, passwordChecks }: IdentityContext, auth: A
   const user = given.id ? userStore.user(given.id) : userStore.userNamed(given.name ?? '')
   const hash = user?.value.isEnabled && isOurDomain(given.domain) ? user.value.passwordHash : null
   const userName = user?.value.name ?? (given.id || given.name || '')
-  const deviceProof = DEVICE_COOKIE.exec(request.headers['cookie'] ?? '')?.[1]
-  await passwordChecks.check(request, { userName, password: given.password, hash, deviceProof })
+  const cookies = { deviceProof: cookieOf(request, DEVICE_COOKIE), ticket: cookieOf(request, TICKET_COOKIE) }
+  await passwordChecks.check(request, { userName, password: given.password, hash, ...cookies }).catch((error) => {
+    if (!(error instanceof StillWaiting)) throw error
+    const { status, code, message, headers } = shareFailure(error)
+    throw new ApiFailure(status, code, message, { ...headers, ...setCookie(request, TICKET_COOKIE, error.ticket) })
+  })
   // The epoch is the one that went with the hash, so a password change during the check ends this token too.
   const { key: userId, value } = user!
   const expiresAtMs = services.host.clock.now() + services.config.get('milena.service.token.lifetime.ms')
   const id = newId(services.host.random)
   const proven: Proven = { id, userId, epoch: value.tokenEpoch, method: 'password', expiresAtMs }
   const isAdmin = roleOf(value, null) === 'admin'
-  const headers: HttpResponse['headers'] = isAdmin
-    ? { 'Set-Cookie': deviceCookie(newDeviceProof(identity, hash!), request) }
-    : {}
-  return { proven, headers }
+  return { proven, headers: isAdmin ? setCookie(request, DEVICE_COOKIE, newDeviceProof(identity, hash!)) : {} }
 }
 
-const DEVICE_COOKIE = /(?:^|; *)milena_device=([^;]*)/
-const DEVICE_COOKIE_SECONDS = 365 * 24 * 3600
+const DEVICE_COOKIE = { name: 'milena_device', seconds: 365 * 24 * 3600 }
+const TICKET_COOKIE = { name: 'milena_ticket', seconds: TICKET_LIFETIME_MS / 1000 }
+type Cookie = typeof DEVICE_COOKIE
+
+const cookieOf = ({ headers }: HttpRequest, { name }: Cookie): string | undefined =>
+  new RegExp(`(?:^|; *)${name}=([^;]*)`).exec(headers['cookie'] ?? '')?.[1]
 
 /** Without a path, the cookie goes to the folder of the login route only, also where a proxy adds a prefix. */
-const deviceCookie = (proof: string, { usesTls }: HttpRequest): string =>
-  `milena_device=${proof}; Max-Age=${DEVICE_COOKIE_SECONDS}; HttpOnly; SameSite=Strict${usesTls ? '; Secure' : ''}`
+const setCookie = ({ usesTls }: HttpRequest, { name, seconds }: Cookie, value: string): HttpResponse['headers'] => ({
+  'Set-Cookie': `${name}=${value}; Max-Age=${seconds}; HttpOnly; SameSite=Strict${usesTls ? '; Secure' : ''}`,
+})
 
 /** The new token ends when the old one does. */
 function byToken({ identity, authenticator }: IdentityContext, auth: Auth, request: HttpRequest): Proven {
