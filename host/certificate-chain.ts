@@ -1,7 +1,7 @@
-// Whether a certificate chain leads to a trusted certificate, by names and signatures alone. This predicts the outcome
-// of a handshake; real connections are verified by OpenSSL, which also checks dates and constraints.
+// Whether a certificate chain leads to a trusted certificate, by names and signatures alone, and for how long. This
+// predicts the outcome of a handshake; real connections are verified by OpenSSL, which also checks constraints.
 
-import type { X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 
 export function endsInAnchor(chain: readonly X509Certificate[], anchors: readonly X509Certificate[]): boolean {
   const [first, ...issuers] = chain
@@ -9,4 +9,16 @@ export function endsInAnchor(chain: readonly X509Certificate[], anchors: readonl
   const hasIssued = (issuer: X509Certificate) => first.checkIssued(issuer) && first.verify(issuer.publicKey)
   if (anchors.some((anchor) => anchor.raw.equals(first.raw) || hasIssued(anchor))) return true
   return issuers[0] !== undefined && hasIssued(issuers[0]) && endsInAnchor(issuers, anchors)
+}
+
+/**
+ * When a chain stops being valid, in epoch milliseconds: with the first of its certificates, or with the trusted one
+ * that issued it. Other trusted certificates do not count, because a trust store may keep expired ones. All are PEM.
+ */
+export function expiryOf(chain: readonly string[], trusted: readonly string[]): number {
+  const endOf = ({ validToDate }: X509Certificate) => validToDate.getTime()
+  const own = chain.map((pem) => new X509Certificate(pem))
+  const issuers = trusted.map((pem) => new X509Certificate(pem)).filter((one) => own.at(-1)?.checkIssued(one))
+  // An authority that was renewed may be in the store twice.
+  return Math.min(...own.map(endOf), issuers.length === 0 ? Infinity : Math.max(...issuers.map(endOf)))
 }

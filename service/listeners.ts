@@ -121,7 +121,7 @@ export class ServiceListeners implements HttpService {
   }
 
   async #tlsOptions(): Promise<() => TlsServerOptions> {
-    const { host, config, logins } = this.#services
+    const { host, config, logins, certificates } = this.#services
     if (this.#tls === null) {
       // As on a SASL_SSL listener, clients log in by other means, so the common ssl.client.auth does not apply.
       const protocols = new Map([[LISTENER_NAME, 'SASL_SSL' as const]])
@@ -129,6 +129,7 @@ export class ServiceListeners implements HttpService {
       this.#tls = new NodeTls(host, config, { protocols, interBroker: '', toControllers: null })
       await this.#tls.load(LISTENER_NAME)
       await this.#tls.watch()
+      for (const [name, expiry] of this.#tls.expiries()) certificates.set(name, expiry)
     }
     return this.#tls.securityOf(LISTENER_NAME, logins)!.options
   }

@@ -25,6 +25,7 @@ import type { Authorizer } from '../security/acl/authorizer.ts'
 import type { Audit } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
 import type { ListenerLogins } from '../security/logins.ts'
+import type { CertificateExpiries } from '../security/tls/expiries.ts'
 
 export { STANDARD_AUTHORIZER } from '../config/authorizer-settings.ts'
 export { splitList } from '../config/config-row.ts'
@@ -99,4 +100,6 @@ export interface ServicePort {
   readonly encryption: Encryption
   /** Counts and logs the failed TLS handshakes of the service's listeners. */
   readonly logins: ListenerLogins
+  /** The service adds the certificate of its HTTPS listeners. */
+  readonly certificates: CertificateExpiries
 }

@@ -39,6 +39,7 @@ import type { Audit } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
 import type { ListenerLogins } from '../security/logins.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
+import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 
 export interface ServedApi {
@@ -66,6 +67,7 @@ export interface ControlServices {
   /** null if no listener uses SASL. */
   readonly sasl: Sasl | null
   readonly logins: ListenerLogins
+  readonly certificates: CertificateExpiries
   readonly authorizer: Authorizer
   readonly audit: Audit
   readonly quotas: Quotas

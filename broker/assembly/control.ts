@@ -102,6 +102,7 @@ export function createControlServices(
     metadata,
     sasl,
     tls: node.tls,
+    certificates: node.certificates,
     logins,
     authorizer: new Authorizer(config, metadata),
     audit,

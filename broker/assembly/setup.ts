@@ -18,6 +18,7 @@ import { requestMemory } from '../network/server-limits.ts'
 import { MasterKey } from '../security/encryption/master-key.ts'
 import { ListenerLogins } from '../security/logins.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
+import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 import { openTls } from '../security/tls/open-tls.ts'
 
@@ -30,6 +31,7 @@ export interface NodeSetup extends NodeContext {
   readonly tls: NodeTls | null
   readonly sasl: Sasl | null
   readonly logins: ListenerLogins
+  readonly certificates: CertificateExpiries
 }
 
 export async function setUpNode(
@@ -59,12 +61,25 @@ export async function setUpNode(
   const networkHost = hostOf('network')
   const tls = await openTls(networkHost, config, listeners)
   shutdownHooks.push(() => tls?.close())
-  const openEtcdTls = async () => (await import('../security/tls/etcd-tls.ts')).openEtcdTls(node)
+  const certificates: CertificateExpiries = new Map(tls?.expiries())
+  const openEtcdTls = async () => (await import('../security/tls/etcd-tls.ts')).openEtcdTls(node, certificates)
   const logins = new ListenerLogins(networkHost)
   shutdownHooks.push(() => logins.close())
   const usesSasl = [...listeners.protocols.values()].some((protocol) => SECURITY_PROTOCOLS[protocol].usesSasl)
   const loaded = usesSasl ? await import('../security/sasl/sasl.ts') : null
   const sasl = loaded && (await loaded.Sasl.open({ host: networkHost, config, listeners, logins, shutdownHooks }))
   const peerSecurity = (name: string) => ({ tls: tls?.clientOptionsOf(name), sasl: sasl?.clientFor(name) })
-  return { ...node, starvation, budgets, startup, masterKey, tls, openEtcdTls, logins, sasl, peerSecurity }
+  return {
+    ...node,
+    starvation,
+    budgets,
+    startup,
+    masterKey,
+    tls,
+    openEtcdTls,
+    certificates,
+    logins,
+    sasl,
+    peerSecurity,
+  }
 }

@@ -5,6 +5,7 @@ import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { balanceFamilies } from './balance-families.ts'
 import { clockFamilies } from './clock-families.ts'
 import { delayFamilies } from './delay-families.ts'
+import { reasonsNotReady } from './endpoints/readiness.ts'
 import { groupFamilies } from './group-families.ts'
 import { logFamilies } from './log-families.ts'
 import { loginFamilies } from './login-families.ts'
@@ -27,7 +28,11 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
       "The broker's state as Kafka numbers it; 3 is running.",
       () => RUNNING,
     ),
+    single('milena_ready', 'gauge', '1 while /readyz responds with 200, else 0.', () =>
+      Number(reasonsNotReady(sources).next().done),
+    ),
     ...processFamilies(sources),
+    certificateFamily(sources),
     ...requestFamilies(sources),
     ...loginFamilies(sources),
     ...logFamilies(sources),
@@ -43,6 +48,16 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
 export async function serviceFamilies(sources: MetricSources): Promise<Family[]> {
   const collected = sources.serviceFamilies.map(async (one) => (typeof one === 'function' ? one() : [one]))
   return (await Promise.all(collected)).flat()
+}
+
+function certificateFamily({ certificates }: MetricSources): Family {
+  const help = 'When the certificate in use or one of its issuers expires, in seconds since the Unix epoch.'
+  return family('milena_certificate_expiry_timestamp_seconds', 'gauge', help, function* () {
+    for (const [listener, expiry] of certificates) {
+      const atMs = expiry()
+      if (atMs !== null) yield { labels: { listener }, value: atMs / 1000 }
+    }
+  })
 }
 
 function processFamilies({ host }: MetricSources): Family[] {

@@ -47,6 +47,8 @@ export function logFamilies(sources: MetricSources): Family[] {
     ),
     ...counts(sources),
     ...disk(sources),
+    space(sources, 'milena_disk_size_bytes', 'Size of the volume of a log directory, in bytes.', 'totalSize'),
+    space(sources, 'milena_disk_free_bytes', 'Free space on the volume of a log directory, in bytes.', 'freeSize'),
   ]
 }
 
@@ -58,6 +60,15 @@ function readable(look: () => number): number | null {
     if (error instanceof DiskError) return null
     throw error
   }
+}
+
+function space({ host, replicas }: MetricSources, name: string, help: string, kind: 'totalSize' | 'freeSize'): Family {
+  return family(name, 'gauge', help, function* () {
+    for (const { path, isOffline } of replicas.directories) {
+      const value = isOffline ? null : readable(() => host.disk.space(path)[kind])
+      if (value !== null) yield { labels: { directory: path }, value }
+    }
+  })
 }
 
 type Traffic = Pick<Partition, 'recordsIn' | 'bytesIn' | 'bytesOut'>

@@ -16,6 +16,7 @@ import type { PeerRouter } from '../network/peers/router.ts'
 import type { Server } from '../network/server.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { ListenerLogins } from '../security/logins.ts'
+import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { ClockReport } from './clock-families.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -26,6 +27,7 @@ export interface MetricSources {
   readonly nodeId: number
   readonly requestMetrics: RequestMetrics
   readonly logins: ListenerLogins
+  readonly certificates: CertificateExpiries
   readonly servers: readonly Server[]
   /** Memory of what is on its way in and out. */
   readonly budgets: ReadonlyMap<string, MemoryBudget>

@@ -8,6 +8,7 @@ import { Broker } from '../../broker/assembly/broker.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
+import { Authority, pemProperties } from '../../test/harness/certificates.ts'
 import { WireClient } from '../../test/harness/wire-client.ts'
 import { code, type Sections, table } from './markdown.ts'
 
@@ -24,7 +25,9 @@ export async function metricSections(): Promise<Sections> {
 
 async function scrape(): Promise<string> {
   const url = `http://${HOST}:${await freePort()}`
-  const broker = await Broker.start({ properties: { 'milena.http.listeners': url } })
+  const listeners = `PLAINTEXT://${HOST}:0,SSL://${HOST}:0`
+  const tls = pemProperties(new Authority().issue('CN=broker'))
+  const broker = await Broker.start({ properties: { 'milena.http.listeners': url, listeners, ...tls } })
   try {
     const port = broker.listeners[0]!.address.port
     const client = new WireClient(await realHost().network.connect({ host: HOST, port }), NAME)

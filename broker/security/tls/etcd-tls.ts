@@ -4,6 +4,7 @@ import { every } from '../../../host/scheduling/every.ts'
 import type { TlsClientOptions } from '../../../host/tls.ts'
 import { etcdEndpoints } from '../../config/etcd.ts'
 import type { NodeContext } from '../../controller/backends/backend.ts'
+import type { CertificateExpiries } from './expiries.ts'
 import { ListenerTls } from './listener-tls.ts'
 import { RENEWAL_CHECK_MS } from './node-tls.ts'
 import { underPrefix } from './settings.ts'
@@ -11,6 +12,7 @@ import { underPrefix } from './settings.ts'
 /** The options follow changes of the stores' files. Rejects with TlsConfigError. */
 export async function openEtcdTls(
   node: Pick<NodeContext, 'config' | 'properties' | 'hostOf' | 'shutdownHooks'>,
+  certificates: CertificateExpiries,
 ): Promise<() => TlsClientOptions> {
   const { config, properties, hostOf, shutdownHooks } = node
   const host = hostOf('network')
@@ -27,6 +29,7 @@ export async function openEtcdTls(
     allowsSubjectChange: true,
     allowsAlternativeNameChange: true,
   })
+  certificates.set('etcd', tls.expiresAtMs)
   const timer = every(host.timers, RENEWAL_CHECK_MS, () => void tls.renew(false))
   shutdownHooks.push(() => timer.cancel())
   return tls.clientOptions

@@ -2,6 +2,7 @@
 // listener of other nodes. A renewal affects new connections only, and one that fails leaves the options as they are.
 
 import { createHash } from 'node:crypto'
+import { expiryOf } from '../../../host/certificate-chain.ts'
 import type { Host } from '../../../host/host.ts'
 import type { TlsClientOptions, TlsServerOptions } from '../../../host/tls.ts'
 import { tlsConfigs } from '../../config/tables/tls.ts'
@@ -42,6 +43,8 @@ interface Candidate {
 export class ListenerTls {
   readonly #options: ListenerTlsOptions
   #current: EndpointOptions
+  /** Of the current options. It is kept, because a trust store may have hundreds of certificates to parse. */
+  #expiresAtMs: number | null = null
   /** The fingerprint of the properties and files that were read last, successfully or not. */
   #fingerprint: string
   #candidate: Candidate | null = null
@@ -75,6 +78,14 @@ export class ListenerTls {
 
   readonly clientOptions = (): TlsClientOptions => this.#current.client
   readonly serverOptions = (): TlsServerOptions => this.#current.server
+
+  /** When the first of the certificates in use expires, in epoch milliseconds; null if there is none. */
+  readonly expiresAtMs = (): number | null => {
+    const { identities, trusted } = this.#current[this.#options.side]
+    if (identities.length === 0) return null
+    this.#expiresAtMs ??= Math.min(...identities.map(({ chain }) => expiryOf(chain, trusted ?? [])))
+    return this.#expiresAtMs
+  }
 
   /** Dynamic trust settings could not be loaded, so the current options may trust an authority that was removed. */
   get hasStaleTrust(): boolean {
@@ -163,6 +174,7 @@ export class ListenerTls {
   #use(next: EndpointOptions): void {
     const { host, name, side } = this.#options
     this.#current = next
+    this.#expiresAtMs = null
     this.#candidate = null
     this.#staticTrust = null
     const [certificate] = certificatesOf(next[side])

@@ -14,6 +14,7 @@ import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
 import type { TlsSecurity } from '../../network/server.ts'
 import type { ListenerLogins } from '../logins.ts'
 import { certificateLogin } from './certificate-login.ts'
+import type { CertificateExpiries } from './expiries.ts'
 import { ListenerTls } from './listener-tls.ts'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.ts'
 import type { EndpointUse } from './renewal-proof.ts'
@@ -131,6 +132,11 @@ export class NodeTls {
   /** For connections to the listener with this name on other nodes; undefined if it has no TLS. */
   clientOptionsOf(name: string): (() => TlsClientOptions) | undefined {
     return this.#listeners.get(name)?.clientOptions
+  }
+
+  /** Of the listeners that are loaded. */
+  expiries(): CertificateExpiries {
+    return new Map(Array.from(this.#listeners, ([name, listener]) => [name, listener.expiresAtMs]))
   }
 
   /** Why the dynamic configuration cannot be changed to `next`; null if it can. */
