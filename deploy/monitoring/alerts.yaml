@@ -1,0 +1,229 @@
+# Prometheus alert rules for Milena. They apply to the jobs whose name contains "milena", and take each job, in each
+# Kubernetes namespace, for one cluster. runbook_url is relative to the root of Milena's repository.
+groups:
+  - name: milena-availability
+    rules:
+      - alert: MilenaNodeDown
+        expr: up{job=~".*milena.*"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped."
+          runbook_url: docs/guides/alerts.md#a-node-is-down
+
+      - alert: MilenaNoMetrics
+        expr: absent(milena_info{job=~".*milena.*"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No Milena node is being scraped, so no other alert can fire."
+          runbook_url: docs/guides/alerts.md#a-node-is-down
+
+      - alert: MilenaBrokerFenced
+        expr: max by (namespace, job) (kafka_controller_kafkacontroller_fencedbrokercount{job=~".*milena.*"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} registered brokers that are down."
+          runbook_url: docs/guides/alerts.md#a-node-is-down
+
+      - alert: MilenaNodeNotReady
+        expr: milena_ready{job=~".*milena.*"} == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} runs, but is not ready for clients."
+          runbook_url: docs/guides/alerts.md#a-node-is-not-ready
+
+      - alert: MilenaBrokerUnhealthy
+        expr: milena_broker_unhealthy{job=~".*milena.*"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot commit ({{ $labels.fault }})."
+          runbook_url: docs/guides/alerts.md#a-node-is-not-ready
+
+      - alert: MilenaNoSingleController
+        expr: sum by (namespace, job) (kafka_controller_kafkacontroller_activecontrollercount{job=~".*milena.*"}) != 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} active controllers."
+          runbook_url: docs/guides/alerts.md#there-is-no-controller
+
+      - alert: MilenaPartitionsOffline
+        expr: max by (namespace, job) (kafka_controller_kafkacontroller_offlinepartitionscount{job=~".*milena.*"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} partitions without a leader."
+          runbook_url: docs/guides/alerts.md#partitions-are-unavailable
+
+      - alert: MilenaPartitionsBelowMinIsr
+        expr: sum by (namespace, job) (kafka_server_replicamanager_underminisrpartitioncount{job=~".*milena.*"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} partitions that refuse acks=all."
+          runbook_url: docs/guides/alerts.md#partitions-are-unavailable
+
+      - alert: MilenaPartitionsUnderReplicated
+        expr: sum by (namespace, job) (kafka_server_replicamanager_underreplicatedpartitions{job=~".*milena.*"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} partitions with replicas out of sync."
+          runbook_url: docs/guides/alerts.md#replicas-are-out-of-sync
+
+      - alert: MilenaIsrUnstable
+        expr: rate(kafka_server_replicamanager_isrshrinks_total{job=~".*milena.*"}[10m]) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Partitions led by {{ $labels.instance }} keep losing in-sync replicas."
+          runbook_url: docs/guides/alerts.md#replicas-are-out-of-sync
+
+      - alert: MilenaTombstonesHeldBack
+        expr: milena_cleaner_held_back_partitions{job=~".*milena.*"} > 0
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps the tombstones of {{ $value }} partitions for a replica that is away."
+          runbook_url: docs/guides/alerts.md#replicas-are-out-of-sync
+
+  - name: milena-storage
+    rules:
+      - alert: MilenaDiskAlmostFull
+        expr: |
+          milena_disk_free_bytes{job=~".*milena.*"}
+            / milena_disk_size_bytes{job=~".*milena.*"} < 0.1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has less than 10 % free."
+          runbook_url: docs/guides/alerts.md#a-disk-fills-up
+
+      - alert: MilenaDiskFillingUp
+        expr: |
+          predict_linear(milena_disk_free_bytes{job=~".*milena.*"}[6h], 24 * 3600) < 0
+            and milena_disk_free_bytes{job=~".*milena.*"} / milena_disk_size_bytes{job=~".*milena.*"} < 0.4
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within a day at this rate."
+          runbook_url: docs/guides/alerts.md#a-disk-fills-up
+
+      - alert: MilenaLogDirectoryOffline
+        expr: kafka_log_logmanager_logdirectoryoffline{job=~".*milena.*"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.logdirectory }} on {{ $labels.instance }} is offline."
+          runbook_url: docs/guides/alerts.md#a-disk-has-failed
+
+      - alert: MilenaLogDamaged
+        expr: milena_log_damage_outstanding{job=~".*milena.*"} > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} damaged stretches of logs that are not repaired."
+          runbook_url: docs/guides/alerts.md#a-log-is-damaged
+
+      - alert: MilenaCompactionFailed
+        expr: kafka_log_logcleanermanager_uncleanable_partitions_count{job=~".*milena.*"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot compact {{ $value }} partitions."
+          runbook_url: docs/guides/alerts.md#a-log-is-damaged
+
+      - alert: MilenaScrubBehind
+        expr: milena_scrub_behind{job=~".*milena.*"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not check all its logs within the period of the scrub."
+          runbook_url: docs/guides/alerts.md#a-log-is-damaged
+
+  - name: milena-nodes
+    rules:
+      - alert: MilenaCertificateExpiresSoon
+        expr: milena_certificate_expiry_timestamp_seconds{job=~".*milena.*"} - time() < 30 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate for {{ $labels.listener }} on {{ $labels.instance }} has less than 30 days left."
+          runbook_url: docs/guides/alerts.md#a-certificate-expires
+
+      - alert: MilenaCertificateAboutToExpire
+        expr: milena_certificate_expiry_timestamp_seconds{job=~".*milena.*"} - time() < 7 * 86400
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "The certificate for {{ $labels.listener }} on {{ $labels.instance }} has less than 7 days left."
+          runbook_url: docs/guides/alerts.md#a-certificate-expires
+
+      - alert: MilenaLoginsFailing
+        expr: rate(kafka_server_socket_server_metrics_failed_authentication_total{job=~".*milena.*"}[5m]) > 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than one login per second fails at {{ $labels.listener }} on {{ $labels.instance }}."
+          runbook_url: docs/guides/alerts.md#logins-fail
+
+      - alert: MilenaClockWrong
+        expr: milena_clock_alarm{job=~".*milena.*"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is wrong, or no other node confirms it."
+          runbook_url: docs/guides/alerts.md#a-clock-is-wrong
+
+      - alert: MilenaMainThreadSaturated
+        expr: rate(milena_event_loop_busy_seconds_total{job=~".*milena.*"}[5m]) > 0.8
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The main thread of {{ $labels.instance }} is busy more than 80 % of the time."
+          runbook_url: docs/guides/alerts.md#a-node-is-overloaded
+
+      - alert: MilenaMemoryBudgetExhausted
+        expr: |
+          milena_memory_used_bytes{job=~".*milena.*"}
+            / milena_memory_limit_bytes{job=~".*milena.*"} > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has used up its memory for {{ $labels.kind }}, and pauses clients."
+          runbook_url: docs/guides/alerts.md#a-node-is-overloaded
+
+  - name: milena-consumers
+    rules:
+      - alert: MilenaConsumerGroupStalled
+        expr: |
+          sum by (namespace, job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*milena.*"}) > 0
+            unless sum by (namespace, job, consumergroup, topic)
+              (changes(kafka_consumergroup_current_offset_sum{job=~".*milena.*"}[5m])) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The group {{ $labels.consumergroup }} has lag in {{ $labels.topic }}, and does not advance."
+          runbook_url: docs/guides/alerts.md#a-group-falls-behind
+
+      - alert: MilenaConsumerLagGrowing
+        expr: |
+          sum by (namespace, job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*milena.*"}) > 10000
+            and sum by (namespace, job, consumergroup, topic)
+              (deriv(kafka_consumergroup_lag_sum{job=~".*milena.*"}[15m])) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lag of the group {{ $labels.consumergroup }} in {{ $labels.topic }} keeps growing."
+          runbook_url: docs/guides/alerts.md#a-group-falls-behind
+
+      - alert: MilenaDeadLettersWaiting
+        expr: milena_queue_available_dead_letters{job=~".*milena.*"} > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.queue }} of {{ $labels.project }} has {{ $value }} dead letters."
+          runbook_url: docs/guides/alerts.md#dead-letters-wait
