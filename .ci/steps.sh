@@ -41,6 +41,9 @@ install_clients() {
   command -v chromium >/dev/null ||
     step 'Chromium package' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends chromium fonts-inter >/dev/null'
+  command -v promtool >/dev/null || # unpacked, because installing the package would start a Prometheus server
+    step 'promtool' sh -c 'cd "$0" && apt-get -qq update && apt-get -qq download prometheus &&
+      dpkg-deb -x prometheus_*.deb prometheus && install prometheus/usr/bin/promtool /usr/local/bin' "$results"
   step 'Kafka jars' node_modules/.bin/node test/clients/java/install.ts
 }
 
