@@ -9,6 +9,7 @@
 //                           ….deleted                    waits for file.delete.delay.ms
 //                           ….cleaned  ….swap            compaction under way
 //       leader-epoch-checkpoint  partition.metadata
+//     <number>+<topic>-<partition>/                      the same, if a disk that ignores case has the name in use
 //     <topic>-<partition>.<32 hex digits>-delete/        a partition that waits for its removal
 //     <topic>-<partition>.<32 hex digits>-stray/         one that the cluster says is not ours
 //     <topic>-<partition>.<32 hex digits>-future/        a copy that will replace the partition (KIP-113)
@@ -37,7 +38,7 @@ export const CLEANER_OFFSET_CHECKPOINT = 'cleaner-offset-checkpoint'
 export const REPLICATION_OFFSET_CHECKPOINT = 'replication-offset-checkpoint'
 
 const OFFSET_DIGITS = 20
-const MAX_NAME_LENGTH = 255
+export const MAX_NAME_LENGTH = 255
 
 export function join(directory: string, name: string): string {
   return `${directory}/${name}`
@@ -81,7 +82,8 @@ const PARTITION = /^(.+)-(\d+)$/
 const KINDS: Readonly<Record<string, PartitionDirectoryKind>> = { delete: 'delete', stray: 'stray', future: 'future' }
 
 /** null: not the directory of a partition. */
-export function parsePartitionDirectory(name: string): PartitionDirectoryName | null {
+export function parsePartitionDirectory(directoryName: string): PartitionDirectoryName | null {
+  const name = withoutNumber(directoryName)
   const aside = SET_ASIDE.exec(name)
   if (aside !== null) return { topic: aside[1]!, partition: Number(aside[2]), kind: KINDS[aside[3]!]! }
   const plain = PARTITION.exec(name)
@@ -91,6 +93,15 @@ export function parsePartitionDirectory(name: string): PartitionDirectoryName | 
 
 export function partitionDirectoryName(topic: string, partition: number): string {
   return `${topic}-${partition}`
+}
+
+/** Sets a name apart from those that differ from it only in case (directory/directory-names.ts). */
+export function numbered(number: number, name: string): string {
+  return `${number}+${name}`
+}
+
+export function withoutNumber(name: string): string {
+  return name.replace(/^\d+\+/, '')
 }
 
 /** `uniqueId`: 32 hex digits. A long topic name is cut so that the whole stays a legal file name. */

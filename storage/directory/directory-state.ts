@@ -6,13 +6,15 @@ import { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
+import type { DirectoryNames } from './directory-names.ts'
 import { LogCheckpoints } from './log-checkpoints.ts'
 
 export class DirectoryState {
   readonly environment: StorageEnvironment
   readonly path: string
   readonly wasCleanShutdown: boolean
-  /** Logs by the name of their directory; null for a directory that has not been opened. */
+  readonly names: DirectoryNames
+  /** Logs by `<topic>-<partition>`; null for a directory that has not been opened. */
   readonly partitions = new Map<string, Log | null>()
   readonly checkpoints: LogCheckpoints
   readonly journal: Journal
@@ -23,11 +25,13 @@ export class DirectoryState {
   constructor(
     environment: StorageEnvironment,
     path: string,
+    names: DirectoryNames,
     wasCleanShutdown: boolean,
     onOffline: (error: DiskError) => void,
   ) {
     this.environment = environment
     this.path = path
+    this.names = names
     this.wasCleanShutdown = wasCleanShutdown
     this.#onOffline = onOffline
     this.checkpoints = new LogCheckpoints(environment.host, path, wasCleanShutdown)

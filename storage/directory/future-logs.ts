@@ -9,23 +9,26 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { join, parsePartitionDirectory, partitionDirectoryName, suffixedDirectoryName } from '../file-names.ts'
+import { join, parsePartitionDirectory, partitionDirectoryName } from '../file-names.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
+import type { DirectoryNames } from './directory-names.ts'
 import { randomHex } from './meta-properties.ts'
 
 export class FutureLogs {
   readonly #environment: StorageEnvironment
   readonly #path: string
+  readonly #names: DirectoryNames
   /** Future logs by the name of their partition's directory; null for one left by an earlier run. */
   readonly #logs = new Map<string, Log | null>()
 
   /** The directory names of the copies left by an earlier run, with the same keys. */
   readonly #leftovers = new Map<string, string>()
 
-  constructor(environment: StorageEnvironment, path: string) {
+  constructor(environment: StorageEnvironment, path: string, names: DirectoryNames) {
     this.#environment = environment
     this.#path = path
+    this.#names = names
   }
 
   /** Future logs by the name of their partition's directory; null for one left by an earlier run. */
@@ -47,7 +50,7 @@ export class FutureLogs {
     const left = this.#leftovers.get(name)
     if (left === undefined) return false
     const { disk, logger } = this.#environment.host
-    const directory = join(this.#path, name)
+    const directory = this.#names.pathOf(name)
     disk.rename(join(this.#path, left), directory)
     this.#leftovers.delete(name)
     this.#logs.delete(name)
@@ -68,8 +71,8 @@ export class FutureLogs {
 
   open(topic: string, topicId: string, partition: number, config: LogConfig): Log {
     const environment = this.#environment
-    const name = suffixedDirectoryName(topic, partition, randomHex(environment.host.random), 'future')
-    const log = Log.open({ environment, directory: join(this.#path, name), topic, partition, topicId, config })
+    const directory = this.#names.suffixedPath(topic, partition, randomHex(environment.host.random), 'future')
+    const log = Log.open({ environment, directory, topic, partition, topicId, config })
     this.#logs.set(partitionDirectoryName(topic, partition), log)
     return log
   }

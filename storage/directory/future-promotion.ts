@@ -1,7 +1,7 @@
 // The last step of a move between log directories: a complete future log becomes the partition's log.
 // Source: LogManager.replaceCurrentWithFutureLog.
 
-import { join, partitionDirectoryName } from '../file-names.ts'
+import { partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import type { DirectoryState } from './directory-state.ts'
 
@@ -10,7 +10,7 @@ export function promoteFuture(state: DirectoryState, future: Log, open: () => Lo
   const { topic, partition } = future
   const { disk } = state.environment.host
   const name = partitionDirectoryName(topic, partition)
-  const path = join(state.path, name)
+  const path = state.names.pathOf(name)
   state.checkpoints.purge(name, () => state.logs())
   disk.rename(future.directory, path)
   try {
@@ -25,6 +25,7 @@ export function promoteFuture(state: DirectoryState, future: Log, open: () => Lo
     state.log(topic, partition)?.abandon()
     state.forget(topic, partition)
     disk.rename(path, future.directory)
+    state.names.release(name)
     throw error
   }
 }

@@ -26,6 +26,7 @@ import type { LogConfig } from '../log/log-config.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
 import { claimDirectory } from './claimed-directory.ts'
 import { cleanShutdownEpoch, removeCleanShutdown } from './clean-shutdown.ts'
+import { DirectoryNames } from './directory-names.ts'
 import { DirectoryRetention } from './directory-retention.ts'
 import { shutDown } from './directory-shutdown.ts'
 import { DirectoryState } from './directory-state.ts'
@@ -67,17 +68,18 @@ export class LogDirectory {
     const { host } = environment
     this.path = path
     this.space = environment.space
-    this.futures = new FutureLogs(environment, path)
     const { lock, properties } = claimDirectory(host, path, options)
     this.#lock = lock
     this.properties = properties
+    const names = new DirectoryNames(host.disk, path)
+    this.futures = new FutureLogs(environment, path, names)
     let state: DirectoryState | undefined
     try {
       const epoch = cleanShutdownEpoch(host.disk, path)
       this.wasCleanShutdown = epoch !== null
       this.previousBrokerEpoch = epoch ?? -1
       const onOffline = (error: DiskError): void => this.onOffline?.(this, error)
-      state = new DirectoryState(environment, path, this.wasCleanShutdown, onOffline)
+      state = new DirectoryState(environment, path, names, this.wasCleanShutdown, onOffline)
       this.#state = state
       this.#directories = new PartitionDirectories(this.#state, () => this.#checkpointWriter.dropDeletedEndOffsets())
       this.#directories.scan(this.futures)

@@ -3,7 +3,7 @@
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
-import { join, partitionDirectoryName } from '../file-names.ts'
+import { partitionDirectoryName } from '../file-names.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import type { DirectoryListener, LogOptions } from '../log/log-options.ts'
@@ -68,7 +68,7 @@ export class LogOpener {
     const checkpointed = checkpoints.of(topic, partition)
     const log = yield* Log.opening({
       environment,
-      directory: join(state.path, name),
+      directory: state.names.pathOf(name),
       topic,
       partition,
       topicId,
@@ -114,9 +114,9 @@ export class LogOpener {
    * of other files, which would otherwise be deleted with the topic.
    */
   #checkTopicId(topic: string, topicId: string, partition: number): boolean {
-    const { environment, path, checkpoints, wasCleanShutdown } = this.#state
+    const { environment, names, checkpoints, wasCleanShutdown } = this.#state
     const { disk, logger } = environment.host
-    const directory = join(path, partitionDirectoryName(topic, partition))
+    const directory = names.pathOf(partitionDirectoryName(topic, partition))
     if (readTopicId(disk, directory) === topicId) return true
     const { recoveryPoints } = checkpoints
     const wasSynced = wasCleanShutdown || !recoveryPoints.isSound || recoveryPoints.offset(topic, partition) !== 0

@@ -8,7 +8,7 @@ import {
   type PartitionDirectoryName,
   parsePartitionDirectory,
   partitionDirectoryName,
-  suffixedDirectoryName,
+  withoutNumber,
 } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import { removeUnreadableTopicId } from '../log/partition-metadata.ts'
@@ -29,17 +29,21 @@ export class PartitionDirectories {
 
   /** Registers the partitions and future logs on disk, and resumes the removal of deleted partitions. */
   scan(futures: FutureLogs): void {
-    const { environment, path, partitions, checkpoints, wasCleanShutdown } = this.#state
+    const { environment, path, names, partitions, checkpoints, wasCleanShutdown } = this.#state
     const deleted = new Set<string>()
     for (const entry of environment.host.disk.list(path)) {
       // As in Kafka, the metadata log is not one of the directory's logs.
       if (!entry.isDirectory || entry.name === METADATA_LOG) continue
       const parsed = parsePartitionDirectory(entry.name)
       if (parsed === null) continue
-      if (parsed.kind === 'delete') deleted.add(partitionDirectoryName(parsed.topic, parsed.partition))
-      if (parsed.kind === 'partition') partitions.set(entry.name, null)
-      else if (parsed.kind === 'delete') this.#removeLater(join(path, entry.name), 0)
-      else if (parsed.kind === 'future') futures.found(parsed.topic, parsed.partition, entry.name)
+      if (parsed.kind === 'partition') {
+        const name = withoutNumber(entry.name)
+        names.found(name, entry.name, partitions.has(name))
+        partitions.set(name, null)
+      } else if (parsed.kind === 'delete') {
+        deleted.add(partitionDirectoryName(parsed.topic, parsed.partition))
+        this.#removeLater(join(path, entry.name), 0)
+      } else if (parsed.kind === 'future') futures.found(parsed.topic, parsed.partition, entry.name)
     }
     // A crash may come between the deletion of a log and that of its checkpoint lines.
     const wasDeleted = (name: string): boolean => !wasCleanShutdown && deleted.has(name)
@@ -56,9 +60,9 @@ export class PartitionDirectories {
   }
 
   #isForeign(name: string): boolean {
-    const { environment, path } = this.#state
+    const { environment, names } = this.#state
     try {
-      return isForeign(environment.host.disk, join(path, name))
+      return isForeign(environment.host.disk, names.pathOf(name))
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       // A directory that cannot be listed may be a partition that still needs recovery.
@@ -75,6 +79,7 @@ export class PartitionDirectories {
     if (mayReturn) this.cancelJournalEntries(log)
     if (!log.hasDirectory) {
       state.forget(log.topic, log.partition)
+      state.names.release(name)
       return
     }
     state.partitions.set(name, null)
@@ -93,16 +98,18 @@ export class PartitionDirectories {
     const state = this.#state
     const name = partitionDirectoryName(topic, partition)
     if (state.log(topic, partition) !== null) throw new Error(`assertion: ${name} is marked stray while it is open`)
-    removeUnreadableTopicId(state.environment.host.disk, join(state.path, name))
+    removeUnreadableTopicId(state.environment.host.disk, state.names.pathOf(name))
     this.#rename(topic, partition, 'stray')
   }
 
   #rename(topic: string, partition: number, kind: 'delete' | 'stray'): string {
     const state = this.#state
     const { disk, random } = state.environment.host
-    const path = join(state.path, suffixedDirectoryName(topic, partition, randomHex(random), kind))
-    disk.rename(join(state.path, partitionDirectoryName(topic, partition)), path)
+    const name = partitionDirectoryName(topic, partition)
+    const path = state.names.suffixedPath(topic, partition, randomHex(random), kind)
+    disk.rename(state.names.pathOf(name), path)
     state.forget(topic, partition)
+    state.names.release(name)
     this.#scheduleSync()
     return path
   }
