@@ -8,6 +8,8 @@
 // New files and directories are for their owner only, because the metadata, the catalog and the journal hold secrets.
 
 export interface Disk {
+  /** Why fsynced data may not survive a power failure on this platform; absent where it does. */
+  readonly durabilityGap?: string | undefined
   /** `read`: must exist. `write`: read and write, created when missing. */
   open(path: string, mode: 'read' | 'write'): DiskFile
   /** Also true when an I/O or permission error leaves it unknown: using the path then fails with that error. */
@@ -20,7 +22,7 @@ export interface Disk {
   restrict(path: string): void
   /** The entries of a directory, sorted by name. Throws DiskError 'missing' if the directory does not exist. */
   list(path: string): DirectoryEntry[]
-  /** Replaces `to` atomically. The file must not be open, because Windows would refuse. */
+  /** Replaces `to` atomically. No file that this moves or replaces may be open, because Windows would refuse. */
   rename(from: string, to: string): void
   /** Removes a file; no error when it is missing. */
   remove(path: string): void

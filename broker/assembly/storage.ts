@@ -31,7 +31,10 @@ export function openStorage(
   }
   const environment = createStorageEnvironment(hostOf('storage'), options, budgets.requests)
   shutdownHooks.push(() => environment.space.stop())
-  const { descriptors } = environment.host
+  const { descriptors, disk, logger } = environment.host
+  if (disk.durabilityGap !== undefined) {
+    logger.warn('acknowledged records may not survive a power failure on this platform', { reason: disk.durabilityGap })
+  }
   if (descriptors !== undefined) shutdownHooks.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
   const life = { brokerEpoch: () => -1 }
   const { online, offlinePaths, first, metadata } = openLogDirs(

@@ -40,10 +40,11 @@ import {
   type Space,
 } from '../disk.ts'
 import type { Logger } from '../host.ts'
+import { windowsDisk } from '../windows-disk.ts'
 import { descriptors } from './descriptors.ts'
 import { FailedCloses } from './failed-closes.ts'
-import { setImmediate } from './globals.ts'
 import { lockFile } from './lock.ts'
+import { realTimers } from './time.ts'
 
 /** IOV_MAX of Linux and macOS: one writev takes no more buffers. */
 const maxChunksPerWrite = 1024
@@ -114,7 +115,19 @@ function closeDescriptor(path: string, descriptor: number): DiskError | null {
   }
 }
 
+export function realDisk(logger: Logger): Disk {
+  const disk = new RealDisk(logger)
+  return process.platform === 'win32' ? windowsDisk(disk, realTimers, block) : disk
+}
+
+const block = (durationMs: number): void =>
+  void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs)
+
 export class RealDisk implements Disk {
+  /** On macOS, libuv's fsync and fdatasync both use F_FULLFSYNC, which empties the drive's cache as Linux does. */
+  readonly durabilityGap = ['linux', 'darwin'].includes(process.platform)
+    ? undefined
+    : `Milena does not know whether an fsync on ${process.platform} empties the cache of the drive`
   readonly #failedCloses: FailedCloses
 
   constructor(logger: Logger) {
@@ -150,7 +163,7 @@ export class RealDisk implements Disk {
   }
 
   isPrivate(path: string): boolean {
-    return process.platform === 'win32' || (attempt(path, () => statSync(path)).mode & GROUP_AND_OTHERS) === 0
+    return (attempt(path, () => statSync(path)).mode & GROUP_AND_OTHERS) === 0
   }
 
   restrict(path: string): void {
@@ -192,8 +205,6 @@ export class RealDisk implements Disk {
   }
 
   syncDirectory(path: string): void {
-    // Windows cannot open directories, and journals their entries itself.
-    if (process.platform === 'win32') return
     const descriptor = attemptOpening(path, () => openSync(path, 'r'))
     try {
       attempt(path, () => fsyncSync(descriptor))
@@ -203,10 +214,6 @@ export class RealDisk implements Disk {
   }
 
   syncDirectoryLater(path: string, done: DiskCallback): void {
-    if (process.platform === 'win32') {
-      setImmediate(done, null)
-      return
-    }
     const onClosed = descriptors.openInBackground()
     const ended = (error: Error | null): void => {
       onClosed()

@@ -4,7 +4,7 @@ import { type Host, type LogFields, type Logger, type LogLevel, logLevels, type 
 import { jsonLogLine, type LogFormat, logLine } from '../logging/log-line.ts'
 import { SlabPool } from '../memory/slab.ts'
 import { watchDescriptors } from './descriptors.ts'
-import { RealDisk } from './disk.ts'
+import { realDisk } from './disk.ts'
 import { clearInterval, setInterval } from './globals.ts'
 import { realHeap } from './heap.ts'
 import { realHttp } from './http.ts'
@@ -38,7 +38,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     clock: realClock,
     timers: realTimers,
     random: realRandom,
-    disk: new RealDisk(logger),
+    disk: realDisk(logger),
     network: new RealNetwork(logger),
     http: realHttp,
     slabs,

@@ -6,7 +6,8 @@ import type { Random } from '../host.ts'
 import { uniformBelow } from '../random/uniform.ts'
 
 const SOURCE = '/dev/urandom'
-const fill = existsSync(SOURCE) ? fillFromSource : fillFromCrypto
+/** On Windows the path names an ordinary file, which any user could create. */
+const fill = process.platform !== 'win32' && existsSync(SOURCE) ? fillFromSource : fillFromCrypto
 
 const block = new Uint32Array(1024)
 const blockBytes = new Uint8Array(block.buffer)

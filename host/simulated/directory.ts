@@ -2,6 +2,7 @@
 // that are sure to survive a crash. A change of entries is pending until the directory is synced. A crash keeps a
 // random prefix of each directory's pending operations, as a journaling file system does.
 
+import type { DiskOptions } from './disk-options.ts'
 import type { FileContent } from './file.ts'
 import type { SeededRandom } from './random.ts'
 
@@ -17,9 +18,14 @@ export class Directory {
   #entries = new Map<string, Node>()
   #durableEntries = new Map<string, Node>()
   #pending: Operation[] = []
+  readonly #options: DiskOptions
+
+  constructor(options: DiskOptions) {
+    this.#options = options
+  }
 
   get(name: string): Node | undefined {
-    return this.#entries.get(name)
+    return this.#entries.get(this.#stored(name))
   }
 
   names(): string[] {
@@ -35,12 +41,14 @@ export class Directory {
     this.#pending.push({ apply: () => this.#durableEntries.set(name, node), directories: [this] })
   }
 
-  delete(name: string): void {
+  delete(given: string): void {
+    const name = this.#stored(given)
     this.#entries.delete(name)
     this.#pending.push({ apply: () => this.#durableEntries.delete(name), directories: [this] })
   }
 
-  move(from: string, target: Directory, to: string): void {
+  move(givenFrom: string, target: Directory, givenTo: string): void {
+    const [from, to] = [this.#stored(givenFrom), target.#stored(givenTo)]
     const node = this.#entries.get(from)
     if (node === undefined) throw new Error(`no entry ${from} to move`)
     this.#entries.delete(from)
@@ -90,6 +98,12 @@ export class Directory {
         node.crash(random)
       }
     }
+  }
+
+  /** The spelling of the entry that `name` finds, or `name` if it finds none. */
+  #stored(name: string): string {
+    if (!this.#options.ignoresCase || this.#entries.has(name)) return name
+    return [...this.#entries.keys()].find((other) => other.toLowerCase() === name.toLowerCase()) ?? name
   }
 
   #applyFirst(): void {

@@ -15,6 +15,13 @@ export interface DiskOptions {
   isOutOfInodes?: boolean
   /** Fsyncs in the thread pool, or all calls there, do not complete while this is set. */
   hangs?: 'sync' | 'all'
+  /** As the usual file systems of macOS and Windows: a name keeps its case, and is found in any other. */
+  ignoresCase?: boolean
+  /**
+   * Refuses what Windows refuses: certain names, an fsync of a directory or of a file that is open for reading, a
+   * rename onto a directory, and moving or removing a closed file that still has a call in the thread pool.
+   */
+  hasWindowsRules?: boolean
   readLatencyMs?: Latency
   writeLatencyMs?: Latency
   syncLatencyMs?: Latency

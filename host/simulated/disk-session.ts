@@ -7,6 +7,7 @@ import { FileContent } from './file.ts'
 import { type FileSession, OpenFile } from './open-file.ts'
 
 const HUNG_RETRY_MS = 250
+const INVALID_ON_WINDOWS = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|.{256}/i
 
 /** `./data/a` and `/data/a` are the same: a simulated process works in the root. */
 function parts(path: string): string[] {
@@ -52,13 +53,13 @@ export class DiskSession implements Disk, FileSession {
     this.check('open', path)
     const node = find(this.#root, path)
     if (node instanceof Directory) throw diskError('denied', path)
-    if (node !== undefined) return this.#file(path, node)
+    if (node !== undefined) return this.#file(path, node, mode)
     const { directory, name } = this.#parent(path)
     if (mode === 'read') throw diskError('missing', path)
     if (this.#disk.options.isOutOfInodes) throw diskError('full', path)
     const content = new FileContent()
     directory.set(name, content)
-    return this.#file(path, content)
+    return this.#file(path, content, mode)
   }
 
   exists(path: string): boolean {
@@ -74,7 +75,8 @@ export class DiskSession implements Disk, FileSession {
       if (child instanceof FileContent) throw diskError('exists', path)
       if (child === undefined) {
         if (this.#disk.options.isOutOfInodes) throw diskError('full', path)
-        child = new Directory()
+        this.#checkName(path, name)
+        child = new Directory(this.#disk.options)
         directory.set(name, child)
       }
       directory = child
@@ -107,6 +109,7 @@ export class DiskSession implements Disk, FileSession {
       this.#checkNotOpen(to, replaced)
       if (replaced instanceof Directory !== node instanceof Directory) throw diskError('denied', to)
       if (replaced instanceof Directory) {
+        if (this.#disk.options.hasWindowsRules) throw diskError('denied', to)
         if (replaced.names().length > 0) throw diskError('exists', to)
       } else this.#disk.grow(-replaced.allocatedSize)
     }
@@ -145,6 +148,7 @@ export class DiskSession implements Disk, FileSession {
 
   syncDirectory(path: string): void {
     this.check('sync', path)
+    if (this.#disk.options.hasWindowsRules) throw diskError('denied', path)
     this.#directory(path).sync()
   }
 
@@ -152,6 +156,7 @@ export class DiskSession implements Disk, FileSession {
     const node = find(this.#root, path)
     const complete = node instanceof Directory ? node.beginSync() : null
     this.later('sync', () => {
+      if (this.#disk.options.hasWindowsRules) return done(diskError('denied', path))
       const error = complete === null ? diskError('missing', path) : this.attempt('sync', path)
       if (error === null) complete?.()
       done(error)
@@ -204,9 +209,9 @@ export class DiskSession implements Disk, FileSession {
     return () => this.#writesUnderWay.delete(interrupt)
   }
 
-  #file(path: string, content: FileContent): DiskFile {
+  #file(path: string, content: FileContent, mode: 'read' | 'write'): DiskFile {
     this.#openCounts.set(content, (this.#openCounts.get(content) ?? 0) + 1)
-    return new OpenFile(path, this, content, () => {
+    return new OpenFile(path, this, content, mode, () => {
       const count = (this.#openCounts.get(content) ?? 0) - 1
       if (count > 0) this.#openCounts.set(content, count)
       else this.#openCounts.delete(content)
@@ -223,12 +228,19 @@ export class DiskSession implements Disk, FileSession {
     const names = parts(path)
     const name = names.pop()
     if (name === undefined) throw diskError('denied', path)
+    this.#checkName(path, name)
     return { directory: this.#directory(names.join('/')), name }
+  }
+
+  #checkName(path: string, name: string): void {
+    if (this.#disk.options.hasWindowsRules && INVALID_ON_WINDOWS.test(name)) throw diskError('denied', path)
   }
 
   #checkNotOpen(path: string, node: Node): void {
     if (node instanceof FileContent) {
-      if (this.#openCounts.has(node)) throw new Error(`${path} is renamed or removed while it is open`)
+      if (!this.#openCounts.has(node)) return
+      if (this.#disk.options.hasWindowsRules) throw diskError('denied', path)
+      throw new Error(`${path} is renamed or removed while it is open`)
     } else {
       for (const name of node.names()) this.#checkNotOpen(`${path}/${name}`, node.get(name)!)
     }

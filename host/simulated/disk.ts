@@ -16,13 +16,14 @@ export class SimulatedDisk implements Medium {
   fault: ((operation: DiskOperation, path: string) => DiskErrorReason | null) | null = null
   readonly options: DiskOptions
   readonly random: SeededRandom
-  readonly #root = new Directory()
+  readonly #root: Directory
   #session: DiskSession | null = null
   #usedSize = 0
 
   constructor(random: SeededRandom, options: DiskOptions = {}) {
     this.random = random
     this.options = options
+    this.#root = new Directory(options)
   }
 
   /** Starts a session for a new process, and ends the previous session. */

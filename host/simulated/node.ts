@@ -2,6 +2,7 @@
 
 import type { Clock, Host, Random, Timers } from '../host.ts'
 import { SlabPool } from '../memory/slab.ts'
+import { windowsDisk } from '../windows-disk.ts'
 import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
 import type { Process } from './endpoint.ts'
@@ -149,7 +150,8 @@ export class SimulatedHost implements Host, Process {
       },
       endOfTurn: (run) => time.endOfTurn(whileAlive(run)),
     }
-    this.disk = node.disk.session((delayMs, run) => time.schedule(delayMs, whileAlive(run)))
+    const disk = node.disk.session((delayMs, run) => time.schedule(delayMs, whileAlive(run)))
+    this.disk = node.disk.options.hasWindowsRules ? windowsDisk(disk, this.timers, () => {}) : disk
     this.network = network.session(this, node.name)
     this.http = new SimulatedHttp(this.network)
   }

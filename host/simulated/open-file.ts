@@ -22,14 +22,17 @@ export class OpenFile implements DiskFile {
   readonly #session: FileSession
   readonly #content: FileContent
   readonly #onClose: () => void
+  readonly #mode: 'read' | 'write'
   #isClosed = false
+  #pooledCount = 0
   /** The file's failed syncs that this handle has reported, or that preceded its open. */
   #reportedFailureCount: number
 
-  constructor(path: string, session: FileSession, content: FileContent, onClose: () => void) {
+  constructor(path: string, session: FileSession, content: FileContent, mode: 'read' | 'write', onClose: () => void) {
     this.path = path
     this.#session = session
     this.#content = content
+    this.#mode = mode
     this.#onClose = onClose
     this.#reportedFailureCount = content.failureCount
   }
@@ -50,7 +53,7 @@ export class OpenFile implements DiskFile {
 
   read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void {
     this.#checkOpen()
-    this.#session.later('read', () => {
+    this.#later('read', () => {
       const error = this.#session.attempt('read', this.path)
       done(error, error === null ? this.#content.read(target, position) : 0)
     })
@@ -70,7 +73,7 @@ export class OpenFile implements DiskFile {
       const size = random.pick([0, bytes.length, random.below(bytes.length + 1)])
       if (size > 0) this.#write(bytes.subarray(0, size), position)
     })
-    this.#session.later('write', () => {
+    this.#later('write', () => {
       untrack()
       done(this.#write(concatenate(chunks), position))
     })
@@ -79,7 +82,7 @@ export class OpenFile implements DiskFile {
   sync(done: DiskCallback): void {
     this.#checkOpen()
     const snapshot = this.#content.beginSync()
-    this.#session.later('sync', () => {
+    this.#later('sync', () => {
       done(this.#endSync(snapshot))
     })
   }
@@ -92,6 +95,7 @@ export class OpenFile implements DiskFile {
 
   /** A sync that failed on another handle is reported on this one too, once, by its next sync to complete. */
   #endSync(snapshot: SyncSnapshot): DiskError | null {
+    if (this.#mode === 'read' && this.#session.disk.options.hasWindowsRules) return diskError('denied', this.path)
     const error = this.#session.attempt('sync', this.path)
     if (error === null) this.#content.completeSync(snapshot)
     else this.#content.failSync()
@@ -110,13 +114,23 @@ export class OpenFile implements DiskFile {
 
   truncateLater(size: number, done: DiskCallback): void {
     this.#checkOpen()
-    this.#session.later('write', () => done(attempted(() => this.truncate(size))))
+    this.#later('write', () => done(attempted(() => this.truncate(size))))
   }
 
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#onClose()
+    if (this.#pooledCount === 0) this.#onClose()
+  }
+
+  /** A real file stays open until its calls in the thread pool have ended. That makes a difference only on Windows. */
+  #later(call: PoolCall, run: () => void): void {
+    const staysOpen = this.#session.disk.options.hasWindowsRules
+    if (staysOpen) this.#pooledCount++
+    this.#session.later(call, () => {
+      if (staysOpen && --this.#pooledCount === 0 && this.#isClosed) this.#onClose()
+      run()
+    })
   }
 
   /** A failed write is partial: it stops where the disk is full, or at a random position. */

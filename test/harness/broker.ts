@@ -6,6 +6,7 @@ import { Broker } from '../../broker/assembly/broker.ts'
 import type { Properties } from '../../broker/config/properties.ts'
 import type { Host } from '../../host/host.ts'
 import type { Connection } from '../../host/network.ts'
+import type { DiskOptions } from '../../host/simulated/disk-options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
@@ -34,9 +35,9 @@ export class SimulatedBroker {
     this.broker = broker
   }
 
-  static async start(_t: Test, properties: Properties = {}): Promise<SimulatedBroker> {
+  static async start(_t: Test, properties: Properties = {}, disk: DiskOptions = {}): Promise<SimulatedBroker> {
     const simulation = simulate(seed)
-    const node = simulation.node('broker')
+    const node = simulation.node('broker', { disk })
     const all = { ...PROPERTIES, ...properties }
     // The broker copies its host, and a test may replace the machine's thread pool after the start.
     const host: Host = { ...node.host, offload: (inPool, runBlocking) => node.host.offload(inPool, runBlocking) }
