@@ -1,29 +1,35 @@
-# UNTESTED: this image has never been built or run with a container engine.
+# Milena's image. docs/reference/image.md describes its variables and paths, and how it is tested.
 #
 #   docker build -t milena .
-#   docker run -p 127.0.0.1:9092:9092 -v milena-data:/var/lib/milena/data \
-#     -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:9092 milena
-#
-# Configure it with KAFKA_* or KAFKA_CFG_* variables and CLUSTER_ID, or append the arguments of `milena serve`.
-# Without KAFKA_ADVERTISED_LISTENERS, clients are told to connect to the container's host name.
+#   docker run -p 127.0.0.1:9092:9092 -p 127.0.0.1:9292:9292 -v milena:/var/lib/milena milena
 
-FROM node:24-slim AS build
-WORKDIR /opt/milena
-COPY . .
+# The image gets the Node binary of BUILD_BASE, so BASE needs the same C and C++ libraries, and a shell.
+ARG BUILD_BASE=docker.io/library/node:24-bookworm-slim
+ARG BASE=docker.io/library/debian:bookworm-slim
+
+FROM ${BUILD_BASE} AS build
+WORKDIR /source
+COPY package.json package-lock.json ./
 # Install scripts are skipped: they would add a second Node, and the native packages come prebuilt.
-RUN npm ci --ignore-scripts \
-  && npm run build \
-  && npm prune --omit=dev --ignore-scripts
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY . .
+RUN node deploy/image/build.mjs /image
 
-FROM node:24-slim
-COPY --from=build /opt/milena/package.json /opt/milena/LICENSE /opt/milena/
-COPY --from=build /opt/milena/node_modules /opt/milena/node_modules
-COPY --from=build /opt/milena/dist /opt/milena/dist
-# The default data directory is ./data below the working directory.
+FROM ${BASE}
+LABEL org.opencontainers.image.title=Milena org.opencontainers.image.licenses=Apache-2.0
+# A new named volume gets the owner of the directory that it covers, so the paths of Kafka's images exist too.
+# Group 0 may write, because OpenShift and `--user UID` run with that group.
+RUN echo 'milena:x:1000:1000::/var/lib/milena:/bin/sh' >>/etc/passwd \
+  && echo 'milena:x:1000:' >>/etc/group \
+  && install -d -o 1000 -g 0 -m 770 /var/lib/milena /var/lib/milena/data /var/lib/milena/data-instances \
+    /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
+    /tmp/kraft-combined-logs /tmp/kafka-logs /kafka /data
+COPY --from=build /image/bin /usr/local/bin
+COPY --from=build /image/milena /opt/milena
+ENV HOME=/var/lib/milena
 WORKDIR /var/lib/milena
-RUN mkdir data data-instances && chown node:node . data data-instances
-USER node
-VOLUME /var/lib/milena/data /var/lib/milena/data-instances
-ENV KAFKA_LISTENERS=PLAINTEXT://:9092
-EXPOSE 9092
-ENTRYPOINT ["node", "/opt/milena/dist/cli/milena.js", "serve"]
+VOLUME /var/lib/milena
+USER 1000:1000
+EXPOSE 9092 9292
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["/usr/local/bin/milena-health"]
+ENTRYPOINT ["/usr/local/bin/milena-entrypoint"]

@@ -82,7 +82,7 @@ const coordinatorArrows: Readonly<Record<string, readonly string[]>> = {
 const modules: Readonly<Record<string, readonly string[]>> = {
   '@node-rs/crc32': ['protocol/records'],
   'crc-32/crc32c.js': ['protocol/records'],
-  esbuild: ['scripts/build.mjs', 'console/bundle.mjs', 'bench/load/preload.ts'],
+  esbuild: ['scripts/build.mjs', 'deploy/image/build.mjs', 'console/bundle.mjs', 'bench/load/preload.ts'],
   preact: ['console'],
   'preact/hooks': ['console'],
   '@preact/signals': ['console'],
@@ -130,7 +130,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** May use what the machine offers. */
-const isRim = (path: string) => /^(host\/real|cli|console|bench|test|scripts)\//.test(path)
+const isRim = (path: string) => /^(host\/real|cli|console|deploy|bench|test|scripts)\//.test(path)
 
 export const isWithin = (path: string, area: string) => path === area || path.startsWith(`${area}/`)
 

@@ -18,7 +18,7 @@ export interface Import {
   readonly line: number
 }
 
-const folders = 'host protocol storage client broker service console cli scripts bench test docs'.split(' ')
+const folders = 'host protocol storage client broker service console cli deploy scripts bench test docs'.split(' ')
 
 /** Files of the given endings in the source folders and the root, in order. */
 export function files(endings: readonly string[]): SourceFile[] {

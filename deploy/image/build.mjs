@@ -1,0 +1,60 @@
+// Builds the files that the image adds to its base:   node deploy/image/build.mjs DIRECTORY
+//
+//   DIRECTORY/bin      for /usr/local/bin: the Node that runs this script, and the scripts in bin/
+//   DIRECTORY/milena   for /opt/milena: the command, the image's own programs, and the packages that they load
+
+import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { build } from 'esbuild'
+
+const here = import.meta.dirname
+const repository = resolve(here, '../..')
+if (process.argv.length !== 3) throw new Error('usage: node deploy/image/build.mjs DIRECTORY')
+const bin = resolve(process.argv[2], 'bin')
+const milena = resolve(process.argv[2], 'milena')
+
+/** These packages are part of the bundle, so only their licences are copied. */
+const BUNDLED = ['node_modules/commander', 'node_modules/typebox']
+const UNUSED_FILE = /\.(map|[cm]?ts|md)$/
+const isLicence = (path) => /^(licen[cs]e|notice)/i.test(basename(path))
+
+function copy(path, filter = (file) => isLicence(file) || !UNUSED_FILE.test(file)) {
+  cpSync(join(repository, path), join(milena, path), { recursive: true, dereference: true, filter })
+}
+
+function copyPackages() {
+  const { packages } = JSON.parse(readFileSync(join(repository, 'package-lock.json'), 'utf8'))
+  // npm installs the native packages for both C libraries.
+  const otherLibrary = process.report.getReport().header.glibcVersionRuntime ? '-musl' : '-gnu'
+  for (const [path, { dev, optional }] of Object.entries(packages)) {
+    const folder = join(repository, path)
+    if (path === '' || dev || (optional && (!existsSync(folder) || path.endsWith(otherLibrary)))) continue
+    copy(path, BUNDLED.includes(path) ? (file) => file === folder || isLicence(file) : undefined)
+  }
+}
+
+function copyPrograms() {
+  mkdirSync(bin, { recursive: true })
+  copyFileSync(process.execPath, join(bin, 'node'))
+  const nodeLicence = resolve(process.execPath, '../../LICENSE')
+  if (existsSync(nodeLicence)) copyFileSync(nodeLicence, join(milena, 'node.license'))
+  for (const name of readdirSync(join(here, 'bin'))) {
+    // A checkout on Windows may have carriage returns, and has no execute permission.
+    const text = readFileSync(join(here, 'bin', name), 'utf8').replaceAll('\r', '')
+    writeFileSync(join(bin, name), text, { mode: 0o755 })
+  }
+}
+
+await import('../../scripts/build.mjs')
+for (const path of ['package.json', 'LICENSE', 'dist/cli', 'dist/chunks']) copy(path)
+copyPackages()
+copyPrograms()
+await build({
+  entryPoints: [join(here, 'start.ts'), join(here, 'health.ts')],
+  outdir: join(milena, 'dist/image'),
+  bundle: true,
+  packages: 'external',
+  platform: 'node',
+  format: 'esm',
+  logLevel: 'warning',
+})

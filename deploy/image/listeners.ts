@@ -1,0 +1,90 @@
+// The listeners that a container gets if the user names none. The broker's own default is loopback, which no published
+// port reaches.
+
+import { isBrokerOnly } from '../../broker/config/controllers.ts'
+import { actsOfListener, saslRowOfListener } from '../../broker/config/listener-configs.ts'
+import { parsePairs } from '../../broker/network/listeners.ts'
+import { DEFAULT_HTTP_LISTENER } from './health-address.ts'
+import type { Settings } from './settings.ts'
+
+const ADVERTISED = 'advertised.listeners'
+const PROTOCOL_MAP = 'listener.security.protocol.map'
+const SERVICE = 'milena.service.listeners'
+
+export interface Listener {
+  /** In capitals. */
+  readonly name: string
+  readonly protocol: string
+  readonly isController: boolean
+}
+
+const nameOf = (listener: string): string => listener.split('://')[0]!.toUpperCase()
+
+/** Nothing is validated here, because the broker does that. */
+export function listenersOf(settings: Settings): Listener[] {
+  const protocols = parsePairs(settings.get(PROTOCOL_MAP)?.toUpperCase() ?? '')
+  const controllers = (settings.get('controller.listener.names') ?? 'CONTROLLER').toUpperCase().split(/\s*,\s*/)
+  return settings
+    .list('listeners')
+    .map(nameOf)
+    .map((name) => ({ name, protocol: protocols.get(name) ?? name, isController: controllers.includes(name) }))
+}
+
+export function addListeners(settings: Settings): void {
+  if (!settings.has('listeners')) addKafkaListeners(settings)
+  repairListenerVariables(settings)
+}
+
+function addKafkaListeners(settings: Settings): void {
+  const advertised = settings.list(ADVERTISED)
+  if (advertised.length > 1 || (advertised.length === 1 && listensAsAdvertised(settings, advertised[0]!))) {
+    settings.fill('listeners', advertised.map((one) => one.replace(/:\/\/.*:/, '://:')).join(','))
+  } else if (mayAdvertiseLocalhost(settings)) {
+    // The host reaches the first through a published port, and other containers the second by this one's host name.
+    settings.fill('listeners', 'PLAINTEXT://:9092,DOCKER://:19092')
+    settings.fill(ADVERTISED, 'PLAINTEXT://localhost:9092,DOCKER://:19092')
+    settings.fill(PROTOCOL_MAP, 'PLAINTEXT:PLAINTEXT,DOCKER:PLAINTEXT')
+  } else settings.fill('listeners', 'PLAINTEXT://:9092')
+}
+
+/** Confluent's image with ZooKeeper listens on the advertised port. With the others that port is published for 9092. */
+function listensAsAdvertised(settings: Settings, listener: string): boolean {
+  const isBitnami = settings.variablesLike(/^(KAFKA_CFG_|ALLOW_PLAINTEXT_LISTENER$)/).length > 0
+  return nameOf(listener) !== 'PLAINTEXT' || (settings.variable('KAFKA_ZOOKEEPER_CONNECT') !== undefined && !isBitnami)
+}
+
+/** Other nodes cannot use localhost, and the clients of a Compose file for Bitnami's image expect the host name. */
+function mayAdvertiseLocalhost(settings: Settings): boolean {
+  const isPlanned = [ADVERTISED, PROTOCOL_MAP, 'milena.etcd.endpoints'].some((name) => settings.has(name))
+  const isOtherImage = settings.variablesLike(/^(KAFKA_CFG_|KAFKA_ZOOKEEPER_|ALLOW_PLAINTEXT_LISTENER$)/).length > 0
+  return !isPlanned && !isOtherImage && !settings.hasFile && !isBrokerOnly(settings.unresolved)
+}
+
+/**
+ * KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH is meant for the listener SASL_SSL. By the usual rule it would name
+ * a listener SASL, and so a security setting would be lost.
+ */
+function repairListenerVariables(settings: Settings): void {
+  for (const { name } of listenersOf(settings)) {
+    const meant = `listener.name.${name.toLowerCase()}.`
+    const written = meant.replace(/[_-]/g, '.')
+    for (const { variable, property, value } of written === meant ? [] : settings.variables) {
+      const repaired = property.replace(written, meant)
+      if (repaired === property || !(actsOfListener(repaired) || saslRowOfListener(repaired))) continue
+      settings.take(variable)
+      settings.fill(repaired, value)
+    }
+  }
+}
+
+/** The listeners of the health check and the console. */
+export function addWebListeners(settings: Settings): void {
+  settings.fill('milena.http.listeners', DEFAULT_HTTP_LISTENER)
+  // A broker that the user has secured or configured in a file gets no second way in that nobody has asked for.
+  const isOpen = listenersOf(settings).every(({ protocol, isController }) => isController || protocol === 'PLAINTEXT')
+  const isSecured = !isOpen || Boolean(settings.get('authorizer.class.name'))
+  if (settings.has(SERVICE) || isSecured || settings.hasFile || isBrokerOnly(settings.unresolved)) return
+  settings.fill(SERVICE, 'http://:9292')
+  // On the host's network another container may have the port.
+  settings.fill(`${SERVICE}.optional`, 'true')
+}

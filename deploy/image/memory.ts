@@ -1,0 +1,70 @@
+// Sizes the heap and the memory budgets from the container's limit, so that the broker slows its clients down before
+// the kernel kills it. docs/reference/limits.md lists the budgets.
+
+import { dirname } from 'node:path'
+import { UsageError } from '../../cli/arguments.ts'
+import type { ContainerFiles } from './container-files.ts'
+import type { Settings } from './settings.ts'
+
+const MIB = 1024 * 1024
+/** The limit for which the broker's defaults are made. */
+const FULL_SIZE = 2048 * MIB
+/** Below this, the buffers whose size is fixed can exceed the limit under load. */
+const ADVISED_SIZE = 512 * MIB
+/** The defaults that shrink in proportion below FULL_SIZE. */
+const BUDGETS = {
+  'queued.max.request.bytes': 256 * MIB,
+  'milena.queued.max.response.bytes': 256 * MIB,
+  'log.cleaner.dedupe.buffer.size': 128 * MIB,
+  'milena.queues.max.deduplication.ids': 8_000_000,
+}
+/** At FULL_SIZE this leaves 1,280 MiB for the buffers and for Node itself. */
+const HEAP_SHARE = 3 / 8
+const MIN_SIZE = 128 * MIB
+/** cgroup v1 shows a number near 2^63 if there is no limit. */
+const NO_LIMIT = 2 ** 60
+const UNITS = ['', 'k', 'm', 'g', 't']
+
+/** Returns the options for Node. */
+export function fitMemory(settings: Settings, files: ContainerFiles): string[] {
+  const limit = givenLimit(settings) ?? cgroupLimit(files)
+  if (limit === null) return []
+  const described = `the memory limit of ${Math.floor(limit / MIB)} MiB`
+  if (limit < MIN_SIZE) throw new UsageError(`${described} is too low; allow at least ${ADVISED_SIZE / MIB} MiB`)
+  if (limit < ADVISED_SIZE)
+    settings.warn(`${described} is enough only for light loads; allow ${ADVISED_SIZE / MIB} MiB`)
+  if (limit < FULL_SIZE) {
+    for (const [name, size] of Object.entries(BUDGETS)) settings.fill(name, Math.floor(size * (limit / FULL_SIZE)))
+  }
+  if (/--max[-_]old[-_]space[-_]size/.test(settings.variable('NODE_OPTIONS') ?? '')) return []
+  const heapMb = Math.floor((limit * HEAP_SHARE) / MIB)
+  settings.info(`${described} allows a heap of ${heapMb} MiB`)
+  return [`--max-old-space-size=${heapMb}`]
+}
+
+function givenLimit(settings: Settings): number | null {
+  const text = settings.variable('MILENA_MEMORY_LIMIT')
+  if (text === undefined) return null
+  const [, count, unit = ''] = /^(\d{1,15})(?:([kmgt])i?)?b?$/.exec(text.trim().toLowerCase()) ?? []
+  if (count === undefined) throw new UsageError('MILENA_MEMORY_LIMIT: write a size in bytes, or as 512m or 2g')
+  return Number(count) * 1024 ** UNITS.indexOf(unit)
+}
+
+/**
+ * The least limit of this process's cgroup and its ancestors. A container often sees its own cgroup at the top of
+ * /sys/fs/cgroup while /proc/self/cgroup names the host's path for it, so files that do not exist are skipped.
+ */
+function cgroupLimit(files: ContainerFiles): number | null {
+  const limits = files.kernelLines('/proc/self/cgroup').flatMap((line) => {
+    const [, controllers, path = '/'] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? []
+    const isV1 = controllers?.split(',').includes('memory')
+    if (!isV1 && controllers !== '') return []
+    const [top, name] = isV1 ? ['/sys/fs/cgroup/memory', 'memory.limit_in_bytes'] : ['/sys/fs/cgroup', 'memory.max']
+    return withAncestors(path).flatMap((group) => files.kernelLines(`${top}${group}/${name}`).map(Number))
+  })
+  // Without a limit, cgroup v2 shows the word "max", which is no number.
+  const least = Math.min(...limits.filter((limit) => limit > 0))
+  return least < NO_LIMIT ? least : null
+}
+
+const withAncestors = (path: string): string[] => (path === '/' ? [path] : [path, ...withAncestors(dirname(path))])

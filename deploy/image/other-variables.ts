@@ -1,0 +1,58 @@
+// The variables of Kafka's images that configure Java or the image itself, and those that nothing here knows.
+
+import { LOGGERS, levelOfName } from '../../broker/config/loggers.ts'
+import { printable } from '../../broker/config/properties.ts'
+import { UsageError } from '../../cli/arguments.ts'
+import type { Settings } from './settings.ts'
+
+/** Variables without effect, and what to use instead. */
+const IGNORED: readonly (readonly [RegExp, string])[] = [
+  [/^KAFKA_(HEAP|JVM_PERFORMANCE|GC_LOG)_OPTS$/, "Milena's memory follows the container's limit"],
+  [/^(KAFKA_)?JMX_/, 'metrics are served for Prometheus, at milena.http.listeners'],
+  [/^KAFKA_(LOG4J_OPTS|TOOLS_LOG4J_LOGLEVEL)$/, 'milena.log.levels and milena.log.format configure the log'],
+  [/^KAFKA_CREATE_TOPICS$/, 'run `milena topics create` once the broker is healthy'],
+  [/^KAFKA_(ENABLE_KRAFT|KRAFT_MODE|SKIP_KRAFT_STORAGE_INIT)$/, 'Milena formats an empty directory by itself'],
+  [/^KAFKA_CLIENT_(LISTENER_NAME|SASL_MECHANISM)$/, "the image has none of Kafka's tools"],
+  [
+    /^KAFKA_(CFG_)?(SECURITY_PROTOCOL|SASL_MECHANISM)$/,
+    'listener.security.protocol.map says how a listener is secured',
+  ],
+  [/^KAFKA_CONFLUENT_(BALANCER|LICENSE|METRICS|SUPPORT|TELEMETRY)/, "Milena has none of Confluent's additions"],
+]
+
+const SECURITY_WORD =
+  /_(SSL|TLS|SASL|JAAS|KERBEROS|SECURITY|AUTH[A-Z]*|ACLS?|USERS?|USERNAME|PASSWORDS?|CREDENTIALS?|ENCRYPTION)(_|$)/
+/** What Kubernetes sets for a Service with a name such as kafka-tls. */
+const SERVICE_LINK = /_(SERVICE_HOST$|PORT(_|$))/
+
+export function translateLogLevels(settings: Settings): void {
+  const root = settings.take('KAFKA_LOG4J_ROOT_LOGLEVEL')
+  const entries = [...(root ? [`root=${root}`] : []), ...(settings.take('KAFKA_LOG4J_LOGGERS')?.split(',') ?? [])]
+  const loggers: readonly string[] = ['root', ...Object.values(LOGGERS)]
+  const levels = entries.flatMap((entry) => {
+    const [name = '', level = ''] = entry.split('=').map((part) => part.trim())
+    if (loggers.includes(name) && levelOfName(level.toUpperCase())) return [`${name}:${level.toUpperCase()}`]
+    settings.info(printable(`the log level ${entry.trim()} is ignored: Milena has no such logger or level`))
+    return []
+  })
+  if (levels.length > 0) settings.fill('milena.log.levels', levels.join(','))
+}
+
+/** Call this after every translation. A security setting that had no effect could leave the broker open. */
+export function checkOtherVariables(settings: Settings): void {
+  for (const [pattern, advice] of IGNORED) {
+    const names = settings.variablesLike(pattern).filter((name) => settings.take(name) !== undefined)
+    if (names.length > 0) settings.info(printable(`${names.join(', ')}: without effect; ${advice}`))
+  }
+  const values = Object.values(settings.unresolved)
+  const isUsed = (name: string) =>
+    settings.variables.some(({ variable }) => variable === name) || values.some((value) => value.includes(`:${name}}`))
+  const unknown = settings
+    .variablesLike(/^KAFKA_/)
+    .filter((name) => SECURITY_WORD.test(name) && !SERVICE_LINK.test(name) && settings.variable(name) && !isUsed(name))
+  if (unknown.length === 0) return
+  throw new UsageError(
+    `${printable(unknown.join(', '))} would have no effect, so the broker could be less secure than you expect; ` +
+      'set the broker property instead (see docs/reference/image.md), or remove the variable',
+  )
+}

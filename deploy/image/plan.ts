@@ -1,0 +1,42 @@
+// The steps by which the image completes the user's settings. Each step reads what the earlier ones have added.
+
+import { parseArguments } from '../../cli/arguments.ts'
+import type { Environment } from '../../cli/environment.ts'
+import { translateBitnami } from './bitnami.ts'
+import { translateConfluent } from './confluent.ts'
+import { ContainerFiles } from './container-files.ts'
+import { addListeners, addWebListeners } from './listeners.ts'
+import { fitMemory } from './memory.ts'
+import { checkOtherVariables, translateLogLevels } from './other-variables.ts'
+import { Settings } from './settings.ts'
+import { checkQuorum, leaveZooKeeper } from './topology.ts'
+import { placeData } from './volumes.ts'
+
+export interface StartPlan {
+  readonly settings: Settings
+  readonly nodeOptions: readonly string[]
+}
+
+/**
+ * `words` are the arguments of `milena serve`. Returns null if they ask for the help or the version. Writes nothing,
+ * and throws UsageError.
+ */
+export function planStart(
+  words: readonly string[],
+  environment: Environment,
+  files = new ContainerFiles(),
+): StartPlan | null {
+  const command = parseArguments(['serve', ...words])
+  if (command.name !== 'serve') return null
+  const settings = new Settings(words, command, environment, files)
+  checkQuorum(settings)
+  addListeners(settings)
+  leaveZooKeeper(settings)
+  translateConfluent(settings, files)
+  translateBitnami(settings, files)
+  translateLogLevels(settings)
+  checkOtherVariables(settings)
+  addWebListeners(settings)
+  placeData(settings, files)
+  return { settings, nodeOptions: fitMemory(settings, files) }
+}

@@ -1,0 +1,39 @@
+// Starts the broker in a container: completes its settings, and then replaces this process with `milena serve`.
+// It has to be a program of its own because the size of V8's heap is fixed when a process starts.
+
+import { join } from 'node:path'
+import { UsageError } from '../../cli/arguments.ts'
+import { splitSecrets } from '../../cli/secret-arguments.ts'
+import { realHost } from '../../host/real/host.ts'
+import { saveHttpListeners } from './health-address.ts'
+import { planStart } from './plan.ts'
+
+const COMMAND = join(import.meta.dirname, '../cli/milena.js')
+
+function start(words: readonly string[]): never {
+  const plan = planStart(words, process.env)
+  if (plan === null) return serve([], words, process.env)
+  const { settings, nodeOptions } = plan
+  const { logger } = realHost({ logFormat: settings.get('milena.log.format') === 'json' ? 'json' : 'text' })
+  for (const { level, message } of settings.messages) logger[level](message)
+  try {
+    saveHttpListeners(settings.get('milena.http.listeners') ?? '')
+  } catch (error) {
+    logger.warn('milena-health will ask port 9644, because the address cannot be saved', { reason: String(error) })
+  }
+  const { shown, env } = splitSecrets(settings.added)
+  for (const variable of settings.takenVariables) delete env[variable]
+  serve(nodeOptions, [...Object.entries(shown).map((entry) => entry.join('=')), ...settings.words], env)
+}
+
+function serve(nodeOptions: readonly string[], words: readonly string[], env: NodeJS.ProcessEnv): never {
+  return process.execve!(process.execPath, ['node', ...nodeOptions, COMMAND, 'serve', ...words], env)
+}
+
+try {
+  start(process.argv.slice(2))
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error
+  process.stderr.write(`milena: ${error.message}\n`)
+  process.exitCode = 2
+}
