@@ -2,6 +2,7 @@
 // below `startOffset` are done with, what no batch covers was not acknowledged. Source: ShareGroupOffset,
 // PersisterStateBatchCombiner.
 
+import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
 import { AVAILABLE, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
 
 export const UNKNOWN_EPOCH = -1
@@ -60,15 +61,15 @@ export function combine(
   added: readonly StateBatch[],
   startOffset: number,
 ): StateBatch[] {
-  const kept = batches.slice(firstEndingFrom(batches, startOffset))
+  const kept = batches.slice(indexFrom(batches, startOffset))
   if (kept[0] !== undefined && kept[0].firstOffset < startOffset) kept[0] = { ...kept[0], firstOffset: startOffset }
   const incoming = fromStart(added, startOffset)
   if (incoming.length === 0) return kept
   // Only the batches that the new ones overlap or touch are merged: an acknowledgement changes one or two of thousands.
   const firstOffset = incoming.reduce((min, batch) => Math.min(min, batch.firstOffset), Number.POSITIVE_INFINITY)
   const lastOffset = incoming.reduce((max, batch) => Math.max(max, batch.lastOffset), firstOffset)
-  const begin = firstEndingFrom(kept, firstOffset - 1)
-  const end = firstEndingFrom(kept, lastOffset + 1) + 1
+  const begin = indexFrom(kept, firstOffset - 1)
+  const end = indexFrom(kept, lastOffset + 1) + 1
   return kept.slice(0, begin).concat(merged(kept.slice(begin, end).concat(incoming)), kept.slice(end))
 }
 
@@ -77,14 +78,14 @@ export function combineInPlace(batches: StateBatch[], added: readonly StateBatch
   if (added.length > MAX_MERGED_IN_PLACE || batches.length <= MAX_MERGED_IN_PLACE) {
     return combine(batches, added, startOffset)
   }
-  batches.splice(0, firstEndingFrom(batches, startOffset))
+  batches.splice(0, indexFrom(batches, startOffset))
   if (batches[0] !== undefined && batches[0].firstOffset < startOffset) {
     batches[0] = { ...batches[0], firstOffset: startOffset }
   }
   const incoming = fromStart(added, startOffset)
   for (const [index, batch] of incoming.entries()) {
-    const begin = firstEndingFrom(batches, batch.firstOffset - 1)
-    const end = firstEndingFrom(batches, batch.lastOffset + 1) + 1
+    const begin = indexFrom(batches, batch.firstOffset - 1)
+    const end = indexFrom(batches, batch.lastOffset + 1) + 1
     if (end - begin > MAX_MERGED_IN_PLACE) return combine(batches, incoming.slice(index), startOffset)
     const touched = batches.slice(begin, end)
     place(touched, batch)
@@ -93,17 +94,8 @@ export function combineInPlace(batches: StateBatch[], added: readonly StateBatch
   return batches
 }
 
-/** The index of the first batch that ends at `offset` or later. */
-function firstEndingFrom(batches: readonly StateBatch[], offset: number): number {
-  let low = 0
-  let high = batches.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (batches[middle]!.lastOffset < offset) low = middle + 1
-    else high = middle
-  }
-  return low
-}
+const lastOffsetOf = ({ lastOffset }: StateBatch): number => lastOffset
+const indexFrom = (batches: readonly StateBatch[], offset: number) => firstEndingFrom(batches, offset, lastOffsetOf)
 
 function merged(batches: StateBatch[]): StateBatch[] {
   const list: StateBatch[] = []

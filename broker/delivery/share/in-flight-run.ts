@@ -6,6 +6,7 @@
 //
 // Kafka keeps a batch, or a state for every one of its offsets once they differ (InFlightBatch, InFlightState).
 
+import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
 import { ACQUIRED, AVAILABLE, isTerminal, type RecordState } from '../../../protocol/share-record-state.ts'
 
 export const NOBODY = ''
@@ -110,16 +111,9 @@ export const isCompleted = (run: InFlightRun): boolean => !run.isPending && isTe
 
 export const isAvailable = (run: InFlightRun): boolean => run.state === AVAILABLE && !run.isPending && !run.isWaiting
 
+const lastOf = ({ last }: { readonly last: number }): number => last
+
 /** The index of the first of the ascending runs that ends at or after `offset`; their number if there is none. */
-export function indexFrom(runs: readonly InFlightRun[], offset: number): number {
-  // Nearly always it is one of the first.
-  if (runs.length === 0 || runs[0]!.last >= offset) return 0
-  let low = 1
-  let high = runs.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (runs[middle]!.last < offset) low = middle + 1
-    else high = middle
-  }
-  return low
+export function indexFrom(runs: readonly { readonly last: number }[], offset: number): number {
+  return firstEndingFrom(runs, offset, lastOf)
 }

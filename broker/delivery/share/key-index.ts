@@ -9,6 +9,7 @@
 import { isNextHeader, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
 import { KEY_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
+import { indexFrom } from './in-flight-run.ts'
 
 /** The look-ahead: the stretches bound the memory, and the records bound the reading. */
 export const MAX_STRETCHES = 120_000
@@ -93,30 +94,21 @@ export class KeyIndex {
   }
 
   laneAt(offset: number): Lane | undefined {
-    const stretch = this.#stretches[this.#indexFrom(offset)]
+    const stretch = this.#stretches[indexFrom(this.#stretches, offset)]
     return stretch !== undefined && stretch.first <= offset ? stretch.lane : undefined
   }
 
   /** Visits the stretches that hold any of these offsets. */
   forEach(first: number, last: number, visit: (stretch: Stretch) => void): void {
     const stretches = this.#stretches
-    for (let index = this.#indexFrom(first); index < stretches.length && stretches[index]!.first <= last; index++) {
+    for (
+      let index = indexFrom(stretches, first);
+      index < stretches.length && stretches[index]!.first <= last;
+      index++
+    ) {
       const stretch = stretches[index]!
       if (stretch.first <= stretch.last) visit(stretch)
     }
-  }
-
-  /** The index of the first stretch that ends at or after `offset`. */
-  #indexFrom(offset: number): number {
-    const stretches = this.#stretches
-    let low = 0
-    let high = stretches.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (stretches[middle]!.last < offset) low = middle + 1
-      else high = middle
-    }
-    return low
   }
 }
 
