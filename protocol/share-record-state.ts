@@ -34,6 +34,8 @@ export function isRecordState(state: number): state is RecordState {
 
 /** The longest lock that a consumer without a session may ask for, at a time. */
 export const MAX_LOCK_DURATION_MS = 12 * 60 * 60 * 1000
+/** Per partition. While this many records wait for their retry, no new ones are delivered. */
+export const MAX_WAITING_RECORDS = 150_000
 
 /** Milena's own: what a queue group keeps of the last delivery of records that are not completed. */
 export interface Attempt {

@@ -46,8 +46,6 @@ export interface DeliverySettings {
 
 /** A lock that is longer than this survives its leader. */
 export const MAX_VOLATILE_LOCK_MS = 300_000
-/** Per partition. While this many records wait for their retry, no new ones are delivered. */
-export const MAX_WAITING_RECORDS = 150_000
 
 const NOTHING: AcquiredRecords[] = []
 /** The persisted count is an int16, and a queue group may have no delivery limit. */
@@ -137,7 +135,7 @@ export class InFlightRecords {
 
   /** How many new records may be acquired. */
   freeLocks(): number {
-    if (this.counts.waiting >= MAX_WAITING_RECORDS) return 0
+    if (this.counts.waiting >= state.MAX_WAITING_RECORDS) return 0
     return this.#settings().maxRecordLocks - this.#inFlightCount()
   }
 

@@ -3,7 +3,7 @@
 
 import { BROKER, holderOf } from '../../../broker/api/service-port.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED, ARCHIVING, AVAILABLE, MAX_WAITING_RECORDS } from '../../../protocol/share-record-state.ts'
 import { subscriberId } from '../../../protocol/subscribers.ts'
 import type { QueueGroup } from '../access.ts'
 import { type QueueContext, topicImage } from '../context.ts'
@@ -96,19 +96,21 @@ function summarise({ services }: QueueContext, { group }: QueueGroup, { partitio
   const runs = state.runs.filter((run) => !isFifo || run.state !== AVAILABLE || run.deliveryCount > 0)
   const count = (wanted: number) =>
     runs.reduce((sum, run) => sum + (run.state === wanted ? run.lastOffset - run.firstOffset + 1 : 0), 0)
-  const [locked, returned, dying] = [count(ACQUIRED), count(AVAILABLE), count(ARCHIVING)]
   const waiting = runs.filter(isWaiting).reduce((sum, run) => sum + run.lastOffset - run.firstOffset + 1, 0)
+  const [locked, returned, dying] = [count(ACQUIRED), count(AVAILABLE) - waiting, count(ARCHIVING)]
   let blocker: (typeof BLOCKERS)[number] | undefined
   if (isFifo && locked + waiting > 0) blocker = 'fifo_order'
   else if (dying > 0 && (isFifo || dying >= maxRecordLocks)) blocker = 'dead_letter_write'
-  else if (locked + returned + dying >= maxRecordLocks) blocker = 'lock_limit'
+  else if (!isFifo && (locked + returned + dying >= maxRecordLocks || waiting >= MAX_WAITING_RECORDS)) {
+    blocker = 'lock_limit'
+  }
   return {
     partition,
     subscriber,
     message_offset: state.startOffset,
     next_offset: isFifo ? (runs.at(-1)?.lastOffset ?? state.startOffset - 1) + 1 : state.nextOffset,
     locked,
-    returned: returned - waiting,
+    returned,
     waiting,
     max_locks: maxRecordLocks,
     blocked_by: blocker,

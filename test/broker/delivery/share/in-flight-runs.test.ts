@@ -1,9 +1,9 @@
 import t from 'tap'
-import { InFlightRecords, MAX_WAITING_RECORDS } from '../../../../broker/delivery/share/in-flight-records.ts'
+import { InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
 import { isAvailable, isCompleted, kindOf } from '../../../../broker/delivery/share/in-flight-run.ts'
 import { retryDelayMs } from '../../../../broker/delivery/share/retry-delay.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
-import { ACCEPT, ARCHIVING, REJECT, RELEASE } from '../../../../protocol/share-record-state.ts'
+import { ACCEPT, ARCHIVING, MAX_WAITING_RECORDS, REJECT, RELEASE } from '../../../../protocol/share-record-state.ts'
 import { seed } from '../../../host/implementations.ts'
 
 const { host } = simulate(seed).node('a')
