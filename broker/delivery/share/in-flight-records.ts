@@ -26,8 +26,8 @@ import type { AcquiredRecords, Acquisition, FetchedBatches, Lock, Selection } fr
 import { acquireAgain, acquiredRanges, newRuns, type Span } from './batch-acquisition.ts'
 import { type InFlightRun, isAvailable, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
 import { InFlightRuns, MAX_LISTED_DELIVERIES } from './in-flight-runs.ts'
+import { RestoredAttempts } from './restored-attempts.ts'
 import { type RetryPolicy, retryDelayMs } from './retry-delay.ts'
-import { restoreAttempt } from './stored-runs.ts'
 
 /** The group settings that affect delivery. */
 export interface DeliverySettings {
@@ -57,6 +57,8 @@ export class InFlightRecords {
   readonly #runs = new InFlightRuns()
   readonly #settings: () => DeliverySettings
   readonly #host: Pick<Host, 'clock' | 'random'>
+  /** null unless the loaded state had attempts. */
+  #restored: RestoredAttempts | null = null
   #acquisitions = 0
   /** The suspects below this offset have been delivered in the current round. */
   #roundOffset = 0
@@ -79,7 +81,10 @@ export class InFlightRecords {
       if (firstOffset > this.#nextOffset) this.#add(new Run(this.#nextOffset, firstOffset - 1, state.AVAILABLE, 0))
       const kept = deliveryState === state.ACQUIRED ? state.AVAILABLE : deliveryState
       const run = new Run(firstOffset, lastOffset, kept, deliveryCount)
-      if (attempt !== undefined) restoreAttempt(run, attempt, host.clock)
+      if (attempt !== undefined) {
+        this.#restored ??= new RestoredAttempts(host.clock)
+        this.#restored.restore(run, attempt)
+      }
       this.#add(run)
     }
     this.#advance()
@@ -276,6 +281,7 @@ export class InFlightRecords {
     run.state = state.ACQUIRED
     run.memberId = ask.memberId
     run.lockedUntilMs = ask.nowMs + lockDurationMs
+    run.storedUntilMs = 0
     run.acquisition = this.#acquisitions
     this.#runs.refresh(run)
     if (!settings.isQueue) return
@@ -361,6 +367,7 @@ export class InFlightRecords {
       const run = runs[index]!
       if (type === state.RENEW) {
         run.lockedUntilMs = nowMs + this.#settings().lockDurationMs
+        run.storedUntilMs = 0
         this.#runs.refresh(run)
         continue
       }
@@ -378,6 +385,7 @@ export class InFlightRecords {
     const delayMs = failure.delayMs ?? retryDelayMs(this.#settings().retryPolicy, run.deliveryCount, this.#host.random)
     run.isWaiting = delayMs > 0
     run.dueAtMs = nowMs + delayMs
+    run.storedUntilMs = 0
   }
 
   #stateFor(run: InFlightRun, type: number): state.RecordState {
@@ -436,6 +444,7 @@ export class InFlightRecords {
   renew(offset: number, untilMs: number): void {
     const run = this.#single(offset)
     run.lockedUntilMs = untilMs
+    run.storedUntilMs = 0
     run.isLockKept = true
     this.#runs.refresh(run)
   }
@@ -515,6 +524,7 @@ export class InFlightRecords {
   /** Ends locks and retry delays. The runs whose lock has ended are added to `changed`, but do not become pending. */
   expire(nowMs: number, changed: InFlightRun[]): void {
     const runs = this.#runs
+    this.#restored?.followClock(runs)
     for (let run = runs.firstToEnd; run !== undefined && run.deadlineMs <= nowMs; run = runs.firstToEnd) {
       if (run.isWaiting) run.isWaiting = false
       else {
@@ -530,9 +540,11 @@ export class InFlightRecords {
     this.#advance()
   }
 
-  /** When the first lock or retry delay ends; Infinity when there is none. */
+  /** When `expire` has to be called next; Infinity while there is no lock or retry delay. */
   firstLockEndMs(): number {
-    return this.#runs.firstToEnd?.deadlineMs ?? Number.POSITIVE_INFINITY
+    const run = this.#runs.firstToEnd
+    if (run === undefined) return Number.POSITIVE_INFINITY
+    return Math.min(run.deadlineMs, this.#restored?.nextCheckMs ?? run.deadlineMs)
   }
 
   /** Called when the dead letter is written, or never will be. */

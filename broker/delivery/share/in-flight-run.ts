@@ -50,6 +50,8 @@ export class InFlightRun {
   /** The run is in the state AVAILABLE, but its retry is not due before `dueAtMs` on the monotonic clock. */
   isWaiting = false
   dueAtMs = 0
+  /** The end of the lock or the wait on the wall clock, if it was loaded from the stored state; otherwise 0. */
+  storedUntilMs = 0
   /** On the wall clock; 0 if no delivery is known. */
   firstDeliveredAtMs = 0
   /** What the holder said about the failure of the last delivery. */
@@ -91,6 +93,7 @@ export class InFlightRun {
     rest.isLockKept = this.isLockKept
     rest.isWaiting = this.isWaiting
     rest.dueAtMs = this.dueAtMs
+    rest.storedUntilMs = this.storedUntilMs
     rest.firstDeliveredAtMs = this.firstDeliveredAtMs
     rest.revision = this.revision
     rest.isWhole = false

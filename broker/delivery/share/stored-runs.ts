@@ -1,14 +1,12 @@
-// Converts between runs and the state batches that the share coordinator keeps.
+// Converts runs to the state batches that the share coordinator keeps. restored-attempts.ts is the way back.
 //
 // No lock is stored as ACQUIRED. A queue group stores a locked or waiting run as AVAILABLE, with the current delivery
 // counted and the rest in an Attempt. Kafka and earlier releases ignore that, and at worst deliver the record early.
 
-import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Clock } from '../../../host/host.ts'
-import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
 import * as state from '../../../protocol/share-record-state.ts'
-import { type Attempt, continues, MAX_LOCK_DURATION_MS, type StateBatch } from '../../../protocol/share-record-state.ts'
-import { type InFlightRun, NOBODY } from './in-flight-run.ts'
+import { type Attempt, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
+import type { InFlightRun } from './in-flight-run.ts'
 
 /** Longer than the ids of consumers without a session. A Kafka client chooses its own, and has no use for it later. */
 const MAX_HOLDER_ID_LENGTH = 128
@@ -52,25 +50,4 @@ function joined(batches: readonly StateBatch[]): StateBatch[] {
     else result.push(batch)
   }
   return result
-}
-
-/** Applies what was stored of a run's last attempt. A lock or delay that has ended meanwhile is due at once. */
-export function restoreAttempt(run: InFlightRun, attempt: Attempt, clock: Clock): void {
-  run.revision = attempt.revision
-  run.holderId = attempt.holderId
-  run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
-  run.reason = attempt.reason
-  if (attempt.reason !== '') run.ending = 'failed'
-  if (run.state !== state.AVAILABLE || attempt.untilMs === 0) return
-  // The limits bound the harm of a clock that was far ahead when the time was stored.
-  const leftMs = attempt.untilMs - earliestTime(clock)
-  if (attempt.holderId === NOBODY) {
-    run.isWaiting = leftMs > 0
-    run.dueAtMs = clock.monotonic() + Math.min(leftMs, MAX_DELAY_MS)
-    return
-  }
-  run.state = state.ACQUIRED
-  run.memberId = attempt.holderId
-  run.isLockKept = true
-  run.lockedUntilMs = clock.monotonic() + Math.min(leftMs, MAX_LOCK_DURATION_MS)
 }

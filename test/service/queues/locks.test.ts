@@ -151,3 +151,41 @@ await t.test('delays, attempts, long and renewed locks and their handles survive
   t.strictSame((await after.settle(renewed, 'renew')).body, CONFIRMED)
   t.strictSame((await after.settle(long, 'success')).body, CONFIRMED)
 })
+
+await t.test('a lock and a delay that were loaded under a slow clock end on time once it is set', async (t) => {
+  const cluster = await QueueCluster.start(1, { 'milena.queues.partitions': '1' })
+  const { queue, group } = await cluster.createQueue({})
+  const { receive, settle } = workerOf(cluster, group)
+  await cluster.send(queue, ['locked', 'delayed'])
+  const [locked, delayed] = await receive()
+  await settle(locked, 'renew', { lock_seconds: 40 })
+  await settle(delayed, 'fail', { delay_time: 60_000 })
+  const node = cluster.nodes.node(1)
+  node.clockSkewMs = -3_600_000
+  await cluster.startNode(1)
+  await cluster.nodes.simulation.run(2000)
+  t.strictSame(await receive('', 5), [])
+  node.clockSkewMs = 0
+  t.strictSame(await receive('', 25), [])
+  t.strictSame(attempts(await receive('lock_seconds=300', 10)), ['locked:2'])
+  t.strictSame(await receive('', 15), [])
+  t.strictSame(attempts(await receive('', 10)), ['delayed:2'])
+})
+
+await t.test('messages that wait for a retry do not count towards the lock limit', async (t) => {
+  const cluster = await QueueCluster.start(1, {
+    'milena.queues.partitions': '1',
+    'group.share.partition.max.record.locks': '100',
+  })
+  const { queue, group } = await cluster.createQueue({})
+  const { receive } = workerOf(cluster, group)
+  const blocker = async () => (await cluster.ok('GET', `${group}/locks`)).partitions[0].blocked_by
+  const message: object[] = []
+  for (let count = 0; count < 100; count += 10) {
+    await cluster.send(queue, Array(10).fill('a'))
+    for (const { handler } of await receive()) message.push({ handler, status: 'fail', delay_time: 60_000 })
+  }
+  t.equal(await blocker(), 'lock_limit')
+  await cluster.ok('POST', `${group}/ack`, { message })
+  t.equal(await blocker(), undefined)
+})

@@ -1,0 +1,73 @@
+// Restores the locks and retry delays of a queue group from its stored state. Their ends are stored on the wall clock
+// and run on the monotonic clock. The wall clock may be behind at the load, as on a restarted node that has not heard
+// from the others yet, so the ends are brought forward when it catches up.
+
+import { earliestTime } from '../../../host/earliest-time.ts'
+import type { Clock } from '../../../host/host.ts'
+import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
+import { ACQUIRED, type Attempt, AVAILABLE, MAX_LOCK_DURATION_MS } from '../../../protocol/share-record-state.ts'
+import { type InFlightRun, NOBODY } from './in-flight-run.ts'
+import type { InFlightRuns } from './in-flight-runs.ts'
+
+/** A step of the wall clock is noticed after this long. */
+const CHECK_INTERVAL_MS = 10_000
+/** A smaller step is not worth a pass over all runs. */
+const MIN_STEP_MS = 1000
+
+export class RestoredAttempts {
+  readonly #clock: Clock
+  /** The wall clock minus the monotonic clock, as the ends were converted with it. */
+  #baseMs: number
+  /** No restored lock or delay ends later, on the monotonic clock. */
+  #lastEndMs = Number.NEGATIVE_INFINITY
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#baseMs = earliestTime(clock) - clock.monotonic()
+  }
+
+  /** When `followClock` has to be called next, on the monotonic clock. */
+  get nextCheckMs(): number {
+    const atMs = this.#clock.monotonic() + CHECK_INTERVAL_MS
+    return atMs < this.#lastEndMs ? atMs : Number.POSITIVE_INFINITY
+  }
+
+  /** Applies what was stored of a run's last attempt. A lock or delay that has ended meanwhile is due at once. */
+  restore(run: InFlightRun, attempt: Attempt): void {
+    run.revision = attempt.revision
+    run.holderId = attempt.holderId
+    run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
+    run.reason = attempt.reason
+    if (attempt.reason !== '') run.ending = 'failed'
+    if (run.state !== AVAILABLE || attempt.untilMs === 0) return
+    const nowMs = this.#clock.monotonic()
+    const isLocked = attempt.holderId !== NOBODY
+    // The limits bound the harm of a clock that was far ahead when the time was stored.
+    const endMs = Math.min(attempt.untilMs - this.#baseMs, nowMs + (isLocked ? MAX_LOCK_DURATION_MS : MAX_DELAY_MS))
+    this.#lastEndMs = Math.max(this.#lastEndMs, endMs)
+    run.storedUntilMs = attempt.untilMs
+    if (!isLocked) {
+      run.isWaiting = endMs > nowMs
+      run.dueAtMs = endMs
+      return
+    }
+    run.state = ACQUIRED
+    run.memberId = attempt.holderId
+    run.isLockKept = true
+    run.lockedUntilMs = endMs
+  }
+
+  followClock(runs: InFlightRuns): void {
+    const nowMs = this.#clock.monotonic()
+    if (nowMs >= this.#lastEndMs) return
+    const baseMs = earliestTime(this.#clock) - nowMs
+    if (baseMs < this.#baseMs + MIN_STEP_MS) return
+    this.#baseMs = baseMs
+    for (const run of runs.runs) {
+      if (run.storedUntilMs === 0) continue
+      run.lockedUntilMs = Math.min(run.lockedUntilMs, run.storedUntilMs - baseMs)
+      run.dueAtMs = Math.min(run.dueAtMs, run.storedUntilMs - baseMs)
+      runs.refresh(run)
+    }
+  }
+}
