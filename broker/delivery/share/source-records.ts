@@ -52,6 +52,10 @@ export class SourceRecords {
     this.#end = this.#from
     const { log } = this.#partition
     const from = Math.max(offset, log.logStartOffset)
+    // A new leader's high watermark lags. The read would return nothing, and the record would count as deleted.
+    if (offset === from && from >= log.highWatermark && from < log.logEndOffset) {
+      throw new Error(`the offset ${offset} is above the high watermark`)
+    }
     let isOvertaken = false
     const end = await new Promise<number>((resolve, reject) => {
       log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
