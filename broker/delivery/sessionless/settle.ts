@@ -5,8 +5,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACCEPT, ACQUIRED, AVAILABLE, RELEASE } from '../../../protocol/share-record-state.ts'
 import type { Acknowledgement } from '../share/acknowledgement.ts'
-import type { InFlightRecords } from '../share/in-flight-records.ts'
-import type { InFlightRun } from '../share/in-flight-run.ts'
+import { type InFlightRecords, MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
@@ -23,6 +22,8 @@ interface Changes {
   readonly acknowledged: Map<string, Applied[]>
   /** Renewals, and persisted deliveries that were given back. */
   readonly relocked: Applied[]
+  /** Deletions of records that had ended already, perhaps only in this broker's memory. */
+  readonly gone: Applied[]
 }
 
 export async function settle(context: LeaderContext, request: ChangeRequest): Promise<{ outcomes: number[] }> {
@@ -37,16 +38,21 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
     const { partition, offset, isSuccess, renewalMs } = entry
     const share = opened[indexes.indexOf(partition)]!
     if (typeof share === 'number' || share.records === null) return OUTCOME.UNAVAILABLE
-    if (ended.has(`${partition}:${offset}`)) return OUTCOME.INVALID
+    // The earlier entry for this record may still fail.
+    if (ended.has(`${partition}:${offset}`)) return entry.followsRecord ? OUTCOME.UNAVAILABLE : OUTCOME.INVALID
     // This broker has been replaced as the leader, and does not know it yet.
     if (entry.leaderEpoch > share.leaderEpoch) return OUTCOME.UNAVAILABLE
     let { memberId } = entry
     if (!holdsLock(context, share, share.records, entry)) {
-      if (entry.followsRecord && isUndecided(share, share.records, entry)) return OUTCOME.UNAVAILABLE
-      const run = entry.followsRecord ? openRun(share, share.records, entry) : null
-      if (run === null) return OUTCOME.INVALID
-      memberId = run.holderId
-      if (share.settings.isFifo || !share.records.reclaim(memberId, offset)) return OUTCOME.EXPIRED
+      if (isUndecided(share, share.records, entry)) return OUTCOME.UNAVAILABLE
+      if (!entry.followsRecord) return OUTCOME.INVALID
+      if (!isOpen(share, share.records, entry)) {
+        if (isDeletion(entry)) changesOf(changes, share).gone.push({ at, entry })
+        return OUTCOME.INVALID
+      }
+      const holderId = follow(context, share, share.records, entry)
+      if (holderId === null) return OUTCOME.EXPIRED
+      memberId = holderId
     }
     const { acknowledged, relocked } = changesOf(changes, share)
     if (renewalMs !== NOT_GIVEN) {
@@ -75,7 +81,7 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
 }
 
 function changesOf(changes: Map<SharePartition, Changes>, share: SharePartition): Changes {
-  const found = changes.get(share) ?? { acknowledged: new Map(), relocked: [] }
+  const found = changes.get(share) ?? { acknowledged: new Map(), relocked: [], gone: [] }
   changes.set(share, found)
   return found
 }
@@ -83,29 +89,15 @@ function changesOf(changes: Map<SharePartition, Changes>, share: SharePartition)
 /** Whether the member has the record, or has got it back because nobody else has acquired it since. */
 function holdsLock(context: LeaderContext, share: SharePartition, records: InFlightRecords, lock: LockChange): boolean {
   const { memberId, offset } = lock
-  if (lock.stateEpoch !== share.stateEpoch) return false
   share.followLogStart()
+  if (lock.stateEpoch !== share.stateEpoch) return false
   if (records.isHeldBy(memberId, offset, context.host.clock.monotonic())) return true
   const isPredecessors = lock.leaderEpoch < share.leaderEpoch
   const isStillRunning = isPredecessors && lock.expiresAtMs > context.host.clock.now()
-  // The records before this one may have gone to another member, and both would then work on one sequence.
-  if (lock.renewalMs !== NOT_GIVEN && share.settings.isFifo && !isStillRunning) return false
+  // The other records of this one's key may have gone to another member. Their keys need not be known here.
+  const isFifoRenewal = lock.renewalMs !== NOT_GIVEN && share.settings.isFifo
+  if (isFifoRenewal && (!isStillRunning || records.hasOtherHolder(memberId))) return false
   return records.reclaim(memberId, offset) || (isPredecessors && takesOver(context, share, records, lock))
-}
-
-/** Whether a change of the lock's record may still be rolled back, so that nobody may be told that it is gone. */
-function isUndecided(share: SharePartition, records: InFlightRecords, { offset, stateEpoch }: LockChange): boolean {
-  const run = records.runFrom(offset)
-  return run?.isPending === true && run.first <= offset && stateEpoch === share.stateEpoch
-}
-
-/** The run of the lock's record, if that record is locked or will be delivered again. */
-function openRun(share: SharePartition, records: InFlightRecords, lock: LockChange): InFlightRun | null {
-  const { offset, stateEpoch, leaderEpoch } = lock
-  const run = records.runFrom(offset)
-  if (run === undefined || run.first > offset || stateEpoch !== share.stateEpoch) return null
-  const isSameRecord = share.partition.log.epochForOffset(offset) <= leaderEpoch
-  return isSameRecord && (run.state === ACQUIRED || run.state === AVAILABLE) ? run : null
 }
 
 /** A new leader trusts a lock that its predecessor has not persisted, unless it knows of another delivery. */
@@ -117,16 +109,55 @@ function takesOver(
 ): boolean {
   const { memberId, offset } = lock
   const run = records.runFrom(offset)
-  if (offset >= share.readableEnd || (run?.firstDeliveredAtMs ?? 0) !== 0) return false
-  const lockDurationMs = lock.expiresAtMs - host.clock.now()
-  if (lockDurationMs <= 0 && (!share.settings.isQueue || (run?.deliveryCount ?? 0) > 0)) return false
-  // The log has lost the lock's record, and another one has its offset.
-  if (share.partition.log.epochForOffset(offset) > lock.leaderEpoch) return false
+  if (offset >= share.readableEnd || isLost(share, lock) || (run?.firstDeliveredAtMs ?? 0) !== 0) return false
+  const leftMs = lock.expiresAtMs - host.clock.now()
+  if (leftMs <= 0 && (!share.settings.isQueue || (run?.deliveryCount ?? 0) > 0)) return false
+  // This lock applies only if the acknowledgement fails. It must not give a FIFO key a second holder then.
+  const lockDurationMs = share.settings.isFifo ? 0 : Math.min(leftMs, MAX_VOLATILE_LOCK_MS)
   return records.claim(offset, { memberId, nowMs: host.clock.monotonic(), lockDurationMs }) > 0
 }
 
+/** Whether the log has lost the lock's record. Another one may have its offset by now. */
+function isLost(share: SharePartition, lock: LockChange): boolean {
+  const { offset } = lock
+  return offset >= share.partition.log.logEndOffset || share.partition.log.epochForOffset(offset) > lock.leaderEpoch
+}
+
+/** Whether it is too early to refuse a lock that is not held. */
+function isUndecided(share: SharePartition, records: InFlightRecords, lock: LockChange): boolean {
+  const { offset, stateEpoch, leaderEpoch } = lock
+  // A pending change may be rolled back, so nobody may be told that the record is gone.
+  if (lock.followsRecord && records.runAt(offset)?.isPending) return true
+  // A new leader's high watermark is behind its predecessor's until its followers have fetched.
+  const isAhead = leaderEpoch < share.leaderEpoch && offset >= share.readableEnd
+  return isAhead && stateEpoch === share.stateEpoch && !isLost(share, lock)
+}
+
+/** Whether the lock's record is locked or will be delivered again. */
+function isOpen(share: SharePartition, records: InFlightRecords, lock: LockChange): boolean {
+  const { offset } = lock
+  if (offset < records.startOffset || isLost(share, lock)) return false
+  const state = offset >= records.nextOffset ? AVAILABLE : records.runAt(offset)?.state
+  return state === ACQUIRED || state === AVAILABLE
+}
+
+const isDeletion = ({ isSuccess, renewalMs }: LockChange): boolean => isSuccess && renewalMs === NOT_GIVEN
+
+/**
+ * Returns the member in whose name the entry applies to its open record, or null if it does not apply. That is the
+ * last holder. A deletion also takes a record that has none, because it was given back or has failed.
+ */
+function follow({ host }: LeaderContext, share: SharePartition, records: InFlightRecords, lock: LockChange) {
+  const { memberId, offset } = lock
+  if (share.settings.isFifo || lock.stateEpoch !== share.stateEpoch) return null
+  const holderId = records.runAt(offset)?.holderId
+  if (holderId !== undefined && records.reclaim(holderId, offset)) return holderId
+  return isDeletion(lock) && records.seize(offset, memberId, host.clock.monotonic()) ? memberId : null
+}
+
 /** Starts the writes. Each changes the outcomes of its entries if it fails. */
-function persist(share: SharePartition, { acknowledged, relocked }: Changes, outcomes: number[]): Promise<void>[] {
+function persist(share: SharePartition, changes: Changes, outcomes: number[]): Promise<void>[] {
+  const { acknowledged, relocked, gone } = changes
   const note = (applied: readonly Applied[]) => (errorCode: number) => {
     if (errorCode !== ErrorCode.NONE) for (const { at } of applied) outcomes[at] = OUTCOME.UNAVAILABLE
   }
@@ -136,10 +167,12 @@ function persist(share: SharePartition, { acknowledged, relocked }: Changes, out
   })
   // A lock that was renewed for no time ends here, so that the next receive finds its record.
   share.expireLocks()
-  if (relocked.length === 0) return writes
-  const offsets = relocked.map(({ entry }) => entry.offset)
-  return [...writes, share.saveLocks(offsets, true).then(note(relocked))]
+  if (relocked.length > 0) writes.push(share.saveLocks(relocked.map(offsetOf), true).then(note(relocked)))
+  if (gone.length > 0) writes.push(share.saveEnded(gone.map(offsetOf)).then(note(gone)))
+  return writes
 }
+
+const offsetOf = ({ entry }: Applied): number => entry.offset
 
 function acknowledgementOf({ entry: { offset, isSuccess, delayMs, reason } }: Applied): Acknowledgement {
   const types = [isSuccess ? ACCEPT : RELEASE]

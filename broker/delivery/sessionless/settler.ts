@@ -106,7 +106,10 @@ export class Settler {
       return allUnavailable(request)
     }
     const response = await this.#options.calls.toBroker(leaderId, SettleRecords, request, CALL_TIMEOUT_MS)
-    return response?.outcomes ?? allUnavailable(request)
+    // That release says INVALID also of a record that it will deliver again.
+    const judged = (outcome: number, at: number) =>
+      outcome === OUTCOME.INVALID && request.entries[at]!.followsRecord ? OUTCOME.EXPIRED : outcome
+    return response?.outcomes.map(judged) ?? allUnavailable(request)
   }
 }
 

@@ -117,6 +117,10 @@ export class InFlightRecords {
     this.#runs.onChange = listener
   }
 
+  runAt(offset: number): InFlightRun | undefined {
+    return this.#runs.at(offset)
+  }
+
   /** The first run that ends at or after the offset. */
   runFrom(offset: number): InFlightRun | undefined {
     return this.#runs.runs[this.#runs.indexFrom(offset)]
@@ -241,6 +245,17 @@ export class InFlightRecords {
     const run = this.#runs.runs[index]
     if (run === undefined || run.first > offset || !isAvailable(run)) return 0
     return this.#runs.runs[this.#acquireRange(index, offset, offset, ask)]!.deliveryCount
+  }
+
+  /**
+   * As `claim`, also for a record that waits for its retry. The caller must acknowledge it at once. The delivery is
+   * counted, because the acknowledgement has to replace a stored delivery that was given back.
+   */
+  seize(offset: number, memberId: string, nowMs: number): boolean {
+    const run = this.#runs.at(offset)?.isWaiting ? this.#single(offset) : null
+    if (run !== null) run.isWaiting = false
+    // If the acknowledgement fails, the lock takes the place of the wait.
+    return this.claim(offset, { memberId, nowMs, lockDurationMs: run === null ? 0 : run.dueAtMs - nowMs }) > 0
   }
 
   /** Adds the offsets that were never fetched as available records. */
@@ -423,6 +438,12 @@ export class InFlightRecords {
   isHeldBy(memberId: string, offset: number, nowMs: number): boolean {
     const run = this.#runs.at(offset)
     return run?.state === state.ACQUIRED && run.memberId === memberId && run.lockedUntilMs > nowMs
+  }
+
+  /** Whether another member has any record, or would get it back from a rollback. */
+  hasOtherHolder(memberId: string): boolean {
+    const isOther = (id: string) => id !== NOBODY && id !== memberId
+    return this.#runs.runs.some((run) => isOther(run.memberId) || isOther(run.previousMemberId))
   }
 
   /**

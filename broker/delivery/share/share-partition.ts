@@ -285,6 +285,19 @@ export class SharePartition {
     })
   }
 
+  /**
+   * Resolves to an error code, which is NONE once no leader can deliver these records again. They have ended here, but
+   * a timeout is not durable at once, and this broker may have been replaced.
+   */
+  saveEnded(offsets: readonly number[]): Promise<number> {
+    const { records } = this
+    if (records === null) return Promise.resolve(this.#errorCode)
+    const runs = offsets.toSorted((a, b) => a - b).flatMap((offset) => records.runAt(offset) ?? [])
+    return new Promise((resolve) => {
+      this.#write(records, this.#batchesOf([...new Set(runs)]), ({ errorCode }) => resolve(errorCode), true)
+    })
+  }
+
   /** Records were archived without a delivery. Unless that is persisted, the group's lag would never fall. */
   onSkipped(): void {
     this.#skippedTimer ??= this.#options.host.timers.after(SKIPPED_WRITE_MS, () => {

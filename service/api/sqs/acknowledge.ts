@@ -76,8 +76,8 @@ function failureOf(queue: Queue, { handle, status }: Acknowledgement, outcome: A
     case 'not-in-flight':
       return isDeletion ? null : refusal('Message does not exist or is not available for visibility timeout change.')
     case 'expired':
-      if (queue.mode === 'FIFO') return refusal('The receipt handle has expired.')
-      // In AWS too, a deletion with an old handle may succeed and leave the message in a standard queue.
-      return isDeletion ? null : new SqsFailure('MessageNotInflight', 'The message is not in flight.')
+      // AWS lets such a deletion succeed in a standard queue, although the message comes again.
+      if (isDeletion || queue.mode === 'FIFO') return refusal('The receipt handle has expired.')
+      return new SqsFailure('MessageNotInflight', 'The message is not in flight.')
   }
 }

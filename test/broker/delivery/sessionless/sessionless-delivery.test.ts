@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { OUTCOME } from '../../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -5,10 +6,10 @@ import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { ACCEPT, RELEASE } from '../../../../protocol/share-record-state.ts'
 import { subscriberId } from '../../../../protocol/subscribers.ts'
 import { batchOf } from '../../../harness/broker.ts'
-import { Nodes } from '../../../harness/nodes.ts'
+import { createReplicated, Nodes, setConfig } from '../../../harness/nodes.ts'
 import { batch, joined, prepareGroup, values } from '../share/harness.ts'
 
-const { CONFIRMED, RELEASED, INVALID, UNAVAILABLE } = OUTCOME
+const { CONFIRMED, RELEASED, INVALID, UNAVAILABLE, EXPIRED } = OUTCOME
 const PROPERTIES = { 'errors.deadletterqueue.auto.create.topics.enable': 'true' }
 const texts = (records) => records.map(({ value }) => Buffer.from(value).toString())
 const labelled = (entries) =>
@@ -265,7 +266,7 @@ t.test('a replaced leader does not deliver a record that was confirmed through i
   t.strictSame((await simulation.complete(cluster.services(2).sessionless.receive(of(), limits))).records, [])
 })
 
-// SQS reports INVALID and EXPIRED as a successful deletion, so neither may be the outcome of a handle that is valid.
+// SQS reports INVALID as a successful deletion, so it may only be the outcome for a record that will not come again.
 const deletionOf = (record) => [{ ...record, isSuccess: true, followsRecord: true }]
 
 t.test('a replaced leader does not judge a lock of its successor', async (t) => {
@@ -304,6 +305,105 @@ t.test('a repeated deletion finds its record gone once the first one is durable'
   const [a] = await receive()
   const both = [0, 1].map(() => sessionless.acknowledgeEach(of(), deletionOf(a)))
   t.strictSame(await simulation.complete(Promise.all(both)), [[CONFIRMED], [INVALID]])
+})
+
+t.test('a late deletion removes a record that was given back or has failed since', async (t) => {
+  const { cluster, simulation, sessionless, of, receive, send } = await start()
+  await send(['given back', 'failed', 'waiting'])
+  const late = await receive({ lockDurationMs: 0 })
+  const [givenBack, failed, waiting] = await receive({ waitMs: 1000 })
+  await simulation.complete(sessionless.giveBack(of(), [givenBack]))
+  const failures = [failed, { ...waiting, delayMs: 3000 }].map((record) => ({ ...record, isSuccess: false }))
+  await simulation.complete(sessionless.acknowledgeEach(of(), failures))
+  const outcomes = await simulation.complete(sessionless.acknowledgeEach(of(), late.flatMap(deletionOf)))
+  t.strictSame(outcomes, [CONFIRMED, CONFIRMED, CONFIRMED])
+  await cluster.start(1, PROPERTIES)
+  const limits = { maxRecords: 10, maxPayloadSize: 1000, lockDurationMs: 30_000, waitMs: 10_000 }
+  const after = await simulation.complete(cluster.services(1).sessionless.receive(of(), limits))
+  t.strictSame(after, { errorCode: ErrorCode.NONE, records: [] })
+})
+
+t.test('a deletion from before a reset is refused while its record is to come again', async (t) => {
+  const { simulation, sessionless, of, receive, acknowledge, send, reset } = await start()
+  await send(['a'])
+  const [a] = await receive()
+  await reset(0)
+  t.strictSame(await simulation.complete(sessionless.acknowledgeEach(of(), deletionOf(a))), [EXPIRED])
+  await acknowledge(await receive())
+  t.strictSame(await simulation.complete(sessionless.acknowledgeEach(of(), deletionOf(a))), [INVALID])
+})
+
+t.test('a deletion does not find its record gone before that is durable', async (t) => {
+  const { cluster, simulation, sessionless, of, receive, send } = await start({ 'milena.delivery.limit': '1' })
+  await send(['a', 'b'])
+  await receive({ maxRecords: 0 })
+  cluster.services(1).shareCoordinator.write = async () => ({ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR })
+  const remove = (entries) => simulation.complete(sessionless.acknowledgeEach(of(), entries))
+  const [timedOut] = await receive({ maxRecords: 1, lockDurationMs: 0 })
+  await simulation.run(100)
+  t.strictSame(await remove(deletionOf(timedOut)), [UNAVAILABLE])
+  const [twice] = await receive()
+  t.strictSame(await remove([twice, twice].flatMap(deletionOf)), [UNAVAILABLE, UNAVAILABLE])
+})
+
+/** Node 2 has delivered `a`. Node 3 has the record too, but has not heard that it is committed. */
+async function withLaggingFollower(configs = {}) {
+  const world = await start(configs, [2, 3, 4])
+  const { cluster, simulation, receive, send } = world
+  const { network } = simulation
+  network.delay('node4', 'node2', 2000)
+  await simulation.run(600)
+  const cut = () => network.cut('node2', 'node3')
+  cluster.node(1).host.timers.after(100, cut)
+  await send(['a'])
+  const [a] = await receive({ waitMs: 5000 })
+  /** Node 3 takes over, and hears from node 4 only a second later. */
+  const failOver = async () => {
+    network.partition('node3', 'node4')
+    await cluster.stop(2)
+    const { isLeader, log } = cluster.services(3).replicas.partition('q', 0)
+    assert.deepEqual([isLeader, log.highWatermark, log.logEndOffset], [true, 0, 1])
+    cluster.node(1).host.timers.after(1000, () => network.heal('node3', 'node4'))
+  }
+  return { ...world, a, failOver }
+}
+
+t.test('a new leader whose high watermark lags does not refuse a lock that it has not heard of', async (t) => {
+  const { cluster, acknowledge, a, failOver } = await withLaggingFollower()
+  await failOver()
+  // As if the leader had stopped before it stored the delivery.
+  cluster.services(1).shareCoordinator.forEachMachine(({ states }) => {
+    for (const { state } of states.values()) state.batches = []
+  })
+  t.strictSame(await acknowledge([a]), [CONFIRMED])
+})
+
+t.test('a new leader whose high watermark lags does not take the record of a dead letter for deleted', async (t) => {
+  const { simulation, client, receive, acknowledge, a, failOver } = await withLaggingFollower({
+    'milena.delivery.limit': '1',
+    'errors.deadletterqueue.topic.name': 'dlq.q',
+  })
+  const allows = 'errors.deadletterqueue.group.enable'
+  await createReplicated(client, 'dlq.q', [1], { [allows]: 'false' })
+  await simulation.run(100)
+  await acknowledge([a], () => false)
+  await failOver()
+  await setConfig(client, 'dlq.q', allows, 'true')
+  await receive({ waitMs: 20_000 })
+  t.strictSame(
+    (await client.fetch('dlq.q', 0)).read.map(({ value }) => value && Buffer.from(value).toString()),
+    ['a'],
+  )
+})
+
+t.test("a FIFO group does not renew a predecessor's lock while another member may have the key", async (t) => {
+  const { cluster, simulation, sessionless, of, receive, send } = await start({ 'milena.fifo.enable': 'true' }, [2, 3])
+  await send(['a', 'b'])
+  const [, b] = await receive({ waitMs: 5000, lockDurationMs: 300_000 })
+  await cluster.stop(2)
+  t.strictSame(texts(await receive({ maxRecords: 1, waitMs: 5000 })), ['a'])
+  const renewal = { ...b, isSuccess: true, renewalMs: 1000 }
+  t.strictSame(await simulation.complete(sessionless.acknowledgeEach(of(), [renewal])), [INVALID])
 })
 
 t.test("a FIFO group renews a predecessor's lock only while it lasts", async (t) => {

@@ -5,7 +5,7 @@ import { UNKNOWN_CALL } from '../../../../broker/network/peers/private-calls.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { seed } from '../../../host/implementations.ts'
 
-const { CONFIRMED, RELEASED, UNAVAILABLE } = OUTCOME
+const { CONFIRMED, RELEASED, INVALID, UNAVAILABLE, EXPIRED } = OUTCOME
 
 t.test('a leader of an earlier release gets no renewal and no delay, and independent entries one by one', async (t) => {
   const simulation = simulate(seed)
@@ -30,4 +30,12 @@ t.test('a leader of an earlier release gets no renewal and no delay, and indepen
   t.strictSame(await simulation.complete(settler.each(of, entries)), [RELEASED, CONFIRMED, UNAVAILABLE, UNAVAILABLE])
   t.strictSame(await simulation.complete(settler.inOrder(of, entries.slice(1, 3), false)), [UNAVAILABLE, UNAVAILABLE])
   t.strictSame(requests, [[0], [1]])
+})
+
+t.test('a lock that an earlier release refuses does not mean that its record is gone', async (t) => {
+  const simulation = simulate(seed)
+  const calls = { attempt: async () => UNKNOWN_CALL, toBroker: async () => ({ outcomes: [INVALID] }) }
+  const settler = new Settler({ host: simulation.node('a').host, calls, leaderOf: () => 2, isClosed: () => false })
+  const entries = [true, false].map((followsRecord) => ({ partition: 0, isSuccess: true, followsRecord }))
+  t.strictSame(await simulation.complete(settler.each({}, entries)), [EXPIRED, INVALID])
 })
