@@ -32,12 +32,14 @@ export interface NewQueue extends QueueChange {
   readonly mode: QueueMode
   readonly groups?: readonly NewGroup[]
   readonly tags?: Queue['tags']
+  /** The default is the operator's setting. A FIFO queue always has one. */
+  readonly partitionCount?: number | undefined
 }
 
 /** The queue, its groups and its tags are stored in one write. */
 export async function createQueue(context: QueueContext, caller: ProjectCaller, asked: NewQueue): Promise<Queue> {
   const { host, config } = context.services
-  const { name, mode, groups = [], tags = [], ...change } = asked
+  const { name, mode, groups = [], tags = [], partitionCount, ...change } = asked
   const empty: Queue = {
     id: newUuid(host.random),
     projectId: caller.project.id,
@@ -46,7 +48,7 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
     mode,
     retentionHours: RETENTION_HOURS,
     maxConsumeCount: null,
-    partitionCount: mode === 'FIFO' ? 1 : config.get('milena.queues.partitions'),
+    partitionCount: mode === 'FIFO' ? 1 : (partitionCount ?? config.get('milena.queues.partitions')),
     createdAtMs: Math.floor(host.clock.now()),
     groups: [],
     deletedGroups: [],

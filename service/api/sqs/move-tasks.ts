@@ -6,7 +6,7 @@ import type { Queue } from '../../queues/definition.ts'
 import { QueueError } from '../../queues/errors.ts'
 import { cancelMoveTask, listMoveTasks, type MoveTask, startMoveTask } from '../../queues/transfer/move-tasks.ts'
 import { arnOf, auditedQueue, groupOf, parseArn, queueAt } from './addresses.ts'
-import { checkRange, invalidParameter, required, SqsFailure } from './errors.ts'
+import { checkRange, invalidParameter, noSuchQueue, required, SqsFailure } from './errors.ts'
 import { Integer, operation, type SqsCall, Text } from './operation.ts'
 
 const MAX_RATE = 500
@@ -85,6 +85,7 @@ function parseHandle(handle: string): { taskId: string; sourceArn: string } | nu
 
 function present(call: SqsCall, source: Queue, task: MoveTask) {
   const target = call.context.store.get(task.targetId ?? '')
+  const hasLostTarget = task.status === 'failed' && task.targetId !== null && target === undefined
   return {
     TaskHandle: task.status === 'running' ? handleOf(call, source, task) : undefined,
     Status: task.status.toUpperCase(),
@@ -93,7 +94,7 @@ function present(call: SqsCall, source: Queue, task: MoveTask) {
     MaxNumberOfMessagesPerSecond: task.rate ?? undefined,
     ApproximateNumberOfMessagesMoved: task.movedCount,
     ApproximateNumberOfMessagesToMove: task.totalCount,
-    FailureReason: task.failure ?? undefined,
+    FailureReason: hasLostTarget ? noSuchQueue().queryCode : (task.failure ?? undefined),
     StartedTimestamp: task.startedAtMs,
   }
 }

@@ -72,7 +72,7 @@ const ATTRIBUTES: ReadonlyMap<string, Row> = new Map(
     ReceiveMessageWaitTimeSeconds: integer('waitMs', 0, MAX_WAIT_SECONDS),
     RedrivePolicy: { show: showRedrivePolicy, parse: parseRedrivePolicy },
     RedriveAllowPolicy: { show: showAllowPolicy, parse: parseAllowPolicy },
-    FifoQueue: { show: (queue) => isFifo(queue) || undefined, parse: (text) => (isBoolean(text) ? {} : null) },
+    FifoQueue: { show: () => true, parse: (text) => (isBoolean(text) ? {} : null), isFifoOnly: true },
     ContentBasedDeduplication: {
       show: (queue) => settingsOf(queue).deduplicatesByContent,
       parse: (text) => (isBoolean(text) ? { deduplicatesByContent: isTrue(text) } : null),
@@ -127,11 +127,12 @@ export function changeOf(
     const { parse, isFifoOnly } = ATTRIBUTES.get(name) ?? {}
     if (parse === undefined) throw unknownAttribute(name)
     if (isFifoOnly && !isFifoQueue) {
+      if (name === 'FifoQueue' || name === 'ContentBasedDeduplication') throw unknownAttribute(name)
       throw new SqsFailure('InvalidAttributeName', `You can specify the ${name} only when FifoQueue is set to true.`)
     }
-    if (name === 'FifoQueue' && queue !== null && isTrue(text) !== isFifoQueue) {
+    if (name === 'FifoQueue' && queue !== null && !isTrue(text)) {
       const message = 'Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.'
-      throw isFifoQueue ? new SqsFailure('InvalidAttributeValue', message) : unknownAttribute(name)
+      throw new SqsFailure('InvalidAttributeValue', message)
     }
     const parsed = parse(text, call, name)
     if (parsed === null) throw new SqsFailure('InvalidAttributeValue', `Invalid value for the parameter ${name}.`)

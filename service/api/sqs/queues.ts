@@ -120,6 +120,8 @@ async function create(
   const definition: NewQueue = {
     name,
     mode: isFifoQueue ? 'FIFO' : 'NORMAL',
+    // A quiet queue of AWS delivers its oldest message first, and the tests of applications rely on that.
+    partitionCount: context.services.config.isGiven('milena.queues.partitions') ? undefined : 1,
     groups: [{ name: GROUP_NAME, isBroadcast: false, labelRule: labelRuleOf([], 'or') }],
     tags: parseTags({ name, tags: [] }, tags),
     ...NEW_QUEUE,

@@ -1,12 +1,11 @@
 // ReceiveMessage.
 
 import { hash } from 'node:crypto'
-import { KEY_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { encodedJson, type RawJson } from '../../http/json-response.ts'
 import { jsonString } from '../../http/record-text.ts'
 import { labelRuleOf, type Queue } from '../../queues/definition.ts'
 import { acknowledgeEach, type Received, receive } from '../../queues/delivery.ts'
-import { DEDUPLICATION_ID_HEADER, headerText } from '../../queues/message-format.ts'
+import { DEDUPLICATION_ID_HEADER, headerText, keyOf, originOf } from '../../queues/message-format.ts'
 import { MAX_LOCK_DURATION_MS, MAX_MESSAGE_SIZE, settingsOf } from '../../queues/settings.ts'
 import { sourceOf } from '../../queues/transfer/source.ts'
 import { arnOf, groupOf, isFifo, queueOfUrl } from './addresses.ts'
@@ -65,7 +64,9 @@ async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAtt
   }
   const received = await receive(context, caller, ids, poll, { labelRule: group.labelRule ?? EVERY_MESSAGE })
   if (received.length === 0) return {}
-  const messages: RawJson = encodedJson(received.map((one) => present(call, queue, asked, one)))
+  // AWS lists the messages of a group together.
+  const listed = isFifo(queue) ? [...Map.groupBy(received, ({ record }) => keyOf(record)).values()].flat() : received
+  const messages: RawJson = encodedJson(listed.map((one) => present(call, queue, asked, one)))
   if (attemptKey !== null) {
     const handles = received.map(({ handle }) => handle)
     attempts.set(caller.user.id, attemptKey, { handles, messages }, clock.monotonic())
@@ -75,11 +76,9 @@ async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAtt
 
 function pollOf(queue: Queue, asked: Asked) {
   const { MaxNumberOfMessages: maxRecords = 1, WaitTimeSeconds: wait, VisibilityTimeout: timeout } = asked
-  if (maxRecords < 1 || maxRecords > MAX_BATCH_LENGTH) {
-    throw invalidValue('MaxNumberOfMessages', maxRecords, `Must be between 1 and ${MAX_BATCH_LENGTH}, if provided.`)
-  }
+  checkBetween('MaxNumberOfMessages', maxRecords, 1, MAX_BATCH_LENGTH)
   checkRange('WaitTimeSeconds', wait, 0, MAX_WAIT_SECONDS)
-  checkRange('VisibilityTimeout', timeout, 0, MAX_LOCK_DURATION_MS / 1000)
+  checkBetween('VisibilityTimeout', timeout, 0, MAX_LOCK_DURATION_MS / 1000)
   checkToken('ReceiveRequestAttemptId', asked.ReceiveRequestAttemptId)
   checkRange('MessageAttributeNames.length', asked.MessageAttributeNames?.length, 0, MAX_ASKED_NAMES)
   const { waitMs, lockDurationMs } = settingsOf(queue)
@@ -88,6 +87,12 @@ function pollOf(queue: Queue, asked: Asked) {
     waitMs: wait === undefined ? Math.min(waitMs, MAX_WAIT_SECONDS * 1000) : wait * 1000,
     lockDurationMs: timeout === undefined ? lockDurationMs : timeout * 1000,
   }
+}
+
+/** As `checkRange`, in the words that AWS has for some parameters of a receive. */
+function checkBetween(name: string, value: number | undefined, minimum: number, maximum: number): void {
+  if (value === undefined || (value >= minimum && value <= maximum)) return
+  throw invalidValue(name, value, `Must be between ${minimum} and ${maximum}, if provided.`)
 }
 
 function present(call: SqsCall, queue: Queue, asked: Asked, { record, handle }: Received) {
@@ -128,12 +133,15 @@ function systemAttributes(call: SqsCall, queue: Queue, record: Received['record'
   const { store, access, services } = call.context
   const source = store.get(sourceOf(record)?.queueId ?? '')
   const isSourceShown = source !== undefined && access.allows(call.caller, 'GetQueue', source)
+  // AWS goes on counting in the dead-letter queue. Any Kafka producer can write the header with the earlier count.
+  const earlierCount = source === undefined ? 0 : originOf(record).delivery_count
+  const receiveCount = record.deliveryCount + (Number.isSafeInteger(earlierCount) ? Math.max(0, earlierCount) : 0)
   return {
     SenderId: message.sender,
     SentTimestamp: String(message.sentAtMs),
-    ApproximateReceiveCount: String(record.deliveryCount),
+    ApproximateReceiveCount: String(receiveCount),
     ApproximateFirstReceiveTimestamp: String(Math.floor(record.firstDeliveredAtMs || services.host.clock.now())),
-    MessageGroupId: headerText(record.headers, KEY_HEADER),
+    MessageGroupId: keyOf(record),
     MessageDeduplicationId: headerText(record.headers, DEDUPLICATION_ID_HEADER),
     SequenceNumber: isFifo(queue) ? sequenceNumberOf(record.offset) : undefined,
     AWSTraceHeader: message.trace,

@@ -9,7 +9,7 @@ import { MAX_MESSAGE_SIZE, settingsOf } from '../../queues/settings.ts'
 import { newUuid } from '../../uuid.ts'
 import { isFifo, queueOfUrl } from './addresses.ts'
 import { applyEach, checkedEntries, onlyResult } from './batches.ts'
-import { checkRange, invalidParameter, invalidValue, quoted, required, SqsFailure, sqsErrors } from './errors.ts'
+import { invalidParameter, invalidValue, quoted, required, SqsFailure, sqsErrors } from './errors.ts'
 import { type Attribute, AttributeMap, digestOf, isSqsText, parseAttributes, sizeOf } from './message-attributes.ts'
 import { recordOf, sequenceNumberOf } from './message-format.ts'
 import { type Input, Integer, operation, optionals, type SqsCall, Text } from './operation.ts'
@@ -41,7 +41,7 @@ export const sendOperations = {
     maxBodySize: MAX_REQUEST_SIZE,
     async handle(call, input) {
       const queue = await queueOfUrl(call, 'ProduceMessages', input.QueueUrl)
-      return onlyResult(await store(call, queue, [prepare(call, queue, input)]))
+      return onlyResult(await store(call, queue, [prepare(call, queue, input, 'are invalid')]))
     },
   }),
   SendMessageBatch: operation({
@@ -63,7 +63,7 @@ export const sendOperations = {
       }
       return applyEach(
         entries,
-        (one) => prepare(call, queue, one),
+        (one) => prepare(call, queue, one, 'cannot be validated'),
         (prepared) => store(call, queue, prepared),
       )
     },
@@ -79,7 +79,8 @@ function announcedSize({ MessageBody = '', MessageAttributes = {} }: Entry): num
   return size
 }
 
-function prepare({ context, caller }: SqsCall, queue: Queue, given: Entry): Prepared {
+/** `verdict` is in the error for a message that is too long, which AWS words differently in a batch. */
+function prepare({ context, caller, request }: SqsCall, queue: Queue, given: Entry, verdict: string): Prepared {
   const { random, clock } = context.services.host
   const settings = settingsOf(queue)
   const body = required('MessageBody', given.MessageBody)
@@ -87,7 +88,7 @@ function prepare({ context, caller }: SqsCall, queue: Queue, given: Entry): Prep
   const size = Buffer.byteLength(body) + sizeOf(attributes)
   if (size > settings.maxMessageSize) {
     const reason = `Message must be shorter than ${settings.maxMessageSize} bytes.`
-    throw invalidParameter(`One or more parameters are invalid. Reason: ${reason}`)
+    throw invalidParameter(`One or more parameters ${verdict}. Reason: ${reason}`)
   }
   if (!isSqsText(body)) {
     const allowed = '#x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF'
@@ -100,7 +101,7 @@ function prepare({ context, caller }: SqsCall, queue: Queue, given: Entry): Prep
     attributes,
     sender: caller.user.id,
     sentAtMs: Math.floor(clock.now()),
-    trace: given.MessageSystemAttributes?.['AWSTraceHeader']?.StringValue,
+    trace: given.MessageSystemAttributes?.['AWSTraceHeader']?.StringValue ?? traceOf(request),
   }
   const record = recordOf(message, body, given.MessageGroupId)
   const delaySeconds = isFifo(queue) ? undefined : given.DelaySeconds
@@ -129,9 +130,17 @@ function parseSystemAttributes({ MessageSystemAttributes: map = {} }: Entry): At
   throw invalidParameter(`AWSTraceHeader must be a String of at most ${MAX_TRACE_SIZE} bytes.`)
 }
 
+/** Tracing libraries and proxies add this header by themselves, so one that is unfit does not fail the send. */
+function traceOf({ headers }: SqsCall['request']): string | undefined {
+  const trace = headers['x-amzn-trace-id'] ?? ''
+  return trace.length <= MAX_TRACE_SIZE && /^[ -~]+$/.test(trace) ? trace : undefined
+}
+
 function checkOptions(queue: Queue, given: Entry): void {
   const { DelaySeconds: delay, MessageGroupId: group, MessageDeduplicationId: id } = given
-  checkRange('DelaySeconds', delay, 0, MAX_DELAY_SECONDS)
+  if (delay !== undefined && (delay < 0 || delay > MAX_DELAY_SECONDS)) {
+    throw invalidValue('DelaySeconds', delay, `DelaySeconds must be >= 0 and <= ${MAX_DELAY_SECONDS}.`)
+  }
   checkToken('MessageDeduplicationId', id)
   checkToken('MessageGroupId', group)
   if (isFifo(queue)) {

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { QueueCluster } from '../../queues/queue-cluster.ts'
-import { SqsClient } from './sqs-client.ts'
+import { SqsClient, type SqsQueue } from './sqs-client.ts'
 
 const cluster = await QueueCluster.start(1)
 const sqs = await SqsClient.of(cluster)
@@ -29,4 +29,82 @@ await t.test('a purge forgets the de-duplication ids', async (t) => {
     t.strictSame(await queue.bodies(), ['a1', 'a2', 'b1'], `round ${round}`)
     await queue.ok('PurgeQueue')
   }
+})
+
+await t.test('a standard queue delivers its oldest message first', async (t) => {
+  const queue = await sqs.createQueue('oldest')
+  const sent = [...'abcdefghijkl']
+  for (const body of sent) {
+    await queue.send(body)
+    await cluster.nodes.simulation.run(5)
+  }
+  const singly = [await queue.bodies({ MaxNumberOfMessages: 1 }), await queue.bodies({ MaxNumberOfMessages: 1 })]
+  t.strictSame([...singly.flat(), ...(await queue.bodies())], sent)
+})
+
+await t.test('a FIFO response lists the messages of a group together', async (t) => {
+  const queue = await sqs.createQueue('together.fifo', FIFO)
+  for (const body of ['a1', 'b1', 'a2', 'c1', 'b2']) await queue.send(body, { MessageGroupId: body[0] })
+  t.strictSame(await queue.bodies(), ['a1', 'a2', 'b1', 'b2', 'c1'])
+})
+
+await t.test('a message without a trace attribute takes the trace header of its request', async (t) => {
+  const queue = await sqs.createQueue('traces')
+  const MessageSystemAttributes = { AWSTraceHeader: { DataType: 'String', StringValue: 'Root=own' } }
+  const Entries = [
+    { Id: 'a', MessageBody: 'a' },
+    { Id: 'b', MessageBody: 'b', MessageSystemAttributes },
+  ]
+  for (const trace of ['Root=request', 'x'.repeat(4097)]) {
+    await sqs.call('SendMessageBatch', { QueueUrl: queue.url, Entries }, { headers: { 'x-amzn-trace-id': trace } })
+  }
+  t.strictSame(
+    (await queue.receive({ AttributeNames: ['AWSTraceHeader'] })).map(({ Attributes }) => Attributes?.AWSTraceHeader),
+    ['Root=request', 'Root=own', undefined, 'Root=own'],
+  )
+})
+
+await t.test('the receive count goes on in a dead letter queue, and starts again after a move', async (t) => {
+  const dead = await sqs.createQueue('counts-dead')
+  const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: dead.arn, maxReceiveCount: 2 })
+  const source = await sqs.createQueue('counts', { RedrivePolicy })
+  const asked = { AttributeNames: ['All'], VisibilityTimeout: 0, WaitTimeSeconds: 20 }
+  const countIn = async (queue: SqsQueue) => (await queue.receive(asked))[0].Attributes.ApproximateReceiveCount
+  await source.send('x')
+  t.strictSame([await countIn(source), await countIn(source), await countIn(dead)], ['1', '2', '3'])
+  await sqs.ok('StartMessageMoveTask', { SourceArn: dead.arn })
+  t.equal(await countIn(source), '1')
+})
+
+await t.test('a move task whose target is deleted fails with the code of that error', async (t) => {
+  const [dead, target] = [await sqs.createQueue('moves-dead'), await sqs.createQueue('moves-target')]
+  const SourceArn = dead.arn
+  const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: SourceArn, maxReceiveCount: 1 })
+  await sqs.createQueue('moves', { RedrivePolicy })
+  await dead.ok('SendMessageBatch', { Entries: [...'abcdefghij'].map((Id) => ({ Id, MessageBody: Id })) })
+  await sqs.ok('StartMessageMoveTask', { SourceArn, DestinationArn: target.arn, MaxNumberOfMessagesPerSecond: 1 })
+  await target.ok('DeleteQueue')
+  await cluster.nodes.simulation.run(5000)
+  const { Results } = await sqs.ok('ListMessageMoveTasks', { SourceArn })
+  t.has(Results[0], { Status: 'FAILED', FailureReason: 'AWS.SimpleQueueService.NonExistentQueue' })
+})
+
+await t.test("errors have AWS's words", async (t) => {
+  const queue = await sqs.createQueue('words', { MaximumMessageSize: '1024' })
+  const messageOf = async (name: string, input: object) =>
+    (await sqs.call(name, { QueueUrl: queue.url, QueueName: 'new', ...input })).body.message
+  for (const name of ['CreateQueue', 'SetQueueAttributes']) {
+    for (const attribute of ['FifoQueue', 'ContentBasedDeduplication']) {
+      t.equal(await messageOf(name, { Attributes: { [attribute]: 'false' } }), `Unknown Attribute ${attribute}.`)
+    }
+  }
+  t.match(
+    await messageOf('SendMessage', { MessageBody: 'x', DelaySeconds: -1 }),
+    'DelaySeconds must be >= 0 and <= 900.',
+  )
+  t.match(await messageOf('ReceiveMessage', { VisibilityTimeout: -1 }), 'Must be between 0 and 43200, if provided.')
+  const MessageBody = 'x'.repeat(1025)
+  t.match(await messageOf('SendMessage', { MessageBody }), 'One or more parameters are invalid.')
+  const { Failed } = await queue.ok('SendMessageBatch', { Entries: [{ Id: 'a', MessageBody }] })
+  t.match(Failed[0].Message, 'One or more parameters cannot be validated.')
 })

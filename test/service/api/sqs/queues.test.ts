@@ -37,7 +37,7 @@ await t.test(
       ApproximateNumberOfMessagesDelayed: '0',
     })
     t.strictSame(await jobs.ok('GetQueueAttributes'), {})
-    t.equal((await sqs.createQueue('jobs', { VisibilityTimeout: '30', FifoQueue: 'false' })).url, jobs.url)
+    t.equal((await sqs.createQueue('jobs', { VisibilityTimeout: '30' })).url, jobs.url)
     const { status, headers, body } = await sqs.call('CreateQueue', {
       QueueName: 'jobs',
       Attributes: { DelaySeconds: '1' },
@@ -112,6 +112,24 @@ await t.test('a queue has up to 50 tags', async (t) => {
   for (const Tags of [many, { '': 'x' }, { a: 'x'.repeat(257) }])
     t.equal(await queue.error('TagQueue', { Tags }), INVALID)
   t.equal(await queue.error('TagQueue', { Tags: {} }), '400 MissingParameter')
+})
+
+await t.test('REST shows tags that only SQS allows, and keeps them when it changes another', async (t) => {
+  const unusual = { ['k'.repeat(128)]: 'v'.repeat(256), 'a=b/c|d': '<"\n>', ['__proto__']: '😀' }
+  const tags = { ...unusual, ...Object.fromEntries(Array.from({ length: 47 }, (_, index) => [`k${index}`, ''])) }
+  const queue = sqs.queue((await sqs.ok('CreateQueue', { QueueName: 'many-tags', tags })).QueueUrl)
+  const [{ id }] = (await cluster.ok('GET', '/queues?name=many-tags')).queues
+  const entries = Object.entries(tags)
+  t.strictSame(await cluster.ok('GET', `/queue/${id}/tags`), { tags: entries.map(([key, value]) => ({ key, value })) })
+  const ofProject = (await cluster.ok('GET', '/queue/tags')).tags.filter(({ key }) => Object.hasOwn(tags, key))
+  t.strictSame(
+    ofProject,
+    entries.map(([key, value]) => ({ key, values: [value] })),
+  )
+  const create = (key: string) =>
+    cluster.call('POST', `/queue/${id}/tags/action`, { action: 'create', tags: [{ key, value: 'new' }] })
+  t.strictSame([(await create('k0')).status, (await create('one-more')).status], [204, 400])
+  t.strictSame(await queue.ok('ListQueueTags'), { Tags: { ...tags, k0: 'new' } })
 })
 
 await t.test('only a complete, fresh and matching signature is accepted, before the body is parsed', async (t) => {
