@@ -17,7 +17,7 @@ npm run bench -- compare …           one table beside Kafka: --cases GLOB,GLOB
 npm run bench -- detail …            the detailed cases beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
 npm run bench -- starved …           false fencings of both clusters beside busy loops: --minutes N --loops N
-npm run bench -- queues [CASE …]     queues over REST and the wire: send, wire, wake, backlog; --scale X
+npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X

@@ -30,6 +30,11 @@ export function cpuSecondsByThread(pid: number): Figures {
   return seconds
 }
 
+/** The CPU time of the main thread, which is exact while that thread sleeps. */
+export function mainThreadSeconds(pid: number): number {
+  return Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[0]) / 1e9
+}
+
 /** For how long the main thread could have run, and had no processor. */
 export function readySeconds(pid: number): number {
   return Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[1]) / 1e9

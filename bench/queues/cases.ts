@@ -4,13 +4,17 @@
 //   wire      send, receive and acknowledge over the Kafka wire, all at once
 //   wake      from a REST send to the response of a consumer that waits
 //   backlog   a REST receive with 10 million messages waiting, beside one with 10,000
+//   retries   a REST receive while 100,000 messages wait for a retry, beside one while none does
 //   keys      100 REST workers drain a FIFO queue with 1,000 keys, beside a NORMAL queue
+//
+// capacity.ts has the others.
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Child, until } from '../../test/clients/harness.ts'
-import { type Load, measured, residentSize } from '../sampler.ts'
-import { type Figures, Latencies } from '../statistics.ts'
+import { type Load, mainThreadSeconds, measured, residentSize } from '../sampler.ts'
+import { type Figures, Latencies, median } from '../statistics.ts'
+import { large, locks } from './capacity.ts'
 import { HttpConnection } from './http-connection.ts'
 import type { Queue, Service } from './service.ts'
 import { consumeShared } from './share-consumer.ts'
@@ -23,6 +27,9 @@ const RECORDS_PER_FETCH = 500
 const CONSUMERS_PER_PARTITION = 2
 const KEYS = 1000
 const WORKERS = 100
+const KEYS_ROUNDS = 3
+const WAITING_RETRIES = 100_000
+const HOUR_MS = 3_600_000
 
 const messagesOf = (length: number) => ({
   messages: Array.from({ length }, () => ({ body: 'x'.repeat(MESSAGE_SIZE) })),
@@ -33,7 +40,10 @@ export const CASES: Readonly<Record<string, (service: Service, scale: number) =>
   wire,
   wake,
   backlog,
+  retries,
   keys,
+  locks,
+  large,
 }
 
 async function send(service: Service, scale: number): Promise<Figures> {
@@ -127,63 +137,89 @@ async function wake(service: Service, scale: number): Promise<Figures> {
 }
 
 async function backlog(service: Service, scale: number): Promise<Figures> {
-  const filled = async (name: string, count: number) => {
-    const queue = await service.createQueue(name)
-    await service.fill(queue, { count, recordSize: MESSAGE_SIZE, batchSize: 16_384 })
-    return { queue, latencies: new Latencies() }
-  }
-  const long = await filled('long', Math.max(10_000, 10_000_000 * scale))
-  const warmUp = await filled('warm-up', 10_000)
-  const short = await filled('short', 10_000)
+  const long = await filled(service, 'long', Math.max(10_000, 10_000_000 * scale))
+  return receiveInTurns(service, scale, { short: await filled(service, 'short', 10_000), long })
+}
+
+async function retries(service: Service, scale: number): Promise<Figures> {
+  const count = WAITING_RETRIES * Math.min(1, scale)
+  const waiting = await filled(service, 'waiting', count + 10_000)
+  const receiving = service.request('GET', `${waiting.groupPath}/messages`)
+  let failed = 0
+  await service.inParallel(32, count / MESSAGES_PER_REQUEST, async (connection) => {
+    const received: { handler: string }[] = JSON.parse(await connection.send(receiving))
+    // With equal delays the broker could keep neighbouring messages as one range.
+    const message = received.map(({ handler }) => ({ handler, status: 'fail', delay_time: HOUR_MS + failed++ }))
+    await connection.send(service.request('POST', `${waiting.groupPath}/ack`, { message }))
+  })
+  const figures = await receiveInTurns(service, scale, { none: await filled(service, 'none', 10_000), waiting })
+  return { 'waiting messages': failed, ...figures }
+}
+
+async function filled(service: Service, name: string, count: number): Promise<Queue> {
+  const queue = await service.createQueue(name)
+  await service.fill(queue, { count, recordSize: MESSAGE_SIZE, batchSize: 16_384 })
+  return queue
+}
+
+/** Times the receives from two queues, which take turns so that a busy moment of the machine affects both. */
+async function receiveInTurns(service: Service, scale: number, queues: Record<string, Queue>): Promise<Figures> {
+  const { pid } = service.broker
+  const sideOf = (name: string, queue: Queue) => ({ name, queue, latencies: new Latencies(), cpuSeconds: 0, count: 0 })
+  const sides = Object.entries(queues).map(([name, queue]) => sideOf(name, queue))
   const connection = await service.connect()
-  // Both backlogs are measured in turns, so that a busy moment of the machine affects both.
-  for (const sides of [[warmUp], [short, long]]) {
-    for (let round = 0; round < Math.min(500, 500 * scale); round++) {
-      for (const { queue, latencies } of sides) {
-        const request = service.request('GET', `${queue.groupPath}/messages`)
-        const sentAt = performance.now()
-        const response = await connection.send(request)
-        latencies.add(performance.now() - sentAt)
-        await acknowledge(service, connection, queue, response)
-      }
-    }
+  const cycle = async (side: ReturnType<typeof sideOf>) => {
+    const request = service.request('GET', `${side.queue.groupPath}/messages`)
+    const [cpuBefore, sentAt] = [mainThreadSeconds(pid), performance.now()]
+    const response = await connection.send(request)
+    side.latencies.add(performance.now() - sentAt)
+    side.count += await acknowledge(service, connection, side.queue, response)
+    side.cpuSeconds += mainThreadSeconds(pid) - cpuBefore
   }
+  // The warm-up gets past a partition's first 1,000 deliveries, which its leader stores before it responds.
+  for (const { name, queue } of sides) for (let round = 0; round < 350; round++) await cycle(sideOf(name, queue))
+  for (let round = 0; round < Math.min(500, 500 * scale); round++) for (const side of sides) await cycle(side)
   connection.close()
-  const figures = { ...short.latencies.figures('short'), ...long.latencies.figures('long') }
+  const figures: Figures = {}
+  for (const { name, latencies, cpuSeconds, count } of sides) {
+    Object.assign(figures, latencies.figures(name), { [`${name} main thread µs/message`]: (cpuSeconds * 1e6) / count })
+  }
+  const [base, other] = sides.map(({ name }) => name)
   return {
     ...figures,
-    'p50 long ÷ short': figures['long p50 ms']! / figures['short p50 ms']!,
-    'resident MB': residentSize(service.broker.pid) / 1e6,
-    'peak MB': residentSize(service.broker.pid, 'VmHWM') / 1e6,
+    [`p50 ${other} ÷ ${base}`]: figures[`${other} p50 ms`]! / figures[`${base} p50 ms`]!,
+    'resident MB': residentSize(pid) / 1e6,
+    'peak MB': residentSize(pid, 'VmHWM') / 1e6,
   }
 }
 
 async function keys(service: Service, scale: number): Promise<Figures> {
-  const queues = { NORMAL: await service.createQueue('normal'), FIFO: await service.createQueue('fifo', 'FIFO') }
+  const [normal, fifo] = [await service.createQueue('normal'), await service.createQueue('fifo', 'FIFO')]
   const connections = await Promise.all(Array.from({ length: WORKERS }, () => service.connect()))
-  const requestsPerWorker = Math.ceil(100 * scale)
-  const count = WORKERS * requestsPerWorker * MESSAGES_PER_REQUEST
-  const rates = { NORMAL: 0, FIFO: 0 }
-  // The modes take turns, and the best round of each counts.
-  for (const mode of ['NORMAL', 'FIFO', 'NORMAL', 'FIFO', 'NORMAL', 'FIFO'] as const) {
-    const queue = queues[mode]
-    const sending = connections.map(async (connection) => {
-      for (let left = requestsPerWorker; left > 0; left--) {
-        const messages = messagesOf(MESSAGES_PER_REQUEST).messages.map((message) =>
-          mode === 'FIFO' ? { ...message, key: `key-${Math.floor(Math.random() * KEYS)}` } : message,
-        )
-        await connection.send(service.request('POST', `${queue.path}/messages`, { messages }))
-      }
+  const requestCount = Math.ceil(5000 * scale)
+  const records = requestCount * MESSAGES_PER_REQUEST
+  const pass = async (queue: Queue) => {
+    await service.inParallel(WORKERS, requestCount, (connection) => {
+      const messages = messagesOf(MESSAGES_PER_REQUEST).messages.map((message) =>
+        queue === fifo ? { ...message, key: `key-${Math.floor(Math.random() * KEYS)}` } : message,
+      )
+      return connection.send(service.request('POST', `${queue.path}/messages`, { messages }))
     })
-    await Promise.all(sending)
-    rates[mode] = Math.max(rates[mode], await drain(service, connections, queue, count))
+    const load = async () => ({ records, figures: { 'messages/s': await drain(service, connections, queue, records) } })
+    return measured(service.broker.pid, load)
   }
+  // The modes take turns, and the first round warms up.
+  const all: Figures[][] = []
+  for (let round = 0; round <= KEYS_ROUNDS; round++) all.push([await pass(normal), await pass(fifo)])
   for (const connection of connections) connection.close()
-  return {
-    'NORMAL messages/s': rates.NORMAL,
-    'FIFO messages/s': rates.FIFO,
-    'FIFO ÷ NORMAL': rates.FIFO / rates.NORMAL,
+  const figures: Figures = {}
+  for (const name of ['messages/s', 'CPU µs/record']) {
+    const rounds = all.slice(1).map(([ofNormal, ofFifo]) => [ofNormal![name]!, ofFifo![name]!] as const)
+    figures[`NORMAL ${name}`] = median(rounds.map(([ofNormal]) => ofNormal))
+    figures[`FIFO ${name}`] = median(rounds.map(([, ofFifo]) => ofFifo))
+    figures[`${name}, FIFO ÷ NORMAL`] = median(rounds.map(([ofNormal, ofFifo]) => ofFifo / ofNormal))
   }
+  return figures
 }
 
 /** Resolves to the messages per second, up to the last acknowledgement. */

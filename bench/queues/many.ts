@@ -1,5 +1,6 @@
 // Creates many queues in one project, each with one group, and reports the time, the memory and the file descriptors.
-// Before and afterwards it times what a test of an application does: create a queue, use it once, and delete it.
+// Before, afterwards and after a restart it times what a test of an application does: create a queue, use it once, and
+// delete it.
 //
 //   node --conditions=milena-source bench/queues/many.ts [--queues N]
 
@@ -15,7 +16,8 @@ const REPORT_EVERY = 500
 const IDLE_MS = 6000
 
 const { values } = parseArgs({ options: { queues: { type: 'string', default: '5000' } } })
-const { broker, session } = await Service.start(['milena.queues.max.per.project=5000'])
+const service = await Service.start(['milena.queues.max.per.project=5000'])
+const { broker, session } = service
 const create = (name: string) => session.call('POST', '/queues', { name, groups: [{ name: 'workers' }] })
 
 async function timeOneUse(): Promise<void> {
@@ -69,6 +71,9 @@ try {
   report('after a pause', startMs)
   await sleep(IDLE_MS)
   report('after another', startMs)
+  const restartMs = await service.restart('SIGKILL')
+  report('started again after kill -9', performance.now() - restartMs)
+  await timeOneUse()
 } finally {
   await broker.dispose()
 }

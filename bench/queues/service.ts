@@ -38,6 +38,26 @@ export class Service {
     return HttpConnection.open(this.address)
   }
 
+  /** Runs `step` `count` times in all, on `width` connections at once. */
+  async inParallel(width: number, count: number, step: (connection: HttpConnection) => Promise<unknown>) {
+    let left = count
+    const work = async (): Promise<void> => {
+      const connection = await this.connect()
+      while (left-- > 0) await step(connection)
+      connection.close()
+    }
+    await Promise.all(Array.from({ length: width }, work))
+  }
+
+  /** Resolves to the milliseconds from the start of the new process until it lists the queues. */
+  async restart(signal: 'SIGTERM' | 'SIGKILL'): Promise<number> {
+    await this.broker.stop(signal)
+    const startedAt = performance.now()
+    await this.broker.start()
+    await this.session.untilServed()
+    return performance.now() - startedAt
+  }
+
   request(method: string, path: string, body?: unknown): Buffer {
     return httpRequest(method, `/v1.0/${this.session.projectId}${path}`, this.session.token, body)
   }

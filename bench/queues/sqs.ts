@@ -4,7 +4,6 @@
 
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { authorizationOf, formatTime, sha256Hex } from '../../client/aws/signature-v4.ts'
 import { freePorts } from '../../test/clients/brokers.ts'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../test/clients/cluster/network.ts'
 import { Child, run, until } from '../../test/clients/harness.ts'
@@ -15,8 +14,8 @@ import { type Figures, median } from '../statistics.ts'
 import { markdown } from '../table.ts'
 import { HttpConnection } from './http-connection.ts'
 import { Service } from './service.ts'
+import { type AccessKey, BATCH_LENGTH, SqsQueue } from './sqs-queue.ts'
 
-const BATCH_LENGTH = 10
 const BODY = 'x'.repeat(100)
 /** The JVM needs about this many rounds to compile ElasticMQ's hot code. */
 const WARM_UP_ROUNDS = 4
@@ -27,11 +26,6 @@ interface Subject {
   readonly pid: number
   /** Sends a batch, and receives and deletes up to one. Resolves to the number of deleted messages. */
   cycle(connection: HttpConnection): Promise<number>
-}
-
-interface AccessKey {
-  readonly access: string
-  readonly secret: string
 }
 
 export async function sqs(args: readonly string[]): Promise<void> {
@@ -103,40 +97,15 @@ function report(rounds: readonly Record<string, Figures>[]): string {
 }
 
 async function sqsSubject(address: string, pid: number, key: AccessKey): Promise<Subject> {
-  const call = async (connection: HttpConnection, operation: string, input: object) =>
-    JSON.parse(await connection.send(signedRequest(address, key, operation, JSON.stringify(input))))
-  const batch = async (connection: HttpConnection, operation: string, entries: readonly object[]) => {
-    const Entries = entries.map((entry, index) => ({ Id: `m${index}`, ...entry }))
-    const { Successful, Failed } = await call(connection, operation, { QueueUrl, Entries })
-    if (Successful.length !== entries.length) throw new Error(`${operation}: ${JSON.stringify(Failed)}`)
-    return entries.length
-  }
-  const first = await HttpConnection.open(address)
-  const { QueueUrl } = await call(first, 'CreateQueue', { QueueName: 'sqs' })
-  first.close()
-  const messages = Array.from({ length: BATCH_LENGTH }, () => ({ MessageBody: BODY }))
-  const asked = { QueueUrl, MaxNumberOfMessages: BATCH_LENGTH, WaitTimeSeconds: 1 }
+  const queue = await SqsQueue.create(address, key, 'sqs')
+  const bodies = Array<string>(BATCH_LENGTH).fill(BODY)
   const cycle = async (connection: HttpConnection) => {
-    await batch(connection, 'SendMessageBatch', messages)
-    const received: { ReceiptHandle: string }[] = (await call(connection, 'ReceiveMessage', asked)).Messages ?? []
-    const handles = received.map(({ ReceiptHandle }) => ({ ReceiptHandle }))
-    return handles.length === 0 ? 0 : batch(connection, 'DeleteMessageBatch', handles)
+    await queue.send(connection, bodies)
+    const received = await queue.receive(connection)
+    await queue.delete(connection, received)
+    return received.length
   }
   return { address, pid, cycle }
-}
-
-function signedRequest(host: string, { access, secret }: AccessKey, operation: string, body: string): Buffer {
-  const time = formatTime(Date.now())
-  const headers = Object.entries({
-    'content-type': 'application/x-amz-json-1.0',
-    host,
-    'x-amz-date': time,
-    'x-amz-target': `AmazonSQS.${operation}`,
-  })
-  const parts = { method: 'POST', path: '/', query: [], headers, bodyHash: sha256Hex(body) }
-  const authorization = authorizationOf(access, secret, { time, region: 'local', service: 'sqs' }, parts)
-  const all = [...headers, ['authorization', authorization], ['content-length', Buffer.byteLength(body)]]
-  return Buffer.from(`POST / HTTP/1.1\r\n${all.map((header) => `${header.join(': ')}\r\n`).join('')}\r\n${body}`)
 }
 
 async function restSubject(service: Service): Promise<Subject> {
