@@ -33,6 +33,8 @@ const EXPLAINED = [
   /dead letters cannot be written.*(STORAGE_ERROR|NOT_LEADER|NOT_ENOUGH_REPLICAS|TIMED_OUT)/,
   // A coordinator or the controller has been unavailable for a while.
   /the resources of a queue cannot be updated.*(no response|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
+  // The dead letter queue, or the group that is forwarded to it, has been unavailable for a while.
+  /messages cannot be moved; retrying.*(NOT_|TIMED_OUT|LOAD_IN_PROGRESS|STORAGE_ERROR)/,
   // A controller learns from a refused write that it has been replaced.
   /metadata log cannot be written .*another node has taken over/,
 ]

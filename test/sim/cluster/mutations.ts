@@ -2,6 +2,7 @@
 
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
+import { QUEUE_MUTATIONS } from './queue-mutations.ts'
 import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
 import { SCRUB_MUTATIONS } from './scrub-mutations.ts'
 
@@ -189,6 +190,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...CLOCK_MUTATIONS,
   ...RECOVERY_MUTATIONS,
   ...SCRUB_MUTATIONS,
+  ...QUEUE_MUTATIONS,
   'the replicas of a node that stays down are rebuilt': {
     file: 'broker/controller/balance/balancer.ts',
     original: 'const gone = isEnabled ? nodes.downFor(delayMs) : []',

@@ -2,6 +2,7 @@
 
 import { strict as assert } from 'node:assert'
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
+import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import type { HttpResponse } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
 import '../../service/preload.ts'
@@ -12,8 +13,8 @@ import type { Stage, StartWorkload, Workload } from './workload.ts'
 
 const PORT = 9292
 const CALL_TIMEOUT_MS = 5000
-/** A message may use up several locks of 15 s. */
-const DRAIN_LIMIT_MS = 180_000
+/** A message may use up several locks of 15 to 60 s, and so may the messages before it. */
+const DRAIN_LIMIT_MS = 300_000
 
 export const startQueue: StartWorkload = Object.assign(start, {
   properties: {
@@ -41,15 +42,22 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     pause: () => new Promise((resolve) => pace.later(resolve)),
     now: () => simulation.nowMs,
     random,
-    mode: random.pick(['NORMAL', 'FIFO']),
-    maxDelayMs: 0,
+    mode: random.pick(['NORMAL', 'FIFO', 'FIFO']),
+    maxDelayMs: random.pick([0, 3000]),
     dropChance: 0.02,
+    jobs: {
+      keys: random.pick([[undefined], ['a', 'b'], ['a', 'b', 'c', 'd', undefined]]),
+      hasDeadLetterQueue: random.chance(0.3),
+      hasLongJob: random.chance(0.5),
+    },
   })
   await cluster.runUntilSettled(queue.start())
   const check = () => assert.deepEqual(queue.history.faults, [], 'the queue keeps its promises')
   return {
     eventsPerOperation: 400,
     check,
+    // An inlet deletes what it has released. The clients notice if it has lost anything else.
+    keptOffset: (topic) => (topic.endsWith(inletName('')) ? Number.POSITIVE_INFINITY : 0),
     async drain() {
       let isDrained = false
       cluster.watch(queue.drain().then(() => (isDrained = true)))
@@ -57,8 +65,7 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     },
     verify() {
       check()
-      const { confirmed, deadLetters } = queue.history.counts
-      return { confirmed, deadLetters }
+      return queue.history.counts
     },
   }
 }

@@ -48,7 +48,7 @@ export class ReplicaAudit {
     this.#keptOffset = keptOffset
     for (const partition of partitions) this.#served.set(nameOf(partition), new Map())
     for (const partition of compacted) this.#servedRecords.set(nameOf(partition), new ServedRecords())
-    for (const id of cluster.nodeIds) this.#samples.set(id, partitions.filter(isReadable).map(newReading))
+    for (const id of cluster.nodeIds) this.#samples.set(id, this.#readingsOf(partitions))
   }
 
   /** Begins to read what a node has added since its last sample. The node may be in any state. */
@@ -61,7 +61,7 @@ export class ReplicaAudit {
   async readAll(partitions: readonly PartitionState[]): Promise<CommittedLogs | string> {
     const cluster = this.#cluster
     const byNode = cluster.nodeIds.map((id) => {
-      return { id, readings: partitions.filter((one) => isReadable(one) && one.replicas.includes(id)).map(newReading) }
+      return { id, readings: this.#readingsOf(partitions.filter((one) => one.replicas.includes(id))) }
     })
     await cluster.runUntilSettled(
       Promise.all(byNode.map(({ id, readings }) => this.#read(id, readings, READ_COMMITTED))),
@@ -79,6 +79,10 @@ export class ReplicaAudit {
       }
     }
     return new Map(Array.from(firsts, ([name, { batches }]) => [name, Buffer.concat(batches)]))
+  }
+
+  #readingsOf(partitions: readonly PartitionId[]): Reading[] {
+    return partitions.filter((one) => isReadable(one) && Number.isFinite(this.#keptOffset(one.topic))).map(newReading)
   }
 
   #problemOf(reading: Reading, other: Reading): string | null {

@@ -22,7 +22,7 @@ export interface Workload {
   drain(): Promise<void>
   /** Compares what the clients were told with what all replicas hold. Returns counts for the report. */
   verify(logs: CommittedLogs): Record<string, number>
-  /** Offsets of this topic below the one returned may have been deleted. */
+  /** Offsets of this topic below the one returned may have been deleted. With Infinity, the topic is not read. */
   keptOffset?(topic: string): number
 }
 

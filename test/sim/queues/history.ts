@@ -2,12 +2,25 @@
 // numbered in the order of sending. Events are ordered by a counter, because two of them can have the same time.
 
 interface Message {
+  readonly key: string | undefined
   /** On the client's clock. */
   readonly notBeforeMs: number
+  readonly isDelayed: boolean
   isSent: boolean
+  /** The partition and offset of its first delivery. */
+  position: string | null
+  /** When its failures were confirmed. Each has used up an attempt. */
+  readonly failedAt: number[]
   /** When a success was first submitted. Without a confirmation, it may or may not have been applied. */
   succeededAt: number
   confirmedAt: number
+}
+
+export interface Delivered {
+  readonly number: number
+  readonly key: string | undefined
+  readonly position: string
+  readonly deliveryCount: number
 }
 
 interface Delivery {
@@ -16,16 +29,33 @@ interface Delivery {
   readonly numbers: readonly number[]
 }
 
+/** A confirmed promise that a message is not delivered for some time. */
+export interface Hold {
+  readonly kind: 'lock' | 'retry delay'
+  readonly number: number
+  readonly confirmedAt: number
+  /** The holder of a lock moves this back when it begins to acknowledge. */
+  untilMs: number
+}
+
+export const MAX_ATTEMPTS = 3
 const NEVER = Number.POSITIVE_INFINITY
 
 export class QueueHistory {
   /** The violations found so far. */
   readonly faults: string[] = []
+  readonly #isFifo: boolean
   readonly #messages: Message[] = []
   readonly #deliveries: Delivery[] = []
+  readonly #holds: Hold[] = []
   /** In the order of their first arrival. A dead letter may be written twice. */
   readonly #deadLetters = new Set<number>()
+  #duplicateCount = 0
   #events = 0
+
+  constructor(isFifo: boolean) {
+    this.#isFifo = isFifo
+  }
 
   /** The position of something that happens now. */
   tick(): number {
@@ -33,21 +63,56 @@ export class QueueHistory {
   }
 
   /** Returns the number of a message that is about to be sent. */
-  add(notBeforeMs: number): number {
-    return this.#messages.push({ notBeforeMs, isSent: false, succeededAt: NEVER, confirmedAt: NEVER }) - 1
+  add(key: string | undefined, nowMs: number, delayMs: number): number {
+    const unsent = { isSent: false, position: null, failedAt: [], succeededAt: NEVER, confirmedAt: NEVER }
+    return this.#messages.push({ key, notBeforeMs: nowMs + delayMs, isDelayed: delayMs > 0, ...unsent }) - 1
   }
 
-  onSent(number: number): void {
-    this.#messages[number]!.isSent = true
+  onSent(number: number, isDuplicate: boolean): void {
+    const message = this.#messages[number]!
+    if (message.isSent && !isDuplicate) this.faults.push(`${number} is stored again within the window`)
+    message.isSent = true
+    if (isDuplicate) this.#duplicateCount++
   }
 
-  onDelivered(numbers: readonly number[], requestedAt: number, nowMs: number): void {
-    this.#deliveries.push({ requestedAt, receivedAt: this.tick(), numbers })
-    for (const number of numbers) {
-      const { confirmedAt, notBeforeMs } = this.#messages[number]!
+  onDelivered(delivered: readonly Delivered[], requestedAt: number, nowMs: number): void {
+    this.#deliveries.push({ requestedAt, receivedAt: this.tick(), numbers: delivered.map(({ number }) => number) })
+    for (const { number, key, position, deliveryCount } of delivered) {
+      const message = this.#messages[number]!
+      const { confirmedAt, notBeforeMs, failedAt } = message
+      message.position ??= position
+      if (message.position !== position) this.faults.push(`${number} is at ${message.position} and at ${position}`)
+      if (key !== message.key) this.faults.push(`${number} has the key ${key} in place of ${message.key}`)
       if (confirmedAt < requestedAt) this.faults.push(`${number} is delivered after its success was confirmed`)
       if (nowMs < notBeforeMs) this.faults.push(`${number} is delivered ${notBeforeMs - nowMs} ms early`)
+      const failureCount = failedAt.filter((at) => at < requestedAt).length
+      if (deliveryCount <= failureCount || deliveryCount > MAX_ATTEMPTS) {
+        this.faults.push(`${number} has attempt ${deliveryCount} after ${failureCount} confirmed failures`)
+      }
+      for (const hold of this.#holds) {
+        if (hold.confirmedAt > requestedAt || nowMs >= hold.untilMs || !this.#covers(hold, number)) continue
+        this.faults.push(
+          `${number} is delivered ${hold.untilMs - nowMs} ms before the ${hold.kind} of ${hold.number} ends`,
+        )
+      }
     }
+  }
+
+  /** A retry delay does not hold back the key if the failure was the last attempt. The order is checked anyway. */
+  #covers({ kind, number: held }: Hold, number: number): boolean {
+    const hasSameKey = this.#messages[held]!.key === this.#messages[number]!.key
+    return number === held || (this.#isFifo && kind === 'lock' && hasSameKey)
+  }
+
+  onHeld(kind: Hold['kind'], number: number, untilMs: number): Hold {
+    const hold = { kind, number, confirmedAt: this.tick(), untilMs }
+    this.#holds.push(hold)
+    return hold
+  }
+
+  /** Returns how many failures of the message have been confirmed. */
+  onFailureConfirmed(number: number): number {
+    return this.#messages[number]!.failedAt.push(this.tick())
   }
 
   onSuccess(number: number): void {
@@ -70,6 +135,9 @@ export class QueueHistory {
       sent: this.#messages.filter(({ isSent }) => isSent).length,
       confirmed: this.#messages.filter(({ confirmedAt }) => confirmedAt !== NEVER).length,
       deadLetters: this.#deadLetters.size,
+      droppedDuplicates: this.#duplicateCount,
+      keptLocks: this.#holds.filter(({ kind }) => kind === 'lock').length,
+      retryDelays: this.#holds.filter(({ kind }) => kind === 'retry delay').length,
     }
   }
 
@@ -81,37 +149,44 @@ export class QueueHistory {
   }
 
   /** Adds the violations that only the whole history shows. */
-  verify(isFifo: boolean): void {
+  verify(): void {
     for (const number of this.open) this.faults.push(`${number} is lost`)
     for (const number of this.#deadLetters) {
       if (this.#messages[number]!.confirmedAt !== NEVER) this.faults.push(`${number} is confirmed and a dead letter`)
     }
-    if (!isFifo) return
-    this.#verifyAscending('the dead letters', [...this.#deadLetters])
-    for (const delivery of this.#deliveries) this.#verifyOrder(delivery)
+    if (this.#isFifo) for (const key of new Set(this.#messages.map(({ key }) => key))) this.#verifyKey(key)
   }
 
-  /** A message whose send has failed has no place in the order: it may have been appended at any later time. */
-  #sentOf(numbers: readonly number[]): number[] {
-    return numbers.filter((number) => this.#messages[number]!.isSent)
+  /** A message that is delayed, or whose send has failed, has no place in the order: it may be appended later. */
+  #verifyKey(key: string | undefined): void {
+    const isInOrder = (number: number) => {
+      const message = this.#messages[number]!
+      return message.isSent && !message.isDelayed && message.key === key
+    }
+    const sent = [...this.#messages.keys()].filter(isInOrder)
+    const deliveries = this.#deliveries
+      .map((delivery) => ({ ...delivery, numbers: delivery.numbers.filter(isInOrder) }))
+      .filter(({ numbers }) => numbers.length > 0)
+    this.#verifyAscending('the dead letters', [...this.#deadLetters].filter(isInOrder))
+    for (const delivery of deliveries) this.#verifyOrder(delivery, sent, deliveries)
   }
 
   #verifyAscending(what: string, numbers: readonly number[]): void {
-    const sent = this.#sentOf(numbers)
-    if (sent.some((number, index) => number <= (sent[index - 1] ?? -1))) this.faults.push(`${what} are ${sent}`)
+    const isAscending = numbers.every((number, index) => number > (numbers[index - 1] ?? -1))
+    if (!isAscending) this.faults.push(`${what} are ${numbers}`)
   }
 
-  /** Each earlier message that a delivery leaves out has ended, and does not come again. */
-  #verifyOrder({ numbers, receivedAt }: Delivery): void {
+  /** Each earlier message of the key that a delivery leaves out has ended, and does not come again. */
+  #verifyOrder({ numbers, receivedAt }: Delivery, sent: readonly number[], deliveries: readonly Delivery[]): void {
     this.#verifyAscending('the messages of one response', numbers)
-    const last = this.#sentOf(numbers).at(-1) ?? 0
+    const last = numbers.at(-1)!
     const isPassed = (number: number) => number < last && !numbers.includes(number)
-    for (const [number, { isSent, succeededAt }] of this.#messages.entries()) {
-      const hasEnded = succeededAt < receivedAt || this.#deadLetters.has(number)
-      if (isSent && isPassed(number) && !hasEnded) this.faults.push(`${last} overtakes ${number}`)
+    for (const number of sent.filter(isPassed)) {
+      const hasEnded = this.#messages[number]!.succeededAt < receivedAt || this.#deadLetters.has(number)
+      if (!hasEnded) this.faults.push(`${last} overtakes ${number}`)
     }
-    for (const later of this.#deliveries) {
-      const number = later.requestedAt > receivedAt ? this.#sentOf(later.numbers).find(isPassed) : undefined
+    for (const later of deliveries) {
+      const number = later.requestedAt > receivedAt ? later.numbers.find(isPassed) : undefined
       if (number !== undefined) this.faults.push(`${number} is delivered after ${last} has passed it`)
     }
   }

@@ -1,9 +1,10 @@
-// A sender, workers and a reader of dead letters on one queue, over REST at any node, while nodes fail. Workers
-// succeed, fail and drop messages at random, and some messages always fail. The nodes are simulated
-// (../cluster/queue.ts) or real (test/clients/cluster/queues.ts); history.ts has the checks.
+// A sender, workers and a reader of dead letters on one queue, over REST at any node, while nodes fail. The sender
+// repeats messages under their de-duplication ids. Workers succeed, fail with and without a delay, renew locks and drop
+// messages at random, and some messages always fail. The nodes are simulated (../cluster/queue.ts) or real
+// (test/clients/cluster/queues.ts); history.ts has the checks.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
-import { QueueHistory } from './history.ts'
+import { type Delivered, type Hold, MAX_ATTEMPTS, QueueHistory } from './history.ts'
 
 export interface Reply {
   readonly status: number
@@ -23,15 +24,49 @@ export interface QueueSetting {
   readonly maxDelayMs: number
   /** How often a worker drops its messages, which then return after 15 s. */
   readonly dropChance: number
+  /** Adds keys, de-duplication, retry delays and renewals, which the release 898b9a1e lacks. */
+  readonly jobs?: JobSetting
+}
+
+interface JobSetting {
+  /** Each message gets one of these. */
+  readonly keys: readonly (string | undefined)[]
+  /** The dead letters are read from another queue, to which the cluster forwards them. */
+  readonly hasDeadLetterQueue: boolean
+  /** The first message stays locked for the whole run, which also keeps the group's start offset from moving. */
+  readonly hasLongJob: boolean
+}
+
+interface Sent {
+  readonly body: number
+  readonly key: string | undefined
+  readonly delayTime: number
+  readonly deduplication_id: string | undefined
 }
 
 interface Consumed {
-  readonly message: { readonly body: number }
+  readonly message: { readonly body: number; readonly key?: string }
   readonly handler: string
+  readonly partition: number
+  readonly message_offset: number
+  readonly delivery_count: number
 }
 
+type Job = Delivered & { readonly handler: string }
+
+interface Outcome {
+  readonly status: 'success' | 'fail'
+  readonly delay_time?: number | undefined
+}
+
+/** One more renews its locks. */
 const WORKERS = 2
-const MAX_CONSUME_COUNT = 3
+const RENEWAL_SECONDS = 20
+const MAX_HOLDING_PAUSES = 12
+const BACKOFF = { initial_delay: 400, factor: 3, jitter: 0 }
+const RETRY_DELAYS_MS = [undefined, undefined, 0, 500, 3000, 6000]
+/** Longer than any run. */
+const HOUR_SECONDS = 3600
 const POISON_INTERVAL = 9
 /** The sender waits for the workers, so that draining is short. */
 const MAX_OPEN = 20
@@ -39,10 +74,14 @@ const BEING_CREATED = 10240032
 const STALE_HANDLE = 10542209
 
 export class QueueWorkload {
-  readonly history = new QueueHistory()
+  readonly history: QueueHistory
   readonly #setting: QueueSetting
+  /** The stored messages that have a de-duplication id. */
+  readonly #repeatable: Sent[] = []
   #queue = ''
   #group = ''
+  #deadLetterQueue: { readonly queue: string; readonly group: string } | null = null
+  #finishLongJob: (() => Promise<void>) | null = null
   #isSending = true
   #isOver = false
   #sender: Promise<void> = Promise.resolve()
@@ -50,21 +89,30 @@ export class QueueWorkload {
 
   constructor(setting: QueueSetting) {
     this.#setting = setting
+    this.history = new QueueHistory(setting.mode === 'FIFO')
   }
 
   /** Creates the queue and the group on a healthy cluster, and starts the clients. */
   async start(): Promise<void> {
-    const { mode } = this.#setting
-    const queue = { name: mode, queue_mode: mode, redrive_policy: 'enable', max_consume_count: MAX_CONSUME_COUNT }
-    this.#queue = `/queues/${(await this.#create('/queues', queue)).id}`
-    const { groups } = await this.#create(`${this.#queue}/groups`, { groups: [{ name: 'workers' }] })
-    this.#group = `${this.#queue}/groups/${groups[0].id}`
+    const { mode, jobs } = this.#setting
+    const target = jobs?.hasDeadLetterQueue ? await this.#createQueue({ name: 'letters' }) : null
+    const { queue, group } = await this.#createQueue({
+      name: mode,
+      redrive_policy: 'enable',
+      max_consume_count: MAX_ATTEMPTS,
+      ...(jobs && { backoff: BACKOFF, deduplication_window: HOUR_SECONDS, dead_letter_queue_id: target?.id }),
+    })
+    this.#queue = queue
+    this.#group = group
+    this.#deadLetterQueue = target
+    if (jobs) await this.#beginFirstJob(jobs.hasLongJob)
     this.#sender = this.#repeat(
       () => this.#isSending,
       () => this.#send(),
     )
     const isOn = () => !this.#isOver
     this.#consumers = Array.from({ length: WORKERS }, () => this.#repeat(isOn, () => this.#work()))
+    if (jobs) this.#consumers.push(this.#repeat(isOn, () => this.#workAndRenew()))
     this.#consumers.push(this.#repeat(isOn, () => this.#readDeadLetters()))
   }
 
@@ -78,10 +126,19 @@ export class QueueWorkload {
     await until(() => history.counts.sent > sent)
     this.#isSending = false
     await this.#sender
-    await until(async () => history.open.length === 0 && (await this.#isEmpty()))
+    await this.#finishLongJob?.()
+    for (const queue of [this.#queue, this.#deadLetterQueue?.queue]) {
+      if (queue !== undefined) await until(async () => history.open.length === 0 && (await this.#isEmpty(queue)))
+    }
     this.#isOver = true
     await Promise.all(this.#consumers)
-    history.verify(this.#setting.mode === 'FIFO')
+    history.verify()
+  }
+
+  async #createQueue(definition: object) {
+    const { id } = await this.#create('/queues', { ...definition, queue_mode: this.#setting.mode })
+    const { groups } = await this.#create(`/queues/${id}/groups`, { groups: [{ name: 'workers' }] })
+    return { id, queue: `/queues/${id}`, group: `/queues/${id}/groups/${groups[0].id}` }
   }
 
   async #create(path: string, body: unknown) {
@@ -100,54 +157,149 @@ export class QueueWorkload {
 
   /** Resolves to the body, or to null after a failure that a fault explains. Any other failure is thrown. */
   async #call(method: 'GET' | 'POST', path: string, body?: unknown) {
-    const reply = await this.#setting.call(method, path, body)
-    if (reply === null || reply.status > 500 || [BEING_CREATED, STALE_HANDLE].includes(reply.body.code)) return null
-    if (reply.status >= 300) throw new Error(`${method} ${path}: ${JSON.stringify(reply)}`)
-    return reply.body
+    const reply = await this.#reply(method, path, body)
+    return reply === null || reply.body.code === STALE_HANDLE ? null : reply.body
   }
 
+  /** Resolves to null if the call may or may not have taken effect. */
+  async #reply(method: 'GET' | 'POST', path: string, body?: unknown): Promise<Reply | null> {
+    const reply = await this.#setting.call(method, path, body)
+    if (reply === null || reply.status > 500 || reply.body.code === BEING_CREATED) return null
+    if (reply.status < 300 || reply.body.code === STALE_HANDLE) return reply
+    throw new Error(`${method} ${path}: ${JSON.stringify(reply)}`)
+  }
+
+  /** Messages with de-duplication ids are sent until they are stored, and the others once. */
   async #send(): Promise<void> {
-    const { random, now, maxDelayMs } = this.#setting
-    if (this.history.open.length >= MAX_OPEN) return
-    const messages = Array.from({ length: random.between(1, 4) }, () => {
+    const { random, now, maxDelayMs, pause, jobs } = this.#setting
+    const { history } = this
+    const hasIds = jobs !== undefined && random.chance(0.6)
+    const count = history.open.length >= MAX_OPEN ? 0 : random.between(1, 4)
+    let messages = Array.from({ length: count }, (): Sent => {
       const delayTime = random.chance(0.5) ? random.between(0, maxDelayMs) : 0
-      return { body: this.history.add(now() + delayTime), delayTime }
+      const key = jobs && random.pick(jobs.keys)
+      const body = history.add(key, now(), delayTime)
+      return { body, key, delayTime, deduplication_id: hasIds ? `id-${body}` : undefined }
     })
-    const results = (await this.#call('POST', `${this.#queue}/messages`, { messages }))?.messages ?? []
-    for (const [index, { state }] of results.entries()) if (state === 0) this.history.onSent(messages[index]!.body)
+    if (hasIds && this.#repeatable.length > 0 && random.chance(0.5)) {
+      messages.splice(random.between(0, count), 0, random.pick(this.#repeatable))
+    }
+    while (messages.length > 0) {
+      const results = (await this.#call('POST', `${this.#queue}/messages`, { messages }))?.messages ?? []
+      for (const [index, message] of messages.entries()) {
+        if (results[index]?.state !== 0) continue
+        history.onSent(message.body, results[index].duplicate === true)
+        if (hasIds && !this.#repeatable.includes(message)) this.#repeatable.push(message)
+      }
+      messages = messages.filter((_, index) => hasIds && results[index]?.state !== 0)
+      if (messages.length > 0) await pause()
+    }
+  }
+
+  async #receive(query: string): Promise<Job[]> {
+    const requestedAt = this.history.tick()
+    const consumed: Consumed[] = (await this.#call('GET', `${this.#group}/messages?time_wait=1&${query}`)) ?? []
+    const jobs = consumed.map(({ message, handler, partition, message_offset, delivery_count }) => {
+      const position = `${partition}:${message_offset}`
+      return { number: message.body, key: message.key, position, deliveryCount: delivery_count, handler }
+    })
+    if (jobs.length > 0) this.history.onDelivered(jobs, requestedAt, this.#setting.now())
+    return jobs
   }
 
   async #work(): Promise<void> {
-    const { random, now, dropChance } = this.#setting
-    const { history } = this
-    const requestedAt = history.tick()
-    const query = `max_msgs=${random.between(1, 5)}&time_wait=1&ack_wait=15`
-    const consumed: Consumed[] = (await this.#call('GET', `${this.#group}/messages?${query}`)) ?? []
-    if (consumed.length === 0) return
-    const numbers = consumed.map(({ message }) => message.body)
-    history.onDelivered(numbers, requestedAt, now())
-    if (random.chance(dropChance)) return
+    const { random, dropChance } = this.#setting
+    const jobs = await this.#receive(`max_msgs=${random.between(1, 5)}&ack_wait=15`)
+    if (jobs.length === 0 || random.chance(dropChance)) return
     if (random.chance(0.3)) await this.#setting.pause()
-    const statuses = numbers.map((number) =>
-      number % POISON_INTERVAL === 4 || random.chance(0.1) ? 'fail' : 'success',
+    await this.#acknowledge(jobs, this.#outcomesOf(jobs))
+  }
+
+  /**
+   * A receive with a long lock is made only here, on the healthy cluster: if its response were lost, the run would have
+   * to wait for the lock. The message also makes the cluster create the topics that delays need.
+   */
+  async #beginFirstJob(isLong: boolean): Promise<void> {
+    const { now, maxDelayMs } = this.#setting
+    const delayTime = Math.min(1, maxDelayMs)
+    const message = { body: this.history.add('first', now(), delayTime), key: 'first', delayTime }
+    await this.#create(`${this.#queue}/messages`, { messages: [message] })
+    this.history.onSent(message.body, false)
+    let job: Job | undefined
+    while (job === undefined) [job] = await this.#receive(`lock_seconds=${HOUR_SECONDS}`)
+    const hold = this.history.onHeld('lock', job.number, Number.POSITIVE_INFINITY)
+    const finish = () => this.#finish(job, hold)
+    if (isLong) this.#finishLongJob = finish
+    else await finish()
+  }
+
+  /** Holds one message for a while under a renewed lock, which has to survive a change of leader. */
+  async #workAndRenew(): Promise<void> {
+    const { random, now, pause } = this.#setting
+    const [job] = await this.#receive('max_msgs=1&ack_wait=15')
+    if (job === undefined) return
+    const untilMs = now() + RENEWAL_SECONDS * 1000
+    const message = [{ handler: job.handler, status: 'renew', lock_seconds: RENEWAL_SECONDS }]
+    const isRenewed = (await this.#call('POST', `${this.#group}/ack`, { message }))?.success === 1
+    const hold = isRenewed ? this.history.onHeld('lock', job.number, untilMs) : null
+    for (let left = random.between(0, MAX_HOLDING_PAUSES); left > 0; left--) await pause()
+    await this.#finish(job, hold)
+  }
+
+  /** Acknowledges until there is a response, because a lock that is left behind would hold up the end of the run. */
+  async #finish(job: Job, hold: Hold | null): Promise<void> {
+    const { now, pause } = this.#setting
+    const lockEndMs = hold?.untilMs ?? 0
+    if (hold !== null) hold.untilMs = Math.min(lockEndMs, now())
+    const outcomes = this.#outcomesOf([job])
+    let result = await this.#acknowledge([job], outcomes)
+    if (result === 'refused' && now() < lockEndMs) throw new Error(`the holder of ${job.number} has lost its lock`)
+    for (; result === 'unknown'; result = await this.#acknowledge([job], outcomes)) await pause()
+  }
+
+  #outcomesOf(received: readonly Job[]): Outcome[] {
+    const { random, jobs } = this.#setting
+    return received.map(({ number }) =>
+      number % POISON_INTERVAL === 4 || random.chance(0.1)
+        ? { status: 'fail', delay_time: jobs && random.pick(RETRY_DELAYS_MS) }
+        : { status: 'success' },
     )
-    const successCount = statuses.includes('fail') ? statuses.indexOf('fail') : statuses.length
-    for (const number of numbers.slice(0, successCount)) history.onSuccess(number)
-    const message = consumed.map(({ handler }, index) => ({ handler, status: statuses[index] }))
-    const confirmedCount = (await this.#call('POST', `${this.#group}/ack`, { message }))?.success ?? 0
-    if (confirmedCount > successCount) throw new Error(`${confirmedCount} of ${statuses} are confirmed`)
-    for (const number of numbers.slice(0, confirmedCount)) history.onConfirmed(number)
+  }
+
+  /** Resolves to what has become of the first entry. */
+  async #acknowledge(jobs: readonly Job[], outcomes: readonly Outcome[]): Promise<'applied' | 'refused' | 'unknown'> {
+    const { history } = this
+    const firstFailure = outcomes.findIndex(({ status }) => status === 'fail')
+    const successCount = firstFailure < 0 ? jobs.length : firstFailure
+    for (const { number } of jobs.slice(0, successCount)) history.onSuccess(number)
+    const message = jobs.map(({ handler }, index) => ({ handler, ...outcomes[index] }))
+    const sentAtMs = this.#setting.now()
+    const reply = await this.#reply('POST', `${this.#group}/ack`, { message })
+    if (reply === null) return 'unknown'
+    if (reply.status >= 300) return 'refused'
+    const confirmedCount = reply.body.success
+    if (confirmedCount > successCount) throw new Error(`${confirmedCount} of ${JSON.stringify(outcomes)} are confirmed`)
+    for (const { number } of jobs.slice(0, confirmedCount)) history.onConfirmed(number)
+    // The response tells whether a failure was stored only for the first entry.
+    if (firstFailure === 0 && this.#setting.jobs) {
+      const { number } = jobs[0]!
+      const backoffMs = BACKOFF.initial_delay * BACKOFF.factor ** (history.onFailureConfirmed(number) - 1)
+      history.onHeld('retry delay', number, sentAtMs + (outcomes[0]!.delay_time ?? backoffMs))
+    }
+    return 'applied'
   }
 
   async #readDeadLetters(): Promise<void> {
-    const consumed: Consumed[] = (await this.#call('GET', `${this.#group}/deadletters?time_wait=1&ack_wait=15`)) ?? []
+    const group = this.#deadLetterQueue?.group
+    const path = group === undefined ? `${this.#group}/deadletters` : `${group}/messages`
+    const consumed: Consumed[] = (await this.#call('GET', `${path}?time_wait=1&ack_wait=15`)) ?? []
     for (const { message } of consumed) this.history.onDeadLetter(message.body)
     const message = consumed.map(({ handler }) => ({ handler, status: 'success' }))
-    if (message.length > 0) await this.#call('POST', `${this.#group}/deadletters/ack`, { message })
+    if (message.length > 0) await this.#call('POST', `${group ?? path}/ack`, { message })
   }
 
-  async #isEmpty(): Promise<boolean> {
-    const group = (await this.#call('GET', `${this.#queue}/groups?include_deadletter=true`))?.groups[0]
+  async #isEmpty(queue: string): Promise<boolean> {
+    const group = (await this.#call('GET', `${queue}/groups?include_deadletter=true`))?.groups[0]
     return group?.available_messages === 0 && group.available_deadletters === 0
   }
 }
