@@ -9,6 +9,7 @@ export function auditLogConfig(inherited: LogConfig, retentionMs: number): LogCo
     ...inherited,
     cleanupPolicy: ['delete'],
     retentionMs,
+    minRetentionMs: 0,
     retentionBytes: -1,
     flushOnAcksAll: true,
     compressionType: 'producer',

@@ -77,6 +77,7 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     minCleanableDirtyRatio: values['min.cleanable.dirty.ratio'],
     minCompactionLagMs: values['min.compaction.lag.ms'],
     minInsyncReplicas: values['min.insync.replicas'],
+    minRetentionMs: values['milena.retention.min.ms'],
     preallocate: values['preallocate'],
     retentionBytes: values['retention.bytes'],
     retentionMs: values['retention.ms'],

@@ -127,6 +127,10 @@ export const topicConfigs = {
     server: 'milena.flush.on.acks.all',
     doc: 'Whether acks=all waits for the fsync on every in-sync replica; false trusts the page cache, as Kafka does.',
   }),
+  'milena.retention.min.ms': long(0, {
+    min: 0,
+    doc: 'Age below which `retention.ms` deletes no segment. The messages of a queue still expire by `retention.ms`.',
+  }),
   'milena.view.labels': list('', {
     check: labelsFault,
     doc: 'A view gets only records with these labels (`dms.tag` headers).',

@@ -36,6 +36,8 @@ export interface LogConfig {
   readonly minCleanableDirtyRatio: number
   readonly minCompactionLagMs: number
   readonly minInsyncReplicas: number
+  /** Segments are kept for this long even if `retentionMs` is less. */
+  readonly minRetentionMs: number
   readonly preallocate: boolean
   /** -1: no limit. */
   readonly retentionBytes: number
@@ -89,6 +91,7 @@ export const defaultLogConfig: LogConfig = {
   minCleanableDirtyRatio: 0.5,
   minCompactionLagMs: 0,
   minInsyncReplicas: 1,
+  minRetentionMs: 0,
   preallocate: false,
   retentionBytes: -1,
   retentionMs: 604_800_000,

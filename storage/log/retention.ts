@@ -7,6 +7,10 @@ import { visit } from '../segment/segment-visit.ts'
 import type { LogConfig } from './log-config.ts'
 import { loadCheckedMaxTimestamp, type RepairedLog } from './segment-repair.ts'
 
+/** Negative for no limit. */
+const keptMs = ({ retentionMs, minRetentionMs }: LogConfig): number =>
+  retentionMs < 0 ? retentionMs : Math.max(retentionMs, minRetentionMs)
+
 /**
  * Loads the age of the segments that `expiredSegments` will ask for: after a start only the disk knows it, and a
  * damaged time index must not expire a segment. The active one is verified only once it seems expired. Throws
@@ -14,7 +18,7 @@ import { loadCheckedMaxTimestamp, type RepairedLog } from './segment-repair.ts'
  */
 export function* loadTimes(log: RepairedLog, now: number): Coroutine {
   const { segments } = log
-  const { retentionMs } = log.config
+  const retentionMs = keptMs(log.config)
   if (retentionMs < 0) return
   const isRetained = (segment: Segment): boolean => segment.size > 0 && now - lastTime(segment) <= retentionMs
   for (const segment of segments) {
@@ -49,7 +53,7 @@ export function expiredSegments(
 type IsDeletable = (index: number) => boolean
 
 function countByTime(segments: readonly Segment[], config: LogConfig, now: number, isDeletable: IsDeletable): number {
-  if (config.retentionMs < 0) return 0
+  if (keptMs(config) < 0) return 0
   let count = 0
   for (let index = 0; isDeletable(index); index++) {
     const segment = segments[index]!
@@ -57,7 +61,7 @@ function countByTime(segments: readonly Segment[], config: LogConfig, now: numbe
     // their successor.
     if (segment.size === 0 || (segment.damage.at(-1)?.endPosition === segment.size && index + 1 < segments.length))
       continue
-    if (now - lastTime(segment) <= config.retentionMs) break
+    if (now - lastTime(segment) <= keptMs(config)) break
     count = index + 1
   }
   return count

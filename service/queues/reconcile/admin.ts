@@ -14,7 +14,7 @@ import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { START_IF_UNSET } from '../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import type { Pattern } from './acls.ts'
-import type { GroupConfigs, WantedTopic } from './resources.ts'
+import type { Configs, WantedTopic } from './resources.ts'
 
 const TIMEOUT_MS = 10_000
 const WANTED_REPLICAS = 3
@@ -60,7 +60,7 @@ export class Admin {
     if (topicId !== undefined) return await this.#setConfigs(RESOURCE.topic, name, configs, topicId)
     const replicationFactor = Math.min(WANTED_REPLICAS, brokers.size)
     const all = { 'min.insync.replicas': replicationFactor < WANTED_REPLICAS ? '1' : '2', ...configs }
-    const entries = Object.entries(all).map(([name, value]) => ({ name, value }))
+    const entries = Object.entries(all).flatMap(([name, value]) => (value === null ? [] : { name, value }))
     const topic = { name, numPartitions: partitionCount, replicationFactor, assignments: [], configs: entries }
     const request = { topics: [topic], timeoutMs: TIMEOUT_MS, validateOnly: false }
     const response = await this.#client.send(this.#caller(), 'CreateTopics', request)
@@ -75,15 +75,14 @@ export class Admin {
     this.#expect(`deleting the topic ${name}`, response?.responses, ErrorCode.UNKNOWN_TOPIC_ID)
   }
 
-  setGroupConfigs(groupId: string, configs: GroupConfigs): Promise<void> {
+  setGroupConfigs(groupId: string, configs: Configs): Promise<void> {
     return this.#setConfigs(RESOURCE.group, groupId, configs)
   }
 
-  /** A null value deletes the config. */
   async #setConfigs(
     resourceType: number,
     resourceName: string,
-    wanted: Readonly<Record<string, string | null>>,
+    wanted: Configs,
     topicId?: string,
   ) {
     const present = this.#services.metadata.image.configs.of(resourceType, resourceName)

@@ -3,9 +3,8 @@
 import { type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
 import { HOUR_MS, hasLargeBatches, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
 
-export type Configs = Readonly<Record<string, string>>
 /** A null value deletes the config. */
-export type GroupConfigs = Readonly<Record<string, string | null>>
+export type Configs = Readonly<Record<string, string | null>>
 
 export interface WantedTopic {
   readonly name: string
@@ -40,8 +39,11 @@ function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: bool
 
 export function wantedTopics(queue: Queue): WantedTopic[] {
   const maxBatchSize = hasLargeBatches(queue) ? MAX_LARGE_BATCH_SIZE : MAX_BATCH_SIZE
+  const { retentionMs, deduplicationWindowMs } = settingsOf(queue)
   const configs = {
-    ...topicConfigs(settingsOf(queue).retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
+    ...topicConfigs(retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
+    // A new leader reads the de-duplication ids from the log. An earlier release would refuse the name.
+    'milena.retention.min.ms': deduplicationWindowMs > retentionMs ? String(deduplicationWindowMs) : null,
     ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
   }
   return [
@@ -63,7 +65,7 @@ export function deadLetterTopics(queue: Queue, { deadLetters }: Group): WantedTo
 export interface WantedShareGroup {
   readonly groupId: string
   readonly topic: string
-  readonly configs: GroupConfigs
+  readonly configs: Configs
 }
 
 /** The group itself, and the one that reads its dead letters. */
@@ -88,7 +90,7 @@ export function shareGroupsOf(queue: Queue, group: Group): WantedShareGroup[] {
 }
 
 /** A queue without a back-off sets none of them, because an earlier release would refuse their names. */
-function retryConfigs(queue: Queue): GroupConfigs {
+function retryConfigs(queue: Queue): Configs {
   const { backoff } = settingsOf(queue)
   return {
     'milena.retry.delay.ms': backoff && String(backoff.initialDelayMs),

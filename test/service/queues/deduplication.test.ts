@@ -73,6 +73,19 @@ await t.test('one node', async (t) => {
     t.strictSame(await drain(group), [1, 3])
   })
 
+  await t.test('an id outlasts a retention that is shorter than the window', async (t) => {
+    const { queue, group, topic } = await cluster.createQueue({ ...FIFO, retention_seconds: 60, deduplication_window: 700 })
+    const logStart = () => nodes.services(1).replicas.partition(topic, 0)!.log.logStartOffset
+    await send(queue, [message('a')])
+    await simulation.run(600_000)
+    await cluster.startNode(1)
+    t.ok(await isDuplicate(queue, message('a')))
+    t.strictSame(await drain(group), [])
+    await cluster.ok('PATCH', queue, { deduplication_window: 60 })
+    await simulation.run(60_000)
+    t.equal(logStart(), 1)
+  })
+
   await t.test('delayed and immediate messages share their ids, before and after the release', async (t) => {
     const { queue, group } = await cluster.createQueue(FIFO)
     const [delayed] = await send(queue, [message('late', 'late', 20_000), message('now')])
