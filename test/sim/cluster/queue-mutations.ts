@@ -1,7 +1,8 @@
 // The promises of a queue through a change of leader. The checks are in ../queues/history.ts.
 
 const FAILOVERS = ['outage', 'blackout', 'partition']
-const STORED_RUNS = 'broker/delivery/share/stored-runs.ts'
+const IN_FLIGHT = 'broker/delivery/share/in-flight-records.ts'
+const RESTORED = 'broker/delivery/share/restored-attempts.ts'
 
 function inQueue(file: string, original: string, broken: string) {
   return { file, original, broken, workloads: ['queue'], faults: FAILOVERS }
@@ -18,19 +19,43 @@ export const QUEUE_MUTATIONS = {
     'if (!isCompleted(run)) return Math.max(from, run.first)',
     'if (isAvailable(run)) return Math.max(from, run.first)',
   ),
+  'queue: a delayed message waits for its time': inQueue(
+    'broker/delivery/delay/inlet-selector.ts',
+    'entry.due > now || ',
+    '',
+  ),
+  'queue: the back-off grows with each attempt': inQueue(
+    'broker/delivery/share/retry-delay.ts',
+    ' * factor ** (deliveryCount - 1)',
+    '',
+  ),
+  'queue: a forwarded dead letter is acknowledged only once it is stored': inQueue(
+    'service/queues/transfer/transfer.ts',
+    'const failure = await append(node, topic.name, index, copies)',
+    'const failure = await append(node, topic.name, index, copies).then(() => null)',
+  ),
+  'queue: a renewed lock survives its leader': inQueue(
+    IN_FLIGHT,
+    'run.storedUntilMs = 0\n    run.isLockKept = true',
+    'run.storedUntilMs = 0',
+  ),
   'queue: a retry delay survives its leader': inQueue(
-    STORED_RUNS,
-    'run.isWaiting = leftMs > 0',
+    RESTORED,
+    'run.isWaiting = endMs > nowMs',
     'run.isWaiting = false',
   ),
-  'queue: a long lock survives its leader': inQueue(STORED_RUNS, 'run.isLockKept || ', ''),
+  'queue: a long lock survives its leader': inQueue(
+    IN_FLIGHT,
+    'run.isLockKept = lockDurationMs > MAX_VOLATILE_LOCK_MS',
+    'run.isLockKept = false',
+  ),
   'queue: the count of attempts survives its leader': inQueue(
-    STORED_RUNS,
+    RESTORED,
     'run.revision = attempt.revision',
     'run.revision = attempt.revision; run.deliveryCount = 0',
   ),
   'queue: a confirmed success survives its leader': inQueue(
-    STORED_RUNS,
+    'broker/delivery/share/stored-runs.ts',
     'if (state.isTerminal(run.state)) return plainBatch(run)',
     'if (state.isTerminal(run.state)) return { ...plainBatch(run), deliveryState: state.AVAILABLE }',
   ),
