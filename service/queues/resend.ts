@@ -16,13 +16,12 @@ import {
   type Destination,
   LOCK_DURATION_MS,
   lockRecords,
+  MAX_CHOSEN_PER_STEP,
   MAX_RECORDS_PER_STEP,
   stepSizeAt,
   transfer,
 } from './transfer/transfer.ts'
 
-/** Chosen letters are locked whatever their sizes, so few are taken at a time. */
-const MAX_CHOSEN_PER_STEP = 10
 const WAIT_MS = 100
 /** One request, like a long poll. */
 const TIME_LIMIT_MS = 60_000
@@ -199,7 +198,7 @@ function chosenLetters({ services }: QueueContext, letters: Subscription, offset
 async function move(context: QueueContext, target: GrantedGroup, from: Subscription, records: readonly LockedRecord[]) {
   const destinationOf = (): Destination => {
     target.caller.confirm()
-    return { queue: target.queue, groupId: target.group.id, keepsOrigin: false }
+    return { queue: target.queue, groupId: target.group.id }
   }
   const tooLarge = await transfer(context, { from, destinationOf }, records)
   await context.services.sessionless.giveBack(from, tooLarge)

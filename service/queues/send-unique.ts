@@ -1,7 +1,6 @@
 // Sends messages with de-duplication ids to one partition of a queue, through broker/delivery/deduplication.
 
 import { fingerprintOf, type UniqueOutcome } from '../../broker/api/service-port.ts'
-import { ABSENT, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeHeaders } from '../../protocol/records/headers.ts'
 import { ID_HEADER } from '../../protocol/records/queue-headers.ts'
@@ -13,21 +12,6 @@ import { kafkaFailure } from './errors.ts'
 import { DEDUPLICATION_ID_HEADER, textHeader } from './message-format.ts'
 import type { Prepared, SendOutcome } from './outgoing.ts'
 import { settingsOf } from './settings.ts'
-
-/** The cluster has one. It is never replaced, because the stamps in the logs would no longer count. */
-const SECRETS = catalogKind<{ readonly format: 1; readonly secret: string }>('deduplication-secret')
-const SECRET_KEY = 'secret'
-
-/** The first send with an id creates it. */
-export async function deduplicationSecret({ services: { catalog, host } }: QueueContext): Promise<string> {
-  for (;;) {
-    const entry = catalog.get(SECRETS, SECRET_KEY)
-    if (entry !== undefined) return entry.value.secret
-    const secret = Buffer.from(host.random.fill(new Uint8Array(16))).toString('hex')
-    // After a conflict, this node's view has the secret of the node that was first.
-    await catalog.write([put(SECRETS, SECRET_KEY, { format: 1, secret }, ABSENT)])
-  }
-}
 
 export interface UniqueSend {
   readonly queue: Queue

@@ -15,7 +15,8 @@ import { MAX_PAYLOAD_SIZE } from './delivery.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
 import { headerText, type MessageRecord, payloadSize, textHeader } from './message-format.ts'
 import type { Outgoing, Prepared, SendOutcome } from './outgoing.ts'
-import { deduplicationSecret, sendUnique } from './send-unique.ts'
+import { recordSecret } from './secret.ts'
+import { sendUnique } from './send-unique.ts'
 import { type QueueSettings, settingsOf } from './settings.ts'
 
 /** Sends go to one partition for this long, so that concurrent ones share a batch and an fsync. */
@@ -39,7 +40,7 @@ export async function send(
   const messages = composed.map((message) => prepare(message, settings))
   if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) throw new QueueError('delay-not-allowed')
   await context.access.whenReady(queue)
-  const secret = messages.some(hasDeduplicationId) ? await deduplicationSecret(context) : ''
+  const secret = messages.some(hasDeduplicationId) ? await recordSecret(context) : ''
   caller.confirm()
   const topic = topicImage(context, topicOf(queue))
   const sticky = choosePartition(context, topic)

@@ -6,7 +6,7 @@ import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../../protocol/records/queue
 import { ACKNOWLEDGED, ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import type { QueueGroup } from '../access.ts'
 import { committedOffsets } from '../consumer-groups.ts'
-import type { QueueContext } from '../context.ts'
+import type { QueueContext, QueueNode } from '../context.ts'
 import { type Group, isKafkaMode } from '../definition.ts'
 import { messagesOf } from '../delivery.ts'
 import { kafkaFailure } from '../errors.ts'
@@ -21,7 +21,7 @@ export interface Delivery {
 }
 
 /** Throws ServiceError. */
-export async function shareState({ services }: QueueContext, of: Subscription, index: number): Promise<DeliveryState> {
+export async function shareState({ services }: QueueNode, of: Subscription, index: number): Promise<DeliveryState> {
   const state = await services.sessionless.describe(of, index)
   if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The delivery state cannot be read', state.errorCode)
   return state

@@ -79,12 +79,7 @@ export class Admin {
     return this.#setConfigs(RESOURCE.group, groupId, configs)
   }
 
-  async #setConfigs(
-    resourceType: number,
-    resourceName: string,
-    wanted: Configs,
-    topicId?: string,
-  ) {
+  async #setConfigs(resourceType: number, resourceName: string, wanted: Configs, topicId?: string) {
     const present = this.#services.metadata.image.configs.of(resourceType, resourceName)
     const configs = Object.entries(wanted)
       .filter(([name, value]) => (present.get(name) ?? null) !== value)

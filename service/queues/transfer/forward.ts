@@ -2,10 +2,12 @@
 // group's own topic first. It is safe there while the dead letter queue is full, unavailable or deleted, and the group
 // goes on meanwhile.
 
+import type { Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import type { GroupIds } from '../access.ts'
 import { type QueueNode, topicImage } from '../context.ts'
 import type { Queue } from '../definition.ts'
 import { unknownQueue } from '../errors.ts'
+import { recordSecret } from '../secret.ts'
 import { type Destination, lockRecords, MAX_RECORDS_PER_STEP, transfer } from './transfer.ts'
 
 const WAIT_MS = 60_000
@@ -16,23 +18,38 @@ export function deadLetterQueueOf({ store }: QueueNode, queue: Queue | undefined
   return id == null ? undefined : store.get(id)
 }
 
-/** Waits for dead letters, and forwards those that come. */
-export async function forwardDeadLetters(node: QueueNode, { queueId, groupId }: GroupIds, signal: AbortSignal) {
-  const { services, store, access } = node
-  const queue = store.get(queueId)
-  const group = queue?.groups.find(({ id }) => id === groupId)
-  if (queue === undefined || group?.deadLetters == null) throw unknownQueue(queueId)
-  await access.whenReady(queue, group)
-  const from = { groupId: group.deadLetters, topicId: topicImage(node, group.deadLetters).id }
-  const letters = await lockRecords(node, from, { maxRecords: MAX_RECORDS_PER_STEP, waitMs: WAIT_MS, signal })
+/** Resolves to true when the group has dead letters, or to false after a while. They are left for a turn. */
+export async function awaitDeadLetters(node: QueueNode, ids: GroupIds, signal: AbortSignal): Promise<boolean> {
+  const from = await deadLettersOf(node, ids)
+  const letters = await lockRecords(node, from, { maxRecords: 1, waitMs: WAIT_MS, signal })
+  await node.services.sessionless.giveBack(from, letters)
+  return letters.length > 0
+}
+
+/** Forwards one step of dead letters. Resolves to false if there were none. */
+export async function forwardDeadLetters(node: QueueNode, ids: GroupIds, signal: AbortSignal): Promise<boolean> {
+  const { services, store } = node
+  const { queueId, groupId } = ids
+  const from = await deadLettersOf(node, ids)
+  const sealSecret = await recordSecret(node)
+  const letters = await lockRecords(node, from, { maxRecords: MAX_RECORDS_PER_STEP, waitMs: 0, signal })
   const destinationOf = (): Destination => {
     const target = deadLetterQueueOf(node, store.get(queueId))
     if (target === undefined) throw unknownQueue(queueId)
-    return { queue: target, groupId: null, keepsOrigin: true }
+    return { queue: target, groupId: null, sealSecret }
   }
   // A letter that is too large stays locked, so that those behind it go first, and is tried again afterwards.
   for (const { offset } of await transfer(node, { from, destinationOf }, letters)) {
     const fields = { queue: queueId, group: groupId, offset }
     services.host.logger.warn('queues: a dead letter is too large for the dead letter queue, and stays', fields)
   }
+  return letters.length > 0
+}
+
+async function deadLettersOf(node: QueueNode, { queueId, groupId }: GroupIds): Promise<Subscription> {
+  const queue = node.store.get(queueId)
+  const group = queue?.groups.find(({ id }) => id === groupId)
+  if (queue === undefined || group?.deadLetters == null) throw unknownQueue(queueId)
+  await node.access.whenReady(queue, group)
+  return { groupId: group.deadLetters, topicId: topicImage(node, group.deadLetters).id }
 }

@@ -9,12 +9,16 @@ import { CommonError, ResourceError } from '../../errors.ts'
 import { PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
 import type { Principal } from '../access.ts'
 import { type QueueNode, topicImage } from '../context.ts'
-import { topicOf } from '../definition.ts'
+import { type Group, topicOf } from '../definition.ts'
 import { QueueError, unknownGroup, unknownQueue } from '../errors.ts'
+import { skipReason } from '../inspect/delivery-state.ts'
 import { ACTIONS } from '../policies.ts'
+import { recordSecret } from '../secret.ts'
 import { changeMoveTasks, MAX_MOVE_RATE, type MoveTask } from './move-tasks.ts'
+import { OffsetWalk } from './offset-walk.ts'
+import { isSealed } from './seal.ts'
 import { sourceOf } from './source.ts'
-import { type Destination, lockRecords, stepSizeAt, transfer } from './transfer.ts'
+import { type Destination, lockRecords, stepSizeAt, type Transfer, transfer } from './transfer.ts'
 
 const STORE_INTERVAL_MS = 1000
 /** For the pauses while the remaining messages are locked by others, or wait for a retry. */
@@ -28,10 +32,18 @@ const TRANSIENT: ReadonlySet<string> = new Set([
   'being-created',
 ])
 
+interface Target {
+  readonly queueId: string
+  readonly groupId: string | null
+}
+
 export class MoveRun {
   readonly #node: QueueNode
   readonly #task: MoveTask
   readonly #idle = new Backoff(IDLE)
+  /** Both are set at the first record that has to stay. The task moves all others, and then fails. */
+  #walk: OffsetWalk | null = null
+  #whyLeft = ''
   #movedCount: number
   #storedCount: number
   #storedAtMs: number
@@ -64,25 +76,63 @@ export class MoveRun {
   }
 
   async #moveSome(signal: AbortSignal): Promise<number | null> {
-    const { sessionless } = this.#node.services
-    const { endOffsets } = this.#task
     const rate = this.#task.rate ?? MAX_MOVE_RATE
-    const startMs = this.#nowMs
-    const from = this.#authorizedSource()
-    const locked = await lockRecords(this.#node, from, { maxRecords: stepSizeAt(rate), waitMs: 0, signal })
-    const isLater = ({ partition, offset }: LockedRecord) => offset >= (endOffsets[partition] ?? 0)
-    const records = locked.filter((record) => !isLater(record))
-    await sessionless.giveBack(from, locked.filter(isLater))
-    if (records.length === 0) return (await this.#isComplete(from)) ? null : this.#idle.next()
-    this.#idle.reset()
-    const destinationOf = (record: LockedRecord) => this.#destinationOf(record)
-    const onMoved = (count: number) => {
-      this.#movedCount += count
+    const [startMs, formerCount] = [this.#nowMs, this.#movedCount]
+    const secret = await recordSecret(this.#node)
+    const { from, group } = this.#authorizedSource()
+    const move = (records: readonly LockedRecord[]) => this.#move(from, group, secret, records)
+    const walk = this.#walk
+    const hasAdvanced = await (walk?.step(from, stepSizeAt(rate), move) ?? this.#receive(from, rate, signal, move))
+    if (walk === null ? !hasAdvanced : walk.isOver) {
+      if (await this.#isComplete(from)) return null
+      if (walk !== null) throw new QueueError('move-task-target', this.#whyLeft)
     }
-    const tooLarge = await transfer(this.#node, { from, destinationOf, onMoved }, records)
-    await sessionless.giveBack(from, tooLarge)
-    if (tooLarge.length > 0) throw new CommonError('too-large', `${named(tooLarge[0]!)} is too large for its target.`)
-    return Math.max(0, Math.ceil(startMs + (records.length * 1000) / rate - this.#nowMs))
+    if (!hasAdvanced) return this.#idle.next()
+    this.#idle.reset()
+    return Math.max(0, Math.ceil(startMs + ((this.#movedCount - formerCount) * 1000) / rate - this.#nowMs))
+  }
+
+  /** Resolves to false if no message of the task is available. */
+  async #receive(
+    from: Subscription,
+    rate: number,
+    signal: AbortSignal,
+    move: (records: LockedRecord[]) => Promise<void>,
+  ) {
+    const locked = await lockRecords(this.#node, from, { maxRecords: stepSizeAt(rate), waitMs: 0, signal })
+    const isLater = ({ partition, offset }: LockedRecord) => offset >= (this.#task.endOffsets[partition] ?? 0)
+    const records = locked.filter((record) => !isLater(record))
+    await this.#node.services.sessionless.giveBack(from, locked.filter(isLater))
+    await move(records)
+    return records.length > 0
+  }
+
+  /** Moves the records that have a target, and unlocks the others. */
+  async #move(from: Subscription, group: Group, secret: string, records: readonly LockedRecord[]): Promise<void> {
+    const targets = new Map<LockedRecord, Target>()
+    // Unlike a receive, the walk also locks records that are not for the group.
+    const own = this.#walk === null ? records : records.filter((record) => skipReason(group, record) === null)
+    for (const record of own) {
+      const target = this.#targetOf(record, secret)
+      if (typeof target !== 'string') targets.set(record, target)
+      else if (this.#walk === null) {
+        this.#whyLeft = `${named(record)} ${target}. Such messages have stayed; choose a target to move them.`
+        this.#walk = new OffsetWalk(this.#node, this.#task.endOffsets)
+      }
+    }
+    const left = records.filter((record) => !targets.has(record))
+    await this.#node.services.sessionless.giveBack(from, left)
+    const how: Transfer = {
+      from,
+      destinationOf: (record) => this.#destinationOf(targets.get(record)!),
+      onMoved: (count) => {
+        this.#movedCount += count
+      },
+      onTooLarge(record) {
+        throw new CommonError('too-large', `${named(record)} is too large for its target.`)
+      },
+    }
+    await transfer(this.#node, how, [...targets.keys()])
   }
 
   async #isComplete(from: Subscription): Promise<boolean> {
@@ -93,7 +143,7 @@ export class MoveRun {
     return !(await Promise.all(passed)).includes(false)
   }
 
-  #authorizedSource(): Subscription {
+  #authorizedSource(): { from: Subscription; group: Group } {
     const { store, access } = this.#node
     const { sourceId, groupId } = this.#task
     const queue = store.get(sourceId)
@@ -102,30 +152,26 @@ export class MoveRun {
     if (group === undefined) throw unknownGroup(groupId)
     const starter = this.#starter()
     for (const action of ['ConsumeMessages', 'AckMessages'] as const) access.enforce(starter, action, queue, group)
-    return { groupId, topicId: topicImage(this.#node, topicOf(queue)).id }
+    return { from: { groupId, topicId: topicImage(this.#node, topicOf(queue)).id }, group }
   }
 
-  /**
-   * Any producer can write the headers that name a source. They therefore only choose among the queues that send their
-   * dead letters here; otherwise that producer could write to every queue with the rights of the task's user.
-   */
-  #destinationOf(record: LockedRecord): Destination {
-    const { store, access } = this.#node
+  /** Returns the reason instead if the record has to stay. */
+  #targetOf(record: LockedRecord, secret: string): Target | string {
     const { sourceId, targetId } = this.#task
-    const origin = targetId === null ? sourceOf(record) : { queueId: targetId, groupId: null }
-    if (origin === null || origin.queueId === sourceId) {
-      throw new QueueError('move-task-target', `${named(record)} does not say which queue it came from.`)
-    }
-    const queue = store.get(origin.queueId)
-    if (queue === undefined) throw unknownQueue(origin.queueId)
+    if (targetId !== null) return { queueId: targetId, groupId: null }
+    const origin = isSealed(secret, sourceId, record) ? sourceOf(record) : null
+    if (origin === null) return 'did not come to this queue as a dead letter'
+    const isSource = this.#node.store.get(origin.queueId)?.settings?.deadLetterQueueId === sourceId
+    return isSource ? origin : 'comes from a queue that is deleted, or whose dead letter queue is no longer this one'
+  }
+
+  #destinationOf({ queueId, groupId }: Target): Destination {
+    const { store, access } = this.#node
+    const queue = store.get(queueId)
+    if (queue === undefined) throw unknownQueue(queueId)
     access.enforce(this.#starter(), 'ProduceMessages', queue)
-    if (targetId === null && queue.settings?.deadLetterQueueId !== sourceId) {
-      const message = `${named(record)} names a queue whose dead letter queue is not this one. Choose a target.`
-      throw new QueueError('move-task-target', message)
-    }
     // If that group has been deleted, a message for it alone would reach nobody.
-    const groupId = queue.groups.find(({ id }) => id === origin.groupId)?.id ?? null
-    return { queue, groupId, keepsOrigin: false }
+    return { queue, groupId: queue.groups.find(({ id }) => id === groupId)?.id ?? null }
   }
 
   #starter(): Principal {

@@ -10,9 +10,12 @@ import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
 import { lastValue, textHeader } from '../message-format.ts'
 import { append, choosePartition } from '../send.ts'
+import { sealedHeaders } from './seal.ts'
 import { sentAtMsOf } from './source.ts'
 
 export const MAX_RECORDS_PER_STEP = 500
+/** Records that are chosen by offset are locked whatever their sizes, so few are taken at a time. */
+export const MAX_CHOSEN_PER_STEP = 10
 /** Records of this size together fit into one batch of any queue. */
 const MAX_STEP_SIZE = 512 * 1024
 /** Leaves room for other sends in the 32 MiB that the broker's producer holds. */
@@ -25,8 +28,8 @@ export interface Destination {
   readonly queue: Queue
   /** The only group that gets the records. null: all groups do. */
   readonly groupId: string | null
-  /** Whether the records keep the headers that say where they became dead letters, and why. */
-  readonly keepsOrigin: boolean
+  /** With this, the records keep the headers that say where they became dead letters and why, under a seal. */
+  readonly sealSecret?: string
 }
 
 export interface Transfer {
@@ -34,6 +37,8 @@ export interface Transfer {
   /** Is called before each append, and throws if the record may not be moved. */
   readonly destinationOf: (record: LockedRecord) => Destination
   readonly onMoved?: (count: number) => void
+  /** Throws if the records behind this one may not overtake it. */
+  readonly onTooLarge?: (record: LockedRecord) => void
 }
 
 /** `rate` is in records per second. */
@@ -66,7 +71,10 @@ export async function transfer(node: QueueNode, how: Transfer, records: readonly
         await accept(node, how.from, left.splice(0, count))
         how.onMoved?.(count)
       } else if (count > 1) maxCount = 1
-      else tooLarge.push(...left.splice(0, 1))
+      else {
+        how.onTooLarge?.(left[0]!)
+        tooLarge.push(...left.splice(0, 1))
+      }
     }
   } catch (error) {
     await node.services.sessionless.giveBack(how.from, [...tooLarge, ...left])
@@ -109,12 +117,14 @@ async function appendCopies(node: QueueNode, from: Subscription, to: Destination
   return failure === null
 }
 
-function copyOf(record: LockedRecord, { groupId, keepsOrigin }: Destination) {
+function copyOf(record: LockedRecord, { queue, groupId, sealSecret }: Destination) {
+  const keepsOrigin = sealSecret !== undefined
   const { key, value, headers, encodedHeaders } = record
   const added = groupId === null ? [] : [textHeader(ONLY_GROUP_HEADER, groupId)]
   if (keepsOrigin && lastValue(headers, SENT_AT_HEADER) === undefined) {
     added.push(textHeader(SENT_AT_HEADER, String(sentAtMsOf(record))))
   }
   const edited = editHeaders(encodedHeaders ?? encodeHeaders(headers), keepsOrigin ? [] : DEAD_LETTER_HEADERS, added)
-  return { key, value, headers: [], encodedHeaders: edited }
+  const copy = { key, value, headers: [], encodedHeaders: edited }
+  return keepsOrigin ? { ...copy, encodedHeaders: sealedHeaders(sealSecret, queue.id, copy) } : copy
 }

@@ -5,11 +5,13 @@
 import { LeaderTask } from '../../../broker/api/service-port.ts'
 import { remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Step, Task } from '../../../host/scheduling/task.ts'
+import type { GroupIds } from '../access.ts'
 import type { QueueNode } from '../context.ts'
 import { QUEUES } from '../definition.ts'
-import { deadLetterQueueOf, forwardDeadLetters } from './forward.ts'
+import { awaitDeadLetters, deadLetterQueueOf, forwardDeadLetters } from './forward.ts'
 import { MoveRun } from './move-run.ts'
 import { MOVE_TASKS, type MoveTask } from './move-tasks.ts'
+import { Turns } from './turns.ts'
 
 /** Changes of queues come in bursts, and each look at all of them has a cost. */
 const DELAY_MS = 20
@@ -22,6 +24,7 @@ type Start = (signal: AbortSignal) => Step
 export class Transfers {
   readonly #node: QueueNode
   readonly #leader: LeaderTask
+  readonly #turns = new Turns()
   /** By the id of the group or the move task. */
   readonly #running = new Map<string, AbortController>()
 
@@ -63,8 +66,20 @@ export class Transfers {
       if (deadLetterQueueOf(this.#node, queue) === undefined) continue
       for (const { id: groupId } of queue.groups) {
         const ids = { queueId: queue.id, groupId }
-        yield [groupId, (signal) => () => forwardDeadLetters(this.#node, ids, signal).then(() => 0)]
+        yield [groupId, (signal) => this.#forward(queue.projectId, ids, signal)]
       }
+    }
+  }
+
+  /** Waiting for dead letters takes no turn. */
+  #forward(projectId: string, ids: GroupIds, signal: AbortSignal): Step {
+    const forward = () => forwardDeadLetters(this.#node, ids, signal)
+    let mayHaveLetters: boolean | null = true
+    return async () => {
+      mayHaveLetters = await (mayHaveLetters
+        ? this.#turns.run(projectId, signal, forward)
+        : awaitDeadLetters(this.#node, ids, signal))
+      return 0
     }
   }
 
@@ -85,7 +100,7 @@ export class Transfers {
       step.then(storeCount, storeCount).catch((error: unknown) => this.#leader.report(error))
     })
     return () => {
-      const pause = run.step(signal)
+      const pause = this.#turns.run(task.starter.projectId, signal, () => run.step(signal))
       step = pause
       return pause
     }

@@ -74,7 +74,11 @@ await t.test('one node', async (t) => {
   })
 
   await t.test('an id outlasts a retention that is shorter than the window', async (t) => {
-    const { queue, group, topic } = await cluster.createQueue({ ...FIFO, retention_seconds: 60, deduplication_window: 700 })
+    const { queue, group, topic } = await cluster.createQueue({
+      ...FIFO,
+      retention_seconds: 60,
+      deduplication_window: 700,
+    })
     const logStart = () => nodes.services(1).replicas.partition(topic, 0)!.log.logStartOffset
     await send(queue, [message('a')])
     await simulation.run(600_000)

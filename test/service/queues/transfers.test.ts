@@ -165,7 +165,7 @@ await t.test('a move task that cannot go on fails, and loses nothing', async (t)
     return `${status}: ${failure}`
   }
   const policies = (queue: string, body: object) => () => cluster.ok('PUT', `${queue}/policies`, body)
-  t.match(await endAfter(async () => {}, {}), /^failed: .* does not say which queue/)
+  t.match(await endAfter(async () => {}, {}), /^failed: .* did not come to this queue as a dead letter/)
   t.match(await endAfter(policies(to.queue, denial('mover', 'DMS:ProduceMessages'))), /^failed: DMS:ProduceMessages/)
   const refused = await cluster.call('POST', `${from.queue}/move-tasks`, { target_queue_id: to.id }, { as: mover })
   t.equal(failure(refused)[0], 403)
@@ -177,15 +177,90 @@ await t.test('a move task that cannot go on fails, and loses nothing', async (t)
   t.strictSame(bodies(all).sort(), numbers(10))
 })
 
-await t.test('a made-up dead letter does not reach a queue that is no source', async (t) => {
-  const [{ target }, other] = [await pair(), await cluster.createQueue({})]
-  const headers = [{ key: '__dlq.errors.topic', value: Buffer.from(other.topic) }]
-  const record = { key: null, value: Buffer.from('"made up"'), headers }
-  await cluster.complete(cluster.nodes.services(1).producer.send(target.topic, 0, [record]))
+for (const queue_mode of ['NORMAL', 'FIFO']) {
+  await t.test(
+    `made-up dead letters stay in a ${queue_mode} queue, and the real ones behind them return`,
+    async (t) => {
+      const { source, target } = await pair({ queue_mode })
+      const { producer, metadata, sessionless } = cluster.nodes.services(1)
+      const from = { groupId: target.groupId, topicId: metadata.image.topics.byName(target.topic)!.id }
+      const arrive = async (sent: number[]) => {
+        await cluster.send(source.queue, sent)
+        await failAll(cluster, source.group, sent.length)
+        await simulation.run(1000)
+      }
+      await arrive([0])
+      const poll = { maxRecords: 1, waitMs: 1000, maxPayloadSize: 1000, lockDurationMs: 1000 }
+      const [real] = (await cluster.complete(sessionless.receive(from, poll))).records
+      const unsealed = real!.headers.filter(({ key }) => key !== '__dlq.errors.seal')
+      const madeUp = [
+        { key: null, value: Buffer.from('"other body"'), headers: real!.headers },
+        { key: null, value: Buffer.from('"no seal"'), headers: unsealed },
+        { key: null, value: Buffer.from('"no source"'), headers: [] },
+      ]
+      await cluster.complete(producer.send(target.topic, real!.partition, madeUp))
+      await arrive(numbers(10).slice(1))
+      await arrive([10, 11, 12])
+      await cluster.ok('POST', `${target.queue}/move-tasks`, { rate: 10 })
+      const failure = /did not come to this queue as a dead letter/
+      t.match(await endOfTask(cluster, target.queue), { status: 'failed', failure, moved_messages: 13 })
+      const back = bodies(await take(cluster, source.group, 13))
+      t.strictSame(queue_mode === 'FIFO' ? back : back.sort((a, b) => a - b), numbers(13))
+      t.ok(await isEmpty(source.group))
+      const left = (await take(cluster, target.group, 3)).map((one) => `${one.message.body} ${one.delivery_count}`)
+      t.strictSame(left, ['other body 1', 'no seal 1', 'no source 1'])
+    },
+  )
+}
+
+await t.test('behind a message that stays, a move task waits for a locked one and does not overtake it', async (t) => {
+  const { source, target } = await pair({ queue_mode: 'FIFO' })
+  await cluster.ok('POST', `${target.queue}/messages`, { messages: [{ body: 'stays', key: 'other' }] })
+  await cluster.send(source.queue, numbers(3))
+  await failAll(cluster, source.group, 3)
+  await simulation.run(1000)
+  const stays = await cluster.receive(target.group, 'max_msgs=1')
+  t.strictSame(bodies(await cluster.receive(target.group, 'max_msgs=1&lock_seconds=10')), [0])
+  await cluster.ack(target.group, stays, ['fail'])
   await cluster.ok('POST', `${target.queue}/move-tasks`, {})
-  t.match(await endOfTask(cluster, target.queue), { status: 'failed', failure: /dead letter queue is not this one/ })
-  t.ok(await isEmpty(other.group))
-  t.strictSame(bodies(await take(cluster, target.group, 1)), ['made up'])
+  t.ok(await isEmpty(source.group))
+  t.match(await endOfTask(cluster, target.queue), { status: 'failed', moved_messages: 3 })
+  t.strictSame(bodies(await take(cluster, source.group, 3)), numbers(3))
+})
+
+await t.test("a project's transfers take four turns at a time, and leave the others theirs", async (t) => {
+  const { producer } = cluster.nodes.services(1)
+  const as = await cluster.admin.addUser('neighbour', 'full', 'next-door')
+  const [from, to] = [
+    await cluster.createQueue({}, undefined, { as }),
+    await cluster.createQueue({}, undefined, { as }),
+  ]
+  const { source, target } = await pair(
+    {},
+    numbers(3).map((at) => ({ name: `g${at}` })),
+  )
+  const movers = [await cluster.createQueue({}), await cluster.createQueue({}), await cluster.createQueue({})]
+  const send = producer.send.bind(producer)
+  const stall = Promise.withResolvers<void>()
+  let stalledCount = 0
+  producer.send = async (topic, ...rest) => {
+    if (topic === target.topic && ++stalledCount) await stall.promise
+    return await send(topic, ...rest)
+  }
+  await cluster.send(source.queue, ['dead'])
+  for (const group of source.groups) await failAll(cluster, group, 1)
+  for (const { queue } of movers) {
+    await cluster.send(queue, ['moved'])
+    await cluster.ok('POST', `${queue}/move-tasks`, { target_queue_id: target.id })
+  }
+  await cluster.send(from.queue, [1], { as })
+  await cluster.ok('POST', `${from.queue}/move-tasks`, { target_queue_id: to.id }, { as })
+  t.match(await endOfTask(cluster, from.queue, { as }), { status: 'completed' })
+  t.equal(stalledCount, 4)
+  stall.resolve()
+  await simulation.run(1000)
+  producer.send = send
+  t.match(await cluster.counters(target.queue), [{ produced: 6 }])
 })
 
 await t.test('a move task and the forwarding go on at the next leader of the catalog', async (t) => {
