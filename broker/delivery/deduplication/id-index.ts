@@ -13,6 +13,8 @@ const LINK = 3
 /** The time and the offset. */
 const NUMBERS = 2
 const NONE = -1
+/** In one call, which then takes about a millisecond. */
+const MAX_DEFERRED = 50_000
 
 export interface First {
   readonly sentAtMs: number
@@ -55,16 +57,29 @@ export class IdIndex {
 
   /** Removes entries from the old end, up to the first that was sent after `untilMs`. */
   expire(untilMs: number): void {
-    const mask = this.#buckets.length - 1
-    while (this.count > 0 && this.#numbers[this.#start * NUMBERS]! <= untilMs) {
-      const bucket = this.#words[this.#start * WORDS]! & mask
-      if (this.#buckets[bucket] === this.#start) this.#buckets[bucket] = NONE
-      this.#start = (this.#start + 1) & mask
-      this.count--
-    }
+    while (this.count > 0 && this.#numbers[this.#start * NUMBERS]! <= untilMs) this.#shift()
     let capacity = this.#buckets.length
     while (capacity > MIN_CAPACITY && this.count <= capacity / 4) capacity /= 2
     if (capacity < this.#buckets.length) this.#resize(capacity)
+  }
+
+  /** Moves entries from a clock that was ahead to the new end, since they would keep all others from expiring. */
+  deferLaterThan(nowMs: number): void {
+    for (let left = Math.min(this.count, MAX_DEFERRED); left > 0; left--) {
+      const slot = this.#start
+      if (this.#numbers[slot * NUMBERS]! <= nowMs) return
+      const [words, numbers, at] = [this.#words, this.#numbers, slot * WORDS]
+      this.#shift()
+      this.#push(words[at]!, words[at + 1]!, words[at + 2]!, numbers[slot * NUMBERS]!, numbers[slot * NUMBERS + 1]!)
+    }
+  }
+
+  #shift(): void {
+    const mask = this.#buckets.length - 1
+    const bucket = this.#words[this.#start * WORDS]! & mask
+    if (this.#buckets[bucket] === this.#start) this.#buckets[bucket] = NONE
+    this.#start = (this.#start + 1) & mask
+    this.count--
   }
 
   #push(a: number, b: number, c: number, sentAtMs: number, offset: number): void {

@@ -72,6 +72,7 @@ export class PartitionIds {
   }
 
   expire(): void {
+    this.index.deferLaterThan(this.#parts.host.clock.now())
     this.index.expire(this.#expiredUntilMs)
   }
 

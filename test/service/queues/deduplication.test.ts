@@ -183,6 +183,21 @@ await t.test('a project gets a share of the ids, and duplicates succeed beyond i
   t.notOk(await isDuplicate(queue, message('more')))
 })
 
+await t.test('an id from a clock that was ahead still counts, and lets the later ones expire', async (t) => {
+  const cluster = await QueueCluster.start(1, { 'milena.queues.max.deduplication.ids': '10' })
+  const { send, isDuplicate } = helpers(cluster)
+  const { queue } = await cluster.createQueue({ ...FIFO, deduplication_window: 5 })
+  const node = cluster.nodes.node(1)
+  node.clockSkewMs += 600_000
+  await send(queue, [message('ahead')])
+  node.clockSkewMs -= 600_000
+  for (const round of 'abc') {
+    t.match(await send(queue, [message(`${round}1`), message(`${round}2`), message(`${round}3`)]), { length: 3 })
+    await cluster.nodes.simulation.run(12_000)
+  }
+  t.ok(await isDuplicate(queue, message('ahead')))
+})
+
 await t.test('three nodes', async (t) => {
   const cluster = await QueueCluster.start(3, { 'share.coordinator.state.topic.replication.factor': '3' })
   const { nodes } = cluster
