@@ -53,6 +53,11 @@ export interface Queue extends StoredSettings {
   readonly changedAtMs?: number
   /** A de-duplication id counts only until the next purge. Absent until the first. */
   readonly purgeCount?: number
+  /**
+   * Ids that had expired when the window was last changed stay expired. Otherwise a longer window would make leaders
+   * load more ids than they have ever admitted.
+   */
+  readonly idsExpiredUntilMs?: number
   readonly groups: readonly Group[]
   /** Deleted groups whose resources may still exist. */
   readonly deletedGroups: readonly Group[]

@@ -1,6 +1,7 @@
 // Creates, finds, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
 
 import { isEarlierMilena } from '../../broker/api/service-port.ts'
+import { earliestTime } from '../../host/earliest-time.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
@@ -98,8 +99,14 @@ export function changeQueue(
 ): Promise<Queue> {
   return redefine(context, caller, 'ChangeSettings', id, (next) => ({
     ...changed(context, caller, next, change),
+    ...(change.deduplicationWindowMs !== undefined && { idsExpiredUntilMs: idsExpiredUntilMs(context, next) }),
     changedAtMs: Math.floor(context.services.host.clock.now()),
   }))
+}
+
+function idsExpiredUntilMs({ services }: QueueContext, queue: Queue): number {
+  const windowStartMs = Math.floor(earliestTime(services.host.clock)) - settingsOf(queue).deduplicationWindowMs
+  return Math.max(queue.idsExpiredUntilMs ?? 0, windowStartMs)
 }
 
 export async function deleteQueue(context: QueueContext, caller: ProjectCaller, id: string): Promise<void> {

@@ -28,7 +28,8 @@ export async function sendUnique(
   index: number,
   messages: readonly Prepared[],
 ): Promise<SendOutcome[]> {
-  const target = { topicId, index, owner: queue.projectId, secret, windowMs: settingsOf(queue).deduplicationWindowMs }
+  const window = { windowMs: settingsOf(queue).deduplicationWindowMs, expiredUntilMs: queue.idsExpiredUntilMs ?? 0 }
+  const target = { topicId, index, owner: queue.projectId, secret, ...window }
   const unique = messages.map(({ record: { key, value, headers }, delayMs, deduplicationId, deduplicationScope }) => {
     const kept = headers.filter((header) => header.key !== ID_HEADER)
     if (deduplicationId !== undefined) kept.push(textHeader(DEDUPLICATION_ID_HEADER, deduplicationId))

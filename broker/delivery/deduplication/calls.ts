@@ -37,8 +37,16 @@ export const failed = (errorCode: number, errorMessage: string | null = null): O
   offset: -1,
 })
 
-/** `owner` is the project whose share of the memory the ids take. */
-const TARGET = { topicId: uuid(), index: int32(), owner: string(), secret: string(), windowMs: int32() }
+const TARGET = {
+  topicId: uuid(),
+  index: int32(),
+  /** The project whose share of the memory the ids take. */
+  owner: string(),
+  secret: string(),
+  windowMs: int32(),
+  /** The ids that were sent up to this time have expired under an earlier window. */
+  expiredUntilMs: float64(),
+}
 export type Target = Body<typeof TARGET>
 
 /** Stores the messages whose fingerprints are new. Repeating the call is harmless. */

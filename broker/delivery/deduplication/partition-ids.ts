@@ -110,7 +110,7 @@ export class PartitionIds {
   }
 
   get #expiredUntilMs(): number {
-    return earliestTime(this.#parts.host.clock) - this.target.windowMs
+    return Math.max(this.target.expiredUntilMs, earliestTime(this.#parts.host.clock) - this.target.windowMs)
   }
 
   #inFlightWith(messages: readonly UniqueMessage[]): Promise<unknown> | undefined {

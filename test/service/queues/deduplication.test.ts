@@ -73,6 +73,19 @@ await t.test('one node', async (t) => {
     t.strictSame(await drain(group), [1, 3])
   })
 
+  await t.test('a longer window applies to the ids that still count, and brings back no others', async (t) => {
+    const { queue } = await cluster.createQueue({ ...FIFO, deduplication_window: 5 })
+    await send(queue, [message('expired')])
+    await simulation.run(6000)
+    await send(queue, [message('open')])
+    await cluster.ok('PATCH', queue, { deduplication_window: 3600 })
+    await simulation.run(6000)
+    t.strictSame(
+      [await isDuplicate(queue, message('expired')), await isDuplicate(queue, message('open'))],
+      [false, true],
+    )
+  })
+
   await t.test('an id outlasts a retention that is shorter than the window', async (t) => {
     const { queue, group, topic } = await cluster.createQueue({
       ...FIFO,
