@@ -8,6 +8,7 @@ import { type Listener, listenersOf } from './listeners.ts'
 import { readFor, type Settings } from './settings.ts'
 
 const CONFIG_DIRECTORIES = ['/bitnami/kafka/config', '/opt/bitnami/kafka/config']
+const SCRIPTS = '/docker-entrypoint-initdb.d'
 const MECHANISMS = 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 const SCRAM_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule'
@@ -33,6 +34,7 @@ export function translateBitnami(settings: Settings, files: ContainerFiles): voi
   if (settings.variablesLike(/^KAFKA_CFG_/).length > 0) settings.fill('milena.cluster.id', take('KAFKA_CLUSTER_ID'))
   const jaasFile = find('kafka_jaas.conf')
   settings.fill('milena.sasl.jaas.file', jaasFile && files.resolve(jaasFile))
+  if (files.hasEntries(SCRIPTS)) settings.warn(`the scripts in ${SCRIPTS} are not run`)
   addCertificates(settings, files, take, find)
   addLogins(settings, take, checkPlaintext(settings))
 }
@@ -59,7 +61,10 @@ function addCertificates(settings: Settings, files: ContainerFiles, take: Take, 
   // With mounted certificates, Bitnami's image requires a certificate of every client by default.
   const clientAuth = take('KAFKA_TLS_CLIENT_AUTH') ?? take('KAFKA_CFG_TLS_CLIENT_AUTH') ?? (keyStore && 'required')
   const listeners = listenersOf(settings).filter(({ protocol }) => protocol.endsWith('SSL'))
-  if (listeners.length === 0) return
+  if (listeners.length === 0) {
+    if (password ?? clientAuth) settings.warn('the settings for TLS have no effect, because no listener uses TLS')
+    return
+  }
   for (const { name } of listeners) {
     settings.fill(`listener.name.${name.toLowerCase()}.ssl.client.auth`, take(`KAFKA_TLS_${name}_CLIENT_AUTH`))
   }

@@ -44,9 +44,8 @@ export function checkOtherVariables(settings: Settings): void {
     const names = settings.variablesLike(pattern).filter((name) => settings.take(name) !== undefined)
     if (names.length > 0) settings.info(printable(`${names.join(', ')}: without effect; ${advice}`))
   }
-  const values = Object.values(settings.unresolved)
   const isUsed = (name: string) =>
-    settings.variables.some(({ variable }) => variable === name) || values.some((value) => value.includes(`:${name}}`))
+    settings.variables.some(({ variable }) => variable === name) || settings.isInPlaceholder(name)
   const unknown = settings
     .variablesLike(/^KAFKA_/)
     .filter((name) => SECURITY_WORD.test(name) && !SERVICE_LINK.test(name) && settings.variable(name) && !isUsed(name))

@@ -26,9 +26,9 @@ export class Settings {
   readonly variables: readonly Variable[]
   /** Properties from the image. They override the file and the variables. */
   readonly added: Record<string, string> = {}
-  /** Variables that the image has dealt with. The broker does not get them, or it would warn of them. */
-  readonly takenVariables = new Set<string>()
   readonly messages: { readonly level: 'info' | 'warn'; readonly message: string }[] = []
+  /** Variables that the image has dealt with. */
+  readonly #taken = new Set<string>()
   readonly #arguments: Properties
   readonly #file: Properties
 
@@ -44,14 +44,28 @@ export class Settings {
     this.#file = path === null ? {} : readConfigFile(path, isReplaced).properties
     if (mounted !== undefined) this.info(`the mounted file ${mounted} is used`)
     if (mounted !== APACHE_FILE) return
-    for (const { property, value } of this.variables.toReversed()) this.added[property] = value
+    for (const { variable, property, value } of this.variables.toReversed()) {
+      if (!namesOfSetting(property).some((name) => Object.hasOwn(this.#file, name))) continue
+      this.added[property] = value
+      this.take(variable)
+    }
   }
 
   /** All properties, with the placeholders of config providers still in them. */
   get unresolved(): Properties {
-    const variables = this.variables.filter(({ variable }) => !this.takenVariables.has(variable))
+    const variables = this.variables.filter(({ variable }) => !this.#taken.has(variable))
     const entries = variables.toReversed().map(({ property, value }) => [property, value])
     return { ...Object.fromEntries(entries), ...this.#file, ...this.added, ...this.#arguments }
+  }
+
+  /** The variables that the broker must not get, because it would warn that they are unknown. */
+  get hiddenVariables(): string[] {
+    return [...this.#taken].filter((name) => !this.isInPlaceholder(name))
+  }
+
+  /** Whether a property reads the variable through a config provider. */
+  isInPlaceholder(variable: string): boolean {
+    return Object.values(this.unresolved).some((value) => value.includes(`:${variable}}`))
   }
 
   get(name: string): string | undefined {
@@ -84,13 +98,13 @@ export class Settings {
 
   /** As `variable`, and keeps the variable from the broker. */
   take(name: string): string | undefined {
-    this.takenVariables.add(name)
+    this.#taken.add(name)
     return this.variable(name)
   }
 
   /** The names of the variables that match, apart from those that are taken. */
   variablesLike(pattern: RegExp): string[] {
-    return Object.keys(this.environment).filter((name) => pattern.test(name) && !this.takenVariables.has(name))
+    return Object.keys(this.environment).filter((name) => pattern.test(name) && !this.#taken.has(name))
   }
 
   info(message: string): void {

@@ -22,7 +22,7 @@ function start(words: readonly string[]): never {
     logger.warn('milena-health will ask port 9644, because the address cannot be saved', { reason: String(error) })
   }
   const { shown, env } = splitSecrets(settings.added)
-  for (const variable of settings.takenVariables) delete env[variable]
+  for (const variable of settings.hiddenVariables) delete env[variable]
   serve(nodeOptions, [...Object.entries(shown).map((entry) => entry.join('=')), ...settings.words], env)
 }
 

@@ -5,6 +5,7 @@ import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles, Mount } from './container-files.ts'
 import type { Settings } from './settings.ts'
 
+const SERVICE = 'milena.service.listeners'
 const HOME = '/var/lib/milena'
 /** The data directories of this image, of Confluent's and Bitnami's, and the two of Apache's. */
 const DATA_DIRECTORIES = [
@@ -39,10 +40,15 @@ export function placeData(settings: Settings, files: ContainerFiles): void {
   }
 
   const [first] = directories
-  if (first === undefined || !isOnVolume(first) || settings.list('milena.service.listeners').length === 0) return
+  if (first === undefined || !isOnVolume(first) || settings.list(SERVICE).length === 0) return
   const instances = resolve(settings.get('milena.instances.dir') ?? `${first}-instances`)
-  if (isOnVolume(instances)) return
-  const isWanted = settings.has('milena.instances.max.per.node') || files.hasEntries(instances)
+  if (!isOnVolume(instances)) guardInstances(settings, instances, files)
+}
+
+/** Instances whose directory is on no volume are turned off, unless the user has asked for the REST API or has some. */
+function guardInstances(settings: Settings, instances: string, files: ContainerFiles): void {
+  const isAskedFor = !Object.hasOwn(settings.added, SERVICE) || settings.has('milena.instances.max.per.node')
+  const isWanted = isAskedFor || files.hasEntries(instances)
   if (!isWanted) settings.fill('milena.instances.max.per.node', 0)
   const consequence = isWanted ? 'are lost with this container' : 'are turned off'
   settings.warn(`dedicated instances ${consequence}, because ${instances} is on no volume; mount one there`)

@@ -1,0 +1,263 @@
+// What the image makes of a container's variables, mounts and memory limit. The container is a temporary directory.
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are Kafka's placeholders
+
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import t from 'tap'
+import { brokerConfigs } from '../../../broker/config/broker-configs.ts'
+import { parseArguments } from '../../../cli/arguments.ts'
+import { loadConfiguration } from '../../../cli/configuration.ts'
+import { ContainerFiles } from '../../../deploy/image/container-files.ts'
+import { planStart } from '../../../deploy/image/plan.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'milena-image-'))
+t.teardown(() => rmSync(directory, { recursive: true, force: true }))
+
+const MIB = 1024 * 1024
+const UNNAMED = `/var/lib/docker/volumes/${'5a'.repeat(32)}/_data /var/lib/milena rw - ext4`
+const volume = (path) => `/var/lib/docker/volumes/data/_data ${path} rw shared:1 - ext4`
+const refusal = (message: RegExp) => ({ name: 'UsageError', message })
+
+/** Also checks the result as `milena serve` does, and returns the properties that the broker would get. */
+function start(
+  environment = {},
+  { files = {}, mounts = [volume('/var/lib/milena')], words = [], Files = ContainerFiles } = {},
+) {
+  const root = mkdtempSync(join(directory, 'root-'))
+  const mountInfo = ['/ / ro - overlay', ...mounts].map((mount) => `2 1 8:1 ${mount} /dev/sda rw\n`).join('')
+  for (const [path, text] of Object.entries({ '/proc/self/mountinfo': mountInfo, ...files })) {
+    mkdirSync(dirname(root + path), { recursive: true })
+    writeFileSync(root + path, text)
+  }
+  const { settings, nodeOptions } = planStart(words, environment, new Files(root))
+  const command = parseArguments([
+    'serve',
+    ...Object.entries(settings.added).map((one) => one.join('=')),
+    ...settings.words,
+  ])
+  const passed = Object.entries(environment).filter(([name]) => !settings.hiddenVariables.includes(name))
+  const { properties, warnings } = loadConfiguration(command, Object.fromEntries(passed))
+  const own = settings.messages.filter(({ level }) => level === 'warn').map(({ message }) => message)
+  return { properties, nodeOptions, warnings: [...own, ...warnings] }
+}
+
+t.test('without settings the broker and the console can be published, and the metrics cannot', async (t) => {
+  t.strictSame(start(), {
+    properties: {
+      listeners: 'PLAINTEXT://:9092,DOCKER://:19092',
+      'advertised.listeners': 'PLAINTEXT://localhost:9092,DOCKER://:19092',
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,DOCKER:PLAINTEXT',
+      'log.dirs': '/var/lib/milena/data',
+      'milena.http.listeners': 'http://127.0.0.1:9644',
+      'milena.service.listeners': 'http://:9292',
+      'milena.service.listeners.optional': 'true',
+      'group.initial.rebalance.delay.ms': '0',
+    },
+    nodeOptions: [],
+    warnings: [],
+  })
+  t.equal(planStart(['--help'], {}), null)
+})
+
+t.test('listeners follow the image that the variables were written for', async (t) => {
+  const zooKeeper = { KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' }
+  const cases = [
+    [{ KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://127.0.0.1:29092' }, 'PLAINTEXT://:9092'],
+    [{ KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka:29092', ...zooKeeper }, 'PLAINTEXT://:29092'],
+    [{ KAFKA_CFG_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka:29092', ...zooKeeper }, 'PLAINTEXT://:9092'],
+    [{ KAFKA_ADVERTISED_LISTENERS: 'A://kafka:1, B://[::1]:2' }, 'A://:1,B://:2'],
+    [{ KAFKA_LISTENERS: 'PLAINTEXT://:7' }, 'PLAINTEXT://:7'],
+    [{ ALLOW_PLAINTEXT_LISTENER: 'yes' }, 'PLAINTEXT://:9092'],
+    [{ KAFKA_MILENA_ETCD_ENDPOINTS: 'http://etcd:2379' }, 'PLAINTEXT://:9092'],
+  ]
+  for (const [environment, listeners] of cases) {
+    const { properties } = start(environment)
+    t.equal(properties.listeners, listeners)
+    t.notMatch(properties['advertised.listeners'] ?? '', /localhost/)
+  }
+  t.match(start({}, { words: ['--listen', 'kafka:1'] }).properties, { 'advertised.listeners': 'PLAINTEXT://kafka:1' })
+})
+
+t.test('a broker that is secured, has a file or joins a controller gets no console unasked', async (t) => {
+  const secured = { KAFKA_LISTENERS: 'A://:1,B://:2', KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'A:PLAINTEXT,B:SSL' }
+  const service = (...given) => start(...given).properties['milena.service.listeners']
+  t.equal(service(secured), undefined)
+  t.equal(
+    service({ KAFKA_AUTHORIZER_CLASS_NAME: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }),
+    undefined,
+  )
+  t.equal(service({ KAFKA_PROCESS_ROLES: 'broker', KAFKA_CONTROLLER_QUORUM_VOTERS: '7@a:1,8@b:1' }), undefined)
+  t.equal(service({}, { files: { '/mnt/shared/config/server.properties': 'num.partitions=2' } }), undefined)
+  t.equal(service({ ...secured, KAFKA_MILENA_SERVICE_LISTENERS: 'https://:9292' }), 'https://:9292')
+  t.equal(service({ KAFKA_MILENA_SERVICE_LISTENERS: '' }), '')
+})
+
+t.test("variables override a file in Apache's place, and yield to one in Bitnami's", async (t) => {
+  const partitions = (path) =>
+    start({ KAFKA_NUM_PARTITIONS: '5' }, { files: { [path]: 'num.partitions=2' } }).properties['num.partitions']
+  t.equal(partitions('/mnt/shared/config/server.properties'), '5')
+  t.equal(partitions('/bitnami/kafka/config/server.properties'), '2')
+})
+
+t.test("the data goes to the user's volume, wherever it is mounted", async (t) => {
+  const cases = {
+    '/var/lib/milena/data': '/var/lib/milena/data',
+    '/var/lib/kafka': '/var/lib/kafka/data',
+    '/var/lib/kafka/data': '/var/lib/kafka/data',
+    '/bitnami': '/bitnami/kafka/data',
+    '/bitnami/kafka': '/bitnami/kafka/data',
+    '/tmp/kraft-combined-logs': '/tmp/kraft-combined-logs',
+    '/tmp/kafka-logs': '/tmp/kafka-logs',
+  }
+  const others = [UNNAMED, '/ /tmp rw - tmpfs', volume('/bitnami/kafka/config')]
+  for (const [path, data] of Object.entries(cases)) {
+    t.equal(start({}, { mounts: [...others, volume(path)] }).properties['log.dirs'], data)
+  }
+  const own = start({ KAFKA_LOG_DIRS: '/my disk/data' }, { mounts: [UNNAMED, volume('/my\\040disk')] })
+  t.strictSame(own.warnings, [])
+})
+
+t.test('data that would miss a volume stops the start, and data without any volume is warned of', async (t) => {
+  const mounts = [UNNAMED, volume('/var/lib/kafka/data')]
+  const missed = refusal(/^\/tmp\/logs is on no volume.*set log\.dirs \(KAFKA_LOG_DIRS\) to \/var\/lib\/kafka\/data/)
+  t.throws(() => start({ KAFKA_LOG_DIRS: '/tmp/logs' }, { mounts }), missed)
+  t.throws(() => start({ KAFKA_LOG_DIR: '/tmp/logs' }, { mounts: [...mounts, '/ /tmp rw - tmpfs'] }), missed)
+  t.throws(() => start({ KAFKA_METADATA_LOG_DIR: '/tmp/logs' }, { mounts }), missed)
+  t.strictSame(start({}, { mounts: [UNNAMED, volume('/data')] }).warnings, [
+    'the data in /var/lib/milena/data is lost with this container; to keep it, mount a volume at /var/lib/milena',
+  ])
+})
+
+t.test('of two volumes the one with data is used, and otherwise the user must choose', async (t) => {
+  const mounts = [volume('/var/lib/milena'), volume('/bitnami')]
+  t.throws(() => start({}, { mounts }), refusal(/are on volumes; choose one/))
+  const files = { '/bitnami/kafka/data/meta.properties': '' }
+  t.equal(start({}, { mounts, files }).properties['log.dirs'], '/bitnami/kafka/data')
+})
+
+t.test('instances are not silently stored beside the volume', async (t) => {
+  const mounts = [UNNAMED, volume('/var/lib/milena/data')]
+  const off = start({}, { mounts })
+  t.equal(off.properties['milena.instances.max.per.node'], '0')
+  t.match(off.warnings.join(), /instances are turned off, because \/var\/lib\/milena\/data-instances is on no volume/)
+  const asked = start({ KAFKA_MILENA_SERVICE_LISTENERS: 'http://:9292' }, { mounts })
+  const existing = start({}, { mounts, files: { '/var/lib/milena/data-instances/a/broker.log': '' } })
+  for (const { properties, warnings } of [asked, existing]) {
+    t.equal(properties['milena.instances.max.per.node'], undefined)
+    t.match(warnings.join(), /instances are lost with this container/)
+  }
+  t.strictSame(start({}, { mounts: [...mounts, volume('/var/lib/milena/data-instances')] }).warnings, [])
+})
+
+t.test('a directory that cannot be written is refused with the cure', async (t) => {
+  const failing = (fault) =>
+    class extends ContainerFiles {
+      writeFault = (path) => ({ path, ...fault })
+    }
+  t.throws(() => start({}, { Files: failing({ owner: 1001 }) }), refusal(/belongs to user 1001.*`user: "1001"`/))
+  t.throws(() => start({}, { Files: failing({ isReadOnly: true }) }), refusal(/read-only; mount a writable volume/))
+})
+
+t.test('the memory limit is the least of the cgroup and its ancestors, in either version', async (t) => {
+  const heap = (cgroup, limits) => {
+    const entries = Object.entries(limits).map(([path, limit]) => [`/sys/fs/cgroup/${path}`, `${limit}\n`])
+    return start({}, { files: { '/proc/self/cgroup': cgroup, ...Object.fromEntries(entries) } }).nodeOptions.join()
+  }
+  const v1 = '5:cpu:/docker/c\n4:memory:/docker/c\n0::/\n'
+  const expected = '--max-old-space-size=384'
+  t.equal(heap('0::/\n', { 'memory.max': 1024 * MIB }), expected)
+  t.equal(heap('0::/pod/c\n', { 'pod/c/memory.max': 'max', 'pod/memory.max': 1024 * MIB }), expected)
+  t.equal(heap('0::/pod/c\n', { 'pod/c/memory.max': 1024 * MIB, 'pod/memory.max': 4096 * MIB }), expected)
+  t.equal(heap(v1, { 'memory/memory.limit_in_bytes': 1024 * MIB }), expected)
+  t.equal(heap(v1, { 'memory/docker/c/memory.limit_in_bytes': 1024 * MIB }), expected)
+  t.equal(heap('0::/\n', { 'memory.max': 'max' }), '')
+  t.equal(heap(v1, { 'memory/memory.limit_in_bytes': '9223372036854771712' }), '')
+})
+
+t.test('budgets shrink below 2 GiB, and what the user has set stays', async (t) => {
+  const small = start({ MILENA_MEMORY_LIMIT: '512m', KAFKA_MILENA_QUEUED_MAX_ANSWER_BYTES: '2000000' })
+  t.match(small.properties, { 'queued.max.request.bytes': `${64 * MIB}`, 'milena.queued.max.answer.bytes': '2000000' })
+  t.equal(small.properties['milena.queued.max.response.bytes'], undefined)
+  const half = start({ MILENA_MEMORY_LIMIT: '1Gi' }).properties
+  for (const name of [
+    'milena.queued.max.response.bytes',
+    'log.cleaner.dedupe.buffer.size',
+    'milena.queues.max.deduplication.ids',
+  ]) {
+    t.equal(Number(half[name]), brokerConfigs[name].default / 2, name)
+  }
+  t.strictSame(start({ MILENA_MEMORY_LIMIT: '8g' }), { ...start(), nodeOptions: ['--max-old-space-size=3072'] })
+  t.strictSame(start({ MILENA_MEMORY_LIMIT: '8g', NODE_OPTIONS: '--max-old-space-size=99' }).nodeOptions, [])
+  t.match(start({ MILENA_MEMORY_LIMIT: '128m' }).warnings.join(), /enough only for light loads/)
+  t.throws(() => start({ MILENA_MEMORY_LIMIT: '512' }), refusal(/too low; allow at least 512 MiB/))
+  t.throws(() => start({ MILENA_MEMORY_LIMIT: 'much' }), refusal(/write a size/))
+})
+
+t.test('a cluster that Milena cannot form is refused with the cure', async (t) => {
+  const zooKeeper = { KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' }
+  t.throws(() => start({ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1,3@c:1' }), refusal(/3 voters.*etcd.*to 1@a:1 on/))
+  t.throws(() => start({ ...zooKeeper, KAFKA_BROKER_ID: '2' }), refusal(/broker\.id=2 suggests several brokers/))
+  t.throws(() => start({ ...zooKeeper, KAFKA_DEFAULT_REPLICATION_FACTOR: '3' }), refusal(/suggests several brokers/))
+  const { properties, warnings } = start({
+    ...zooKeeper,
+    KAFKA_BROKER_ID: '-1',
+    KAFKA_AUTHORIZER_CLASS_NAME: 'kafka.security.authorizer.AclAuthorizer',
+  })
+  t.equal(properties['broker.id'], undefined)
+  t.match(properties['authorizer.class.name'], /StandardAuthorizer$/)
+  t.match(warnings[0], /this broker is a cluster of its own/)
+})
+
+t.test('security settings that would have no effect stop the start', async (t) => {
+  const cases = [
+    [{ KAFKA_SSL_CLIENT_AUTHENTICATION: 'required' }, /^KAFKA_SSL_CLIENT_AUTHENTICATION would have no effect/],
+    [{ KAFKA_CFG_SUPER_USER: 'User:a' }, /^KAFKA_CFG_SUPER_USER would have no effect/],
+    [{ KAFKA_TLS_OUTSIDE_CLIENT_AUTH: 'required' }, /would have no effect/],
+    [{ ALLOW_PLAINTEXT_LISTENER: 'no' }, /the listener PLAINTEXT has neither TLS nor logins/],
+    [{ KAFKA_CLIENT_USERS: 'a', KAFKA_CLIENT_PASSWORDS: 'secret' }, /no listener asks for a login/],
+    [{ KAFKA_CLIENT_USERS: 'a' }, /set one password in KAFKA_CLIENT_PASSWORDS .* there is no default$/],
+    [{ KAFKA_CLIENT_PASSWORDS_FILE: '/absent' }, /^KAFKA_CLIENT_PASSWORDS_FILE: .*absent/],
+    [{ KAFKA_SSL_KEY_CREDENTIALS: 'absent' }, /^KAFKA_SSL_KEY_CREDENTIALS: .*etc\/kafka\/secrets\/absent/],
+    [{ KAFKA_TLS_TYPE: 'DER' }, /write JKS or PEM/],
+  ]
+  for (const [environment, message] of cases) t.throws(() => start(environment), refusal(message))
+})
+
+t.test('variables that only look like security settings do not', async (t) => {
+  const { properties } = start({
+    KAFKA_TLS_SERVICE_HOST: '10.0.0.1',
+    KAFKA_TLS_PORT_9093_TCP: 'tcp://10.0.0.1:9093',
+    KAFKA_JMX_PASSWORD: 'secret',
+    KAFKA_PASSWORD: '',
+    KAFKA_CONFIG_PROVIDERS: 'env',
+    KAFKA_CONFIG_PROVIDERS_ENV_CLASS: 'org.apache.kafka.common.config.provider.EnvVarConfigProvider',
+    KAFKA_SSL_KEY_PASSWORD: '${env:KAFKA_OWN_PASSWORD}',
+    KAFKA_OWN_PASSWORD: 'first',
+    KAFKA_SSL_KEYSTORE_PASSWORD: '${env:KAFKA_CERTIFICATE_PASSWORD}',
+    KAFKA_CERTIFICATE_PASSWORD: 'second',
+  })
+  t.match(properties, { 'ssl.key.password': 'first', 'ssl.keystore.password': 'second' })
+})
+
+t.test('a variable for a listener with an underscore in its name reaches that listener', async (t) => {
+  const { properties } = start({
+    KAFKA_CFG_LISTENERS: 'SASL_SSL://:1,SASL://:2',
+    KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH: 'required',
+    KAFKA_CFG_LISTENER_NAME_SASL_SSL_KEYSTORE_TYPE: 'PEM',
+  })
+  t.strictSame(
+    Object.entries(properties)
+      .filter(([name]) => name.startsWith('listener.name.'))
+      .sort(),
+    [
+      ['listener.name.sasl.ssl.keystore.type', 'PEM'],
+      ['listener.name.sasl_ssl.ssl.client.auth', 'required'],
+    ],
+  )
+})
+
+t.test("Log4j's levels are kept for the loggers that Milena has", async (t) => {
+  const environment = { KAFKA_LOG4J_ROOT_LOGLEVEL: 'warn', KAFKA_LOG4J_LOGGERS: 'a.b=INFO, kafka.request.logger=DEBUG' }
+  t.equal(start(environment).properties['milena.log.levels'], 'root:WARN,kafka.request.logger:DEBUG')
+})
