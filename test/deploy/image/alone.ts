@@ -1,0 +1,100 @@
+// The image without settings, as `docker run -p 9092:9092 -p 9292:9292 -v data:/var/lib/milena` starts it.
+
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { expect, refuse, run } from '../../clients/harness.ts'
+import { eventually, shell } from '../compose.ts'
+import { type Context, expectRecords, logIn, produce } from './suite.ts'
+
+const HOST = 'localhost:9092'
+/** Without the base and Node. */
+const MAX_SIZE_MB = 20
+const CODECS = ['gzip', 'snappy', 'lz4', 'zstd']
+
+export async function alone({ report, image, createProject }: Context): Promise<void> {
+  const project = await createProject({
+    milena: {
+      ports: [9092, 9292, 9644].map((port) => ({ published: String(port), target: port })),
+      volumes: [{ type: 'volume', source: 'data', target: '/var/lib/milena' }],
+      mem_limit: String(1024 ** 3),
+    },
+    other: { command: ['sh', '-c', 'milena consume letters -b milena:19092 --count 1'] },
+    mistaken: { command: ['serve', 'num.partitons=3'] },
+    moved: { command: ['milena.http.listeners=http://0.0.0.0:8080', 'default.replication.factor=2'] },
+  })
+  const inside = (command: string) => shell(project.container('milena'), command)
+  const records = ['first']
+  let password = ''
+
+  await report.check(`Milena's own files take less than ${MAX_SIZE_MB} MB`, async () => {
+    const sizeMb = Number.parseInt(await run('du', ['-sm', '--apparent-size', join(image.root, 'opt/milena')]), 10)
+    assert.ok(sizeMb < MAX_SIZE_MB, `${sizeMb} MB`)
+  })
+  if (!(await report.check('it becomes healthy without settings', () => project.up('milena')))) return
+  await report.check('it runs as process 1, without root or capabilities, on a read-only root', async () => {
+    expect(await inside('cat /proc/1/cmdline /proc/1/status'), /milena-entrypoint/, /^Uid:\t1000\t/m, /^CapEff:\t0+$/m)
+    expect((await project.container('milena').exec(['touch', '/tmp/kafka-logs/x'])).stderr, /Read-only file system/)
+  })
+  await report.check('clients on the host and in another container reach it', async () => {
+    await produce(HOST, 'first')
+    await expectRecords(HOST, records)
+    const other = await project.start('other')
+    assert.equal(await other.ended, 0, other.output)
+    expect(other.output, /^first$/m)
+  })
+  await report.check('it has the packages for every codec', async () => {
+    for (const codec of CODECS) {
+      // librdkafka sends a batch uncompressed unless compression makes it smaller.
+      records.push(codec.repeat(200))
+      await produce(HOST, records.at(-1)!, [`compression.codec=${codec}`])
+    }
+    assert.deepEqual((await inside('milena consume letters --until end')).split('\n'), records)
+  })
+  await report.check('the console is published and needs the generated password; the metrics are not', async () => {
+    expect(await (await fetch('http://127.0.0.1:9292/')).text(), /<title>Milena/)
+    password = await eventually(() => inside('cat data/milena-admin-password'))
+    assert.equal(await logIn(9292, password), 201)
+    assert.equal(await logIn(9292, 'another password'), 401)
+    assert.ok(!project.container('milena').output.includes(password))
+    await assert.rejects(fetch('http://127.0.0.1:9644/metrics'))
+  })
+  await report.check('the heap and the budgets follow the memory limit', async () => {
+    expect(await inside('cat /proc/[0-9]*/cmdline || true'), /--max-old-space-size=384\0/)
+    expect(await inside('milena configs describe --broker 1'), /^queued\.max\.request\.bytes\s+134217728\b/m)
+  })
+  await report.check('process 1 reaps an orphan', async () => {
+    const orphan = await inside('sleep 600 >/dev/null 2>&1 & echo $!')
+    expect(await inside(`cat /proc/${orphan}/status`), /^PPid:\t1$/m)
+    await inside(`kill ${orphan}`)
+    await eventually(() => inside(`[ ! -e /proc/${orphan} ]`))
+  })
+  await report.check('SIGTERM stops it cleanly, and a new container has the records and the password', async () => {
+    const first = project.container('milena')
+    assert.equal(await first.stop(), 0, first.output)
+    expect(first.output, /^milena has stopped$/m)
+    refuse(first.output, /ERROR/, /lost with this container/)
+    await project.up('milena')
+    await expectRecords(HOST, records)
+    await eventually(async () => assert.equal(await logIn(9292, password), 201))
+  })
+  await report.check('SIGKILL loses no record', async () => {
+    await produce(HOST, 'last')
+    await project.container('milena').kill()
+    await project.up('milena')
+    await expectRecords(HOST, [...records, 'last'])
+  })
+  await report.check("a mistake ends the container with the broker's message and exit code", async () => {
+    const mistaken = await project.start('mistaken')
+    assert.equal(await mistaken.ended, 2)
+    expect(mistaken.output, /did you mean num\.partitions/)
+  })
+  await report.check('the health check finds another port, and says why the broker is not ready', async () => {
+    const moved = await project.start('moved')
+    await eventually(async () => {
+      const { code, stdout } = await moved.exec(image.healthCheck)
+      expect(stdout, /default\.replication\.factor=2 is above the number of brokers/)
+      assert.equal(code, 1)
+    })
+    expect(moved.output, /is lost with this container; to keep it, mount a volume at \/var\/lib\/milena$/m)
+  })
+}

@@ -1,0 +1,91 @@
+// The Compose files in deploy/compose/. This machine's etcd stands in for etcd's image.
+
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { expect, refuse } from '../../clients/harness.ts'
+import { eventually, type Project, readCompose, type Services, shell } from '../compose.ts'
+import { repository } from '../image.ts'
+import { type Context, expectRecords, kcat, logIn, produce } from './suite.ts'
+
+const NODES = ['milena1', 'milena2', 'milena3']
+const MEMBERS = ['etcd1', 'etcd2', 'etcd3']
+const PASSWORD = 'a password for the test'
+
+const read = (name: string, ...variables: string[]) =>
+  readCompose(join(repository, 'deploy/compose', name), ...variables)
+
+/** Adds an application's container, in which the tests run commands. */
+const withApplication = (services: Services): Services => ({
+  ...services,
+  application: { command: ['sh', '-c', 'sleep 900'], healthcheck: { test: ['CMD', 'id'] } },
+})
+
+const inApplication = (project: Project, command: string) => shell(project.container('application'), command)
+
+export async function single({ report, createProject }: Context): Promise<void> {
+  await report.check('the Compose files publish ports on loopback only, and keep etcd to the nodes', async () => {
+    const services = { ...(await read('single.yaml')), ...(await read('cluster.yaml')) }
+    const hosts = Object.values(services).flatMap(({ ports = [] }) => ports.map((port) => port.host_ip))
+    assert.deepEqual([...new Set(hosts)], ['127.0.0.1'])
+    for (const name of MEMBERS)
+      assert.deepEqual([services[name]!.networks, services[name]!.ports], [{ metadata: null }, undefined])
+  })
+  const project = await createProject(withApplication(await read('single.yaml')))
+  if (!(await report.check('single.yaml becomes healthy', () => project.up('milena', 'application')))) return
+  const milena = project.container('milena')
+  await report.check('single.yaml serves the host and other containers', async () => {
+    await produce('localhost:9092', 'from the host')
+    await inApplication(project, 'echo from a container | milena produce letters -b milena:19092')
+    await expectRecords('localhost:9092', ['from the host', 'from a container'])
+  })
+  await report.check(
+    'the host reaches a dedicated instance, which stops with its node and returns with it',
+    async () => {
+      await eventually(() => shell(milena, 'milena login < data/milena-admin-password'))
+      const created = await shell(milena, 'milena instances create shop --storage 1 --auto-create-topics')
+      const [address = ''] = /localhost:94\d\d/.exec(created) ?? assert.fail(created)
+      await produce(address, 'in the instance')
+      assert.equal(await milena.stop(), 0, milena.output)
+      await project.up('milena')
+      expect(await shell(project.container('milena'), 'cat data-instances/*/broker.log'), /^milena has stopped$/m)
+      await expectRecords(address, ['in the instance'])
+    },
+  )
+}
+
+export async function cluster({ report, createProject }: Context): Promise<void> {
+  const services = await read('cluster.yaml', `KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`)
+  const project = await createProject(withApplication(services))
+  const host = 'localhost:9092,localhost:9093,localhost:9094'
+  const up = async () => {
+    await project.up(...MEMBERS)
+    await project.up(...NODES)
+  }
+  if (!(await report.check('cluster.yaml becomes healthy', up))) return
+  await report.check('it serves the host and other containers, with three replicas', async () => {
+    await project.up('application')
+    await produce(host, 'from the host')
+    await inApplication(project, 'echo from a container | milena produce letters -b milena2:19092')
+    await expectRecords(host, ['from the host', 'from a container'])
+    const metadata = await kcat(host, [], ['-L', '-t', 'letters'])
+    expect(metadata, /broker 1 at localhost:9092/, /broker 2 at localhost:9093/, /broker 3 at localhost:9094/)
+    expect(metadata, /replicas: \d,\d,\d,/)
+  })
+  await report.check('every node has the console, with the chosen password', async () => {
+    for (const port of [9292, 9293, 9294]) await eventually(async () => assert.equal(await logIn(port, PASSWORD), 201))
+  })
+  await report.check("it takes records after the loss of a partition's leader and of an etcd member", async () => {
+    const [, leader] = /leader (\d)/.exec(await kcat(host, [], ['-L', '-t', 'letters'])) ?? []
+    for (const name of [`milena${leader}`, 'etcd1']) await project.container(name).kill()
+    await produce(host, 'after the loss')
+    await project.up('etcd1', `milena${leader}`)
+  })
+  await report.check('all of it stops cleanly, and new containers have every record', async () => {
+    const nodes = NODES.map((name) => project.container(name))
+    assert.deepEqual(await Promise.all(nodes.map((node) => node.stop())), [0, 0, 0])
+    for (const { output } of nodes) refuse(output, /lost with this container/)
+    await Promise.all(MEMBERS.map((name) => project.container(name).stop()))
+    await up()
+    await expectRecords(host, ['from the host', 'from a container', 'after the loss'])
+  })
+}

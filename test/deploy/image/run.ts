@@ -1,0 +1,57 @@
+// Builds the image with buildah, and runs it: alone, from the Compose files, and with the settings of Kafka's images.
+// Also checks the systemd unit. Linux only, as root, with buildah, iproute2, kcat, etcd, systemd and micromamba.
+//
+//   node --conditions=milena-source test/deploy/image/run.ts [--assemble] [SUITE…]
+//
+// --assemble puts the same files together without buildah, which saves a minute. Without names, all suites run except
+// `cluster`.
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { isInsidePrivateNetwork, PrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
+import { Report } from '../../clients/harness.ts'
+import { installCompose, Project } from '../compose.ts'
+import { assembleImage, buildImage, programImage } from '../image.ts'
+import { alone } from './alone.ts'
+import { cluster, single } from './compose-files.ts'
+import { kafkaImages } from './kafka-images.ts'
+import type { Context } from './suite.ts'
+import { systemd } from './systemd.ts'
+
+const SUITES: Record<string, (context: Context) => Promise<void>> = { alone, single, kafkaImages, systemd, cluster }
+const DIRECTORY = 'MILENA_TEST_IMAGE_DIRECTORY'
+
+const { values, positionals } = parseArgs({ options: { assemble: { type: 'boolean' } }, allowPositionals: true })
+const names = positionals.length > 0 ? positionals : Object.keys(SUITES).filter((name) => name !== 'cluster')
+const unknown = names.find((name) => !Object.hasOwn(SUITES, name))
+if (unknown !== undefined) throw new Error(`there is no suite ${unknown}; there are ${Object.keys(SUITES).join(', ')}`)
+
+const isInside = isInsidePrivateNetwork()
+const directory = isInside ? process.env[DIRECTORY]! : mkdtempSync(join(tmpdir(), 'milena-image-'))
+if (!isInside) process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
+const [image, etcd] = await Promise.all([
+  (values.assemble ? assembleImage : buildImage)(join(directory, 'milena')),
+  programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']),
+  installCompose(),
+])
+if (!isInside) {
+  process.env[DIRECTORY] = directory
+  process.exit(await rerunInPrivateNetwork())
+}
+
+const report = new Report('image')
+const network = await PrivateNetwork.create()
+for (const name of names) {
+  const projects: Project[] = []
+  const createProject: Context['createProject'] = async (services) => {
+    const imageOf = (service: { image?: string }) => (service.image?.includes('etcd') ? etcd : image)
+    projects.push(await Project.create(network, services, join(directory, `${name}-${projects.length}`), imageOf))
+    return projects.at(-1)!
+  }
+  await SUITES[name]!({ report, image, directory, createProject })
+  for (const project of projects) await project.down()
+}
+process.stdout.write(`image: ${report.passed} passed, ${report.failed} failed\n`)
+process.exit(report.failed === 0 ? 0 : 1)
