@@ -3,6 +3,7 @@
 import { dirname, join } from 'node:path'
 import type { Command } from 'commander'
 import { sqsEnvironment } from '../../client/aws/sqs-environment.ts'
+import type { KeyView, NewKey } from '../../service/api/keystone/access-keys.ts'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
 import { httpService, restClient } from '../rest/rest-client.ts'
@@ -11,10 +12,7 @@ import { readPrivateList, tokensPath, writePrivateList } from '../rest/token-fil
 const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
 const MAX_SAVED_KEYS = 100
 
-interface AccessKey {
-  readonly access: string
-  readonly secret: string
-}
+type AccessKey = Pick<NewKey, 'access' | 'secret'>
 
 export function register(command: Command, context: Context): void {
   examples(command, 'eval "$(milena sqs-env)"', 'milena sqs-env --json')
@@ -41,13 +39,13 @@ async function ownKey(context: Context, service: string): Promise<AccessKey> {
     [one?.service, one?.access, one?.secret].every((text) => typeof text === 'string'),
   )
   const rest = await restClient(context)
-  const { credentials } = await rest.call<{ credentials: { access: string; status: string }[] }>('GET', KEYS)
+  const { credentials } = await rest.call<{ credentials: KeyView[] }>('GET', KEYS)
   const isActive = ({ access }: AccessKey) =>
     credentials.some((one) => one.access === access && one.status === 'active')
   const known = saved.find((key) => key.service === service && isActive(key))
   if (known !== undefined) return known
   const body = { credential: { description: 'milena sqs-env' } }
-  const { access, secret } = (await rest.call<{ credential: AccessKey }>('POST', KEYS, { body })).credential
+  const { access, secret } = (await rest.call<{ credential: NewKey }>('POST', KEYS, { body })).credential
   writePrivateList(path, [{ service, access, secret }, ...saved].slice(0, MAX_SAVED_KEYS))
   context.output.note(`Created the access key ${access}, and saved it in ${path}.`)
   return { access, secret }

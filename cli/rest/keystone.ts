@@ -1,5 +1,7 @@
 // Obtains and inspects tokens at the service's /v3 routes.
 
+import type { NamedView } from '../../service/api/keystone/common.ts'
+import type { TokenView } from '../../service/api/keystone/tokens.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import type { HttpResult, HttpService } from './http.ts'
 import type { Session } from './token-file.ts'
@@ -7,19 +9,7 @@ import type { Session } from './token-file.ts'
 const TOKENS = '/v3/auth/tokens'
 const DOMAIN = { name: 'default' }
 
-export interface Project {
-  readonly id: string
-  readonly name: string
-}
-
-interface TokenBody {
-  readonly token?: {
-    readonly expires_at: string
-    readonly user: { readonly name: string }
-    readonly project?: Project
-    readonly roles: readonly { readonly name: string }[]
-  }
-}
+export type Project = NamedView
 
 /** Without `project` the token is for the user's default project, or for the only one in which the user has a role. */
 export async function logIn(http: HttpService, name: string, password: string, project?: string): Promise<Session> {
@@ -53,7 +43,7 @@ async function issue(http: HttpService, identity: object, project: string | unde
   return sessionOf(http, await http.exchange({ method: 'POST', path: TOKENS, body }))
 }
 
-function sessionOf({ url }: HttpService, { headers, body }: HttpResult<TokenBody | null>): Session {
+function sessionOf({ url }: HttpService, { headers, body }: HttpResult<Partial<TokenView> | null>): Session {
   const token = headers['x-subject-token']
   if (typeof token !== 'string' || body?.token === undefined) {
     throw new CommandFailure(`${url} returned no token, so it is not Milena's REST API`, ExitCode.UNREACHABLE)

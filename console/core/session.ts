@@ -4,16 +4,16 @@
 // URL names as `?project=NAME`, so that a link to a queue opens in the right project.
 
 import { signal } from '@preact/signals'
+import type { NamedView } from '../../service/api/keystone/common.ts'
+import type { ProjectView } from '../../service/api/keystone/projects.ts'
+import type { TokenView } from '../../service/api/keystone/tokens.ts'
 import { ApiError, queryString, request } from './http.ts'
 import { readStored, storageKey, writeStored } from './storage.ts'
 
 export const ROLES = ['read-only', 'user', 'full', 'admin'] as const
 export type Role = (typeof ROLES)[number]
 
-export interface Named {
-  readonly id: string
-  readonly name: string
-}
+export type Named = NamedView
 
 export interface Session {
   readonly token: string
@@ -52,7 +52,7 @@ export function currentSession(): Session {
 
 async function issueToken(identity: object, scope: object) {
   const response = await request('POST', '/v3/auth/tokens', { body: { auth: { identity, scope } } })
-  const { token }: { token: { user: Named; roles: { name: Role }[] } } = await response.json()
+  const { token }: TokenView = await response.json()
   return { token: response.headers.get('X-Subject-Token') ?? '', user: token.user, role: token.roles[0]?.name ?? null }
 }
 
@@ -66,7 +66,7 @@ async function open(token: string, projectName: string | null): Promise<void> {
     issueToken(identity, DOMAIN_SCOPE),
     request('GET', '/v3/auth/projects', { headers: { 'X-Auth-Token': token } }),
   ])
-  const listed: { projects: (Named & { enabled?: boolean })[] } = await listing.json()
+  const listed: { projects: ProjectView[] } = await listing.json()
   const projects = listed.projects.filter(({ enabled }) => enabled !== false)
   projects.sort((a, b) => a.name.localeCompare(b.name))
   const preferred = [projectName, readStored('project'), 'default'].map((name) =>

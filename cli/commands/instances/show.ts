@@ -1,6 +1,7 @@
 // milena instances list | describe | usage
 
 import type { Command } from 'commander'
+import type { TopicList } from '../../../service/api/dms/instances/kafka/topics.ts'
 import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
@@ -96,7 +97,7 @@ async function printUsage({ output }: Context, found: InstanceRef): Promise<void
     throw new CommandFailure(`the instance ${instance.name} is ${statusText(instance)}`)
   }
   const [topics, bytesIn, bytesOut] = await Promise.all([
-    rest.call<{ max_partitions: number; remain_partitions: number }>('GET', `${path}/topics`, { query: { limit: 1 } }),
+    rest.call<TopicList>('GET', `${path}/topics`, { query: { limit: 1 } }),
     latestValue(found, 'instance_bytes_in_rate'),
     latestValue(found, 'instance_bytes_out_rate'),
   ])

@@ -1,6 +1,8 @@
 // Finds queues and their groups by name, and describes the responses that several verbs use.
 
 import { Option } from 'commander'
+import type { ShownGroup } from '../../../service/api/dms/queues/groups.ts'
+import type { ShownQueue } from '../../../service/api/dms/queues/queues.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure, ExitCode } from '../../failure.ts'
@@ -8,53 +10,9 @@ import { type RestClient, restClient } from '../../rest/rest-client.ts'
 
 const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 
-/** The delays are in milliseconds. */
-export interface Backoff {
-  readonly initial_delay: number
-  readonly factor: number
-  readonly max_delay: number
-  readonly jitter: number
-}
-
-export interface Queue {
-  readonly id: string
-  readonly name: string
-  readonly description: string
-  readonly queue_mode: string
-  /** The retention in minutes. */
-  readonly reservation: number
-  readonly created: number
-  readonly kafka_topic: string
-  readonly partition_count: number
-  readonly group_count: number
-  readonly max_consume_count?: number
-  readonly max_msg_size_byte: number
-  /** A node of release 898b9a1e sends none of the settings from here to `allowed_source_ids`. */
-  readonly retention_seconds?: number
-  readonly ack_wait?: number
-  readonly time_wait?: number
-  readonly delay_time?: number
-  readonly backoff?: Backoff
-  readonly deduplication_window?: number
-  readonly deduplicate_by_content?: boolean
-  readonly dead_letter_queue_id?: string
-  readonly allowed_source_ids?: readonly string[]
-  readonly produced_messages?: number
-  readonly delayed_messages?: number
-  readonly available_messages?: number
-  readonly available_deadletters?: number
-}
-
-export interface Group {
-  readonly id: string
-  readonly name: string
-  readonly mode?: 'shared' | 'broadcast'
-  readonly tags?: readonly string[]
-  readonly tag_type?: string
-  readonly consumed_messages?: number
-  readonly available_messages?: number
-  readonly available_deadletters?: number
-}
+export type Queue = ShownQueue
+/** A group that is named by its id is not looked up, so nothing more is known of it. */
+export type Group = Pick<ShownGroup, 'id' | 'name'> & Partial<ShownGroup>
 
 export interface QueueRef {
   readonly rest: RestClient

@@ -1,6 +1,8 @@
 // milena queues dead-letters | redrive | discard
 
 import { type Command, Option } from 'commander'
+import type { Discarded, Resent } from '../../../service/api/dms/queues/consume.ts'
+import type { Causes } from '../../../service/api/dms/queues/inspect.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure, ExitCode } from '../../failure.ts'
@@ -101,7 +103,6 @@ async function list(context: Context, target: GroupRef, options: LetterOptions &
   ]
   output.table(letters, columns, `The group ${group.name} has no ${isChoice([], options) ? 'such ' : ''}dead letters.`)
   if (letters.length === 0) return
-  type Causes = { causes: { cause: string; count: number }[]; complete: boolean }
   const { causes, complete } = await rest.call<Causes>('GET', `${path}/deadletters/causes`)
   const counts = causes.map(({ cause, count }) => `${count} ${cause}`).join(', ')
   output.note(
@@ -133,9 +134,8 @@ async function apply(
   const tooLarge = new Set<number>()
   for (let at = 0; at < offsets.length; ) {
     const messages = offsets.slice(at, at + step).map((offset) => ({ message_offset: offset }))
-    type Outcome = Record<typeof counter, number> & { complete: boolean; too_large?: number[] }
     const body = { messages, rate: options.rate }
-    const outcome = await target.rest.call<Outcome>('POST', `${target.path}/deadletters/${path}`, { body })
+    const outcome = await target.rest.call<Resent & Discarded>('POST', `${target.path}/deadletters/${path}`, { body })
     count += outcome[counter]
     for (const offset of outcome.too_large ?? []) tooLarge.add(offset)
     if (outcome.complete || outcome[counter] === 0) at += step

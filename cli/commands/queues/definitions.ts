@@ -127,7 +127,7 @@ async function create(context: Context, name: string, options: CreateOptions): P
     options.maxAttempts ?? (options.deadLetters && !mode.startsWith('kafka') ? DEFAULT_ATTEMPTS : undefined)
   const names = options.groups ? [...new Set(options.group ?? [DEFAULT_GROUP])] : []
   const rest = await restClient(context)
-  const queue = { name, queue_mode: mode.toUpperCase().replace('-', '_') }
+  const queue = { name, queue_mode: mode.toUpperCase().replace('-', '_') as Queue['queue_mode'] }
   const body = { ...queue, ...(await settingsBody(context, { ...options, maxAttempts: attempts }, queue)) }
   const created = await rest.call<{ id: string }>('POST', `${await rest.projectPath()}/queues`, { body })
   let groups: Group[] = []

@@ -1,20 +1,13 @@
 // milena queues groups list | create | delete, and milena queues reset
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { PlannedMove } from '../../../service/api/dms/queues/groups.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { destructive, examples, integer, TIME_FORMS, timeOrNull } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
 import { findGroup, findQueue, type Group, groupOption, listGroups } from './api.ts'
 import { labels } from './messages.ts'
-
-interface Move {
-  readonly partition: number
-  readonly message_offset: number
-  readonly new_message_offset: number
-  readonly available_messages: number
-  readonly new_available_messages: number
-}
 
 export function registerGroups(queues: Command, context: Context): void {
   const { output } = context
@@ -73,7 +66,7 @@ export function registerGroups(queues: Command, context: Context): void {
       const { rest, path, group } = await findGroup(context, queue, options.group)
       const body = { ...options.to, partition: options.partition }
       const preview = `${path}/reset-message-offset/preview`
-      const { partitions } = await rest.call<{ partitions: Move[] }>('POST', preview, { body })
+      const { partitions } = await rest.call<{ partitions: PlannedMove[] }>('POST', preview, { body })
       if (!output.isJson) printMoves(context, partitions)
       if (!context.isDryRun) {
         await context.confirm(`Move the group ${group.name}?`)
@@ -126,7 +119,7 @@ export function printGroups({ output }: Context, queue: string, groups: readonly
   )
 }
 
-function printMoves({ output }: Context, moves: readonly Move[]): void {
+function printMoves({ output }: Context, moves: readonly PlannedMove[]): void {
   output.table(moves, [
     ['PARTITION', (move) => move.partition],
     ['OFFSET', (move) => move.message_offset],

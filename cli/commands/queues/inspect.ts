@@ -1,6 +1,7 @@
 // milena queues peek | fate | locks | delayed. None of them changes anything.
 
 import type { Command } from 'commander'
+import type { DueTimes, GroupLocks, MessageFate } from '../../../service/api/dms/queues/inspect.ts'
 import type { Context } from '../../context.ts'
 import { examples, integer, TIME_FORMS, time } from '../../options.ts'
 import { toJson } from '../../output/json.ts'
@@ -31,34 +32,8 @@ interface PeekOptions extends FilterOptions {
   readonly partition?: number
 }
 
-interface Fate {
-  readonly name: string
-  readonly state: string
-  readonly detail: string
-}
-
-interface Range {
-  readonly partition: number
-  readonly subscriber?: string
-  readonly first_offset: number
-  readonly last_offset: number
-  readonly delivery_count: number
-}
-
-interface Locks {
-  readonly locks: readonly (Range & { readonly holder: string; readonly locked_until: number })[]
-  /** A node of release 898b9a1e does not send this. */
-  readonly retries?: readonly (Range & { readonly due: number })[]
-  readonly complete: boolean
-  readonly partitions: readonly { readonly partition: number; readonly blocked_by?: string }[]
-}
-
-interface Delayed {
-  readonly count: number
-  readonly exact: boolean
-  readonly bucket_minutes: number
-  readonly buckets: readonly { readonly start: number; readonly count: number }[]
-}
+/** A node of release 898b9a1e sends no retries. */
+type Locks = Omit<GroupLocks, 'retries'> & Partial<GroupLocks>
 
 const BLOCKERS: Readonly<Record<string, string>> = {
   fifo_order: 'a message of a FIFO queue waits until the earlier ones with its key are done',
@@ -126,9 +101,13 @@ async function peek(context: Context, queue: string, options: PeekOptions): Prom
 async function fate(context: Context, queue: string, { partition, message_offset: offset }: Position): Promise<void> {
   const { output } = context
   const { rest, path } = await findQueue(context, queue)
-  const found = await rest.call<Message & { groups: Fate[] }>('GET', `${path}/messages/${partition}/${offset}/fate`, {
-    revive: withSources,
-  })
+  const found = await rest.call<Message & Pick<MessageFate, 'groups'>>(
+    'GET',
+    `${path}/messages/${partition}/${offset}/fate`,
+    {
+      revive: withSources,
+    },
+  )
   noteTruncated(context, [found])
   output.result(found, () => {
     output.fields([
@@ -141,7 +120,7 @@ async function fate(context: Context, queue: string, { partition, message_offset
       ['Body', bodyText(found)],
     ])
     output.line()
-    const columns: Column<Fate>[] = [
+    const columns: Column<MessageFate['groups'][number]>[] = [
       ['GROUP', (one) => one.name],
       ['STATE', (one) => one.state],
       ['DETAIL', (one) => one.detail],
@@ -164,7 +143,7 @@ async function locks(context: Context, name: string, only: string | undefined): 
     })),
   )
   if (output.isJson) return output.json(groups)
-  const range: Column<Range & { group: string }>[] = [
+  const range: Column<Omit<GroupLocks['retries'][number], 'due'> & { group: string }>[] = [
     ['GROUP', ({ group, subscriber }) => (subscriber === undefined ? group : `${group}/${subscriber}`)],
     [
       'MESSAGES',
@@ -205,7 +184,7 @@ async function delayed(context: Context, queue: string, options: { messages?: bo
     ]
     return output.result(messages, () => output.table(messages, columns, none))
   }
-  const found = await rest.call<Delayed>('GET', `${path}/delayed`)
+  const found = await rest.call<DueTimes>('GET', `${path}/delayed`)
   if (output.isJson) return output.json(found)
   const most = Math.max(...found.buckets.map(({ count }) => count))
   output.table(

@@ -1,6 +1,7 @@
 // milena queues purge | move | moves
 
 import type { Command } from 'commander'
+import type { ShownTask } from '../../../service/api/dms/queues/maintenance.ts'
 import type { Context } from '../../context.ts'
 import { destructive, examples, integer } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
@@ -11,15 +12,6 @@ interface MoveOptions {
   readonly group?: string
   readonly to?: string
   readonly rate?: number
-}
-
-interface MoveTask {
-  readonly id: string
-  readonly status: string
-  readonly started: number
-  readonly moved_messages: number
-  readonly total_messages: number
-  readonly failure?: string
 }
 
 export function registerMaintenance(queues: Command, context: Context): void {
@@ -48,7 +40,7 @@ export function registerMaintenance(queues: Command, context: Context): void {
       const { rest, queue, group } = await findGroup(context, name, groupName)
       const target = to === undefined ? undefined : ((await findQueue(context, to)).listed?.id ?? to)
       const body = { group_id: group.id, target_queue_id: target, rate }
-      const task = await rest.call<MoveTask>('POST', `${queue.path}/move-tasks`, { body })
+      const task = await rest.call<ShownTask>('POST', `${queue.path}/move-tasks`, { body })
       const started = `Started to move ${countOf(task.total_messages, 'message')}.`
       output.result(task, `${started} Follow it with: milena queues moves ${name}`)
     })
@@ -61,10 +53,10 @@ export function registerMaintenance(queues: Command, context: Context): void {
     .action(async (name: string, { cancel }: { cancel?: string }) => {
       const { rest, path } = await findQueue(context, name)
       if (cancel !== undefined) {
-        const task = await rest.call<MoveTask>('POST', `${path}/move-tasks/${encodeURIComponent(cancel)}/cancel`)
+        const task = await rest.call<ShownTask>('POST', `${path}/move-tasks/${encodeURIComponent(cancel)}/cancel`)
         return output.result(task, `Cancelled the task after ${countOf(task.moved_messages, 'message')}.`)
       }
-      const { tasks } = await rest.call<{ tasks: MoveTask[] }>('GET', `${path}/move-tasks`)
+      const { tasks } = await rest.call<{ tasks: ShownTask[] }>('GET', `${path}/move-tasks`)
       output.result(tasks, () =>
         output.table(
           tasks,

@@ -2,6 +2,8 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { JsonSource } from '../../../client/records/json-source.ts'
+import type { MessageDetails } from '../../../service/api/dms/queues/browse.ts'
+import type { StoredMessage } from '../../../service/api/dms/queues/schemas.ts'
 import type { Context } from '../../context.ts'
 import { keyValue } from '../../options.ts'
 import { inOneLine } from '../../output/json.ts'
@@ -12,28 +14,11 @@ import type { RestClient } from '../../rest/rest-client.ts'
 const PAGE_SIZE = 200
 const MAX_CELL_LENGTH = 100
 
-export interface Position {
-  readonly partition: number
-  readonly message_offset: number
-}
+export type Position = Pick<StoredMessage, 'partition' | 'message_offset'>
 
-export interface Message extends Position {
-  readonly message: {
-    readonly body: JsonSource
-    readonly body_encoding?: 'base64'
-    readonly attributes: JsonSource
-    readonly tags: readonly string[]
-    readonly key?: string
-    readonly deduplication_id?: string
-    /** The response lacks some of the record's value or headers. */
-    readonly truncated?: boolean
-  }
-  readonly message_id?: string
-  readonly timestamp: number
-  readonly state?: string
-  readonly delivery_count?: number
-  readonly due?: number
-  readonly origin?: Position & { readonly cause: string; readonly delivery_count: number; readonly reason?: string }
+/** Its JSON values keep the text in which they were sent. */
+export interface Message extends Omit<StoredMessage, 'message'>, MessageDetails {
+  readonly message: StoredMessage['message'] & { readonly body: JsonSource; readonly attributes: JsonSource }
 }
 
 export interface FilterOptions {

@@ -1,6 +1,7 @@
 // milena queues receive
 
 import { type Command, Option } from 'commander'
+import type { Consumed } from '../../../service/api/dms/queues/consume.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
@@ -29,7 +30,7 @@ const MAX_WAIT_SECONDS = 60
 /** The locks that DMS's own parameter takes. Earlier releases know only that one. */
 const ACK_WAIT = { min: 15, max: 300 }
 
-type Received = Message & { readonly handler: string; readonly delivery_count: number }
+type Received = Message & Omit<Consumed, 'message'>
 
 interface ReceiveOptions extends FailureOptions {
   readonly group?: string

@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { textOf } from '../../../client/records/record.ts'
+import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
@@ -35,12 +36,6 @@ interface Input {
   readonly place: string
   /** null if the bytes are not UTF-8. */
   readonly text: string | null
-}
-
-interface SendResult {
-  readonly state: number
-  readonly duplicate?: boolean
-  readonly error?: string
 }
 
 export function registerSend(queues: Command, context: Context): void {

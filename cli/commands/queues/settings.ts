@@ -1,11 +1,12 @@
 // The options of create and update, the fields that they become, and how a queue's settings are shown.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import type { ShownBackoff } from '../../../service/api/dms/queues/settings.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { integer, repeated } from '../../options.ts'
 import { countOf, sizeText } from '../../output/units.ts'
-import { type Backoff, findQueue, listQueues, type Queue, type QueueRef } from './api.ts'
+import { findQueue, listQueues, type Queue, type QueueRef } from './api.ts'
 import { durationText, milliseconds, seconds } from './durations.ts'
 
 const HOUR_SECONDS = 3600
@@ -96,7 +97,7 @@ export async function settingsBody(
 }
 
 /** The service replaces a back-off as a whole, so the parts that are not given are repeated. */
-function backoffOf(options: SettingOptions, current: Backoff | undefined): Partial<Backoff> | undefined {
+function backoffOf(options: SettingOptions, current: ShownBackoff | undefined): Partial<ShownBackoff> | undefined {
   const { backoff, backoffFactor, backoffMax, backoffJitter } = options
   if ((backoff ?? backoffFactor ?? backoffMax ?? backoffJitter) === undefined) return undefined
   const initialMs = backoff ?? current?.initial_delay
@@ -132,6 +133,6 @@ export async function settingRows({ rest }: QueueRef, queue: Queue): Promise<[st
   ]
 }
 
-function backoffText({ initial_delay: initialMs, factor, max_delay: maxMs, jitter }: Backoff): string {
+function backoffText({ initial_delay: initialMs, factor, max_delay: maxMs, jitter }: ShownBackoff): string {
   return `${durationText(initialMs)}, times ${factor} up to ${durationText(maxMs)}, jitter ${jitter}`
 }

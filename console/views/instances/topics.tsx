@@ -1,6 +1,7 @@
 // The topics of an instance.
 
 import { useState } from 'preact/hooks'
+import type { TopicList } from '../../../service/api/dms/instances/kafka/topics.ts'
 import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
@@ -20,20 +21,7 @@ import { type InstanceProps, instanceUrl } from './instance.ts'
 const POLL_MS = 10_000
 const HOUR_MS = 3_600_000
 
-interface Topic {
-  readonly name: string
-  readonly partition: number
-  readonly effective_replication: number
-  /** Hours; -1: no limit. */
-  readonly retention_time: number
-  readonly sync_message_flush: boolean
-}
-
-interface TopicList {
-  readonly topics: readonly Topic[]
-  readonly max_partitions: number
-  readonly remain_partitions: number
-}
+type Topic = TopicList['topics'][number]
 
 export const loadTopics = (instance: Instance, query: Query, signal: AbortSignal): Promise<TopicList> =>
   api<TopicList>('GET', instanceUrl(instance, '/topics'), { query, signal })

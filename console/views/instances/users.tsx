@@ -1,6 +1,7 @@
 // The users who can log in to an instance.
 
 import { useState } from 'preact/hooks'
+import type { User } from '../../../service/api/dms/instances/kafka/users.ts'
 import { api } from '../../core/api.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
@@ -13,13 +14,6 @@ import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { type InstanceProps, instanceUrl } from './instance.ts'
 import { LoginFields } from './login-fields.tsx'
-
-interface User {
-  readonly user_name: string
-  /** The initial user. */
-  readonly default_app: boolean
-  readonly created_time?: number
-}
 
 export function Users({ instance }: InstanceProps) {
   const url = instanceUrl(instance, '/users')

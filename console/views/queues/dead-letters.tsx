@@ -1,6 +1,9 @@
 // The dead letters of a group, by cause, with redrive and discard. Looking at them locks nothing.
 
 import { useEffect, useState } from 'preact/hooks'
+import type { Discarded, Resent } from '../../../service/api/dms/queues/consume.ts'
+import type { Causes } from '../../../service/api/dms/queues/inspect.ts'
+import type { Origin } from '../../../service/api/dms/queues/schemas.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatCount, formatNumber } from '../../core/format.ts'
@@ -28,20 +31,7 @@ const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
   unknown: { label: 'Unknown', title: 'The leader changed before the cause was stored' },
 }
 
-interface Origin {
-  readonly cause: string
-  readonly reason?: string
-  readonly delivery_count: number
-  readonly partition: number
-  readonly message_offset: number
-}
-
 type Letter = Message & { readonly origin: Origin; readonly state: 'waiting' | 'locked' }
-
-interface Causes {
-  readonly causes: readonly { readonly cause: string; readonly count: number }[]
-  readonly complete: boolean
-}
 
 type DeadLettersProps = QueueProps & { onSend(original: Message): void }
 
@@ -217,12 +207,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
   )
 }
 
-interface Outcome {
-  readonly resent?: number
-  readonly discarded?: number
-  readonly too_large?: readonly number[]
-  readonly complete: boolean
-}
+type Outcome = Partial<Resent & Discarded>
 
 function report({ resent, discarded, complete, too_large: tooLarge }: Outcome, expected: number): void {
   const count = resent ?? discarded ?? 0
@@ -236,7 +221,7 @@ function report({ resent, discarded, complete, too_large: tooLarge }: Outcome, e
 const labelOf = (cause: string): string => (Object.hasOwn(CAUSES, cause) ? CAUSES[cause]!.label : cause)
 
 function causeOptions(total: number, chosen: string, data: Causes | undefined) {
-  const counts = new Map(data?.causes.map(({ cause, count }) => [cause, count]))
+  const counts = new Map<string, number>(data?.causes.map(({ cause, count }) => [cause, count]))
   if (chosen !== '' && !counts.has(chosen)) counts.set(chosen, 0)
   const suffix = data?.complete === false ? '+' : ''
   return [

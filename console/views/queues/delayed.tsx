@@ -1,5 +1,6 @@
 // The messages that are not due yet, on a time line and as a list.
 
+import type { DueTimes } from '../../../service/api/dms/queues/inspect.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatCount, formatDuration } from '../../core/format.ts'
@@ -17,13 +18,6 @@ const MINUTE_MS = 60_000
 const MIN_BARS = 30
 const MAX_BARS = 200
 
-interface Counts {
-  readonly count: number
-  readonly exact: boolean
-  readonly bucket_minutes: number
-  readonly buckets: readonly { readonly start: number; readonly count: number }[]
-}
-
 type DelayedMessage = Message & { readonly due: number }
 
 const COLUMNS: readonly Column<DelayedMessage>[] = [
@@ -32,7 +26,7 @@ const COLUMNS: readonly Column<DelayedMessage>[] = [
 
 export function Delayed({ queue, version }: QueueProps & { version: number }) {
   const url = queueUrl(queue, '/delayed')
-  const counts = useResource((signal) => api<Counts>('GET', url, { signal }), [url, version], { pollMs: POLL_MS })
+  const counts = useResource((signal) => api<DueTimes>('GET', url, { signal }), [url, version], { pollMs: POLL_MS })
   const empty = (
     <EmptyState icon="clock" title="No delayed messages">
       A message that is sent with a delay waits here, for up to 7 days, and enters the queue when it is due.
@@ -59,7 +53,7 @@ export function Delayed({ queue, version }: QueueProps & { version: number }) {
   )
 }
 
-function TimeLine({ counts: { count, bucket_minutes: minutes, buckets } }: { counts: Counts }) {
+function TimeLine({ counts: { count, bucket_minutes: minutes, buckets } }: { counts: DueTimes }) {
   const stepMs = minutes * MINUTE_MS
   const lastMs = buckets.at(-1)?.start ?? 0
   const nowMs = Math.floor(Date.now() / stepMs) * stepMs

@@ -1,5 +1,6 @@
 // What has become of one message in every group.
 
+import type { MessageFate } from '../../../service/api/dms/queues/inspect.ts'
 import { api } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
 import { useResource } from '../../core/resource.ts'
@@ -19,13 +20,7 @@ const STATES = {
 } as const satisfies Record<string, readonly [string, Tone]>
 export type State = keyof typeof STATES
 
-interface GroupFate {
-  readonly name: string
-  readonly state: State
-  readonly detail: string
-  readonly locked_until?: number
-  readonly deadletter_offset?: number
-}
+type GroupFate = MessageFate['groups'][number]
 
 export const StateBadge = ({ state }: { state: State }) => (
   <Badge tone={STATES[state][1]} dot>
@@ -35,7 +30,7 @@ export const StateBadge = ({ state }: { state: State }) => (
 
 export function Fate({ queue, partition, offset }: { queue: Queue; partition: number; offset: string | number }) {
   const url = queueUrl(queue, path`/messages/${partition}/${offset}/fate`)
-  const fate = useResource((signal) => api<{ groups: GroupFate[] }>('GET', url, { signal }), [url], { pollMs: POLL_MS })
+  const fate = useResource((signal) => api<MessageFate>('GET', url, { signal }), [url], { pollMs: POLL_MS })
   const details = ({ name, detail, locked_until: until, deadletter_offset: letter }: GroupFate) => (
     <>
       {detail}{' '}

@@ -1,5 +1,6 @@
 // Who holds which messages of a group, which wait for a retry, and how far each partition's deliveries have come.
 
+import type { GroupLocks } from '../../../service/api/dms/queues/inspect.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
 import { pageLocally, useList } from '../../core/list.ts'
@@ -18,38 +19,12 @@ const BLOCKERS = {
   dead_letter_write: 'Dead letters are being written',
 }
 
-interface Place {
-  readonly partition: number
-  readonly subscriber?: string
-}
-
-interface Range extends Place {
-  readonly first_offset: number
-  readonly last_offset: number
-  readonly delivery_count: number
-}
-
-interface Lock extends Range {
-  readonly holder: string
-  readonly locked_until: number
-}
-
-interface Retry extends Range {
-  readonly due: number
-}
+type Lock = GroupLocks['locks'][number]
+type Retry = GroupLocks['retries'][number]
+type Window = GroupLocks['partitions'][number]
 
 /** The retries that are due first. */
 const MAX_SHOWN_RETRIES = 50
-
-interface Window extends Place {
-  readonly message_offset: number
-  readonly next_offset: number
-  readonly locked: number
-  readonly returned: number
-  readonly waiting: number
-  readonly max_locks: number
-  readonly blocked_by?: keyof typeof BLOCKERS
-}
 
 export function Locks({ queue, groups }: QueueProps) {
   const group = chosenGroup(groups)
@@ -59,21 +34,20 @@ export function Locks({ queue, groups }: QueueProps) {
       <Toolbar>
         <GroupSelect {...{ groups, group }} />
       </Toolbar>
-      <GroupLocks key={group.id} {...{ queue, group }} />
+      <LockTables key={group.id} {...{ queue, group }} />
     </>
   )
 }
 
-function GroupLocks({ queue, group }: { queue: Queue; group: Group }) {
+function LockTables({ queue, group }: { queue: Queue; group: Group }) {
   const url = groupUrl(queue, group, '/locks')
   const list = useList()
-  type Described = { locks: Lock[]; retries: Retry[]; complete: boolean; partitions: Window[] }
-  const described = useResource((signal) => api<Described>('GET', url, { signal }), [url], { pollMs: POLL_MS })
+  const described = useResource((signal) => api<GroupLocks>('GET', url, { signal }), [url], { pollMs: POLL_MS })
   const places = [
-    group.mode === 'broadcast' && { title: 'Subscriber', cell: (row: Place) => row.subscriber },
-    { title: 'Partition', kind: 'narrow' as const, cell: (row: Place) => row.partition },
+    group.mode === 'broadcast' && { title: 'Subscriber', cell: (row: Lock | Retry | Window) => row.subscriber },
+    { title: 'Partition', kind: 'narrow' as const, cell: (row: Lock | Retry | Window) => row.partition },
   ]
-  const offsets = ({ partition, first_offset: first, last_offset: last }: Range) => {
+  const offsets = ({ partition, first_offset: first, last_offset: last }: Lock | Retry) => {
     const text = first === last ? first : `${first}–${last}`
     const link = queueHref(queue, 'messages', { message: `${partition}:${first}` })
     return canInProject('user') ? <a href={link}>{text}</a> : text

@@ -1,6 +1,7 @@
 // The tasks that move a queue's messages to another queue, or back to where they became dead letters.
 
 import { useState } from 'preact/hooks'
+import type { ShownTask } from '../../../service/api/dms/queues/maintenance.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
 import { path } from '../../core/http.ts'
@@ -22,26 +23,19 @@ const STATUSES = {
   failed: { label: 'Failed', tone: 'danger' },
 } as const
 
-interface Task {
-  readonly id: string
-  readonly status: keyof typeof STATUSES
-  readonly started: number
-  readonly moved_messages: number
-  readonly total_messages: number
-  readonly failure?: string
-}
-
 export function MoveTasks({ queue, groups }: QueueProps) {
   const url = queueUrl(queue, '/move-tasks')
   const [isStarting, setStarting] = useState(false)
-  const listed = useResource((signal) => api<{ tasks: Task[] }>('GET', url, { signal }), [url], { pollMs: POLL_MS })
-  const cancel = useAction(async ({ id }: Task) => {
+  const listed = useResource((signal) => api<{ tasks: ShownTask[] }>('GET', url, { signal }), [url], {
+    pollMs: POLL_MS,
+  })
+  const cancel = useAction(async ({ id }: ShownTask) => {
     await api('POST', url + path`/${id}/cancel`)
     listed.reload()
   })
   const canUse = canInProject('user')
   const start = canUse && groups.length > 0 && <Button onClick={() => setStarting(true)}>Move messages</Button>
-  const detail = (task: Task) =>
+  const detail = (task: ShownTask) =>
     task.status === 'running' && canUse ? (
       <Button small busy={cancel.isBusy} onClick={() => cancel.run(task)}>
         Stop
@@ -54,7 +48,7 @@ export function MoveTasks({ queue, groups }: QueueProps) {
       <ErrorNotice error={cancel.error} />
       <Loaded resource={listed}>
         {({ tasks }) => (
-          <Table<Task>
+          <Table<ShownTask>
             label="Move tasks"
             rows={tasks}
             rowKey={(task) => task.id}

@@ -1,6 +1,7 @@
 // The policies that share a queue with other projects, or deny actions to users.
 
 import { useState } from 'preact/hooks'
+import type { PolicyList } from '../../../service/api/dms/queues/policies.ts'
 import { api } from '../../core/api.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
@@ -30,15 +31,11 @@ const ACTIONS: Readonly<Record<string, string>> = {
   'DMS:ResendDeadLetters': 'Redrive dead letters',
 }
 
-interface Policy {
-  readonly effect: string
-  readonly users: readonly string[]
-  readonly actions: readonly string[]
-}
+type Policy = PolicyList['policies'][number]
 
 export function Policies({ queue, onChange }: { queue: Pick<Queue, 'id'>; onChange(): void }) {
   const url = queueUrl(queue, '/policies')
-  const load = async (signal?: AbortSignal) => (await api<{ policies: Policy[] }>('GET', url, { signal })).policies
+  const load = async (signal?: AbortSignal) => (await api<PolicyList>('GET', url, { signal })).policies
   const policies = useResource(load, [url])
   const [dialog, setDialog] = useState<{ kind: 'edit' | 'remove'; policy: Policy | null } | null>(null)
   const canChange = canInProject('full')
@@ -161,7 +158,7 @@ function PolicyDialog(props: { policy: Policy | null; onSave(policy: Policy): un
           value={users}
           onChange={setUsers}
         />
-        <SelectField label="Effect" options={['Allow', 'Deny']} value={effect} onChange={setEffect} />
+        <SelectField<typeof effect> label="Effect" options={['Allow', 'Deny']} value={effect} onChange={setEffect} />
       </Columns>
       <fieldset class="field">
         <legend>Actions</legend>

@@ -1,5 +1,7 @@
 // Queues and their groups as the REST API has them, and the addresses of both.
 
+import type { ShownGroup } from '../../../service/api/dms/queues/groups.ts'
+import type { ShownQueue } from '../../../service/api/dms/queues/queues.ts'
 import { api, inProject } from '../../core/api.ts'
 import { ApiError, path, type Query } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
@@ -21,47 +23,11 @@ export const isId = (text: string): boolean => UUID.test(text)
 
 export const isKafkaMode = (mode: Mode): boolean => mode.startsWith('KAFKA')
 
-/** A counter is absent while a leader does not respond. */
-export interface Queue {
-  readonly id: string
-  readonly name: string
-  readonly description: string
-  readonly queue_mode: Mode
-  readonly created: number
-  readonly kafka_topic: string
-  readonly partition_count: number
-  readonly group_count: number
-  /** Absent without dead letters. */
-  readonly max_consume_count?: number
-  readonly dead_letter_queue_id?: string
-  readonly retention_seconds: number
-  readonly max_msg_size_byte: number
-  /** The default lock, the default wait and the window are in seconds. */
-  readonly ack_wait: number
-  readonly time_wait: number
-  readonly deduplication_window: number
-  readonly deduplicate_by_content: boolean
-  /** All delays are in milliseconds. */
-  readonly delay_time: number
-  readonly backoff?: Readonly<Record<'initial_delay' | 'factor' | 'max_delay' | 'jitter', number>>
-  readonly produced_messages?: number
-  readonly delayed_messages?: number
-  readonly available_messages?: number
-  readonly available_deadletters?: number
-}
+/** These settings are optional in requests only. */
+type AlwaysShown = 'retention_seconds' | 'ack_wait' | 'time_wait' | 'delay_time' | 'deduplication_window'
+export type Queue = ShownQueue & Required<Pick<ShownQueue, AlwaysShown | 'deduplicate_by_content'>>
 
-export interface Group {
-  readonly id: string
-  readonly name: string
-  readonly mode: 'shared' | 'broadcast'
-  readonly tags?: readonly string[]
-  readonly tag_type?: 'or' | 'and'
-  readonly consumed_messages?: number
-  readonly available_messages?: number
-  /** The offset that the next dead letter gets. */
-  readonly produced_deadletters?: number
-  readonly available_deadletters?: number
-}
+export type Group = ShownGroup
 
 /** What every tab of a queue's page gets. */
 export interface QueueProps {

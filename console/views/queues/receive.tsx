@@ -1,6 +1,7 @@
 // Receives messages by hand, as a worker would, and acknowledges them, fails them or renews their locks.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Consumed } from '../../../service/api/dms/queues/consume.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
@@ -27,15 +28,7 @@ const LOCKS = [
 ]
 const RETRY_DELAYS: DurationRange = ['0', '7d']
 
-interface Received {
-  readonly message: { readonly key?: string }
-  readonly handler: string
-  readonly partition: number
-  readonly message_offset: number
-  readonly delivery_count: number
-}
-
-export interface Held extends Received {
+export interface Held extends Consumed {
   readonly group: Group
   readonly lockMs: number
   /** On this browser's clock. */
@@ -67,7 +60,7 @@ export function Receive({ queue, groups, reload, held, setHeld }: ReceiveProps) 
     setOutcome(null)
     const rule = { tag: from.tags, tag_type: from.tag_type, client_id: from.mode === 'broadcast' ? subscriber : null }
     const query = { max_msgs: count, lock_seconds: lock, time_wait: 2, ...rule }
-    const received = await api<Received[]>('GET', groupUrl(queue, from, '/messages'), { query, signal: leaving.signal })
+    const received = await api<Consumed[]>('GET', groupUrl(queue, from, '/messages'), { query, signal: leaving.signal })
     const lockMs = Number(lock) * 1000
     const fresh = received.map((one) => ({ ...one, group: from, lockMs, untilMs: Date.now() + lockMs }))
     setHeld((old) => [...fresh, ...old.filter((one) => one.untilMs > Date.now())])

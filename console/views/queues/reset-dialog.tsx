@@ -1,6 +1,7 @@
 // Moves a group to another position, after showing what that would change.
 
 import { useState } from 'preact/hooks'
+import type { PlannedMove } from '../../../service/api/dms/queues/groups.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
 import { useResource } from '../../core/resource.ts'
@@ -20,14 +21,6 @@ const TARGETS = [
   { value: 'offset', label: 'An offset' },
 ]
 
-interface Move {
-  readonly partition: number
-  readonly message_offset: number
-  readonly new_message_offset: number
-  readonly available_messages: number
-  readonly new_available_messages: number
-}
-
 export function ResetDialog(props: { queue: Queue; group: Group; onDone(): void; onClose(): void }) {
   const { queue, group, onDone, onClose } = props
   const [target, setTarget] = useState('begin')
@@ -40,7 +33,7 @@ export function ResetDialog(props: { queue: Queue; group: Group; onDone(): void;
   const body = position && { ...position, ...(partition !== '' && { partition: Number(partition) }) }
   const preview = useResource(
     async (signal) =>
-      body && (await api<{ partitions: Move[] }>('POST', `${url}/preview`, { body, signal })).partitions,
+      body && (await api<{ partitions: PlannedMove[] }>('POST', `${url}/preview`, { body, signal })).partitions,
     [JSON.stringify(body)],
   )
   const reset = async () => {

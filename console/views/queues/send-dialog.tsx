@@ -1,6 +1,7 @@
 // Sends one message to a queue, new or from a copy of another.
 
 import { useState } from 'preact/hooks'
+import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
@@ -49,7 +50,7 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
       `"deduplication_id":${JSON.stringify(deduplicationId || null)}`,
     ]
     const rawBody = `{"messages":[{${members.join()}}]}`
-    const { messages } = await api<{ messages: { duplicate?: boolean }[] }>('POST', queueUrl(queue, '/messages'), {
+    const { messages } = await api<{ messages: SendResult[] }>('POST', queueUrl(queue, '/messages'), {
       rawBody,
     })
     if (messages[0]?.duplicate) toast('The message is a duplicate, and was not stored again', 'warning')

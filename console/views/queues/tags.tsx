@@ -1,6 +1,7 @@
 // The tags by which a project sorts its queues.
 
 import { useState } from 'preact/hooks'
+import type { Tag } from '../../../service/api/dms/queues/tags.ts'
 import { api, inProject } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
 import { useResource } from '../../core/resource.ts'
@@ -12,11 +13,6 @@ import { Card } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import type { Queue } from './queue.ts'
-
-interface Tag {
-  readonly key: string
-  readonly value: string
-}
 
 export function Tags({ queue }: { queue: Queue }) {
   const url = inProject(path`/queue/${queue.id}/tags`)
@@ -70,7 +66,7 @@ export function Tags({ queue }: { queue: Queue }) {
           <TextField
             label="Value"
             maxLength={43}
-            value={draft.value}
+            value={draft.value ?? ''}
             onChange={(value) => setDraft({ ...draft, value })}
           />
         </FormDialog>

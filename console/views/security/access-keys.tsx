@@ -1,6 +1,7 @@
 // Access keys: every user's own page, and the same card on a user's page for administrators.
 
 import { useState } from 'preact/hooks'
+import type { KeyView, NewKey } from '../../../service/api/keystone/access-keys.ts'
 import { api } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
 import { useResource } from '../../core/resource.ts'
@@ -17,18 +18,6 @@ import { DescriptionField, EnabledBadge } from './identity.tsx'
 
 const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
 
-interface AccessKey {
-  readonly access: string
-  readonly description: string
-  readonly status: 'active' | 'inactive'
-  readonly create_time: string
-}
-
-interface Credentials {
-  readonly access: string
-  readonly secret: string
-}
-
 export const OwnAccessKeys = () => (
   <Page title="Access keys" description="Programs sign their REST requests with a key, and then have your roles.">
     <AccessKeysCard user={currentSession().user} />
@@ -37,19 +26,19 @@ export const OwnAccessKeys = () => (
 
 export function AccessKeysCard({ user }: { user: Named }) {
   const keys = useResource(
-    (signal) => api<{ credentials: AccessKey[] }>('GET', KEYS, { query: { user_id: user.id }, signal }),
+    (signal) => api<{ credentials: KeyView[] }>('GET', KEYS, { query: { user_id: user.id }, signal }),
     [user.id],
   )
   /** Not null while the form for a new key is open. */
   const [description, setDescription] = useState<string | null>(null)
-  const [created, setCreated] = useState<Credentials | null>(null)
+  const [created, setCreated] = useState<NewKey | null>(null)
   const [deleted, setDeleted] = useState<string | null>(null)
   const create = async () => {
     const body = { credential: { user_id: user.id, description } }
-    setCreated((await api<{ credential: Credentials }>('POST', KEYS, { body })).credential)
+    setCreated((await api<{ credential: NewKey }>('POST', KEYS, { body })).credential)
     keys.reload()
   }
-  const toggle = async ({ access, status }: AccessKey) => {
+  const toggle = async ({ access, status }: KeyView) => {
     const body = { credential: { status: status === 'active' ? 'inactive' : 'active' } }
     await api('PUT', KEYS + path`/${access}`, { body })
     keys.reload()
@@ -59,7 +48,7 @@ export function AccessKeysCard({ user }: { user: Named }) {
     toast('Deleted the access key')
     keys.reload()
   }
-  const menu = (key: AccessKey) => (
+  const menu = (key: KeyView) => (
     <Menu
       label={`Actions for ${key.access}`}
       items={[
@@ -124,7 +113,7 @@ export function AccessKeysCard({ user }: { user: Named }) {
   )
 }
 
-function Secret({ access, secret, onClose }: Credentials & { onClose(): void }) {
+function Secret({ access, secret, onClose }: NewKey & { onClose(): void }) {
   const done = (
     <Button kind="primary" onClick={onClose}>
       I have saved it

@@ -1,5 +1,6 @@
 // An ACL as the REST API has it, and what the views about ACLs share.
 
+import type { AclView } from '../../../service/api/milena/security/acls.ts'
 import { api } from '../../core/api.ts'
 import { href } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -10,15 +11,8 @@ import { Notice } from '../../ui/states.tsx'
 export const ACLS = '/milena/v1/acls'
 export const CLUSTER_NAME = 'kafka-cluster'
 
-export type Acl = {
-  readonly permission: string
-  readonly principal: string
-  readonly host: string
-  readonly operation: string
-  readonly resource_type: string
-  readonly pattern_type: string
-  readonly resource_name: string
-}
+/** The forms hold what the user has typed, which the service validates. */
+export type Acl = Record<keyof AclView, string>
 
 const CONFIGS = ['describeConfigs', 'alterConfigs']
 

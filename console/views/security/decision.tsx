@@ -1,6 +1,7 @@
 // Asks the authorizer about one request, and names the ACL that decides it. The question is in the URL.
 
 import { useState } from 'preact/hooks'
+import type { AccessDecision } from '../../../service/api/milena/security/acls.ts'
 import { api } from '../../core/api.ts'
 import { href, queryParam, setQuery } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -22,13 +23,6 @@ import { AclForm } from './acl-form.tsx'
 import { ACLS_DESCRIPTION } from './acls.tsx'
 
 type Question = Pick<Acl, 'principal' | 'host' | 'operation' | 'resource_type' | 'resource_name'>
-
-interface Answer {
-  readonly allowed: boolean
-  readonly reason: string
-  readonly explanation: string
-  readonly acl: Acl | null
-}
 
 export function Decision() {
   const question: Question = {
@@ -101,9 +95,12 @@ function QuestionForm({ question, onAsk }: { question: Question; onAsk(question:
 }
 
 function Verdict({ question }: { question: Question }) {
-  const answer = useResource((signal) => api<Answer>('GET', `${ACLS}/decision`, { query: question, signal }), [])
+  const answer = useResource(
+    (signal) => api<AccessDecision>('GET', `${ACLS}/decision`, { query: question, signal }),
+    [],
+  )
   const [isCreating, setCreating] = useState(false)
-  const actionOf = ({ allowed, reason, acl }: Answer) => {
+  const actionOf = ({ allowed, reason, acl }: AccessDecision) => {
     if (acl !== null)
       return (
         <LinkButton href={href('/acls', { search: acl.principal, permission: acl.permission })}>

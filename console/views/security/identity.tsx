@@ -1,22 +1,15 @@
 // What the views of users and projects share.
 
+import type { ProjectView } from '../../../service/api/keystone/projects.ts'
+import type { AssignmentView } from '../../../service/api/keystone/roles.ts'
 import { api } from '../../core/api.ts'
-import type { Named, Role } from '../../core/session.ts'
 import { Badge } from '../../ui/display.tsx'
 import { TextField } from '../../ui/fields.tsx'
 
 /** A user or a project. */
-export interface Described extends Named {
-  readonly description: string
-  readonly enabled: boolean
-}
+export type Described = Required<Omit<ProjectView, 'domain_id'>>
 
-export interface Assignment {
-  readonly role: { readonly name: Role }
-  readonly user: Named
-  /** Without a project, the role is on the domain. */
-  readonly scope: { readonly project?: Named }
-}
+export type Assignment = AssignmentView
 
 export const loadProjects = async (signal: AbortSignal) =>
   (await api<{ projects: Described[] }>('GET', '/v3/projects', { signal })).projects

@@ -1,6 +1,7 @@
 // The quotas of users, client ids and IP addresses.
 
 import { useState } from 'preact/hooks'
+import type { Quota } from '../../../service/api/milena/security/quotas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes } from '../../core/format.ts'
 import { useList } from '../../core/list.ts'
@@ -16,16 +17,6 @@ import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 
 const QUOTAS = '/milena/v1/quotas'
-
-/** A name of null stands for the default of its type. */
-type Entity = readonly { readonly type: string; readonly name: string | null }[]
-
-interface Quota {
-  /** The entity as text. */
-  readonly name: string
-  readonly entity: Entity
-  readonly values: Readonly<Record<string, number>>
-}
 
 const ENTITY_LABELS: Readonly<Record<string, string>> = { user: 'User', 'client-id': 'Client id', ip: 'IP address' }
 

@@ -1,6 +1,7 @@
 // The users who log in to Kafka listeners with SASL/SCRAM.
 
 import { useState } from 'preact/hooks'
+import type { ScramUser } from '../../../service/api/milena/security/scram-users.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
 import { path } from '../../core/http.ts'
@@ -21,11 +22,6 @@ import { PasswordField } from './identity.tsx'
 const USERS = '/milena/v1/scram-users'
 const BOTH = 'both'
 const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256']
-
-interface ScramUser {
-  readonly name: string
-  readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[]
-}
 
 export function ScramUsers() {
   const list = useList({ sort: 'name' })

@@ -26,14 +26,17 @@ const MAX_KEYS_PER_USER = 10
 const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
 
 const Status = Type.Enum(['active', 'inactive'])
-const keyView = {
+const KeyView = Type.Object({
   access: Type.String(),
   user_id: Type.String(),
   status: Status,
   create_time: Type.String(),
   description: Type.String(),
-}
-const OneKey = Type.Object({ credential: Type.Object(keyView) })
+})
+export type KeyView = Type.Static<typeof KeyView>
+const NewKey = Type.Object({ ...KeyView.properties, secret: Type.String() })
+export type NewKey = Type.Static<typeof NewKey>
+const OneKey = Type.Object({ credential: KeyView })
 
 const viewOf = ({ key, value }: Entry<AccessKey>) => ({
   access: key,
@@ -57,7 +60,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
     summary: 'Creates an access key; only this response has its secret',
     access: 'authenticated',
     body: Type.Object({ credential: Type.Object({ user_id: Type.Optional(Text), description: Type.Optional(Text) }) }),
-    responses: { 201: Type.Object({ credential: Type.Object({ ...keyView, secret: Type.String() }) }) },
+    responses: { 201: Type.Object({ credential: NewKey }) },
     audit: {
       name: 'createAccessKey',
       resources: ({
@@ -87,7 +90,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
     summary: "Lists a user's access keys",
     access: 'authenticated',
     query: Type.Object({ user_id: Type.Optional(Text) }),
-    responses: { 200: Type.Object({ credentials: Type.Array(Type.Object(keyView)) }) },
+    responses: { 200: Type.Object({ credentials: Type.Array(KeyView) }) },
     audit: null,
     handle: async ({ caller, query: { user_id: userId = caller.user.id } }) => {
       checkSelfOrAdmin(caller, userId)

@@ -3,7 +3,7 @@
 import * as Type from 'typebox'
 import { type Change, check, type Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import type { HttpRequest } from '../../../host/http.ts'
-import type { ActiveCaller, Caller } from '../../caller.ts'
+import type { ActiveCaller, Caller, Role } from '../../caller.ts'
 import { ApiFailure, badRequest, DMS_ERROR } from '../../http/failure.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { PasswordChecks } from '../../identity/password-checks.ts'
@@ -23,7 +23,9 @@ export const NewPassword = Type.String({ minLength: 8, maxLength: 256 })
 export const ById = Type.Object({ id: Text })
 export const NameFilter = Type.Object({ name: Type.Optional(Text) })
 export const NamedView = Type.Object({ id: Type.String(), name: Type.String() })
+export type NamedView = Type.Static<typeof NamedView>
 /** The members that users and projects have in common. */
+export const RoleView = Type.Unsafe<{ id: Role; name: Role }>(NamedView)
 export const describable = {
   description: Type.Optional(Text),
   enabled: Type.Optional(Type.Boolean()),

@@ -28,6 +28,7 @@ import {
 const MAX_PROJECTS = 1000
 
 const ProjectView = Type.Object({ id: Type.String(), name: Type.String(), ...describable })
+export type ProjectView = Type.Static<typeof ProjectView>
 const OneProject = Type.Object({ project: ProjectView })
 const ProjectList = Type.Object({ projects: Type.Array(ProjectView) })
 

@@ -19,6 +19,7 @@ import {
   notFound,
   ONE_PAGE,
   projectName,
+  RoleView,
   Text,
   userName,
   withName,
@@ -26,6 +27,8 @@ import {
 
 const ROLE_VIEWS = ROLES.map((role) => ({ id: role, name: role }))
 const Scope = Type.Object({ project: Type.Optional(NamedView), domain: Type.Optional(NamedView) })
+const AssignmentView = Type.Object({ role: RoleView, user: NamedView, scope: Scope })
+export type AssignmentView = Type.Static<typeof AssignmentView>
 const RoleList = Type.Object({ roles: Type.Array(NamedView) })
 /** `id` is a project's or the domain's. */
 const ASSIGNED = ['/v3/projects/{id}/users/{user_id}/roles', '/v3/domains/{id}/users/{user_id}/roles']
@@ -153,11 +156,7 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
     summary: 'Lists who was given which role',
     access: 'admin',
     query: Type.Object({ 'user.id': Type.Optional(Text), 'scope.project.id': Type.Optional(Text) }),
-    responses: {
-      200: Type.Object({
-        role_assignments: Type.Array(Type.Object({ role: NamedView, user: NamedView, scope: Scope })),
-      }),
-    },
+    responses: { 200: Type.Object({ role_assignments: Type.Array(AssignmentView) }) },
     audit: null,
     handle: async ({ query: { 'user.id': userId, 'scope.project.id': projectId } }) => {
       await identity.sync()

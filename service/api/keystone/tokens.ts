@@ -14,7 +14,16 @@ import { auditFailedLogin } from '../../identity/password-checks.ts'
 import type { Claims } from '../../identity/tokens.ts'
 import { DOMAIN, newId, roleOf, USERS } from '../../identity/user-store.ts'
 import type { ScopedUser } from './authenticator.ts'
-import { baseUrl, changeAs, checkSelfOrAdmin, type IdentityContext, NamedView, notFound, Text } from './common.ts'
+import {
+  baseUrl,
+  changeAs,
+  checkSelfOrAdmin,
+  type IdentityContext,
+  NamedView,
+  notFound,
+  RoleView,
+  Text,
+} from './common.ts'
 import { ServiceCatalog, serviceCatalog } from './discovery.ts'
 
 /** A user who revokes more unexpired tokens than this loses all of them. */
@@ -45,10 +54,11 @@ const TokenView = Type.Object({
     expires_at: Type.String(),
     user: NamedView,
     project: Type.Optional(NamedView),
-    roles: Type.Array(NamedView),
+    roles: Type.Array(RoleView),
     catalog: ServiceCatalog,
   }),
 })
+export type TokenView = Type.Static<typeof TokenView>
 
 export const tokenRoutes = (context: IdentityContext): Route[] => [
   route({

@@ -22,7 +22,8 @@ import {
   Label,
   v2Paths,
 } from './schemas.ts'
-import { ShownInstance, showInstance } from './view.ts'
+import { ShownInstance } from './shown-instance.ts'
+import { showInstance } from './view.ts'
 
 const V2_PAGE_SIZE = 10
 

@@ -11,12 +11,9 @@ import type { Instance } from '../../../instances/definition.ts'
 import { gigabyteSize } from '../../../instances/limits.ts'
 import { productOf } from '../../../instances/products.ts'
 import { statusOf } from '../../../instances/status.ts'
-import { shownInstance } from './shown-instance.ts'
-import { Tags } from './tags.ts'
+import type { ShownInstance } from './shown-instance.ts'
 
 const USAGE_TIMEOUT_MS = 2000
-
-export const ShownInstance = shownInstance(Tags)
 
 const DEFAULT_LABELS = {
   engine_version: '3.x',

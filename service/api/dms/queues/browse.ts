@@ -43,17 +43,20 @@ const SearchRequest = Type.Object({
   whole: Type.Optional(Type.Boolean({ description: 'Whole messages, as a receive returns them, instead of previews' })),
 })
 
-const details = {
+const MessageDetails = Type.Object({
   state: Type.Optional(oneOf(['waiting', 'locked'])),
   delivery_count: Type.Optional(Type.Integer()),
   origin: Type.Optional(Origin),
   due: Type.Optional(Type.Integer()),
-}
+})
+export type MessageDetails = Static<typeof MessageDetails>
 
 const SearchResponse = Type.Object({
   ...ScanResponse.properties,
   messages: Type.Array(
-    Type.Union([Message, StoredMessage].map(({ properties }) => Type.Object({ ...properties, ...details }))),
+    Type.Union(
+      [Message, StoredMessage].map(({ properties }) => Type.Object({ ...properties, ...MessageDetails.properties })),
+    ),
   ),
 })
 

@@ -70,6 +70,7 @@ const Consumed = Type.Object({
   delivery_count: Type.Integer(),
   first_delivered_at: Type.Optional(Type.Integer()),
 })
+export type Consumed = Static<typeof Consumed>
 const DeadLetter = Type.Object({ ...Consumed.properties, origin: Origin })
 
 const AckEntry = Type.Object({
@@ -107,6 +108,16 @@ const DiscardRequest = Type.Object({
   ...LetterChoice.properties,
   all: Type.Optional(Type.Boolean({ description: 'Instead of messages or cause' })),
 })
+
+const Resent = Type.Object({
+  resent: Type.Integer(),
+  complete: Type.Boolean(),
+  too_large: Type.Optional(Type.Array(Type.Integer())),
+})
+export type Resent = Static<typeof Resent>
+
+const Discarded = Type.Object({ discarded: Type.Integer(), complete: Type.Boolean() })
+export type Discarded = Static<typeof Discarded>
 
 const ResendRequest = Type.Object({
   ...LetterChoice.properties,
@@ -156,13 +167,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     params: GroupParams,
     body: ResendRequest,
     pool: 'dead_letter_changes',
-    responses: {
-      200: Type.Object({
-        resent: Type.Integer(),
-        complete: Type.Boolean(),
-        too_large: Type.Optional(Type.Array(Type.Integer())),
-      }),
-    },
+    responses: { 200: Resent },
     audit: { name: 'resendDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {
       const options = { rate: body.rate ?? MAX_RATE, signal }
@@ -178,7 +183,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     params: GroupParams,
     body: DiscardRequest,
     pool: 'dead_letter_changes',
-    responses: { 200: Type.Object({ discarded: Type.Integer(), complete: Type.Boolean() }) },
+    responses: { 200: Discarded },
     audit: { name: 'discardDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {
       const choice = { ...choiceOf(body), isAll: body.all === true }

@@ -67,6 +67,7 @@ const ShownGroup = Type.Object({
   available_deadletters: Counter,
   deadletter_topic: Type.Optional(Type.String()),
 })
+export type ShownGroup = Static<typeof ShownGroup>
 
 const ListQuery = Type.Object({
   include_deadletter: Type.Optional(Type.Boolean()),
@@ -102,6 +103,7 @@ const PlannedMove = Type.Object({
   available_messages: Type.Integer(),
   new_available_messages: Type.Integer(),
 })
+export type PlannedMove = Static<typeof PlannedMove>
 
 export const groupRoutes = (context: QueueContext): Route[] => [
   route({

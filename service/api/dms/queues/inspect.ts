@@ -1,6 +1,6 @@
 // Shows the delivery state of a queue: locks, the causes of dead letters, due times, and the fate of one message.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { BROKER } from '../../../../broker/api/service-port.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
@@ -19,7 +19,7 @@ import { GROUP, GroupParams, groupIds, ownPaths, QUEUE, QueueParams, StoredMessa
 
 const place = { partition: Type.Integer(), subscriber: Type.Optional(Type.String()) }
 
-const Locks = Type.Object({
+const GroupLocks = Type.Object({
   locks: Type.Array(
     Type.Object({
       ...place,
@@ -53,11 +53,13 @@ const Locks = Type.Object({
     }),
   ),
 })
+export type GroupLocks = Static<typeof GroupLocks>
 
 const Causes = Type.Object({
   causes: Type.Array(Type.Object({ cause: oneOf(CAUSES), count: Type.Integer() })),
   complete: Type.Boolean({ description: 'false: the counts are lower bounds' }),
 })
+export type Causes = Static<typeof Causes>
 
 const DueTimes = Type.Object({
   count: Type.Integer(),
@@ -65,6 +67,7 @@ const DueTimes = Type.Object({
   bucket_minutes: Type.Integer(),
   buckets: Type.Array(Type.Object({ start: Type.Integer(), count: Type.Integer() })),
 })
+export type DueTimes = Static<typeof DueTimes>
 
 const MessageFate = Type.Object({
   ...StoredMessage.properties,
@@ -81,6 +84,7 @@ const MessageFate = Type.Object({
     }),
   ),
 })
+export type MessageFate = Static<typeof MessageFate>
 
 export const inspectionRoutes = (context: QueueContext): Route[] => [
   route({
@@ -89,7 +93,7 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
     summary: "Shows who holds which of a group's messages, and what blocks its partitions",
     access: 'read-only',
     params: GroupParams,
-    responses: { 200: Locks },
+    responses: { 200: GroupLocks },
     audit: null,
     handle: async ({ caller, params }) => {
       const found = await context.access.readyGroup(caller, 'GetGroups', groupIds(params))

@@ -1,6 +1,6 @@
 // Purges a queue, lists the sources of a dead letter queue, and starts, lists and cancels move tasks.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { type Route, route } from '../../../http/route.ts'
@@ -34,6 +34,7 @@ const ShownTask = Type.Object({
   total_messages: Type.Integer(),
   failure: Type.Optional(Type.String()),
 })
+export type ShownTask = Static<typeof ShownTask>
 
 export const maintenanceRoutes = (context: QueueContext): Route[] => [
   route({

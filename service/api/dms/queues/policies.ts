@@ -1,6 +1,6 @@
 // Shows and replaces the policies by which a queue is shared. Only the queue's own project may do either.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { includesRole } from '../../../caller.ts'
 import { invalid } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
@@ -16,7 +16,7 @@ const MAX_SUBJECTS = 50
 const PROJECT = 'project:'
 const USER = 'user:'
 
-const Policies = Type.Object({
+const PolicyList = Type.Object({
   policies: Type.Array(
     Type.Object({
       effect: Type.Optional(oneOf(['Allow', 'Deny'])),
@@ -29,6 +29,7 @@ const Policies = Type.Object({
     { maxItems: MAX_POLICIES },
   ),
 })
+export type PolicyList = Static<typeof PolicyList>
 
 export const policyRoutes = (context: QueueContext): Route[] => [
   route({
@@ -37,7 +38,7 @@ export const policyRoutes = (context: QueueContext): Route[] => [
     summary: "Shows a queue's policies",
     access: 'read-only',
     params: QueueParams,
-    responses: { 200: Policies },
+    responses: { 200: PolicyList },
     audit: null,
     handle: async ({ caller, params }) => {
       await context.services.catalog.sync()
@@ -58,7 +59,7 @@ export const policyRoutes = (context: QueueContext): Route[] => [
     summary: "Replaces a queue's policies",
     access: 'full',
     params: QueueParams,
-    body: Policies,
+    body: PolicyList,
     responses: { 204: null },
     audit: {
       name: 'updateQueuePolicies',

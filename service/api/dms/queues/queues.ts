@@ -13,7 +13,7 @@ import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
 import { QUEUE_ERROR } from './errors.ts'
 import { NamedGroup, NewGroups, newGroupsOf } from './groups.ts'
 import { auditedQueue, Counter, name, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
-import { changeOf, OwnSettings, Settings, showSettings } from './settings.ts'
+import { changeOf, OwnSettings, Settings, type ShownBackoff, showSettings } from './settings.ts'
 
 const MAX_QUEUES = 5000
 const MAX_INSTANCES = 500
@@ -49,6 +49,7 @@ const ShownQueue = Type.Object({
   available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
   available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
 })
+export type ShownQueue = Static<typeof ShownQueue> & { backoff?: ShownBackoff }
 
 const Quota = Type.Object({
   type: Type.String(),

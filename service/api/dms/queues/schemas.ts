@@ -57,6 +57,7 @@ export const Origin = Type.Object({
   partition: Type.Integer(),
   message_offset: Type.Integer(),
 })
+export type Origin = Static<typeof Origin>
 
 const Source = Type.Object({
   queue_id: Type.String(),
@@ -81,6 +82,7 @@ export const StoredMessage = Type.Object({
   timestamp: Type.Integer(),
   source: Type.Optional(Source),
 })
+export type StoredMessage = Static<typeof StoredMessage>
 
 export const auditedQueue = ({ params }: { readonly params: Static<typeof QueueParams> }) => [
   { type: 'queue', id: params.queue_id },

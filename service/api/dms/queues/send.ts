@@ -62,6 +62,7 @@ const SendResult = Type.Object({
   error: Type.Optional(Type.String()),
   error_code: Type.Optional(Type.Integer()),
 })
+export type SendResult = Static<typeof SendResult>
 
 export const sendRoute = (context: QueueContext): Route =>
   route({

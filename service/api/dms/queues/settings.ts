@@ -33,6 +33,8 @@ const BackoffFields = Type.Object({
   max_delay: integer(BACKOFF_RANGES.maxDelayMs, 'In milliseconds; by default an hour'),
   jitter: Type.Optional(Type.Number(bounds(BACKOFF_RANGES.jitter, 'The share of a delay that is random'))),
 })
+/** A response has all fields. */
+export type ShownBackoff = Required<Static<typeof BackoffFields>>
 
 /** The settings that DMS does not have. */
 export const OwnSettings = Type.Object({

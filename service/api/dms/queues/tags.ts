@@ -1,6 +1,6 @@
 // Sets, deletes and lists the tags of queues.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
@@ -26,6 +26,7 @@ const Tag = Type.Object({
   }),
   value: Type.Optional(Type.String({ maxLength: 43, pattern: TAG_CHARACTERS, ...failsWith(tagValueFormat) })),
 })
+export type Tag = Static<typeof Tag>
 
 const TagAction = Type.Object({
   action: oneOf(['create', 'delete'], QUEUE_ERROR.tagAction),

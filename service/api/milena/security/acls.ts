@@ -37,7 +37,7 @@ const AclView = Type.Object({
   pattern_type: keysOf(PATTERN_TYPE),
   resource_name: Text,
 })
-type AclView = Static<typeof AclView>
+export type AclView = Static<typeof AclView>
 
 const Question = Type.Object({
   principal: Principal,
@@ -47,12 +47,13 @@ const Question = Type.Object({
   resource_name: Text,
 })
 
-const Decision = Type.Object({
+const AccessDecision = Type.Object({
   allowed: Type.Boolean(),
   reason: Type.String(),
   explanation: Type.String(),
   acl: nullable(AclView),
 })
+export type AccessDecision = Static<typeof AccessDecision>
 
 function viewOf(acl: AclEntry | ReturnType<typeof describeAcl>) {
   const { resourceType, patternType, resourceName, ...same } = acl
@@ -135,7 +136,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     summary: 'Tells whether the ACLs allow a request at present, and names the deciding one',
     access: 'admin',
     query: Question,
-    responses: { 200: Decision },
+    responses: { 200: AccessDecision },
     audit: null,
     handle: ({ caller, query }) => {
       authorize(context, caller, 'describe', 'cluster')

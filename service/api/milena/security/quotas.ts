@@ -1,6 +1,6 @@
 // The quotas of users, client ids and IP addresses. The Kafka handlers write the audit records of changes.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { quotaMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { alterQuotas, describeEntity, listQuotas } from '../../../../client/admin/quotas.ts'
 import { invalid } from '../../../errors.ts'
@@ -23,6 +23,7 @@ const Entity = Type.Array(
   { minItems: 1, maxItems: 2 },
 )
 const Quota = Type.Object({ name: Type.String(), entity: Entity, values: Type.Record(Type.String(), Type.Number()) })
+export type Quota = Static<typeof Quota>
 const Changes = Type.Record(Type.String(), nullable(Type.Number()), {
   minProperties: 1,
   maxProperties: 10,

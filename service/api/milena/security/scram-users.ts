@@ -1,6 +1,6 @@
 // The SCRAM users of Kafka listeners. The Kafka handlers write the audit records of changes.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { deleteScramUser, listScramUsers, SCRAM_MECHANISMS, setScramPassword } from '../../../../client/admin/scram.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
@@ -18,6 +18,7 @@ const ScramUser = Type.Object({
   name: Type.String(),
   credentials: Type.Array(Type.Object({ mechanism: Mechanism, iterations: Type.Integer() })),
 })
+export type ScramUser = Static<typeof ScramUser>
 
 export const scramUserRoutes = (context: AdminContext): Route[] => [
   route({

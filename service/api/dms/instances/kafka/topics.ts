@@ -75,6 +75,7 @@ const TopicList = Type.Object({
   topic_max_partitions: Type.Integer(),
   topics: Type.Array(TopicView),
 })
+export type TopicList = Static<typeof TopicList>
 
 const Deletion = Type.Object({ id: Type.String(), success: Type.Boolean(), error_msg: Type.Optional(Type.String()) })
 

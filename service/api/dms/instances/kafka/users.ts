@@ -2,7 +2,7 @@
 // definition holds its description, and its password for HTTP access. The credential is created last and deleted
 // first, so a call that fails halfway leaves no login behind and can be repeated.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../../../client/admin/acls.ts'
 import { deleteScramUser, listScramUsers, setScramPassword } from '../../../../../client/admin/scram.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
@@ -38,6 +38,7 @@ const User = Type.Object({
   default_app: Type.Boolean({ description: 'The initial user' }),
   created_time: Type.Optional(Type.Integer()),
 })
+export type User = Static<typeof User>
 
 /** As `openInstance`, and rejects with a 400 for an instance without SASL. */
 export async function openSecured(context: InstanceContext, caller: ProjectCaller, id: string) {
