@@ -12,7 +12,7 @@ import { type HttpCall, HttpService, RestFailure } from './http.ts'
 import { type Project, usualProject } from './keystone.ts'
 import { findSession, type SessionSource } from './sessions.ts'
 import { signatureHeaders } from './signing.ts'
-import type { Session } from './token-file.ts'
+import type { RestSession } from './token-file.ts'
 
 type QueryValue = string | number | boolean | undefined
 
@@ -47,7 +47,7 @@ export function httpService(settings: Settings): HttpService {
 export class RestClient {
   readonly #source: SessionSource
   readonly #key: { readonly access: string; readonly secret: string } | null
-  #session: Promise<Session> | undefined
+  #session: Promise<RestSession> | undefined
 
   constructor(source: SessionSource) {
     const { 'access-key': access, 'secret-key': secret } = source.settings
@@ -91,7 +91,7 @@ export class RestClient {
     return (await this.#source.http.exchange<Body>({ ...call, headers })).body
   }
 
-  #currentSession(): Promise<Session> {
+  #currentSession(): Promise<RestSession> {
     this.#session ??= findSession(this.#source)
     return this.#session
   }

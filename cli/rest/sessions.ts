@@ -11,7 +11,7 @@ import { DEFAULT_SERVICE } from '../option-table.ts'
 import { readSmallFile } from '../text-file.ts'
 import { type HttpService, RestFailure } from './http.ts'
 import { logIn, sessionOfToken } from './keystone.ts'
-import { isToken, readSessions, type Session, type StoredSession, storeSession } from './token-file.ts'
+import { isToken, type RestSession, readSessions, type StoredSession, storeSession } from './token-file.ts'
 
 export const ADMIN = 'admin'
 export const PASSWORD_FILE = './data/milena-admin-password'
@@ -25,7 +25,7 @@ export interface SessionSource {
 }
 
 /** `refused` is a token that the service has just refused. Rejects with CommandFailure. */
-export async function findSession(source: SessionSource, refused?: string): Promise<Session> {
+export async function findSession(source: SessionSource, refused?: string): Promise<RestSession> {
   const { http, settings } = source
   const { token, password, user, project } = settings
   if (token !== undefined) {

@@ -8,7 +8,7 @@ import { CommandFailure } from '../failure.ts'
 
 const MAX_SESSIONS = 100
 
-export interface Session {
+export interface RestSession {
   readonly service: string
   readonly user: string
   /** null: the token is for no project. */
@@ -18,7 +18,7 @@ export interface Session {
   readonly expiresAtMs: number
 }
 
-export interface StoredSession extends Session {
+export interface StoredSession extends RestSession {
   /** `login` for `milena login`; otherwise it identifies the settings that obtained the token. */
   readonly origin: string
   /** The service is a port of this machine and can prove that it has issued the token, so it has to at each use. */

@@ -15,7 +15,7 @@ export type Role = (typeof ROLES)[number]
 
 export type Named = NamedView
 
-export interface Session {
+export interface ConsoleSession {
   readonly token: string
   readonly user: Named
   /** null: the user has a role in no project. */
@@ -27,7 +27,7 @@ export interface Session {
   readonly projects: readonly Named[]
 }
 
-export const session = signal<Session | null>(null)
+export const session = signal<ConsoleSession | null>(null)
 /** Why the login page is shown again. */
 export const loginNotice = signal<string | null>(null)
 
@@ -45,7 +45,7 @@ export const canInProject = (role: Role): boolean => includes(session.value?.rol
 export const canInCluster = (role: Role): boolean => includes(session.value?.domainRole, role)
 
 /** For views, which are shown only after a login. */
-export function currentSession(): Session {
+export function currentSession(): ConsoleSession {
   if (session.value === null) throw new ApiError(401, 0, 'You are logged out.')
   return session.value
 }

@@ -5,7 +5,7 @@ import type { Needs } from '../core/area.ts'
 import { messageOf } from '../core/http.ts'
 import { here, href } from '../core/location.ts'
 import { useResource } from '../core/resource.ts'
-import { refreshSession, type Session, session } from '../core/session.ts'
+import { type ConsoleSession, refreshSession, session } from '../core/session.ts'
 import { Button, LinkButton } from '../ui/button.tsx'
 import { Logo } from '../ui/icon.tsx'
 import { Card, Page } from '../ui/layout.tsx'
@@ -46,7 +46,7 @@ function useShortcuts(openJumpBox: () => void): void {
   }, [])
 }
 
-function Frame({ session }: { session: Session }) {
+function Frame({ session }: { session: ConsoleSession }) {
   const main = useRef<HTMLElement>(null)
   const [isJumping, setJumping] = useState(false)
   const [isMenuOpen, setMenuOpen] = useState(false)

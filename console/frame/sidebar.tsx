@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import { SECTIONS } from '../core/area.ts'
 import { here, href, navigate } from '../core/location.ts'
-import { logOut, type Session, switchProject } from '../core/session.ts'
+import { type ConsoleSession, logOut, switchProject } from '../core/session.ts'
 import { setTheme, THEMES, theme } from '../core/theme.ts'
 import { Icon } from '../ui/icon.tsx'
 import { Menu } from '../ui/menu.tsx'
@@ -15,7 +15,15 @@ const THEME_LABELS = { system: 'System theme', light: 'Light theme', dark: 'Dark
 /** A view belongs to the sidebar entry whose path begins its own. */
 const isBelow = (path: string): boolean => `${here.value.path}/`.startsWith(path === '/' ? '//' : `${path}/`)
 
-export function Sidebar({ session, onJump, onNavigate }: { session: Session; onJump(): void; onNavigate(): void }) {
+export function Sidebar({
+  session,
+  onJump,
+  onNavigate,
+}: {
+  session: ConsoleSession
+  onJump(): void
+  onNavigate(): void
+}) {
   const entries = navigationEntries()
   return (
     <aside class="sidebar" aria-label="Sidebar">
@@ -47,7 +55,7 @@ export function Sidebar({ session, onJump, onNavigate }: { session: Session; onJ
   )
 }
 
-function ProjectSwitcher({ session: { project, projects } }: { session: Session }) {
+function ProjectSwitcher({ session: { project, projects } }: { session: ConsoleSession }) {
   if (project === null) return null
   const select = (name: string) => {
     if (name === project.name) return
@@ -75,7 +83,7 @@ function ProjectSwitcher({ session: { project, projects } }: { session: Session 
   )
 }
 
-function UserMenu({ session: { user, role, domainRole } }: { session: Session }) {
+function UserMenu({ session: { user, role, domainRole } }: { session: ConsoleSession }) {
   const [isChangingPassword, setChangingPassword] = useState(false)
   const themes = THEMES.map((name) => ({
     label: THEME_LABELS[name],
