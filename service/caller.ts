@@ -42,3 +42,6 @@ export interface ProjectCaller extends ActiveCaller {
   /** Returns the caller as it is now. */
   confirm(): ProjectCaller
 }
+
+/** The listener of every REST caller, in audit records and in `listener.name.service.ssl.…`. */
+export const LISTENER_NAME = 'SERVICE'

@@ -9,12 +9,10 @@ import type { TlsServerOptions } from '../host/tls.ts'
 import { consoleFileOf, isCrossSiteChange } from './api/console/browsers.ts'
 import type { ConsoleFiles } from './api/console/files.ts'
 import { isAwsRequest } from './api/sqs/detect.ts'
+import { LISTENER_NAME } from './caller.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, unavailableFailure } from './http/failure.ts'
 import { networkOf } from './shares/client-network.ts'
 import { maxConnectionsOf } from './shares/shares.ts'
-
-/** In audit records, and in `listener.name.service.ssl.…`. */
-export const LISTENER_NAME = 'SERVICE'
 
 const LIMITS = {
   maxHeaderSize: 16 * 1024,

@@ -4,6 +4,7 @@
 import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 import type { Caller, Named, Role } from '../../caller.ts'
+import { LISTENER_NAME } from '../../caller.ts'
 import type { Authentication } from '../../http/dispatcher.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import type { ReadBody } from '../../http/route.ts'
@@ -12,7 +13,6 @@ import type { Identity } from '../../identity/identity.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import { type Claims, Tokens } from '../../identity/tokens.ts'
 import { ACCESS_KEYS, DOMAIN, principalOf, roleOf, type User } from '../../identity/user-store.ts'
-import { LISTENER_NAME } from '../../listeners.ts'
 import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from './signatures.ts'
 
 export const MAX_CLOCK_SKEW_MS = 15 * 60_000
