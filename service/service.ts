@@ -2,6 +2,7 @@
 // only once the Kafka listeners serve.
 
 import { ListenerError, type ServicePort } from '../broker/api/service-port.ts'
+import { ServiceListeners } from './api/listeners.ts'
 import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { Identity } from './identity/identity.ts'
@@ -9,7 +10,6 @@ import { PROJECTS } from './identity/user-store.ts'
 import { guardInstances } from './instances/guards.ts'
 import { Keys } from './keys/keys.ts'
 import { startKeyPurge } from './keys/purge.ts'
-import { ServiceListeners } from './listeners.ts'
 import { sampleOnDemand } from './monitoring/on-demand.ts'
 import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'

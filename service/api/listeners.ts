@@ -1,18 +1,18 @@
 // The HTTP and HTTPS listeners of milena.service.listeners.
 
-import { parseServiceListener, type ServicePort } from '../broker/api/service-port.ts'
-import type { NodeTls } from '../broker/security/tls/node-tls.ts'
-import type { HttpLimits, HttpListener, HttpRequest, HttpResponse, HttpService } from '../host/http.ts'
-import { RateLimitedLog } from '../host/logging/rate-limited-log.ts'
-import { type Address, NetworkError } from '../host/network.ts'
-import type { TlsServerOptions } from '../host/tls.ts'
-import { consoleFileOf, isCrossSiteChange } from './api/console/browsers.ts'
-import type { ConsoleFiles } from './api/console/files.ts'
-import { isAwsRequest } from './api/sqs/detect.ts'
-import { LISTENER_NAME } from './caller.ts'
-import { ApiFailure, DMS_ERROR, failureResponse, unavailableFailure } from './http/failure.ts'
-import { networkOf } from './shares/client-network.ts'
-import { maxConnectionsOf } from './shares/shares.ts'
+import { parseServiceListener, type ServicePort } from '../../broker/api/service-port.ts'
+import type { NodeTls } from '../../broker/security/tls/node-tls.ts'
+import type { HttpLimits, HttpListener, HttpRequest, HttpResponse, HttpService } from '../../host/http.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import { type Address, NetworkError } from '../../host/network.ts'
+import type { TlsServerOptions } from '../../host/tls.ts'
+import { LISTENER_NAME } from '../caller.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, unavailableFailure } from '../http/failure.ts'
+import { networkOf } from '../shares/client-network.ts'
+import { maxConnectionsOf } from '../shares/shares.ts'
+import { consoleFileOf, isCrossSiteChange } from './console/browsers.ts'
+import type { ConsoleFiles } from './console/files.ts'
+import { isAwsRequest } from './sqs/detect.ts'
 
 const LIMITS = {
   maxHeaderSize: 16 * 1024,
@@ -96,7 +96,7 @@ export class ServiceListeners implements HttpService {
   }
 
   async #serveConsole(file: string, request: HttpRequest): Promise<HttpResponse> {
-    this.#console ??= import('./api/console/files.ts').then(({ loadConsoleFiles }) => loadConsoleFiles())
+    this.#console ??= import('./console/files.ts').then(({ loadConsoleFiles }) => loadConsoleFiles())
     try {
       return (await this.#console)(file, request)
     } catch (error) {
@@ -123,7 +123,7 @@ export class ServiceListeners implements HttpService {
     if (this.#tls === null) {
       // As on a SASL_SSL listener, clients log in by other means, so the common ssl.client.auth does not apply.
       const protocols = new Map([[LISTENER_NAME, 'SASL_SSL' as const]])
-      const { NodeTls } = await import('../broker/security/tls/node-tls.ts')
+      const { NodeTls } = await import('../../broker/security/tls/node-tls.ts')
       this.#tls = new NodeTls(host, config, { protocols, interBroker: '', toControllers: null })
       await this.#tls.load(LISTENER_NAME)
       await this.#tls.watch()
