@@ -1,7 +1,8 @@
 // The bodies of control records, which Kafka writes among the data: transaction markers, and in the metadata log leader
 // changes, snapshot headers and footers, and voter sets. The key, ControlRecordTypeSchema, gives the type.
 
-import { array, type Infer, int16, int32, int64, record, string, struct, uint16, uuid, versions } from '../schema.ts'
+import { array, type Infer, int16, int32, int64, record, struct, uuid, versions } from '../schema.ts'
+import { VoterListener } from './common-structs.ts'
 
 export const ControlRecordTypeSchema = record('ControlRecordTypeSchema', -1, versions(0, 0), {
   type: int16(),
@@ -40,11 +41,7 @@ export const KRaftVersionRecord = record('KRaftVersionRecord', -1, versions(0, 0
 export const VotersVoter = {
   voterId: int32(),
   voterDirectoryId: uuid(),
-  endpoints: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-  }),
+  endpoints: array(VoterListener),
   kraftVersionFeature: struct({ minSupportedVersion: int16(), maxSupportedVersion: int16() }),
 }
 

@@ -1,22 +1,14 @@
 // BrokerRegistration (62): a broker registers its listeners, features and log directories with the controller.
 
-import { array, bool, int16, int32, int64, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { RegisteredFeature, RegisteredListener } from '../common-structs.ts'
 
 export const BrokerRegistrationRequest = request('BrokerRegistration', 62, versions(0, 4, { flexible: 0 }), {
   brokerId: int32(),
   clusterId: string(),
   incarnationId: uuid(),
-  listeners: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-    securityProtocol: int16(),
-  }),
-  features: array({
-    name: string(),
-    minSupportedVersion: int16(),
-    maxSupportedVersion: int16(),
-  }),
+  listeners: array(RegisteredListener),
+  features: array(RegisteredFeature),
   rack: string({ nullable: true }),
   isMigratingZkBroker: bool({ since: 1 }),
   logDirs: array(uuid(), { since: 2 }),

@@ -1,22 +1,14 @@
 // ControllerRegistration (70): controller to active controller: listeners and features.
 
-import { array, bool, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, bool, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { RegisteredFeature, RegisteredListener } from '../common-structs.ts'
 
 export const ControllerRegistrationRequest = request('ControllerRegistration', 70, versions(0, 0, { flexible: 0 }), {
   controllerId: int32(),
   incarnationId: uuid(),
   zkMigrationReady: bool(),
-  listeners: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-    securityProtocol: int16(),
-  }),
-  features: array({
-    name: string(),
-    minSupportedVersion: int16(),
-    maxSupportedVersion: int16(),
-  }),
+  listeners: array(RegisteredListener),
+  features: array(RegisteredFeature),
 })
 
 export const ControllerRegistrationResponse = response('ControllerRegistration', 70, versions(0, 0, { flexible: 0 }), {

@@ -16,6 +16,7 @@ import {
   uuid,
   versions,
 } from '../../schema.ts'
+import { BrokerEndpoint, LeaderIdAndEpoch } from '../common-structs.ts'
 
 export const FetchPartition = {
   partition: int32(),
@@ -71,11 +72,6 @@ export const EpochEndOffset = {
   endOffset: int64OrNumber({ default: -1n }),
 }
 
-export const LeaderIdAndEpoch = {
-  leaderId: int32({ default: -1 }),
-  leaderEpoch: int32({ default: -1 }),
-}
-
 export const SnapshotId = {
   endOffset: int64OrNumber({ default: -1n }),
   epoch: int32({ default: -1 }),
@@ -101,17 +97,10 @@ export const FetchableTopicResponse = {
   partitions: array(PartitionData),
 }
 
-export const NodeEndpoint = {
-  nodeId: int32(),
-  host: string(),
-  port: int32(),
-  rack: string({ nullable: true, default: null }),
-}
-
 export const FetchResponse = response('Fetch', 1, versions(4, 18, { flexible: 12 }), {
   throttleTimeMs: int32(),
   errorCode: int16({ since: 7 }),
   sessionId: int32({ since: 7 }),
   responses: array(FetchableTopicResponse),
-  nodeEndpoints: array(NodeEndpoint, { since: 16, tag: 0 }),
+  nodeEndpoints: array(BrokerEndpoint, { since: 16, tag: 0 }),
 })

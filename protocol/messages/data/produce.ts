@@ -14,6 +14,7 @@ import {
   uuid,
   versions,
 } from '../../schema.ts'
+import { BrokerEndpoint, LeaderIdAndEpoch } from '../common-structs.ts'
 
 export const TopicProduceData = {
   name: string({ until: 12 }),
@@ -34,11 +35,6 @@ export const BatchIndexAndErrorMessage = {
   batchIndexErrorMessage: string({ nullable: true, default: null }),
 }
 
-export const LeaderIdAndEpoch = {
-  leaderId: int32({ default: -1 }),
-  leaderEpoch: int32({ default: -1 }),
-}
-
 export const PartitionProduceResponse = {
   index: int32(),
   errorCode: int16(),
@@ -56,15 +52,8 @@ export const TopicProduceResponse = {
   partitionResponses: array(PartitionProduceResponse),
 }
 
-export const NodeEndpoint = {
-  nodeId: int32(),
-  host: string(),
-  port: int32(),
-  rack: string({ nullable: true, default: null }),
-}
-
 export const ProduceResponse = response('Produce', 0, versions(3, 13, { flexible: 9 }), {
   responses: array(TopicProduceResponse),
   throttleTimeMs: int32(),
-  nodeEndpoints: array(NodeEndpoint, { since: 10, tag: 0 }),
+  nodeEndpoints: array(BrokerEndpoint, { since: 10, tag: 0 }),
 })

@@ -2,19 +2,21 @@
 // their own.
 
 import { array, bytes, type Infer, int8, int32, int64, record, string, struct, uuid, versions } from '../../schema.ts'
+import { GroupKey, MemberKey, TargetEpoch } from '../common-structs.ts'
 
-export const ConsumerGroupMetadataKey = record('ConsumerGroupMetadataKey', 3, versions(0, 0), {
-  groupId: string(),
-})
+export const ConsumerGroupMetadataKey = record('ConsumerGroupMetadataKey', 3, versions(0, 0), GroupKey)
 
 export const ConsumerGroupMetadataValue = record('ConsumerGroupMetadataValue', 3, versions(0, 0, { flexible: 0 }), {
   epoch: int32(),
   metadataHash: int64({ tag: 0 }),
 })
 
-export const ConsumerGroupPartitionMetadataKey = record('ConsumerGroupPartitionMetadataKey', 4, versions(0, 0), {
-  groupId: string(),
-})
+export const ConsumerGroupPartitionMetadataKey = record(
+  'ConsumerGroupPartitionMetadataKey',
+  4,
+  versions(0, 0),
+  GroupKey,
+)
 
 export const TopicMetadata = {
   topicId: uuid(),
@@ -32,10 +34,7 @@ export const ConsumerGroupPartitionMetadataValue = record(
   },
 )
 
-export const ConsumerGroupMemberMetadataKey = record('ConsumerGroupMemberMetadataKey', 5, versions(0, 0), {
-  groupId: string(),
-  memberId: string(),
-})
+export const ConsumerGroupMemberMetadataKey = record('ConsumerGroupMemberMetadataKey', 5, versions(0, 0), MemberKey)
 
 export const ClassicMemberMetadata = {
   sessionTimeoutMs: int32(),
@@ -64,29 +63,21 @@ export const ConsumerGroupTargetAssignmentMetadataKey = record(
   'ConsumerGroupTargetAssignmentMetadataKey',
   6,
   versions(0, 0),
-  {
-    groupId: string(),
-  },
+  GroupKey,
 )
 
 export const ConsumerGroupTargetAssignmentMetadataValue = record(
   'ConsumerGroupTargetAssignmentMetadataValue',
   6,
   versions(0, 0, { flexible: 0 }),
-  {
-    assignmentEpoch: int32(),
-    assignmentTimestamp: int64({ tag: 0 }),
-  },
+  TargetEpoch,
 )
 
 export const ConsumerGroupTargetAssignmentMemberKey = record(
   'ConsumerGroupTargetAssignmentMemberKey',
   7,
   versions(0, 0),
-  {
-    groupId: string(),
-    memberId: string(),
-  },
+  MemberKey,
 )
 
 export const ConsumerGroupTargetAssignmentMemberValue = record(
@@ -102,10 +93,7 @@ export const ConsumerGroupCurrentMemberAssignmentKey = record(
   'ConsumerGroupCurrentMemberAssignmentKey',
   8,
   versions(0, 0),
-  {
-    groupId: string(),
-    memberId: string(),
-  },
+  MemberKey,
 )
 
 export const TopicPartitions = {

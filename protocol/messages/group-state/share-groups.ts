@@ -1,10 +1,9 @@
 // Share groups in `__consumer_offsets`.
 
 import { array, type Infer, int8, int32, int64, record, string, uuid, versions } from '../../schema.ts'
+import { GroupKey, MemberKey, TargetEpoch } from '../common-structs.ts'
 
-export const ShareGroupMetadataKey = record('ShareGroupMetadataKey', 11, versions(0, 0), {
-  groupId: string(),
-})
+export const ShareGroupMetadataKey = record('ShareGroupMetadataKey', 11, versions(0, 0), GroupKey)
 export type ShareGroupMetadataKey = Infer<typeof ShareGroupMetadataKey>
 
 export const ShareGroupMetadataValue = record('ShareGroupMetadataValue', 11, versions(0, 0, { flexible: 0 }), {
@@ -13,10 +12,7 @@ export const ShareGroupMetadataValue = record('ShareGroupMetadataValue', 11, ver
 })
 export type ShareGroupMetadataValue = Infer<typeof ShareGroupMetadataValue>
 
-export const ShareGroupMemberMetadataKey = record('ShareGroupMemberMetadataKey', 10, versions(0, 0), {
-  groupId: string(),
-  memberId: string(),
-})
+export const ShareGroupMemberMetadataKey = record('ShareGroupMemberMetadataKey', 10, versions(0, 0), MemberKey)
 export type ShareGroupMemberMetadataKey = Infer<typeof ShareGroupMemberMetadataKey>
 
 export const ShareGroupMemberMetadataValue = record(
@@ -36,9 +32,7 @@ export const ShareGroupTargetAssignmentMetadataKey = record(
   'ShareGroupTargetAssignmentMetadataKey',
   12,
   versions(0, 0),
-  {
-    groupId: string(),
-  },
+  GroupKey,
 )
 export type ShareGroupTargetAssignmentMetadataKey = Infer<typeof ShareGroupTargetAssignmentMetadataKey>
 
@@ -46,17 +40,16 @@ export const ShareGroupTargetAssignmentMetadataValue = record(
   'ShareGroupTargetAssignmentMetadataValue',
   12,
   versions(0, 0, { flexible: 0 }),
-  {
-    assignmentEpoch: int32(),
-    assignmentTimestamp: int64({ tag: 0 }),
-  },
+  TargetEpoch,
 )
 export type ShareGroupTargetAssignmentMetadataValue = Infer<typeof ShareGroupTargetAssignmentMetadataValue>
 
-export const ShareGroupTargetAssignmentMemberKey = record('ShareGroupTargetAssignmentMemberKey', 13, versions(0, 0), {
-  groupId: string(),
-  memberId: string(),
-})
+export const ShareGroupTargetAssignmentMemberKey = record(
+  'ShareGroupTargetAssignmentMemberKey',
+  13,
+  versions(0, 0),
+  MemberKey,
+)
 export type ShareGroupTargetAssignmentMemberKey = Infer<typeof ShareGroupTargetAssignmentMemberKey>
 
 export const ShareGroupTargetAssignmentMemberValue = record(
@@ -69,10 +62,12 @@ export const ShareGroupTargetAssignmentMemberValue = record(
 )
 export type ShareGroupTargetAssignmentMemberValue = Infer<typeof ShareGroupTargetAssignmentMemberValue>
 
-export const ShareGroupCurrentMemberAssignmentKey = record('ShareGroupCurrentMemberAssignmentKey', 14, versions(0, 0), {
-  groupId: string(),
-  memberId: string(),
-})
+export const ShareGroupCurrentMemberAssignmentKey = record(
+  'ShareGroupCurrentMemberAssignmentKey',
+  14,
+  versions(0, 0),
+  MemberKey,
+)
 export type ShareGroupCurrentMemberAssignmentKey = Infer<typeof ShareGroupCurrentMemberAssignmentKey>
 
 export const ShareGroupCurrentMemberAssignmentValue = record(
@@ -88,9 +83,12 @@ export const ShareGroupCurrentMemberAssignmentValue = record(
 )
 export type ShareGroupCurrentMemberAssignmentValue = Infer<typeof ShareGroupCurrentMemberAssignmentValue>
 
-export const ShareGroupStatePartitionMetadataKey = record('ShareGroupStatePartitionMetadataKey', 15, versions(0, 0), {
-  groupId: string(),
-})
+export const ShareGroupStatePartitionMetadataKey = record(
+  'ShareGroupStatePartitionMetadataKey',
+  15,
+  versions(0, 0),
+  GroupKey,
+)
 export type ShareGroupStatePartitionMetadataKey = Infer<typeof ShareGroupStatePartitionMetadataKey>
 
 export const TopicPartitionsInfo = {

@@ -1,34 +1,21 @@
 // Streams groups in `__consumer_offsets`.
 
-import { array, type Infer, int8, int16, int32, int64, record, string, struct, uint16, versions } from '../../schema.ts'
+import { array, type Infer, int8, int32, int64, record, string, struct, versions } from '../../schema.ts'
+import { GroupKey, MemberKey, TargetEpoch } from '../common-structs.ts'
+import { Endpoint, KeyValue, TaskIds, Topology } from '../streams-groups/streams-group-heartbeat.ts'
 
-export const StreamsGroupMetadataKey = record('StreamsGroupMetadataKey', 17, versions(0, 0), {
-  groupId: string(),
-})
-
-export const LastAssignmentConfig = {
-  key: string(),
-  value: string(),
-}
+export const StreamsGroupMetadataKey = record('StreamsGroupMetadataKey', 17, versions(0, 0), GroupKey)
 
 export const StreamsGroupMetadataValue = record('StreamsGroupMetadataValue', 17, versions(0, 0, { flexible: 0 }), {
   epoch: int32(),
   metadataHash: int64(),
   validatedTopologyEpoch: int32({ tag: 0, default: -1 }),
-  lastAssignmentConfigs: array(LastAssignmentConfig, { nullable: true, tag: 1 }),
+  lastAssignmentConfigs: array(KeyValue, { nullable: true, tag: 1 }),
   storedDescriptionTopologyEpoch: int32({ tag: 2, default: -1 }),
   failedDescriptionTopologyEpoch: int32({ tag: 3, default: -1 }),
 })
 
-export const StreamsGroupMemberMetadataKey = record('StreamsGroupMemberMetadataKey', 19, versions(0, 0), {
-  groupId: string(),
-  memberId: string(),
-})
-
-export const Endpoint = {
-  host: string(),
-  port: uint16(),
-}
+export const StreamsGroupMemberMetadataKey = record('StreamsGroupMemberMetadataKey', 19, versions(0, 0), MemberKey)
 
 export const StreamsGroupMemberMetadataValue = record(
   'StreamsGroupMemberMetadataValue',
@@ -43,7 +30,7 @@ export const StreamsGroupMemberMetadataValue = record(
     topologyEpoch: int32(),
     processId: string(),
     userEndpoint: struct(Endpoint, { nullable: true, default: null }),
-    clientTags: array({ key: string(), value: string() }),
+    clientTags: array(KeyValue),
   },
 )
 
@@ -51,44 +38,31 @@ export const StreamsGroupTargetAssignmentMetadataKey = record(
   'StreamsGroupTargetAssignmentMetadataKey',
   20,
   versions(0, 0),
-  {
-    groupId: string(),
-  },
+  GroupKey,
 )
 
 export const StreamsGroupTargetAssignmentMetadataValue = record(
   'StreamsGroupTargetAssignmentMetadataValue',
   20,
   versions(0, 0, { flexible: 0 }),
-  {
-    assignmentEpoch: int32(),
-    assignmentTimestamp: int64({ tag: 0 }),
-  },
+  TargetEpoch,
 )
 
 export const StreamsGroupTargetAssignmentMemberKey = record(
   'StreamsGroupTargetAssignmentMemberKey',
   21,
   versions(0, 0),
-  {
-    groupId: string(),
-    memberId: string(),
-  },
+  MemberKey,
 )
-
-export const StreamsGroupTargetAssignmentMemberValueTaskIds = {
-  subtopologyId: string(),
-  partitions: array(int32()),
-}
 
 export const StreamsGroupTargetAssignmentMemberValue = record(
   'StreamsGroupTargetAssignmentMemberValue',
   21,
   versions(0, 0, { flexible: 0 }),
   {
-    activeTasks: array(StreamsGroupTargetAssignmentMemberValueTaskIds),
-    standbyTasks: array(StreamsGroupTargetAssignmentMemberValueTaskIds),
-    warmupTasks: array(StreamsGroupTargetAssignmentMemberValueTaskIds),
+    activeTasks: array(TaskIds),
+    standbyTasks: array(TaskIds),
+    warmupTasks: array(TaskIds),
   },
 )
 
@@ -96,10 +70,7 @@ export const StreamsGroupCurrentMemberAssignmentKey = record(
   'StreamsGroupCurrentMemberAssignmentKey',
   22,
   versions(0, 0),
-  {
-    groupId: string(),
-    memberId: string(),
-  },
+  MemberKey,
 )
 
 export const StreamsGroupCurrentMemberAssignmentValueTaskIds = {
@@ -125,38 +96,12 @@ export const StreamsGroupCurrentMemberAssignmentValue = record(
   },
 )
 
-export const StreamsGroupTopologyKey = record('StreamsGroupTopologyKey', 23, versions(0, 0), {
-  groupId: string(),
-})
+export const StreamsGroupTopologyKey = record('StreamsGroupTopologyKey', 23, versions(0, 0), GroupKey)
 
-export const TopicConfig = {
-  key: string(),
-  value: string(),
-}
-
-export const TopicInfo = {
-  name: string(),
-  partitions: int32(),
-  replicationFactor: int16(),
-  topicConfigs: array(TopicConfig),
-}
-
-export const Subtopology = {
-  subtopologyId: string(),
-  sourceTopics: array(string()),
-  sourceTopicRegex: array(string()),
-  stateChangelogTopics: array(TopicInfo),
-  repartitionSinkTopics: array(string()),
-  repartitionSourceTopics: array(TopicInfo),
-  copartitionGroups: array({
-    sourceTopics: array(int16()),
-    sourceTopicRegex: array(int16()),
-    repartitionSourceTopics: array(int16()),
-  }),
-}
-
-export const StreamsGroupTopologyValue = record('StreamsGroupTopologyValue', 23, versions(0, 0, { flexible: 0 }), {
-  epoch: int32(),
-  subtopologies: array(Subtopology),
-})
+export const StreamsGroupTopologyValue = record(
+  'StreamsGroupTopologyValue',
+  23,
+  versions(0, 0, { flexible: 0 }),
+  Topology,
+)
 export type StreamsGroupTopologyValue = Infer<typeof StreamsGroupTopologyValue>

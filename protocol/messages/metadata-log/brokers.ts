@@ -1,23 +1,15 @@
 // Records of the metadata log about brokers and controllers.
 
-import { array, bool, int8, int16, int32, int64, record, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, bool, int8, int32, int64, record, string, uuid, versions } from '../../schema.ts'
+import { RegisteredFeature, RegisteredListener } from '../common-structs.ts'
 
 export const RegisterBrokerRecord = record('RegisterBrokerRecord', 0, versions(0, 4, { flexible: 0 }), {
   brokerId: int32(),
   isMigratingZkBroker: bool({ since: 2 }),
   incarnationId: uuid(),
   brokerEpoch: int64(),
-  endPoints: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-    securityProtocol: int16(),
-  }),
-  features: array({
-    name: string(),
-    minSupportedVersion: int16(),
-    maxSupportedVersion: int16(),
-  }),
+  endPoints: array(RegisteredListener),
+  features: array(RegisteredFeature),
   rack: string({ nullable: true }),
   fenced: bool({ default: true }),
   inControlledShutdown: bool({ since: 1 }),
@@ -58,17 +50,8 @@ export const RegisterControllerRecord = record('RegisterControllerRecord', 27, v
   controllerId: int32(),
   incarnationId: uuid(),
   zkMigrationReady: bool(),
-  endPoints: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-    securityProtocol: int16(),
-  }),
-  features: array({
-    name: string(),
-    minSupportedVersion: int16(),
-    maxSupportedVersion: int16(),
-  }),
+  endPoints: array(RegisteredListener),
+  features: array(RegisteredFeature),
 })
 
 export const UnregisterControllerRecord = record('UnregisterControllerRecord', 29, versions(0, 0, { flexible: 0 }), {

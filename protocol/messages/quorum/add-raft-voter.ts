@@ -1,17 +1,14 @@
 // AddRaftVoter (80): adds a voter to the metadata quorum (KIP-853).
 
-import { array, bool, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, bool, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { VoterListener } from '../common-structs.ts'
 
 export const AddRaftVoterRequest = request('AddRaftVoter', 80, versions(0, 1, { flexible: 0 }), {
   clusterId: string({ nullable: true }),
   timeoutMs: int32(),
   voterId: int32(),
   voterDirectoryId: uuid(),
-  listeners: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-  }),
+  listeners: array(VoterListener),
   ackWhenCommitted: bool({ since: 1, default: true }),
 })
 

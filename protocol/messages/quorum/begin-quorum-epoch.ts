@@ -1,6 +1,7 @@
 // BeginQuorumEpoch (53): a new leader of the metadata quorum announces itself.
 
-import { array, int16, int32, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { VoterEndpoint, VoterListener } from '../common-structs.ts'
 
 export const RequestTopicData = {
   topicName: string(),
@@ -12,17 +13,11 @@ export const RequestTopicData = {
   }),
 }
 
-export const LeaderEndpoint = {
-  name: string(),
-  host: string(),
-  port: uint16(),
-}
-
 export const BeginQuorumEpochRequest = request('BeginQuorumEpoch', 53, versions(0, 1, { flexible: 1 }), {
   clusterId: string({ nullable: true, default: null }),
   voterId: int32({ since: 1, default: -1 }),
   topics: array(RequestTopicData),
-  leaderEndpoints: array(LeaderEndpoint, { since: 1 }),
+  leaderEndpoints: array(VoterListener, { since: 1 }),
 })
 
 export const ResponseTopicData = {
@@ -35,14 +30,8 @@ export const ResponseTopicData = {
   }),
 }
 
-export const NodeEndpoint = {
-  nodeId: int32(),
-  host: string(),
-  port: uint16(),
-}
-
 export const BeginQuorumEpochResponse = response('BeginQuorumEpoch', 53, versions(0, 1, { flexible: 1 }), {
   errorCode: int16(),
   topics: array(ResponseTopicData),
-  nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
+  nodeEndpoints: array(VoterEndpoint, { since: 1, tag: 0 }),
 })

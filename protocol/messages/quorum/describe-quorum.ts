@@ -1,6 +1,7 @@
 // DescribeQuorum (55): leader, voters and observers of the metadata quorum, and how far each has come.
 
-import { array, int16, int32, int64, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { VoterListener } from '../common-structs.ts'
 
 export const RequestTopicData = {
   topicName: string(),
@@ -37,11 +38,7 @@ export const ResponseTopicData = {
 
 export const Node = {
   nodeId: int32(),
-  listeners: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-  }),
+  listeners: array(VoterListener),
 }
 
 export const DescribeQuorumResponse = response('DescribeQuorum', 55, versions(0, 2, { flexible: 0 }), {

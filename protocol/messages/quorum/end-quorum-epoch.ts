@@ -1,7 +1,8 @@
 // EndQuorumEpoch (54): a leader of the metadata quorum resigns.
 
 import { array, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
-import { LeaderEndpoint, NodeEndpoint, ResponseTopicData } from './begin-quorum-epoch.ts'
+import { VoterEndpoint, VoterListener } from '../common-structs.ts'
+import { ResponseTopicData } from './begin-quorum-epoch.ts'
 
 export const ReplicaInfo = {
   candidateId: int32(),
@@ -24,11 +25,11 @@ export const RequestTopicData = {
 export const EndQuorumEpochRequest = request('EndQuorumEpoch', 54, versions(0, 1, { flexible: 1 }), {
   clusterId: string({ nullable: true, default: null }),
   topics: array(RequestTopicData),
-  leaderEndpoints: array(LeaderEndpoint, { since: 1 }),
+  leaderEndpoints: array(VoterListener, { since: 1 }),
 })
 
 export const EndQuorumEpochResponse = response('EndQuorumEpoch', 54, versions(0, 1, { flexible: 1 }), {
   errorCode: int16(),
   topics: array(ResponseTopicData),
-  nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
+  nodeEndpoints: array(VoterEndpoint, { since: 1, tag: 0 }),
 })

@@ -1,19 +1,7 @@
 // FetchSnapshot (59): reads a snapshot of the metadata log piece by piece (KIP-630).
 
-import {
-  array,
-  int16,
-  int32,
-  int64,
-  records,
-  request,
-  response,
-  string,
-  struct,
-  uint16,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, int16, int32, int64, records, request, response, string, struct, uuid, versions } from '../../schema.ts'
+import { VoterEndpoint } from '../common-structs.ts'
 
 export const RequestPartitionSnapshot = {
   partition: int32(),
@@ -55,15 +43,9 @@ export const ResponseTopicSnapshot = {
   partitions: array(ResponsePartitionSnapshot),
 }
 
-export const NodeEndpoint = {
-  nodeId: int32(),
-  host: string(),
-  port: uint16(),
-}
-
 export const FetchSnapshotResponse = response('FetchSnapshot', 59, versions(0, 1, { flexible: 0 }), {
   throttleTimeMs: int32(),
   errorCode: int16(),
   topics: array(ResponseTopicSnapshot),
-  nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
+  nodeEndpoints: array(VoterEndpoint, { since: 1, tag: 0 }),
 })

@@ -1,17 +1,14 @@
 // UpdateRaftVoter (82): a voter reports its endpoints and supported versions.
 
-import { array, int16, int32, request, response, string, struct, uint16, uuid, versions } from '../../schema.ts'
+import { array, int16, int32, request, response, string, struct, uuid, versions } from '../../schema.ts'
+import { VoterListener } from '../common-structs.ts'
 
 export const UpdateRaftVoterRequest = request('UpdateRaftVoter', 82, versions(0, 0, { flexible: 0 }), {
   clusterId: string({ nullable: true }),
   currentLeaderEpoch: int32(),
   voterId: int32(),
   voterDirectoryId: uuid(),
-  listeners: array({
-    name: string(),
-    host: string(),
-    port: uint16(),
-  }),
+  listeners: array(VoterListener),
   kraftVersionFeature: struct({ minSupportedVersion: int16(), maxSupportedVersion: int16() }),
 })
 

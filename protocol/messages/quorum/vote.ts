@@ -1,6 +1,7 @@
 // Vote (52): a candidate asks the voters of the metadata quorum.
 
-import { array, bool, int16, int32, int64, request, response, string, uint16, uuid, versions } from '../../schema.ts'
+import { array, bool, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { VoterEndpoint } from '../common-structs.ts'
 
 export const PartitionData = {
   partitionIndex: int32(),
@@ -35,14 +36,8 @@ export const ResponseTopicData = {
   }),
 }
 
-export const NodeEndpoint = {
-  nodeId: int32(),
-  host: string(),
-  port: uint16(),
-}
-
 export const VoteResponse = response('Vote', 52, versions(0, 2, { flexible: 0 }), {
   errorCode: int16(),
   topics: array(ResponseTopicData),
-  nodeEndpoints: array(NodeEndpoint, { since: 1, tag: 0 }),
+  nodeEndpoints: array(VoterEndpoint, { since: 1, tag: 0 }),
 })

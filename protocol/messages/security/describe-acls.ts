@@ -1,16 +1,9 @@
 // DescribeAcls (29): access control entries that match a filter.
 
 import { array, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { DeleteAclsFilter } from './delete-acls.ts'
 
-export const DescribeAclsRequest = request('DescribeAcls', 29, versions(1, 3, { flexible: 2 }), {
-  resourceTypeFilter: int8(),
-  resourceNameFilter: string({ nullable: true }),
-  patternTypeFilter: int8({ default: 3 }),
-  principalFilter: string({ nullable: true }),
-  hostFilter: string({ nullable: true }),
-  operation: int8(),
-  permissionType: int8(),
-})
+export const DescribeAclsRequest = request('DescribeAcls', 29, versions(1, 3, { flexible: 2 }), DeleteAclsFilter)
 
 export const DescribeAclsResource = {
   resourceType: int8(),

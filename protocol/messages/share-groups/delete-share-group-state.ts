@@ -1,6 +1,7 @@
 // DeleteShareGroupState (86): group coordinator to share coordinator: deletes the state of share partitions.
 
-import { array, type Infer, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, type Infer, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { ShareStateResult } from '../common-structs.ts'
 
 export const DeleteStateData = {
   topicId: uuid(),
@@ -13,16 +14,7 @@ export const DeleteShareGroupStateRequest = request('DeleteShareGroupState', 86,
 })
 export type DeleteShareGroupStateRequest = Infer<typeof DeleteShareGroupStateRequest>
 
-export const DeleteStateResult = {
-  topicId: uuid(),
-  partitions: array({
-    partition: int32(),
-    errorCode: int16(),
-    errorMessage: string({ nullable: true, default: null }),
-  }),
-}
-
 export const DeleteShareGroupStateResponse = response('DeleteShareGroupState', 86, versions(0, 0, { flexible: 0 }), {
-  results: array(DeleteStateResult),
+  results: array(ShareStateResult),
 })
 export type DeleteShareGroupStateResponse = Infer<typeof DeleteShareGroupStateResponse>

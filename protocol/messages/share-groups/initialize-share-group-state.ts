@@ -1,6 +1,7 @@
 // InitializeShareGroupState (83): group coordinator to share coordinator: creates the state of share partitions.
 
-import { array, type Infer, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, type Infer, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { ShareStateResult } from '../common-structs.ts'
 
 export const InitializeStateData = {
   topicId: uuid(),
@@ -22,21 +23,12 @@ export const InitializeShareGroupStateRequest = request(
 )
 export type InitializeShareGroupStateRequest = Infer<typeof InitializeShareGroupStateRequest>
 
-export const InitializeStateResult = {
-  topicId: uuid(),
-  partitions: array({
-    partition: int32(),
-    errorCode: int16(),
-    errorMessage: string({ nullable: true, default: null }),
-  }),
-}
-
 export const InitializeShareGroupStateResponse = response(
   'InitializeShareGroupState',
   83,
   versions(0, 0, { flexible: 0 }),
   {
-    results: array(InitializeStateResult),
+    results: array(ShareStateResult),
   },
 )
 export type InitializeShareGroupStateResponse = Infer<typeof InitializeShareGroupStateResponse>

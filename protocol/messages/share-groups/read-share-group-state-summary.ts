@@ -1,11 +1,7 @@
 // ReadShareGroupStateSummary (87): start offsets and epochs of share partitions without their delivery states.
 
 import { array, type Infer, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
-
-export const ReadStateSummaryData = {
-  topicId: uuid(),
-  partitions: array({ partition: int32(), leaderEpoch: int32() }),
-}
+import { ReadStateData } from './read-share-group-state.ts'
 
 export const ReadShareGroupStateSummaryRequest = request(
   'ReadShareGroupStateSummary',
@@ -13,7 +9,7 @@ export const ReadShareGroupStateSummaryRequest = request(
   versions(0, 1, { flexible: 0 }),
   {
     groupId: string(),
-    topics: array(ReadStateSummaryData),
+    topics: array(ReadStateData),
   },
 )
 export type ReadShareGroupStateSummaryRequest = Infer<typeof ReadShareGroupStateSummaryRequest>

@@ -1,18 +1,7 @@
 // ReadShareGroupState (84): leader to share coordinator: the delivery state of share partitions.
 
-import {
-  array,
-  type Infer,
-  int8,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  string,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, type Infer, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { StateBatch } from '../common-structs.ts'
 
 export const ReadStateData = {
   topicId: uuid(),
@@ -31,12 +20,7 @@ export const PartitionResult = {
   errorMessage: string({ nullable: true, default: null }),
   stateEpoch: int32(),
   startOffset: int64(),
-  stateBatches: array({
-    firstOffset: int64(),
-    lastOffset: int64(),
-    deliveryState: int8(),
-    deliveryCount: int16(),
-  }),
+  stateBatches: array(StateBatch),
 }
 
 export const ReadStateResult = {

@@ -15,6 +15,7 @@ import {
   uuid,
   versions,
 } from '../../schema.ts'
+import { BrokerEndpoint } from '../common-structs.ts'
 
 export const AcknowledgePartition = {
   partitionIndex: int32(),
@@ -57,11 +58,6 @@ export const ShareAcknowledgeResponse = response('ShareAcknowledge', 79, version
   errorMessage: string({ nullable: true, default: null }),
   acquisitionLockTimeoutMs: int32({ since: 2 }),
   responses: array(ShareAcknowledgeTopicResponse),
-  nodeEndpoints: array({
-    nodeId: int32(),
-    host: string(),
-    port: int32(),
-    rack: string({ nullable: true, default: null }),
-  }),
+  nodeEndpoints: array(BrokerEndpoint),
 })
 export type ShareAcknowledgeResponse = Infer<typeof ShareAcknowledgeResponse>

@@ -16,20 +16,8 @@ import {
   uuid,
   versions,
 } from '../../schema.ts'
-
-export const FetchPartition = {
-  partitionIndex: int32(),
-  acknowledgementBatches: array({
-    firstOffset: int64(),
-    lastOffset: int64(),
-    acknowledgeTypes: array(int8()),
-  }),
-}
-
-export const FetchTopic = {
-  topicId: uuid(),
-  partitions: array(FetchPartition),
-}
+import { BrokerEndpoint } from '../common-structs.ts'
+import { AcknowledgeTopic } from './share-acknowledge.ts'
 
 export const ShareFetchRequest = request('ShareFetch', 78, versions(1, 2, { flexible: 1 }), {
   groupId: string({ nullable: true, default: null }),
@@ -42,7 +30,7 @@ export const ShareFetchRequest = request('ShareFetch', 78, versions(1, 2, { flex
   batchSize: int32(),
   shareAcquireMode: int8({ since: 2 }),
   isRenewAck: bool({ since: 2 }),
-  topics: array(FetchTopic),
+  topics: array(AcknowledgeTopic),
   forgottenTopicsData: array({ topicId: uuid(), partitions: array(int32()) }),
 })
 export type ShareFetchRequest = Infer<typeof ShareFetchRequest>
@@ -73,11 +61,6 @@ export const ShareFetchResponse = response('ShareFetch', 78, versions(1, 2, { fl
   errorMessage: string({ nullable: true, default: null }),
   acquisitionLockTimeoutMs: int32(),
   responses: array(ShareFetchableTopicResponse),
-  nodeEndpoints: array({
-    nodeId: int32(),
-    host: string(),
-    port: int32(),
-    rack: string({ nullable: true, default: null }),
-  }),
+  nodeEndpoints: array(BrokerEndpoint),
 })
 export type ShareFetchResponse = Infer<typeof ShareFetchResponse>

@@ -1,18 +1,7 @@
 // WriteShareGroupState (85): leader to share coordinator: changed delivery states.
 
-import {
-  array,
-  type Infer,
-  int8,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  string,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, type Infer, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
+import { ShareStateResult, StateBatch } from '../common-structs.ts'
 
 export const PartitionData = {
   partition: int32(),
@@ -20,12 +9,7 @@ export const PartitionData = {
   leaderEpoch: int32(),
   startOffset: int64(),
   deliveryCompleteCount: int32({ since: 1, default: -1 }),
-  stateBatches: array({
-    firstOffset: int64(),
-    lastOffset: int64(),
-    deliveryState: int8(),
-    deliveryCount: int16(),
-  }),
+  stateBatches: array(StateBatch),
 }
 
 export const WriteStateData = {
@@ -39,16 +23,7 @@ export const WriteShareGroupStateRequest = request('WriteShareGroupState', 85, v
 })
 export type WriteShareGroupStateRequest = Infer<typeof WriteShareGroupStateRequest>
 
-export const WriteStateResult = {
-  topicId: uuid(),
-  partitions: array({
-    partition: int32(),
-    errorCode: int16(),
-    errorMessage: string({ nullable: true, default: null }),
-  }),
-}
-
 export const WriteShareGroupStateResponse = response('WriteShareGroupState', 85, versions(0, 1, { flexible: 0 }), {
-  results: array(WriteStateResult),
+  results: array(ShareStateResult),
 })
 export type WriteShareGroupStateResponse = Infer<typeof WriteShareGroupStateResponse>

@@ -1,6 +1,7 @@
 // The delivery state of share partitions in `__share_group_state`: periodic snapshots, with updates between them.
 
-import { array, type Infer, int8, int16, int32, int64, record, string, uuid, versions } from '../../schema.ts'
+import { array, type Infer, int32, int64, record, string, uuid, versions } from '../../schema.ts'
+import { StateBatch } from '../common-structs.ts'
 
 export const ShareSnapshotKey = record('ShareSnapshotKey', 0, versions(0, 0), {
   groupId: string(),
@@ -16,12 +17,7 @@ export const ShareSnapshotValue = record('ShareSnapshotValue', 0, versions(0, 0,
   startOffset: int64(),
   createTimestamp: int64(),
   writeTimestamp: int64(),
-  stateBatches: array({
-    firstOffset: int64(),
-    lastOffset: int64(),
-    deliveryState: int8(),
-    deliveryCount: int16(),
-  }),
+  stateBatches: array(StateBatch),
   deliveryCompleteCount: int32({ tag: 0, default: -1 }),
   /** Milena's own: the leader epoch whose log the offsets refer to. Kafka skips a tag that it does not know. */
   offsetsEpoch: int32({ tag: 10_000, default: -1 }),
@@ -39,12 +35,7 @@ export const ShareUpdateValue = record('ShareUpdateValue', 1, versions(0, 0, { f
   snapshotEpoch: int32(),
   leaderEpoch: int32(),
   startOffset: int64(),
-  stateBatches: array({
-    firstOffset: int64(),
-    lastOffset: int64(),
-    deliveryState: int8(),
-    deliveryCount: int16(),
-  }),
+  stateBatches: array(StateBatch),
   deliveryCompleteCount: int32({ tag: 0, default: -1 }),
 })
 export type ShareUpdateValue = Infer<typeof ShareUpdateValue>
