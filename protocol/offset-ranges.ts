@@ -1,5 +1,7 @@
 // The search in a list of offset ranges that ascend and do not overlap.
 
+import { lastPassing } from './binary-search.ts'
+
 /** The index of the first range that ends at or after `offset`; the number of ranges if there is none. */
 export function firstEndingFrom<Range>(
   ranges: readonly Range[],
@@ -8,12 +10,5 @@ export function firstEndingFrom<Range>(
 ): number {
   // Consumers work near the start of their ranges, so it is often the first.
   if (ranges.length === 0 || lastOffsetOf(ranges[0]!) >= offset) return 0
-  let low = 1
-  let high = ranges.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (lastOffsetOf(ranges[middle]!) < offset) low = middle + 1
-    else high = middle
-  }
-  return low
+  return lastPassing(ranges.length, (index) => lastOffsetOf(ranges[index]!) < offset) + 1
 }

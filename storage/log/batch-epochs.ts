@@ -5,6 +5,7 @@
 //   batches    3 9 3 4 4 4      one batch differs: its field is damaged
 //              3 3 3 6 6 6      several differ alike: the cache is wrong, and nothing is corrected
 
+import { lastPassing } from '../../protocol/binary-search.ts'
 import { batchBaseOffset, batchLeaderEpoch } from '../../protocol/records/batch.ts'
 import type { SegmentScanner } from '../segment/segment-scanner.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
@@ -29,14 +30,7 @@ export function hasWrongEpoch(entries: readonly EpochEntry[], view: DataView, at
 
 /** The last entry that starts at or below `offset`; -1 if there is none. */
 function entryIndex(entries: readonly EpochEntry[], offset: number): number {
-  let low = 0
-  let high = entries.length - 1
-  while (low <= high) {
-    const middle = (low + high) >>> 1
-    if (entries[middle]!.startOffset <= offset) low = middle + 1
-    else high = middle - 1
-  }
-  return high
+  return lastPassing(entries.length, (index) => entries[index]!.startOffset <= offset)
 }
 
 /** Decides, from all batches of a segment, whether the batches or the cache are wrong. */

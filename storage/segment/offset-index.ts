@@ -9,6 +9,7 @@
 // Source: OffsetIndex, AbstractIndex.
 
 import type { Disk } from '../../host/disk.ts'
+import { lastPassing } from '../../protocol/binary-search.ts'
 import type { IndexMemory } from '../limits/index-memory.ts'
 import { SparseIndex } from './sparse-index.ts'
 
@@ -55,14 +56,7 @@ export class OffsetIndex extends SparseIndex {
 
   /** The number of entries for batches that start before `position`. */
   #countBelow(position: number): number {
-    let low = 0
-    let high = this.count
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.positionAt(middle) < position) low = middle + 1
-      else high = middle
-    }
-    return low
+    return lastPassing(this.count, (index) => this.positionAt(index) < position) + 1
   }
 
   /** The highest offset that has an entry; the base offset when there is none. */
@@ -93,13 +87,6 @@ export class OffsetIndex extends SparseIndex {
 
   /** The last entry for `offset` or a lower one; -1 when there is none. */
   floor(offset: number): number {
-    let low = 0
-    let high = this.count - 1
-    while (low <= high) {
-      const middle = (low + high) >>> 1
-      if (this.offsetAt(middle) <= offset) low = middle + 1
-      else high = middle - 1
-    }
-    return high
+    return lastPassing(this.count, (index) => this.offsetAt(index) <= offset)
   }
 }

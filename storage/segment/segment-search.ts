@@ -1,19 +1,14 @@
 // Searches over the segments of a log, which are sorted by base offset.
 
+import { lastPassing } from '../../protocol/binary-search.ts'
 import type { Segment } from './segment.ts'
 import { summaryOf } from './segment-summary.ts'
 import type { AbortedTransaction } from './transaction-index.ts'
 
 /** The last segment that begins at or below `offset`; the first when none does. */
 export function segmentIndexFor(segments: readonly Segment[], offset: number): number {
-  let low = 0
-  let high = segments.length - 1
-  while (low <= high) {
-    const middle = (low + high) >>> 1
-    if (segments[middle]!.baseOffset <= offset) low = middle + 1
-    else high = middle - 1
-  }
-  return Math.max(0, high)
+  const last = lastPassing(segments.length, (index) => segments[index]!.baseOffset <= offset)
+  return Math.max(0, last)
 }
 
 /** undefined for the last segment, and for one that has left the log. */

@@ -4,6 +4,7 @@
 // A summary belongs to one array of segments. A log only ever pushes onto its array; deletion, truncation and
 // compaction replace the array, and with it the summary. The last segment still changes and is never summarised.
 
+import { lastPassing } from '../../protocol/binary-search.ts'
 import type { Segment } from './segment.ts'
 import { NO_TIMESTAMP } from './time-index.ts'
 
@@ -63,14 +64,9 @@ export class SegmentSummary {
 
   /** The first segment after `index` that may have a record with this timestamp or a later one. */
   nextReaching(index: number, timestamp: number): number {
-    let low = 1
-    let high = this.#maxTimestamps.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#maxTimestamps[middle]! < timestamp) low = middle + 1
-      else high = middle
-    }
-    return Math.max(index + 1, low)
+    // The search leaves out the first segment, which cannot follow another.
+    const lastBelow = 1 + lastPassing(this.#maxTimestamps.length - 1, (at) => this.#maxTimestamps[at + 1]! < timestamp)
+    return Math.max(index, lastBelow) + 1
   }
 
   /** The first segment after `index` that may have the highest timestamp of the offsets in [from, to). */

@@ -10,6 +10,7 @@
 // the last one is the segment's max timestamp: retention by time reads it from there. Source: TimeIndex, LogSegment.
 
 import type { Disk } from '../../host/disk.ts'
+import { lastPassing } from '../../protocol/binary-search.ts'
 import { getInt64, setInt64 } from '../../protocol/records/int64.ts'
 import type { IndexMemory } from '../limits/index-memory.ts'
 import { SparseIndex } from './sparse-index.ts'
@@ -62,14 +63,7 @@ export class TimeIndex extends SparseIndex {
 
   /** The number of that entry; -1 when there is none. */
   floor(timestamp: number): number {
-    let low = 0
-    let high = this.count - 1
-    while (low <= high) {
-      const middle = (low + high) >>> 1
-      if (this.timestampAt(middle) <= timestamp) low = middle + 1
-      else high = middle - 1
-    }
-    return high
+    return lastPassing(this.count, (index) => this.timestampAt(index) <= timestamp)
   }
 
   /** One entry is reserved for the roll of the segment. */

@@ -12,6 +12,7 @@
 // There is no file while there are no entries. Source: TransactionIndex, AbortedTxn (KIP-98).
 
 import type { Disk } from '../../host/disk.ts'
+import { lastPassing } from '../../protocol/binary-search.ts'
 import { getInt64, setInt64 } from '../../protocol/records/int64.ts'
 import { readFile } from '../checkpoint.ts'
 
@@ -117,14 +118,7 @@ export class TransactionIndex {
 
 /** The index of the first entry whose marker is at `offset` or later. */
 function firstEndingFrom(entries: readonly AbortedTransaction[], offset: number): number {
-  let low = 0
-  let high = entries.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (entries[middle]!.lastOffset < offset) low = middle + 1
-    else high = middle
-  }
-  return low
+  return lastPassing(entries.length, (index) => entries[index]!.lastOffset < offset) + 1
 }
 
 function encode(entries: readonly AbortedTransaction[]): Uint8Array {
