@@ -14,18 +14,11 @@ import type { GroupMachine } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
 import type { CommittedOffset } from '../model/offset-store.ts'
 import { type Assignment, NO_PARTITIONS } from '../modern/assignment.ts'
+import { membershipTombstones } from '../modern/common-records.ts'
 import { count } from '../modern/counts.ts'
 import { MEMBER_EPOCH_SINCE, ModernGroup } from '../modern/modern-group.ts'
 import { type ConsumerMember, type EpochAssignment, isReconciledTo, regexOf } from './consumer-member.ts'
-import {
-  currentAssignmentTombstone,
-  groupEpochTombstone,
-  memberTombstone,
-  partitionMetadataTombstone,
-  regexTombstone,
-  targetEpochTombstone,
-  targetTombstone,
-} from './consumer-records.ts'
+import { groupEpochTombstone, partitionMetadataTombstone, regexTombstone } from './consumer-records.ts'
 import type { ResolvedRegex } from './resolved-regex.ts'
 
 /** How many members name a topic, and how many regular expressions match it. */
@@ -163,10 +156,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     const { groupId } = this
     const memberIds = [...this.members.keys()].map((memberId) => (memberId === renamed?.from ? renamed.to : memberId))
     return [
-      ...memberIds.map((memberId) => currentAssignmentTombstone(groupId, memberId)),
-      ...memberIds.map((memberId) => targetTombstone(groupId, memberId)),
-      targetEpochTombstone(groupId),
-      ...memberIds.map((memberId) => memberTombstone(groupId, memberId)),
+      ...membershipTombstones('consumer', groupId, memberIds),
       ...[...this.resolvedRegexes.keys()].map((regex) => regexTombstone(groupId, regex)),
       partitionMetadataTombstone(groupId),
       groupEpochTombstone(groupId),

@@ -33,11 +33,6 @@ export function targetRecord(groupId: string, memberId: string, target: Assignme
   return modernRecord('ConsumerGroupTargetAssignmentMember', { groupId, memberId }, value)
 }
 
-export function targetEpochRecord(groupId: string, assignmentEpoch: number, now: number): ConsumerRecord {
-  const value = { assignmentEpoch, assignmentTimestamp: BigInt(now) }
-  return modernRecord('ConsumerGroupTargetAssignmentMetadata', { groupId }, value)
-}
-
 export function currentAssignmentRecord(groupId: string, member: ConsumerMember): ConsumerRecord {
   const { memberId, memberEpoch, previousMemberEpoch, state } = member
   const value = {
@@ -66,33 +61,8 @@ export function partitionMetadataTombstone(groupId: string): ConsumerRecord {
   return modernRecord('ConsumerGroupPartitionMetadata', { groupId }, null)
 }
 
-export function memberTombstone(groupId: string, memberId: string): ConsumerRecord {
-  return modernRecord('ConsumerGroupMemberMetadata', { groupId, memberId }, null)
-}
-
-export function targetTombstone(groupId: string, memberId: string): ConsumerRecord {
-  return modernRecord('ConsumerGroupTargetAssignmentMember', { groupId, memberId }, null)
-}
-
-export function targetEpochTombstone(groupId: string): ConsumerRecord {
-  return modernRecord('ConsumerGroupTargetAssignmentMetadata', { groupId }, null)
-}
-
-export function currentAssignmentTombstone(groupId: string, memberId: string): ConsumerRecord {
-  return modernRecord('ConsumerGroupCurrentMemberAssignment', { groupId, memberId }, null)
-}
-
 export function regexTombstone(groupId: string, regularExpression: string): ConsumerRecord {
   return modernRecord('ConsumerGroupRegularExpression', { groupId, regularExpression }, null)
-}
-
-/** A member is gone: everything of it, in the order that Kafka's replay wants. */
-export function removalRecords(groupId: string, memberId: string): ConsumerRecord[] {
-  return [
-    currentAssignmentTombstone(groupId, memberId),
-    targetTombstone(groupId, memberId),
-    memberTombstone(groupId, memberId),
-  ]
 }
 
 function toEpochPartitions(assignment: EpochAssignment): EpochPartitions {

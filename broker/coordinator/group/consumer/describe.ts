@@ -1,7 +1,6 @@
 // ConsumerGroupDescribe, for one shard: what the members have, and what they are going to have.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
-import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import { describedError, groupNotFound } from '../model/group-not-found.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
@@ -22,12 +21,7 @@ export function describeConsumerGroup(machine: GroupMachine, groupId: string): D
     return describedError(groupId, errorCode, errorMessage)
   }
   return {
-    errorCode: ErrorCode.NONE,
-    errorMessage: null,
-    groupId,
-    groupState: group.stateName,
-    groupEpoch: group.groupEpoch,
-    assignmentEpoch: group.assignmentEpoch,
+    ...group.described(),
     assignorName: group.preferredAssignor ?? defaultAssignor(machine),
     members: [...group.members.values()].map((member) =>
       describeMember(machine.topics, member, group.targetOf(member.memberId)),

@@ -9,6 +9,7 @@ import type { GroupMachine } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
 import { forgetMember } from '../model/member-timers.ts'
 import type { TopicPartitions } from '../modern/assignment.ts'
+import { removalRecords } from '../modern/common-records.ts'
 import type { Draft } from '../modern/draft.ts'
 import {
   fencedEpoch,
@@ -21,7 +22,7 @@ import {
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { ConsumerGroup, consumerGroup } from './consumer-group.ts'
 import { type ConsumerMember, type EpochAssignment, newMember } from './consumer-member.ts'
-import { currentAssignmentRecord, memberRecord, removalRecords, targetRecord } from './consumer-records.ts'
+import { currentAssignmentRecord, memberRecord, targetRecord } from './consumer-records.ts'
 import { upgrade } from './upgrade.ts'
 
 export function findGroup(machine: GroupMachine, groupId: string): ConsumerGroup | ApiError {
@@ -105,7 +106,7 @@ function enterStatic(
   const before = { ...current, memberId, memberEpoch: 0, previousMemberEpoch: 0 }
   const { groupId } = group
   draft.records.push(
-    ...removalRecords(groupId, current.memberId),
+    ...removalRecords('consumer', groupId, current.memberId),
     memberRecord(groupId, before),
     targetRecord(groupId, memberId, group.targetOf(current.memberId)),
     currentAssignmentRecord(groupId, before),

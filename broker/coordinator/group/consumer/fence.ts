@@ -3,12 +3,13 @@
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { forgetMember } from '../model/member-timers.ts'
+import { removalRecords, targetEpochRecord } from '../modern/common-records.ts'
 import { count } from '../modern/counts.ts'
 import { type Draft, runAll } from '../modern/draft.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { type ConsumerGroup, consumerGroup, countTopic } from './consumer-group.ts'
 import { type ConsumerMember, regexOf } from './consumer-member.ts'
-import { groupEpochRecord, regexTombstone, removalRecords, targetEpochRecord } from './consumer-records.ts'
+import { groupEpochRecord, regexTombstone } from './consumer-records.ts'
 import { canDowngradeWithout, downgrade } from './downgrade.ts'
 
 /**
@@ -60,10 +61,10 @@ function removeMembers(machine: GroupMachine, group: ConsumerGroup, members: rea
   const records = [
     groupEpochRecord(groupId, groupEpoch, hash),
     ...regexes.map((regex) => regexTombstone(groupId, regex)),
-    ...members.flatMap(({ memberId }) => removalRecords(groupId, memberId)),
+    ...members.flatMap(({ memberId }) => removalRecords('consumer', groupId, memberId)),
   ]
-  // Nobody is left whom a target could be worked out for.
-  if (group.members.size === members.length) records.push(targetEpochRecord(groupId, groupEpoch, 0))
+  // The group becomes empty, so it needs no target assignment.
+  if (group.members.size === members.length) records.push(targetEpochRecord('consumer', groupId, groupEpoch, 0))
   return {
     records,
     inPieces: true,

@@ -3,12 +3,13 @@
 import type { GroupMachine } from '../model/group-machine.ts'
 import { type Assignment, equalAssignments, NO_PARTITIONS } from '../modern/assignment.ts'
 import { type Assign, type AssignedMember, draftOf, take } from '../modern/assignor.ts'
+import { targetEpochRecord } from '../modern/common-records.ts'
 import type { Draft } from '../modern/draft.ts'
 import { assignRange } from './assignors/range.ts'
 import { assignUniform } from './assignors/uniform.ts'
 import type { Subscription } from './consumer-group.ts'
 import { type ConsumerMember, regexOf } from './consumer-member.ts'
-import { targetEpochRecord, targetRecord } from './consumer-records.ts'
+import { targetRecord } from './consumer-records.ts'
 import { type MemberUpdate, preferredAssignor, type Subscribed } from './member-update.ts'
 
 export const ASSIGNORS: Readonly<Record<string, Assign>> = { uniform: assignUniform, range: assignRange }
@@ -51,7 +52,7 @@ export function retarget(
     const target = targets.get(memberId) ?? NO_PARTITIONS
     if (old === undefined || !equalAssignments(target, old)) records.push(targetRecord(groupId, memberId, target))
   }
-  records.push(targetEpochRecord(groupId, subscribed.groupEpoch, machine.now()))
+  records.push(targetEpochRecord('consumer', groupId, subscribed.groupEpoch, machine.now()))
   return targets
 }
 

@@ -11,17 +11,12 @@ import type { GroupMachine } from '../model/group-machine.ts'
 import type { ConsumerRecord } from '../model/group-records.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import { type TopicPartitions, toAssignment } from '../modern/assignment.ts'
+import { targetEpochRecord } from '../modern/common-records.ts'
 import type { Draft } from '../modern/draft.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { ConsumerGroup } from './consumer-group.ts'
 import { type ConsumerMember, newMember } from './consumer-member.ts'
-import {
-  currentAssignmentRecord,
-  groupEpochRecord,
-  memberRecord,
-  targetEpochRecord,
-  targetRecord,
-} from './consumer-records.ts'
+import { currentAssignmentRecord, groupEpochRecord, memberRecord, targetRecord } from './consumer-records.ts'
 import { readAssignment, readSubscription, withIds } from './embedded-protocol.ts'
 import { mayMigrate } from './migration-policy.ts'
 import { applyRecord } from './replay.ts'
@@ -54,7 +49,7 @@ export function upgrade(machine: GroupMachine, classic: ClassicGroup, draft: Dra
     ...members.map((member) => memberRecord(groupId, member)),
     groupEpochRecord(groupId, epoch, hash),
     ...members.map((member) => targetRecord(groupId, member.memberId, partitionsOf(member))),
-    targetEpochRecord(groupId, epoch, 0),
+    targetEpochRecord('consumer', groupId, epoch, 0),
     ...members.map((member) => currentAssignmentRecord(groupId, member)),
   ]
   const group = new ConsumerGroup(groupId)

@@ -3,9 +3,7 @@
 
 import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import type { ModernGroup, ModernMember } from './modern-group.ts'
-
-type GroupKind = 'consumer' | 'share' | 'streams'
+import type { GroupKind, ModernGroup, ModernMember } from './modern-group.ts'
 
 export function notAMember(groupId: string, memberId: string): ApiError {
   return apiError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${groupId}.`)

@@ -19,6 +19,8 @@ export const LEAVE_EPOCH = -1
 /** A static member is away, and may come back within its session timeout. */
 export const LEAVE_STATIC_EPOCH = -2
 
+export type GroupKind = 'consumer' | 'share' | 'streams'
+
 export interface ModernMember {
   readonly memberId: string
   /** Not null: a static member, which keeps its place when it comes back within its session timeout. */
@@ -53,6 +55,8 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     this.groupId = groupId
   }
 
+  abstract get stateName(): string
+
   get isEmpty(): boolean {
     return this.members.size === 0
   }
@@ -60,6 +64,12 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
   /** What keeps DeleteGroups from deleting it. */
   deleteError(): ApiError | null {
     return this.isEmpty ? null : { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
+  }
+
+  /** The fields that the three Describe responses have in common. */
+  described() {
+    const { groupId, groupEpoch, assignmentEpoch, stateName: groupState } = this
+    return { errorCode: ErrorCode.NONE, errorMessage: null, groupId, groupState, groupEpoch, assignmentEpoch }
   }
 
   staticMember(instanceId: string): M | undefined {
@@ -89,7 +99,6 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     return assignmentTimestamp > 0 && now >= assignmentTimestamp && now < assignmentTimestamp + intervalMs
   }
 
-  /** Topics have changed: the next heartbeat looks at them. */
   /** Makes the next heartbeat look at the topics again, if one of `changed` is among `subscribed`. */
   refreshIfSubscribed(subscribed: ReadonlyMap<string, unknown>, changed: ReadonlySet<string>): void {
     const [fewer, more] = subscribed.size < changed.size ? [subscribed, changed] : [changed, subscribed]

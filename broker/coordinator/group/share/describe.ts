@@ -1,7 +1,6 @@
 // ShareGroupDescribe, for one group. A group that is not there is described as Dead.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
-import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import { describedError, groupNotFound } from '../model/group-not-found.ts'
 import { toNamedPartitions } from '../modern/assignment.ts'
@@ -16,12 +15,7 @@ export function describeShareGroup(machine: GroupMachine, groupId: string): Desc
     return describedError(groupId, errorCode, errorMessage)
   }
   return {
-    errorCode: ErrorCode.NONE,
-    errorMessage: null,
-    groupId,
-    groupState: group.stateName,
-    groupEpoch: group.groupEpoch,
-    assignmentEpoch: group.assignmentEpoch,
+    ...group.described(),
     assignorName: 'simple',
     members: [...group.members.values()].map((member) => ({
       memberId: member.memberId,

@@ -9,6 +9,7 @@ import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
 import type { GroupRecord } from '../model/group-records.ts'
 import { type Assignment, equalAssignments, equalSets, NO_PARTITIONS, toTopicPartitions } from '../modern/assignment.ts'
+import { targetEpochRecord } from '../modern/common-records.ts'
 import { fencedEpoch, fullError, notAMember } from '../modern/entry.ts'
 import { membershipConfig } from '../modern/membership-config.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
@@ -18,14 +19,7 @@ import { type ShareHeartbeat, type ShareHeartbeatResponse, shareApiError } from 
 import { leaveShareGroup } from './leave.ts'
 import { newShareGroup, type ShareGroup, shareGroup } from './share-group.ts'
 import { newShareMember, type ShareMember } from './share-member.ts'
-import {
-  currentAssignmentRecord,
-  groupEpochRecord,
-  memberRecord,
-  stateRecord,
-  targetEpochRecord,
-  targetRecord,
-} from './share-records.ts'
+import { currentAssignmentRecord, groupEpochRecord, memberRecord, stateRecord, targetRecord } from './share-records.ts'
 import { assignAll, assignSimple } from './simple-assignor.ts'
 import { type StatePartitions, withPartitions } from './state-topics.ts'
 import { extendSession } from './timers.ts'
@@ -182,7 +176,7 @@ function targetOf(
       records.push(targetRecord(groupId, memberId, target))
     }
   }
-  records.push(targetEpochRecord(groupId, groupEpoch, machine.now()))
+  records.push(targetEpochRecord('share', groupId, groupEpoch, machine.now()))
   return { epoch: groupEpoch, assignment: targets.get(update.memberId) ?? NO_PARTITIONS, isNew: true }
 }
 

@@ -6,13 +6,14 @@ import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
 import type { GroupRecord } from '../model/group-records.ts'
 import { forgetMember } from '../model/member-timers.ts'
+import { removalRecords, targetEpochRecord } from '../modern/common-records.ts'
 import { notAMember } from '../modern/entry.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { LEAVE_EPOCH } from '../modern/modern-group.ts'
 import { type ShareHeartbeat, shareApiError } from './heartbeat-response.ts'
 import { type ShareGroup, shareGroup } from './share-group.ts'
 import type { ShareMember } from './share-member.ts'
-import { groupEpochRecord, removalRecords, targetEpochRecord } from './share-records.ts'
+import { groupEpochRecord } from './share-records.ts'
 
 export function removeMember(machine: GroupMachine, group: ShareGroup, member: ShareMember): GroupRecord[] {
   const { groupId, groupEpoch } = group
@@ -21,9 +22,12 @@ export function removeMember(machine: GroupMachine, group: ShareGroup, member: S
     machine.topics,
     names.map(([name]) => name),
   )
-  const records = [...removalRecords(groupId, member.memberId), groupEpochRecord(groupId, groupEpoch + 1, hash)]
-  // Nobody is left whom a target could be worked out for: whoever comes next need not wait until the last one is old.
-  if (group.members.size === 1) records.push(targetEpochRecord(groupId, groupEpoch + 1, 0))
+  const records = [
+    ...removalRecords('share', groupId, member.memberId),
+    groupEpochRecord(groupId, groupEpoch + 1, hash),
+  ]
+  // The group becomes empty, so it needs no target assignment, and the next member need not wait for one.
+  if (group.members.size === 1) records.push(targetEpochRecord('share', groupId, groupEpoch + 1, 0))
   return records
 }
 

@@ -13,10 +13,11 @@ import type { Group } from '../model/group.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
 import { type Assignment, NO_PARTITIONS } from '../modern/assignment.ts'
+import { removalRecords } from '../modern/common-records.ts'
 import { count } from '../modern/counts.ts'
 import { ModernGroup } from '../modern/modern-group.ts'
 import type { ShareMember } from './share-member.ts'
-import { groupTombstones, removalRecords } from './share-records.ts'
+import { groupTombstones } from './share-records.ts'
 import { NO_STATE, type StateTopics } from './state-topics.ts'
 
 export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements Group {
@@ -84,7 +85,10 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
 
   tombstones(): GroupRecord[] {
     const { groupId } = this
-    return [...[...this.members.keys()].flatMap((id) => removalRecords(groupId, id)), ...groupTombstones(groupId)]
+    return [
+      ...[...this.members.keys()].flatMap((id) => removalRecords('share', groupId, id)),
+      ...groupTombstones(groupId),
+    ]
   }
 
   /** A partition that may be assigned, and that no target has. */

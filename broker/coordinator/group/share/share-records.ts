@@ -23,11 +23,6 @@ export function targetRecord(groupId: string, memberId: string, target: Assignme
   return modernRecord('ShareGroupTargetAssignmentMember', { groupId, memberId }, value)
 }
 
-export function targetEpochRecord(groupId: string, assignmentEpoch: number, now: number): ShareGroupRecord {
-  const value = { assignmentEpoch, assignmentTimestamp: BigInt(now) }
-  return modernRecord('ShareGroupTargetAssignmentMetadata', { groupId }, value)
-}
-
 export function currentAssignmentRecord(groupId: string, member: ShareMember): ShareGroupRecord {
   const { memberId, memberEpoch, previousMemberEpoch, assigned } = member
   const value = { memberEpoch, previousMemberEpoch, state: STABLE, assignedPartitions: toTopicPartitions(assigned) }
@@ -49,16 +44,6 @@ export function stateRecord(groupId: string, topics: StateTopics): ShareGroupRec
       deletingTopics: [...topics.deleting].map(([topicId, topicName]) => ({ topicId, topicName })),
     },
   )
-}
-
-/** A member is gone: everything of it, in the order that Kafka's replay wants. */
-export function removalRecords(groupId: string, memberId: string): ShareGroupRecord[] {
-  const key = { groupId, memberId }
-  return [
-    modernRecord('ShareGroupCurrentMemberAssignment', key, null),
-    modernRecord('ShareGroupTargetAssignmentMember', key, null),
-    modernRecord('ShareGroupMemberMetadata', key, null),
-  ]
 }
 
 export function groupTombstones(groupId: string): ShareGroupRecord[] {

@@ -2,7 +2,6 @@
 // StreamsGroup.asDescribedGroup of Apache Kafka.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
-import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
 import { DEFAULT_ASSIGNOR } from './streams-config.ts'
@@ -48,12 +47,7 @@ export function describeStreamsGroup(
     return describeStreamsGroupError(groupId, errorCode, errorMessage)
   }
   return {
-    errorCode: ErrorCode.NONE,
-    errorMessage: null,
-    groupId,
-    groupState: group.stateName,
-    groupEpoch: group.groupEpoch,
-    assignmentEpoch: group.assignmentEpoch,
+    ...group.described(),
     topology: describeTopology(group),
     members: [...group.members.values()].map((member) => describeMember(group, member)),
     topologyDescriptionStatus: includeTopologyDescription ? DESCRIPTION_STATUS.notStored : DESCRIPTION_STATUS.notAsked,

@@ -5,6 +5,7 @@ import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
 import { forgetMember } from '../model/member-timers.ts'
+import { removalRecords } from '../modern/common-records.ts'
 import type { Draft } from '../modern/draft.ts'
 import {
   fencedEpoch,
@@ -18,7 +19,7 @@ import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import type { HeartbeatRequest } from './heartbeat-response.ts'
 import { StreamsGroup, streamsGroup } from './streams-group.ts'
 import { newMember, type StreamsMember } from './streams-member.ts'
-import { currentAssignmentRecord, memberRecord, removalRecords, targetRecord } from './streams-records.ts'
+import { currentAssignmentRecord, memberRecord, targetRecord } from './streams-records.ts'
 import { isWithin, type TaskIds, toTasks } from './tasks.ts'
 
 export function findGroup(machine: GroupMachine, groupId: string): StreamsGroup | ApiError {
@@ -82,7 +83,7 @@ function enterStatic(
   }
   const before = { ...current, memberId, memberEpoch: 0, previousMemberEpoch: 0 }
   draft.records.push(
-    ...removalRecords(groupId, current.memberId),
+    ...removalRecords('streams', groupId, current.memberId),
     memberRecord(groupId, before),
     targetRecord(groupId, memberId, group.targetOf(current.memberId)),
     currentAssignmentRecord(groupId, before),

@@ -2,9 +2,10 @@
 
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { forgetMember } from '../model/member-timers.ts'
+import { removalRecords, targetEpochRecord } from '../modern/common-records.ts'
 import type { StreamsGroup } from './streams-group.ts'
 import type { StreamsMember } from './streams-member.ts'
-import { groupEpochRecord, removalRecords, targetEpochRecord } from './streams-records.ts'
+import { groupEpochRecord } from './streams-records.ts'
 
 /** Takes a member out of the group; the others are given what it had with the next target. */
 export function fenceMember(machine: GroupMachine, group: StreamsGroup, { memberId }: StreamsMember): GroupOutcome {
@@ -14,8 +15,11 @@ export function fenceMember(machine: GroupMachine, group: StreamsGroup, { member
   const { storedDescriptionTopologyEpoch, failedDescriptionTopologyEpoch } = group
   const epoch = { groupEpoch, metadataHash, validatedTopologyEpoch, assignmentConfigs }
   const descriptions = { storedDescriptionTopologyEpoch, failedDescriptionTopologyEpoch }
-  const records = [...removalRecords(groupId, memberId), groupEpochRecord(groupId, { ...epoch, ...descriptions })]
-  // Nobody is left whom a target could be worked out for.
-  if (group.members.size === 1) records.push(targetEpochRecord(groupId, groupEpoch, 0))
+  const records = [
+    ...removalRecords('streams', groupId, memberId),
+    groupEpochRecord(groupId, { ...epoch, ...descriptions }),
+  ]
+  // The group becomes empty, so it needs no target assignment.
+  if (group.members.size === 1) records.push(targetEpochRecord('streams', groupId, groupEpoch, 0))
   return { records, applied: () => forgetMember(machine, groupId, memberId) }
 }

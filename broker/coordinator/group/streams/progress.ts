@@ -6,6 +6,7 @@
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
+import { targetEpochRecord } from '../modern/common-records.ts'
 import type { Draft } from '../modern/draft.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { type ConfiguredTopology, configureTopology } from './configured-topology.ts'
@@ -26,7 +27,6 @@ import {
   currentAssignmentRecord,
   groupEpochRecord,
   memberRecord,
-  targetEpochRecord,
   targetRecord,
   topologyRecord,
 } from './streams-records.ts'
@@ -155,7 +155,7 @@ export function retarget(
     const target = targets.get(memberId) ?? NO_TASKS
     if (old === undefined || !isSame(target, old)) records.push(targetRecord(groupId, memberId, target))
   }
-  records.push(targetEpochRecord(groupId, groupEpoch, machine.now()))
+  records.push(targetEpochRecord('streams', groupId, groupEpoch, machine.now()))
   return targets
 }
 

@@ -14,20 +14,13 @@ import type { Group } from '../model/group.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
 import type { CommittedOffset } from '../model/offset-store.ts'
+import { membershipTombstones } from '../modern/common-records.ts'
 import { MEMBER_EPOCH_SINCE, ModernGroup } from '../modern/modern-group.ts'
 import type { ConfiguredTopology } from './configured-topology.ts'
 import { TaskOwners } from './owners.ts'
 import type { AssignmentConfigs } from './streams-config.ts'
 import { isReconciledTo, type StreamsMember } from './streams-member.ts'
-import {
-  currentAssignmentTombstone,
-  type GroupEpoch,
-  groupEpochTombstone,
-  memberTombstone,
-  targetEpochTombstone,
-  targetTombstone,
-  topologyTombstone,
-} from './streams-records.ts'
+import { type GroupEpoch, groupEpochTombstone, topologyTombstone } from './streams-records.ts'
 import type { TaskOffsets } from './task-offsets.ts'
 import { NO_TASKS, type TaskSets } from './tasks.ts'
 import type { Topology } from './topology.ts'
@@ -141,10 +134,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
     const { groupId } = this
     const memberIds = [...this.members.keys()]
     return [
-      ...memberIds.map((memberId) => currentAssignmentTombstone(groupId, memberId)),
-      ...memberIds.map((memberId) => targetTombstone(groupId, memberId)),
-      targetEpochTombstone(groupId),
-      ...memberIds.map((memberId) => memberTombstone(groupId, memberId)),
+      ...membershipTombstones('streams', groupId, memberIds),
       groupEpochTombstone(groupId),
       topologyTombstone(groupId),
     ]

@@ -60,11 +60,6 @@ export function targetRecord(groupId: string, memberId: string, { active, standb
   return modernRecord('StreamsGroupTargetAssignmentMember', { groupId, memberId }, value)
 }
 
-export function targetEpochRecord(groupId: string, assignmentEpoch: number, now: number): StreamsRecord {
-  const value = { assignmentEpoch, assignmentTimestamp: BigInt(now) }
-  return modernRecord('StreamsGroupTargetAssignmentMetadata', { groupId }, value)
-}
-
 export function currentAssignmentRecord(groupId: string, member: StreamsMember): StreamsRecord {
   const { memberId, memberEpoch, previousMemberEpoch, state, assigned, pendingRevocation } = member
   return modernRecord(
@@ -89,27 +84,6 @@ export const groupEpochTombstone = (groupId: string): StreamsRecord =>
 
 export const topologyTombstone = (groupId: string): StreamsRecord =>
   modernRecord('StreamsGroupTopology', { groupId }, null)
-
-export const targetEpochTombstone = (groupId: string): StreamsRecord =>
-  modernRecord('StreamsGroupTargetAssignmentMetadata', { groupId }, null)
-
-export const memberTombstone = (groupId: string, memberId: string): StreamsRecord =>
-  modernRecord('StreamsGroupMemberMetadata', { groupId, memberId }, null)
-
-export const targetTombstone = (groupId: string, memberId: string): StreamsRecord =>
-  modernRecord('StreamsGroupTargetAssignmentMember', { groupId, memberId }, null)
-
-export const currentAssignmentTombstone = (groupId: string, memberId: string): StreamsRecord =>
-  modernRecord('StreamsGroupCurrentMemberAssignment', { groupId, memberId }, null)
-
-/** A member is gone: everything of it, in the order that Kafka's replay wants. */
-export function removalRecords(groupId: string, memberId: string): StreamsRecord[] {
-  return [
-    currentAssignmentTombstone(groupId, memberId),
-    targetTombstone(groupId, memberId),
-    memberTombstone(groupId, memberId),
-  ]
-}
 
 function withEpochs(tasks: EpochTasks) {
   return inOrder(tasks).map(([subtopologyId, epochs]) => {
