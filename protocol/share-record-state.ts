@@ -46,7 +46,7 @@ export interface Attempt {
   /** When the holder's lock ends or, without a holder, the retry is due. On the wall clock; 0: the records are free. */
   readonly untilMs: number
   readonly firstDeliveredAtMs: number
-  /** Of the failure that makes the records dead letters. */
+  /** Describes the failure that makes the records dead letters. */
   readonly reason: string
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../../client/records/text-writer.ts'
 import { RawJson } from './json-response.ts'
 
-/** Of a record's key, value and headers together. A compressed batch of 4 KB can hold a record of 128 MiB. */
+/** The limit for a record's key, value and headers together. A batch of 4 KB can expand to a record of 128 MiB. */
 export const MAX_SHOWN_SIZE = 16 * 1024 * 1024
 /** Longer text is kept outside the JavaScript heap. */
 const MAX_STRING_SIZE = 16 * 1024

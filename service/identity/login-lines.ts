@@ -48,7 +48,7 @@ export class LoginLines {
   }
 
   /** Runs `attempt` at the head of the line `key`. Without a valid ticket, `takeSlot` must grant a new place. */
-  async inTurn(
+  async runAtHead(
     key: string,
     { ticket, signal }: { ticket: string | undefined; signal: AbortSignal },
     takeSlot: () => Release,

@@ -99,7 +99,7 @@ export class PasswordChecks {
     this.#waitMs(claim)
     const { timers } = this.#identity.services.host
     const takeSlot = () => this.#delayed.take(this.#holderOf(claim, this.#isKnown(claim)))
-    return this.#lines.inTurn(keyOf(claim), { ticket: claim.ticket, signal }, takeSlot, async (ended) => {
+    return this.#lines.runAtHead(keyOf(claim), { ticket: claim.ticket, signal }, takeSlot, async (ended) => {
       while (!(await this.#verifyIfAllowed(claim))) await sleep(timers, this.#waitMs(claim), ended)
     })
   }

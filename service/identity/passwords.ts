@@ -6,7 +6,7 @@ import { scrypt, scryptSync, timingSafeEqual } from 'node:crypto'
 import type { Host } from '../../host/host.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 
-/** The thread pool has four threads, and fsyncs need it too. A hash takes 32 MiB at the default cost. */
+/** A hash takes 32 MiB at the default cost. An embedded broker's fsyncs share a pool of only four threads with it. */
 const MAX_CONCURRENT = 2
 const SALT_SIZE = 16
 const KEY_SIZE = 32

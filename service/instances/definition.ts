@@ -133,7 +133,7 @@ export interface BrokerReport {
   /** Why it is down. */
   readonly problem: string | null
   readonly generation: number
-  /** Of the node's process. The report of an earlier process says nothing about the present. */
+  /** Identifies the node's process. The report of an earlier process says nothing about the present. */
   readonly incarnationId: string
   /** The broker has served, so clients may know its port and it may hold records. */
   readonly hasServed: boolean

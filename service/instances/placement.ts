@@ -18,7 +18,7 @@ const PROBE_TIMEOUT_MS = 9000
 
 export interface Demand {
   readonly zones: readonly string[]
-  /** Of all its brokers, with those that it has. */
+  /** The number of all its brokers, including those that it already has. */
   readonly count: number
   readonly existing: readonly InstanceBroker[]
   readonly leaving?: readonly LeavingBroker[]

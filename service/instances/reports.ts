@@ -52,7 +52,7 @@ export async function measureBroker(client: KafkaClient, brokerId: number): Prom
 export interface SomeGroups {
   /** By id. */
   readonly groups: readonly Omit<GroupListing, 'protocolType'>[]
-  /** Of the groups that match and can be listed, with those beyond `count`. */
+  /** The number of groups that match and can be listed, including those beyond `count`. */
   readonly matchCount: number
   readonly totalCount: number
 }

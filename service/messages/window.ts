@@ -11,7 +11,7 @@ export interface Reading<Shown> {
   readonly kafka: KafkaClient
   readonly topic: string
   readonly signal: AbortSignal | undefined
-  /** Of the matches of one window. */
+  /** The limit for the matches of one window. */
   readonly limit: number
   isMatch(record: ConsumedRecord): boolean
   present(record: ConsumedRecord): Shown
@@ -22,7 +22,7 @@ export interface Window<Shown> {
   readonly matches: { readonly offset: bigint; readonly timestamp: number; readonly shown: Shown }[]
   /** Where the range begins, or ends, once the matches are taken. */
   readonly edge: bigint
-  /** Of the last record that the scan passes on its way to `edge`. */
+  /** Belongs to the last record that the scan passes on its way to `edge`. */
   readonly edgeTimestamp: number | null
   /** Roughly the bytes that were read. */
   readonly cost: number

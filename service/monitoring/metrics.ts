@@ -55,7 +55,7 @@ export type MetricName = keyof typeof METRICS
 
 export const isMetricName = (name: string): name is MetricName => Object.hasOwn(METRICS, name)
 
-/** Of a topic or a group in an instance, of which a tenant can create any number. */
+/** Whether the metric is per topic or group of an instance. A tenant can create any number of those. */
 export const isDetail = (name: MetricName): boolean =>
   ([TOPIC, GROUP, GROUP_TOPIC] as readonly unknown[]).includes(METRICS[name].dimensions)
 

@@ -33,7 +33,7 @@ export class ShareExceeded extends Error {
 /** To be called once. */
 export type Release = () => void
 
-/** Of the capacity, and in addition to it. */
+/** The administrators' reserve is this fraction of the capacity, and comes on top of it. */
 const RESERVE_FRACTION = 1 / 8
 
 export class Pool {

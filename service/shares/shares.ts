@@ -42,7 +42,7 @@ const RATE = 'rate'
 
 type Environment = Pick<ServicePort, 'host' | 'config'>
 
-/** Of each listener. A quarter of the process's descriptors stays for files and for the Kafka listeners. */
+/** The limit of each listener. A quarter of the process's descriptors stays for files and the Kafka listeners. */
 export function maxConnectionsOf({ host, config }: Environment): number {
   const listenerCount = config.get('milena.service.listeners')?.length || 1
   const ofDescriptors = Math.floor((0.75 * (host.descriptors?.limit ?? Number.POSITIVE_INFINITY)) / listenerCount)

@@ -43,7 +43,7 @@ interface Candidate {
 export class ListenerTls {
   readonly #options: ListenerTlsOptions
   #current: EndpointOptions
-  /** Of the current options. It is kept, because a trust store may have hundreds of certificates to parse. */
+  /** Cached for the current options, because a trust store may have hundreds of certificates to parse. */
   #expiresAtMs: number | null = null
   /** The fingerprint of the properties and files that were read last, successfully or not. */
   #fingerprint: string

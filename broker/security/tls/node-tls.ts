@@ -134,7 +134,7 @@ export class NodeTls {
     return this.#listeners.get(name)?.clientOptions
   }
 
-  /** Of the listeners that are loaded. */
+  /** When the certificates of the loaded listeners expire. */
   expiries(): CertificateExpiries {
     return new Map(Array.from(this.#listeners, ([name, listener]) => [name, listener.expiresAtMs]))
   }

@@ -63,7 +63,7 @@ export class Supervisor {
   /** Ports on which other programs listen. */
   readonly #takenPorts = new Set<number>()
   #child: Child | null = null
-  /** Of the latest attempt to start. */
+  /** The generation of the latest start attempt. */
   #generation = 0
   #hasCaughtUp = false
   #hasServed = false

@@ -157,7 +157,7 @@ export class Member {
   }
 
   #error({ reason, message }: Failure): EtcdError {
-    const isPassing = reason === 'needsLogin' || reason === 'needsNoLogin'
-    return new EtcdError(isPassing ? 'unavailable' : reason, `etcd at ${this.endpoint.url}: ${message}`)
+    const isRetriable = reason === 'needsLogin' || reason === 'needsNoLogin'
+    return new EtcdError(isRetriable ? 'unavailable' : reason, `etcd at ${this.endpoint.url}: ${message}`)
   }
 }

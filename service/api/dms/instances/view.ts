@@ -129,7 +129,7 @@ function crossVpcInfo(addresses: readonly Address[]): string {
   return JSON.stringify(Object.fromEntries(entries))
 }
 
-/** Of all replicas; null if a broker does not respond in time. */
+/** The size of all replicas; null if a broker does not respond in time. */
 async function usedStorageSize({ services, clients }: InstanceContext, instance: Instance): Promise<number | null> {
   const measure = async (): Promise<number | null> => {
     try {

@@ -23,7 +23,7 @@ import { sentAtMsOf, sourceOf } from '../../../queues/transfer/source.ts'
 
 /** JSON from a Kafka producer that is nested deeper is returned as a string, since clients' parsers recurse. */
 const MAX_DEPTH = 200
-/** Of the value and of each header, in a record that is too large to show. */
+/** The bytes shown of the value and of each header of a record that is too large to show. */
 const TRUNCATED_SIZE = 4096
 const OPEN_OBJECT = 0x7b
 

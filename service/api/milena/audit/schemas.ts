@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox'
 import { OUTCOMES } from '../../../../client/audit/events.ts'
 import { Decimal, nullable } from '../values.ts'
 
-/** Of one event in a response. An operation can name 4 MiB of them. */
+/** The most resources that a response shows for one event. An operation can name 4 MiB of them. */
 export const MAX_SHOWN_RESOURCES = 100
 
 const Text = nullable(Type.String())

@@ -13,7 +13,7 @@ import { BODY_LIMITS } from '../../../http/validation.ts'
 import { recordCheckOf } from './record-check.ts'
 
 const MAX_LINES = 10_000
-/** Of one line; also the most that an export writes. */
+/** The most headers that one line may have, and that an export writes. */
 export const MAX_LINE_HEADERS = 10_000
 const LINE_LIMITS = { maxDepth: BODY_LIMITS.maxDepth, maxHeaders: MAX_LINE_HEADERS }
 /** Other requests get a turn after this many bytes of lines. */

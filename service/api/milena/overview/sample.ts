@@ -29,7 +29,7 @@ export interface Sample {
   readonly monotonicMs: number
   /** By broker id; null for a broker that is not fenced and did not respond. */
   readonly reports: ReadonlyMap<number, NodeReport | null>
-  /** Of the topics that had traffic since the previous sample. */
+  /** The rates of the topics that had traffic since the previous sample. */
   readonly rates: ReadonlyMap<string, Rates>
   readonly groups: ReadonlyMap<string, GroupSample>
   /** When a dead letter topic last received a record, on the monotonic clock. */
