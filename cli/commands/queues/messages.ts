@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { JsonSource } from '../../../client/records/json-source.ts'
+import { LABEL_PATTERN, MAX_LABELS } from '../../../protocol/records/queue-headers.ts'
 import type { MessageDetails } from '../../../service/api/dms/queues/browse.ts'
 import type { StoredMessage } from '../../../service/api/dms/queues/schemas.ts'
 import type { Context } from '../../context.ts'
@@ -102,7 +103,7 @@ export function noteTruncated({ output }: Context, messages: readonly Message[])
 
 /** Parses a repeated --label that is to be stored. */
 export function labels(text: string, earlier: readonly string[] = []): string[] {
-  if (/^[\w-]{1,64}$/.test(text) && earlier.length < 3) return [...earlier, text]
+  if (LABEL_PATTERN.test(text) && earlier.length < MAX_LABELS) return [...earlier, text]
   throw new InvalidArgumentError('Give up to three labels, each of 1 to 64 letters, digits, _ and -.')
 }
 

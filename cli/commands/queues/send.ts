@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { textOf } from '../../../client/records/record.ts'
+import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
 import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
@@ -17,7 +18,6 @@ import { labels } from './messages.ts'
 const MAX_MESSAGES = 10
 const MAX_PAYLOAD_SIZE = 512 * 1024
 const MAX_NAME_LENGTH = 128
-const MAX_DELAY_MS = 7 * 24 * 3_600_000
 
 interface SendOptions {
   readonly file?: string

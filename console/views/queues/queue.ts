@@ -1,5 +1,6 @@
 // Queues and their groups as the REST API has them, and the addresses of both.
 
+import { LABEL_PATTERN, MAX_LABELS } from '../../../protocol/records/queue-headers.ts'
 import type { ShownGroup } from '../../../service/api/dms/queues/groups.ts'
 import type { ShownQueue } from '../../../service/api/dms/queues/queues.ts'
 import { api, inProject } from '../../core/api.ts'
@@ -64,6 +65,6 @@ export const labelsIn = (text: string): string[] => text.split(/[\s,]+/).filter(
 
 export function labelsFault(text: string): string | null {
   const labels = labelsIn(text)
-  const isValid = labels.length <= 3 && labels.every((label) => /^[\w-]{1,64}$/.test(label))
+  const isValid = labels.length <= MAX_LABELS && labels.every((label) => LABEL_PATTERN.test(label))
   return isValid ? null : 'Up to three labels, each of 1 to 64 letters, digits, _ and -'
 }
