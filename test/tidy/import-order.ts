@@ -74,8 +74,7 @@ const HTTP_TERMS = /\b(ApiFailure|DMS_ERROR|10[25]\d{5}|40[04]\d{3}|(an?|HTTP|st
 
 /** The logic below the APIs throws reasons, so that any API can use it. */
 export const httpOnlyInApis: Rule = ({ path, text }) =>
-  isWithin(path, 'service') &&
-  !['service/http', 'service/api', 'service/listeners.ts'].some((one) => isWithin(path, one))
+  isWithin(path, 'service') && !['service/http', 'service/api'].some((one) => isWithin(path, one))
     ? linesWith(text, HTTP_TERMS).map((line) => `${path}:${line}: only an API names an HTTP status or a DMS code`)
     : []
 
