@@ -22,7 +22,7 @@ export interface Window<Shown> {
   readonly matches: { readonly offset: bigint; readonly timestamp: number; readonly shown: Shown }[]
   /** Where the range begins, or ends, once the matches are taken. */
   readonly edge: bigint
-  /** Belongs to the last record that the scan passes on its way to `edge`. */
+  /** The timestamp of the last record that the scan passes on its way to `edge`. */
   readonly edgeTimestamp: number | null
   /** Roughly the bytes that were read. */
   readonly cost: number
