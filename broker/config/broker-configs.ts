@@ -36,6 +36,15 @@ export const brokerConfigs = {
 export type BrokerConfigName = keyof typeof brokerConfigs
 export type BrokerConfigValue<Name extends BrokerConfigName> = ValueOf<(typeof brokerConfigs)[Name]>
 
+/** The row of a topic's or a group's config that has the type, the default and the bounds of a server property. */
+export function inherited<Name extends BrokerConfigName>(
+  server: Name,
+  doc?: string,
+): ConfigRow<BrokerConfigValue<Name>> {
+  const { dynamic: _, ...row } = brokerConfigs[server] as ConfigRow<BrokerConfigValue<Name>>
+  return { ...row, server, ...(doc !== undefined && { doc }) }
+}
+
 const table: ConfigTable = brokerConfigs
 
 export function brokerConfigRow(name: string): ConfigRow | undefined {

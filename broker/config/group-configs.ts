@@ -2,7 +2,8 @@
 // value of its own. A row with `doc` acts in Milena.
 
 import { MAX_DELAY_MS, MAX_LABELS } from '../../protocol/records/queue-headers.ts'
-import { boolean, double, int, list, long, offsetReset, splitList, string } from './config-row.ts'
+import { inherited } from './broker-configs.ts'
+import { boolean, double, int, list, offsetReset, splitList, string } from './config-row.ts'
 
 const MAX_ANNOTATIONS_LENGTH = 8192
 
@@ -14,25 +15,19 @@ export const annotations = string(null, {
 })
 
 export const groupConfigs = {
-  'consumer.assignment.interval.ms': int(1000, {
-    server: 'group.consumer.assignment.interval.ms',
-    min: 0,
-    doc: 'Shortest time between two target assignments.',
-  }),
-  'consumer.assignor.offload.enable': boolean(true, {
-    server: 'group.consumer.assignor.offload.enable',
-    internal: true,
-  }),
-  'consumer.heartbeat.interval.ms': int(5000, {
-    server: 'group.consumer.heartbeat.interval.ms',
-    min: 1,
-    doc: 'Heartbeat interval of the members.',
-  }),
-  'consumer.session.timeout.ms': int(45_000, {
-    server: 'group.consumer.session.timeout.ms',
-    min: 1,
-    doc: 'Time without a heartbeat after which a member is removed.',
-  }),
+  'consumer.assignment.interval.ms': inherited(
+    'group.consumer.assignment.interval.ms',
+    'Shortest time between two target assignments.',
+  ),
+  'consumer.assignor.offload.enable': inherited('group.consumer.assignor.offload.enable'),
+  'consumer.heartbeat.interval.ms': inherited(
+    'group.consumer.heartbeat.interval.ms',
+    'Heartbeat interval of the members.',
+  ),
+  'consumer.session.timeout.ms': inherited(
+    'group.consumer.session.timeout.ms',
+    'Time without a heartbeat after which a member is removed.',
+  ),
   'errors.deadletterqueue.copy.record.enable': boolean(false, {
     doc: 'Whether dead letters have the key and the value of the record.',
   }),
@@ -72,12 +67,11 @@ export const groupConfigs = {
     doc: 'The share of a retry delay that may be taken off at random.',
   }),
   'milena.retry.max.delay.ms': int(MAX_DELAY_MS, { min: 0, max: MAX_DELAY_MS, doc: 'The longest retry delay.' }),
-  'share.assignment.interval.ms': int(1000, {
-    server: 'group.share.assignment.interval.ms',
-    min: 0,
-    doc: 'Shortest time between two assignments.',
-  }),
-  'share.assignor.offload.enable': boolean(true, { server: 'group.share.assignor.offload.enable', internal: true }),
+  'share.assignment.interval.ms': inherited(
+    'group.share.assignment.interval.ms',
+    'Shortest time between two assignments.',
+  ),
+  'share.assignor.offload.enable': inherited('group.share.assignor.offload.enable'),
   'share.auto.offset.reset': string('latest', {
     check: offsetReset,
     doc: 'Start offset of a share group: latest, earliest, or by_duration:DURATION (ISO 8601).',
@@ -87,11 +81,7 @@ export const groupConfigs = {
     min: 2,
     doc: 'Maximum delivery attempts per record.',
   }),
-  'share.heartbeat.interval.ms': int(5000, {
-    server: 'group.share.heartbeat.interval.ms',
-    min: 1,
-    doc: 'Heartbeat interval of the members.',
-  }),
+  'share.heartbeat.interval.ms': inherited('group.share.heartbeat.interval.ms', 'Heartbeat interval of the members.'),
   'share.isolation.level': string('read_uncommitted', {
     values: ['read_committed', 'read_uncommitted'],
     doc: 'With read_committed, records of aborted transactions are not delivered.',
@@ -107,55 +97,45 @@ export const groupConfigs = {
     doc: 'How long an acquired record stays locked to its member.',
   }),
   'share.renew.acknowledge.enable': boolean(true, { doc: 'Whether members may renew their record locks.' }),
-  'share.session.timeout.ms': int(45_000, {
-    server: 'group.share.session.timeout.ms',
-    min: 1,
-    doc: 'Time without a heartbeat after which a member is removed.',
-  }),
-  'streams.acceptable.recovery.lag': long(10_000, {
-    server: 'group.streams.acceptable.recovery.lag',
-    min: 0,
-    internal: true,
-    doc: 'Offsets that a task may be behind and still count as up to date.',
-  }),
-  'streams.assignment.interval.ms': int(1000, {
-    server: 'group.streams.assignment.interval.ms',
-    min: 0,
-    doc: 'Shortest time between two assignments.',
-  }),
+  'share.session.timeout.ms': inherited(
+    'group.share.session.timeout.ms',
+    'Time without a heartbeat after which a member is removed.',
+  ),
+  'streams.acceptable.recovery.lag': inherited(
+    'group.streams.acceptable.recovery.lag',
+    'Offsets that a task may be behind and still count as up to date.',
+  ),
+  'streams.assignment.interval.ms': inherited(
+    'group.streams.assignment.interval.ms',
+    'Shortest time between two assignments.',
+  ),
   'streams.assignor.name': string(null, { server: 'group.streams.assignors' }),
-  'streams.assignor.offload.enable': boolean(true, { server: 'group.streams.assignor.offload.enable', internal: true }),
-  'streams.heartbeat.interval.ms': int(5000, {
-    server: 'group.streams.heartbeat.interval.ms',
-    min: 1,
-    doc: 'Heartbeat interval of the members.',
-  }),
-  'streams.initial.rebalance.delay.ms': int(3000, {
-    server: 'group.streams.initial.rebalance.delay.ms',
-    min: 0,
-    doc: 'How long the first assignment waits for more members.',
-  }),
-  'streams.num.standby.replicas': int(0, {
-    server: 'group.streams.num.standby.replicas',
-    min: 0,
-    doc: 'Standby replicas of each stateful task.',
-  }),
-  'streams.num.warmup.replicas': int(2, { server: 'group.streams.num.warmup.replicas', min: 0, internal: true }),
-  'streams.rack.aware.assignment.tags': list('', {
-    server: 'group.streams.rack.aware.assignment.tags',
-    doc: 'Tags that each client must have.',
-  }),
-  'streams.session.timeout.ms': int(45_000, {
-    server: 'group.streams.session.timeout.ms',
-    min: 1,
-    doc: 'Time without a heartbeat after which a member is removed.',
-  }),
-  'streams.task.offset.interval.ms': int(60_000, {
-    server: 'group.streams.task.offset.interval.ms',
-    min: 1,
-    internal: true,
-    doc: 'Interval at which members report their task offsets.',
-  }),
+  'streams.assignor.offload.enable': inherited('group.streams.assignor.offload.enable'),
+  'streams.heartbeat.interval.ms': inherited(
+    'group.streams.heartbeat.interval.ms',
+    'Heartbeat interval of the members.',
+  ),
+  'streams.initial.rebalance.delay.ms': inherited(
+    'group.streams.initial.rebalance.delay.ms',
+    'How long the first assignment waits for more members.',
+  ),
+  'streams.num.standby.replicas': inherited(
+    'group.streams.num.standby.replicas',
+    'Standby replicas of each stateful task.',
+  ),
+  'streams.num.warmup.replicas': inherited('group.streams.num.warmup.replicas'),
+  'streams.rack.aware.assignment.tags': inherited(
+    'group.streams.rack.aware.assignment.tags',
+    'Tags that each client must have.',
+  ),
+  'streams.session.timeout.ms': inherited(
+    'group.streams.session.timeout.ms',
+    'Time without a heartbeat after which a member is removed.',
+  ),
+  'streams.task.offset.interval.ms': inherited(
+    'group.streams.task.offset.interval.ms',
+    'Interval at which members report their task offsets.',
+  ),
 }
 
 export function labelsFault(text: string): string | null {
