@@ -11,8 +11,8 @@ function inQueue(file: string, original: string, broken: string) {
 export const QUEUE_MUTATIONS = {
   'queue: a send succeeds only if its messages are stored': inQueue(
     'service/queues/send.ts',
-    'if (errorCode === ErrorCode.NONE) return null',
-    'return null',
+    'await services.producer.send(name, index, records)',
+    '(services.producer.send(name, index, records), { errorCode: 0, baseOffset: 0 })',
   ),
   'queue: a message waits for the earlier ones of its key': inQueue(
     'broker/delivery/share/key-order.ts',
@@ -31,8 +31,8 @@ export const QUEUE_MUTATIONS = {
   ),
   'queue: a forwarded dead letter is acknowledged only once it is stored': inQueue(
     'service/queues/transfer/transfer.ts',
-    'const failure = await append(node, topic.name, index, copies)',
-    'const failure = await append(node, topic.name, index, copies).then(() => null)',
+    'await append(node, topic.name, index, copies)',
+    '(append(node, topic.name, index, copies), null)',
   ),
   'queue: a renewed lock survives its leader': inQueue(
     IN_FLIGHT,
