@@ -48,7 +48,7 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     jobs: {
       keys: random.pick([[undefined], ['a', 'b'], ['a', 'b', 'c', 'd', undefined]]),
       hasDeadLetterQueue: random.chance(0.3),
-      hasLongJob: random.chance(0.5),
+      hasLongJobs: random.chance(0.5),
     },
   })
   await cluster.runUntilSettled(queue.start())

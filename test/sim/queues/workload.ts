@@ -33,8 +33,8 @@ interface JobSetting {
   readonly keys: readonly (string | undefined)[]
   /** The dead letters are read from another queue, to which the cluster forwards them. */
   readonly hasDeadLetterQueue: boolean
-  /** The first message stays locked for the whole run, which also keeps the group's start offset from moving. */
-  readonly hasLongJob: boolean
+  /** Some messages stay locked for the whole run, which also keeps the group's start offset from moving. */
+  readonly hasLongJobs: boolean
 }
 
 interface Sent {
@@ -62,6 +62,8 @@ interface Outcome {
 /** One more renews its locks. */
 const WORKERS = 2
 const RENEWAL_SECONDS = 20
+/** About as long as the faults of a simulated run last. */
+const LONG_RETRY_DELAY_MS = 15_000
 const MAX_HOLDING_PAUSES = 12
 const BACKOFF = { initial_delay: 400, factor: 3, jitter: 0 }
 const RETRY_DELAYS_MS = [undefined, undefined, 0, 500, 3000, 6000]
@@ -81,7 +83,7 @@ export class QueueWorkload {
   #queue = ''
   #group = ''
   #deadLetterQueue: { readonly queue: string; readonly group: string } | null = null
-  #finishLongJob: (() => Promise<void>) | null = null
+  readonly #longJobs: { readonly job: Job; readonly hold: Hold }[] = []
   #isSending = true
   #isOver = false
   #sender: Promise<void> = Promise.resolve()
@@ -94,7 +96,7 @@ export class QueueWorkload {
 
   /** Creates the queue and the group on a healthy cluster, and starts the clients. */
   async start(): Promise<void> {
-    const { mode, jobs } = this.#setting
+    const { mode, maxDelayMs, jobs } = this.#setting
     const target = jobs?.hasDeadLetterQueue ? await this.#createQueue({ name: 'letters' }) : null
     const { queue, group } = await this.#createQueue({
       name: mode,
@@ -105,7 +107,11 @@ export class QueueWorkload {
     this.#queue = queue
     this.#group = group
     this.#deadLetterQueue = target
-    if (jobs) await this.#beginFirstJob(jobs.hasLongJob)
+    if (jobs && maxDelayMs > 0) {
+      // The simulation's audit needs all topics to exist, and the first delayed message creates one.
+      await this.#acknowledge([await this.#sendAndReceive('delayed', RENEWAL_SECONDS, 1)], [{ status: 'success' }])
+    }
+    if (jobs?.hasLongJobs) await this.#beginLongJobs()
     this.#sender = this.#repeat(
       () => this.#isSending,
       () => this.#send(),
@@ -126,7 +132,7 @@ export class QueueWorkload {
     await until(() => history.counts.sent > sent)
     this.#isSending = false
     await this.#sender
-    await this.#finishLongJob?.()
+    for (const { job, hold } of this.#longJobs) await this.#finish(job, hold)
     for (const queue of [this.#queue, this.#deadLetterQueue?.queue]) {
       if (queue !== undefined) await until(async () => history.open.length === 0 && (await this.#isEmpty(queue)))
     }
@@ -216,21 +222,34 @@ export class QueueWorkload {
   }
 
   /**
-   * A receive with a long lock is made only here, on the healthy cluster: if its response were lost, the run would have
-   * to wait for the lock. The message also makes the cluster create the topics that delays need.
+   * Makes promises that span the faults: a long lock, a renewed lock and a retry delay. This needs the healthy cluster,
+   * because after a lost response the run would have to wait for the lock.
    */
-  async #beginFirstJob(isLong: boolean): Promise<void> {
-    const { now, maxDelayMs } = this.#setting
-    const delayTime = Math.min(1, maxDelayMs)
-    const message = { body: this.history.add('first', now(), delayTime), key: 'first', delayTime }
+  async #beginLongJobs(): Promise<void> {
+    const { history } = this
+    const locked = await this.#sendAndReceive('locked', HOUR_SECONDS)
+    const renewed = await this.#sendAndReceive('renewed', RENEWAL_SECONDS)
+    for (const job of (await this.#renew(renewed, HOUR_SECONDS)) ? [locked, renewed] : [locked]) {
+      this.#longJobs.push({ job, hold: history.onHeld('lock', job.number, Number.POSITIVE_INFINITY) })
+    }
+    const retried = await this.#sendAndReceive('retried', RENEWAL_SECONDS)
+    await this.#acknowledge([retried], [{ status: 'fail', delay_time: LONG_RETRY_DELAY_MS }])
+  }
+
+  /** For a queue that has no other message available. */
+  async #sendAndReceive(key: string, lockSeconds: number, delayTime = 0): Promise<Job> {
+    const message = { body: this.history.add(key, this.#setting.now(), delayTime), key, delayTime }
     await this.#create(`${this.#queue}/messages`, { messages: [message] })
     this.history.onSent(message.body, false)
     let job: Job | undefined
-    while (job === undefined) [job] = await this.#receive(`lock_seconds=${HOUR_SECONDS}`)
-    const hold = this.history.onHeld('lock', job.number, Number.POSITIVE_INFINITY)
-    const finish = () => this.#finish(job, hold)
-    if (isLong) this.#finishLongJob = finish
-    else await finish()
+    while (job === undefined) [job] = await this.#receive(`lock_seconds=${lockSeconds}`)
+    return job
+  }
+
+  /** Resolves to true if the renewal is confirmed. */
+  async #renew({ handler }: Job, seconds: number): Promise<boolean> {
+    const message = [{ handler, status: 'renew', lock_seconds: seconds }]
+    return (await this.#call('POST', `${this.#group}/ack`, { message }))?.success === 1
   }
 
   /** Holds one message for a while under a renewed lock, which has to survive a change of leader. */
@@ -239,8 +258,7 @@ export class QueueWorkload {
     const [job] = await this.#receive('max_msgs=1&ack_wait=15')
     if (job === undefined) return
     const untilMs = now() + RENEWAL_SECONDS * 1000
-    const message = [{ handler: job.handler, status: 'renew', lock_seconds: RENEWAL_SECONDS }]
-    const isRenewed = (await this.#call('POST', `${this.#group}/ack`, { message }))?.success === 1
+    const isRenewed = await this.#renew(job, RENEWAL_SECONDS)
     const hold = isRenewed ? this.history.onHeld('lock', job.number, untilMs) : null
     for (let left = random.between(0, MAX_HOLDING_PAUSES); left > 0; left--) await pause()
     await this.#finish(job, hold)
