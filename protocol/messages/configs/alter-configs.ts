@@ -2,6 +2,13 @@
 
 import { array, bool, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
+export const AlterConfigsResult = {
+  errorCode: int16(),
+  errorMessage: string({ nullable: true }),
+  resourceType: int8(),
+  resourceName: string(),
+}
+
 export const AlterConfigsResource = {
   resourceType: int8(),
   resourceName: string(),
@@ -15,10 +22,5 @@ export const AlterConfigsRequest = request('AlterConfigs', 33, versions(0, 2, { 
 
 export const AlterConfigsResponse = response('AlterConfigs', 33, versions(0, 2, { flexible: 2 }), {
   throttleTimeMs: int32(),
-  responses: array({
-    errorCode: int16(),
-    errorMessage: string({ nullable: true }),
-    resourceType: int8(),
-    resourceName: string(),
-  }),
+  responses: array(AlterConfigsResult),
 })

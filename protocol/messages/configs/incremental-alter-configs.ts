@@ -1,6 +1,7 @@
 // IncrementalAlterConfigs (44): sets, deletes, appends to and subtracts from single configs.
 
-import { array, bool, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
+import { array, bool, int8, int32, request, response, string, versions } from '../../schema.ts'
+import { AlterConfigsResult } from './alter-configs.ts'
 
 export const AlterConfigsResource = {
   resourceType: int8(),
@@ -23,11 +24,6 @@ export const IncrementalAlterConfigsResponse = response(
   versions(0, 1, { flexible: 1 }),
   {
     throttleTimeMs: int32(),
-    responses: array({
-      errorCode: int16(),
-      errorMessage: string({ nullable: true }),
-      resourceType: int8(),
-      resourceName: string(),
-    }),
+    responses: array(AlterConfigsResult),
   },
 )

@@ -1,19 +1,16 @@
 // Share groups in `__consumer_offsets`.
 
-import { array, type Infer, int8, int32, int64, record, string, uuid, versions } from '../../schema.ts'
+import { array, int8, int32, int64, record, string, uuid, versions } from '../../schema.ts'
 import { GroupKey, MemberKey, TargetEpoch } from '../common-structs.ts'
 
 export const ShareGroupMetadataKey = record('ShareGroupMetadataKey', 11, versions(0, 0), GroupKey)
-export type ShareGroupMetadataKey = Infer<typeof ShareGroupMetadataKey>
 
 export const ShareGroupMetadataValue = record('ShareGroupMetadataValue', 11, versions(0, 0, { flexible: 0 }), {
   epoch: int32(),
   metadataHash: int64(),
 })
-export type ShareGroupMetadataValue = Infer<typeof ShareGroupMetadataValue>
 
 export const ShareGroupMemberMetadataKey = record('ShareGroupMemberMetadataKey', 10, versions(0, 0), MemberKey)
-export type ShareGroupMemberMetadataKey = Infer<typeof ShareGroupMemberMetadataKey>
 
 export const ShareGroupMemberMetadataValue = record(
   'ShareGroupMemberMetadataValue',
@@ -26,7 +23,6 @@ export const ShareGroupMemberMetadataValue = record(
     subscribedTopicNames: array(string()),
   },
 )
-export type ShareGroupMemberMetadataValue = Infer<typeof ShareGroupMemberMetadataValue>
 
 export const ShareGroupTargetAssignmentMetadataKey = record(
   'ShareGroupTargetAssignmentMetadataKey',
@@ -34,7 +30,6 @@ export const ShareGroupTargetAssignmentMetadataKey = record(
   versions(0, 0),
   GroupKey,
 )
-export type ShareGroupTargetAssignmentMetadataKey = Infer<typeof ShareGroupTargetAssignmentMetadataKey>
 
 export const ShareGroupTargetAssignmentMetadataValue = record(
   'ShareGroupTargetAssignmentMetadataValue',
@@ -42,7 +37,6 @@ export const ShareGroupTargetAssignmentMetadataValue = record(
   versions(0, 0, { flexible: 0 }),
   TargetEpoch,
 )
-export type ShareGroupTargetAssignmentMetadataValue = Infer<typeof ShareGroupTargetAssignmentMetadataValue>
 
 export const ShareGroupTargetAssignmentMemberKey = record(
   'ShareGroupTargetAssignmentMemberKey',
@@ -50,7 +44,6 @@ export const ShareGroupTargetAssignmentMemberKey = record(
   versions(0, 0),
   MemberKey,
 )
-export type ShareGroupTargetAssignmentMemberKey = Infer<typeof ShareGroupTargetAssignmentMemberKey>
 
 export const ShareGroupTargetAssignmentMemberValue = record(
   'ShareGroupTargetAssignmentMemberValue',
@@ -60,7 +53,6 @@ export const ShareGroupTargetAssignmentMemberValue = record(
     topicPartitions: array({ topicId: uuid(), partitions: array(int32()) }),
   },
 )
-export type ShareGroupTargetAssignmentMemberValue = Infer<typeof ShareGroupTargetAssignmentMemberValue>
 
 export const ShareGroupCurrentMemberAssignmentKey = record(
   'ShareGroupCurrentMemberAssignmentKey',
@@ -68,7 +60,6 @@ export const ShareGroupCurrentMemberAssignmentKey = record(
   versions(0, 0),
   MemberKey,
 )
-export type ShareGroupCurrentMemberAssignmentKey = Infer<typeof ShareGroupCurrentMemberAssignmentKey>
 
 export const ShareGroupCurrentMemberAssignmentValue = record(
   'ShareGroupCurrentMemberAssignmentValue',
@@ -81,7 +72,6 @@ export const ShareGroupCurrentMemberAssignmentValue = record(
     assignedPartitions: array({ topicId: uuid(), partitions: array(int32()) }),
   },
 )
-export type ShareGroupCurrentMemberAssignmentValue = Infer<typeof ShareGroupCurrentMemberAssignmentValue>
 
 export const ShareGroupStatePartitionMetadataKey = record(
   'ShareGroupStatePartitionMetadataKey',
@@ -89,7 +79,6 @@ export const ShareGroupStatePartitionMetadataKey = record(
   versions(0, 0),
   GroupKey,
 )
-export type ShareGroupStatePartitionMetadataKey = Infer<typeof ShareGroupStatePartitionMetadataKey>
 
 export const TopicPartitionsInfo = {
   topicId: uuid(),
@@ -107,4 +96,3 @@ export const ShareGroupStatePartitionMetadataValue = record(
     deletingTopics: array({ topicId: uuid(), topicName: string() }),
   },
 )
-export type ShareGroupStatePartitionMetadataValue = Infer<typeof ShareGroupStatePartitionMetadataValue>

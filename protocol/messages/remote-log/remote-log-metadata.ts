@@ -2,12 +2,10 @@
 
 import { array, bool, bytes, int8, int32, int64, record, string, struct, uuid, versions } from '../../schema.ts'
 
+export const TopicIdPartition = { name: string(), id: uuid(), partition: int32() }
+
 export const RemoteLogSegmentIdEntry = {
-  topicIdPartition: struct({
-    name: string(),
-    id: uuid(),
-    partition: int32(),
-  }),
+  topicIdPartition: struct(TopicIdPartition),
   id: uuid(),
 }
 
@@ -48,11 +46,7 @@ export const RemotePartitionDeleteMetadataRecord = record(
   2,
   versions(0, 0, { flexible: 0 }),
   {
-    topicIdPartition: struct({
-      name: string(),
-      id: uuid(),
-      partition: int32(),
-    }),
+    topicIdPartition: struct(TopicIdPartition),
     brokerId: int32(),
     eventTimestampMs: int64(),
     remotePartitionDeleteState: int8(),

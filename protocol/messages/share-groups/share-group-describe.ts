@@ -1,32 +1,13 @@
 // ShareGroupDescribe (77): state, members and assignments of share groups.
 
-import {
-  array,
-  bool,
-  type Infer,
-  int16,
-  int32,
-  request,
-  response,
-  string,
-  struct,
-  uuid,
-  versions,
-} from '../../schema.ts'
+import { array, bool, type Infer, int16, int32, request, response, string, struct, versions } from '../../schema.ts'
+import { Assignment } from '../consumer-groups/consumer-group-describe.ts'
 
 export const ShareGroupDescribeRequest = request('ShareGroupDescribe', 77, versions(1, 1, { flexible: 1 }), {
   groupIds: array(string()),
   includeAuthorizedOperations: bool(),
 })
 export type ShareGroupDescribeRequest = Infer<typeof ShareGroupDescribeRequest>
-
-export const Assignment = {
-  topicPartitions: array({
-    topicId: uuid(),
-    topicName: string(),
-    partitions: array(int32()),
-  }),
-}
 
 export const Member = {
   memberId: string(),

@@ -3,11 +3,9 @@
 import { array, type Infer, int32, int64, record, string, uuid, versions } from '../../schema.ts'
 import { StateBatch } from '../common-structs.ts'
 
-export const ShareSnapshotKey = record('ShareSnapshotKey', 0, versions(0, 0), {
-  groupId: string(),
-  topicId: uuid(),
-  partition: int32(),
-})
+export const SharePartitionKey = { groupId: string(), topicId: uuid(), partition: int32() }
+
+export const ShareSnapshotKey = record('ShareSnapshotKey', 0, versions(0, 0), SharePartitionKey)
 export type ShareSnapshotKey = Infer<typeof ShareSnapshotKey>
 
 export const ShareSnapshotValue = record('ShareSnapshotValue', 0, versions(0, 0, { flexible: 0 }), {
@@ -24,12 +22,7 @@ export const ShareSnapshotValue = record('ShareSnapshotValue', 0, versions(0, 0,
 })
 export type ShareSnapshotValue = Infer<typeof ShareSnapshotValue>
 
-export const ShareUpdateKey = record('ShareUpdateKey', 1, versions(0, 0), {
-  groupId: string(),
-  topicId: uuid(),
-  partition: int32(),
-})
-export type ShareUpdateKey = Infer<typeof ShareUpdateKey>
+export const ShareUpdateKey = record('ShareUpdateKey', 1, versions(0, 0), SharePartitionKey)
 
 export const ShareUpdateValue = record('ShareUpdateValue', 1, versions(0, 0, { flexible: 0 }), {
   snapshotEpoch: int32(),
@@ -38,4 +31,3 @@ export const ShareUpdateValue = record('ShareUpdateValue', 1, versions(0, 0, { f
   stateBatches: array(StateBatch),
   deliveryCompleteCount: int32({ tag: 0, default: -1 }),
 })
-export type ShareUpdateValue = Infer<typeof ShareUpdateValue>
