@@ -103,3 +103,9 @@ export function checked<T extends Coded>(result: T | undefined, subject: string)
   if (result.errorCode !== ErrorCode.NONE) throw responseError(result, subject)
   return result
 }
+
+/** For `catch`: a ClientError becomes the result, and any other error is thrown on. */
+export function asClientError(error: unknown): ClientError {
+  if (error instanceof ClientError) return error
+  throw error
+}

@@ -11,7 +11,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import { encodeHeaders } from '../../protocol/records/headers.ts'
 import type { Codec } from '../../protocol/records/layout.ts'
-import { ClientError, checked, hasCode, invalidArgument, responseError } from '../errors.ts'
+import { asClientError, ClientError, checked, hasCode, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
 import { Retries } from '../retries.ts'
@@ -271,11 +271,6 @@ export async function produceRecords(
   for (const record of records) await producer.send(record)
   await producer.flush()
   return results
-}
-
-function asClientError(error: unknown): ClientError {
-  if (error instanceof ClientError) return error
-  throw error
 }
 
 function newProducerId(client: KafkaClient, topic: string): Promise<ProducerId> {

@@ -13,7 +13,7 @@ import { type ConfiguredTopology, configureTopology } from './configured-topolog
 import { STATUS, type TopicStatus } from './partition-counts.ts'
 import { reconcile } from './reconcile.ts'
 import { assignSticky } from './sticky-assignor.ts'
-import { assignmentConfigs, equalConfigs, standbyReplicas, streamsConfig } from './streams-config.ts'
+import { assignmentConfigs, equalEntries, standbyReplicas, streamsConfig } from './streams-config.ts'
 import type { StreamsGroup } from './streams-group.ts'
 import {
   equalMetadata,
@@ -77,7 +77,7 @@ export function prepare(machine: GroupMachine, update: MemberUpdate, draft: Stre
   if ('errorCode' in configured) return configured
   const validatedTopologyEpoch = configured.fault === null ? topology.epoch : -1
   const configs = assignmentConfigs(machine.config, groupId)
-  if (validatedTopologyEpoch !== group.validatedTopologyEpoch || !equalConfigs(configs, group.assignmentConfigs)) {
+  if (validatedTopologyEpoch !== group.validatedTopologyEpoch || !equalEntries(configs, group.assignmentConfigs)) {
     bump = true
   }
   if (!bump) return { groupEpoch: group.groupEpoch, configured }

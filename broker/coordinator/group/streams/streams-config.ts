@@ -62,7 +62,7 @@ export function rackAwareTags(configs: AssignmentConfigs): string[] {
   return tags === '' ? [] : tags.split(/\s*,\s*/)
 }
 
-export function equalConfigs(a: AssignmentConfigs, b: AssignmentConfigs): boolean {
+export function equalEntries(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
   return a.size === b.size && [...a].every(([key, value]) => b.get(key) === value)
 }
 

@@ -2,6 +2,7 @@
 // (CurrentMemberAssignment) are in the log. Never changed, only replaced. Source: StreamsGroupMember of Apache Kafka.
 
 import type { ModernMember } from '../modern/modern-group.ts'
+import { equalEntries } from './streams-config.ts'
 import { type HeldTasks, isSameHeld, NONE_HELD } from './tasks.ts'
 
 /**
@@ -74,16 +75,12 @@ export function equalPlace(a: StreamsMember, b: StreamsMember): boolean {
     a.topologyEpoch === b.topologyEpoch &&
     a.rackId === b.rackId &&
     a.processId === b.processId &&
-    equalTags(a.clientTags, b.clientTags)
+    equalEntries(a.clientTags, b.clientTags)
   )
 }
 
 export function equalEndpoints(a: Endpoint | null, b: Endpoint | null): boolean {
   return a?.host === b?.host && a?.port === b?.port
-}
-
-function equalTags(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
-  return a.size === b.size && [...a].every(([key, value]) => b.get(key) === value)
 }
 
 export function equalProgress(a: StreamsMember, b: StreamsMember): boolean {

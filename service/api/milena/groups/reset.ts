@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox'
 import type { Outcome } from '../../../../broker/api/service-port.ts'
 import { clamp } from '../../../../client/admin/lag.ts'
 import { applyReset, planReset, type ResetPlan, type ResetTarget } from '../../../../client/admin/reset.ts'
-import { ClientError } from '../../../../client/errors.ts'
+import { asClientError, type ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../client/partitions.ts'
 import type { Caller } from '../../../caller.ts'
@@ -96,11 +96,6 @@ async function apply({ services, localClient }: AdminContext, caller: Caller, pl
   const attempt = () => applyReset(kafka, plan).then(() => null, asClientError)
   const error = await services.audit.operation(caller, { api: 'resetGroupOffsets', resources }, attempt, outcomeOf)
   if (error !== null) throw error
-}
-
-function asClientError(error: unknown): ClientError {
-  if (error instanceof ClientError) return error
-  throw error
 }
 
 function outcomeOf(error: ClientError | null): Outcome {
