@@ -40,3 +40,6 @@ export function contains({ address: network, prefixBits }: CidrBlock, address: U
     return byte >> ignoredBits === address[index]! >> ignoredBits
   })
 }
+
+/** Takes a name or an address, without brackets. */
+export const isLoopback = (host: string): boolean => /^(127\.[\d.]+|localhost|::1)$/.test(host)

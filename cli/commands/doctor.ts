@@ -1,4 +1,5 @@
-// milena doctor: goes the way of a client's connection, and names the cause and the cure of what fails.
+// milena doctor: goes the way of a client's connection, and names the cause and the cure of what fails. With
+// --production it also reviews the cluster itself.
 
 import type { Command } from 'commander'
 import { WireClient } from '../../client/connection/wire-client.ts'
@@ -22,6 +23,7 @@ import { countOf } from '../output/units.ts'
 interface Options {
   readonly topic?: string[]
   readonly group?: string[]
+  readonly production?: boolean
   readonly timeout?: number
 }
 
@@ -29,7 +31,13 @@ const TIMEOUT_MS = 5000
 const MAX_TIMEOUT_MS = 600_000
 
 export function register(command: Command, context: Context): void {
-  examples(command, 'milena doctor', 'milena doctor --profile prod --topic orders --group billing')
+  examples(
+    command,
+    'milena doctor',
+    'milena doctor --profile prod --topic orders --group billing',
+    'milena doctor --production',
+  )
+    .option('--production', "Also review the cluster's replication, security, certificates and disks")
     .option('--topic <topic>', 'Also check the permissions for this topic; may be repeated', repeated(String))
     .option('--group <group>', 'Also check the permissions for this group; may be repeated', repeated(String))
     .option('--timeout <duration>', 'How long to wait for each response (default: 5s)', duration)
@@ -41,9 +49,12 @@ export function register(command: Command, context: Context): void {
         if (!output.isJson) print(finding, output)
       }
       const problems = findings.flatMap((one) => (one.status === 'problem' ? [one] : []))
-      const summary = problems.length === 0 ? 'No problem was found.' : `Found ${countOf(problems.length, 'problem')}.`
-      output.result({ ok: problems.length === 0, findings }, summary)
-      if (problems[0] !== undefined) context.exitCode = CAUSES[problems[0].cause]
+      const unknown = findings.flatMap((one) => (one.status === 'unknown' ? [one] : []))
+      const found = problems.length === 0 ? 'No problem was found.' : `Found ${countOf(problems.length, 'problem')}.`
+      const missed = unknown.length === 0 ? '' : ` ${countOf(unknown.length, 'check')} could not be made.`
+      const [first] = [...problems, ...unknown]
+      output.result({ ok: first === undefined, findings }, found + missed)
+      if (first !== undefined) context.exitCode = CAUSES[first.cause]
     })
 }
 
@@ -78,6 +89,7 @@ async function* examineAll(options: Options, context: Context): AsyncGenerator<F
     const group = brokers.every(({ status }) => status === 'ok') ? options.group : []
     yield* examineAccess(working.address, { ...options, group }, principalOf(security, settings), examiner)
   }
+  if (options.production) yield* await (await import('../doctor/review/review.ts')).review(working?.address, examiner)
   const isLocal = settings.bootstrap === undefined && settings['command-config'] === undefined
   const service = given ?? (isLocal && working !== undefined ? DEFAULT_SERVICE : undefined)
   if (service === undefined) return

@@ -3,6 +3,7 @@
 import { checked, hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { shellWord } from '../output/escape.ts'
 import { countOf } from '../output/units.ts'
 import type { Finding } from './finding.ts'
 
@@ -11,10 +12,8 @@ const OPERATIONS = { read: 1 << 3, write: 1 << 4, describe: 1 << 8 }
 /** Later versions report no operations for a group that does not exist yet. */
 const DESCRIBE_GROUPS_VERSION = 5
 
-const quoted = (word: string): string => (/^[\w.:=,@/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)
-
 function grant(principal: string, resource: string, operations: readonly string[]): string {
-  const command = `milena acls create --principal ${quoted(principal)} --operation ${operations.join()} ${resource}`
+  const command = `milena acls create --principal ${shellWord(principal)} --operation ${operations.join()} ${resource}`
   return `Unless an ACL denies it, an administrator can allow it with: ${command}`
 }
 
@@ -44,7 +43,7 @@ export async function examineTopic(client: KafkaClient, principal: string, name:
   const request = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }
   const [topic] = (await client.send('Metadata', request)).topics
   if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
-    const cure = `Create it with: milena topics create ${quoted(name)}`
+    const cure = `Create it with: milena topics create ${shellWord(name)}`
     return { subject, status: 'problem', cause: 'missing-topic', message: 'it does not exist', cure }
   }
   const isHidden = topic?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -57,7 +56,7 @@ export async function examineTopic(client: KafkaClient, principal: string, name:
     status: missing.length === 1 ? 'warning' : 'problem',
     cause: 'missing-acl',
     message: `${principal} may not ${missing.join(' or ')} it`,
-    cure: grant(principal, `--topic ${quoted(name)}`, missing),
+    cure: grant(principal, `--topic ${shellWord(name)}`, missing),
   }
 }
 
@@ -74,6 +73,6 @@ export async function examineGroup(client: KafkaClient, principal: string, id: s
     if (!hasCode(error, ErrorCode.GROUP_AUTHORIZATION_FAILED)) throw error
   }
   if ((allowed & OPERATIONS.read) !== 0) return { subject, status: 'ok', message: `${principal} may join it` }
-  const cure = grant(principal, `--group ${quoted(id)}`, ['read'])
+  const cure = grant(principal, `--group ${shellWord(id)}`, ['read'])
   return { subject, status: 'problem', cause: 'missing-acl', message: `${principal} may not join it`, cure }
 }

@@ -28,6 +28,27 @@ export const CAUSES = {
   'missing-topic': ExitCode.NOT_FOUND,
   'offline-partitions': ExitCode.FAILED,
   unexplained: ExitCode.FAILED,
+  // Those of --production.
+  'few-brokers': ExitCode.FAILED,
+  'broker-down': ExitCode.FAILED,
+  'single-controller': ExitCode.FAILED,
+  'few-zones': ExitCode.FAILED,
+  'low-replication': ExitCode.FAILED,
+  'min-isr': ExitCode.FAILED,
+  'unclean-election': ExitCode.FAILED,
+  'no-fsync': ExitCode.FAILED,
+  'under-replicated': ExitCode.FAILED,
+  'no-rebuilding': ExitCode.FAILED,
+  'open-listener': ExitCode.FAILED,
+  'open-etcd': ExitCode.FAILED,
+  'no-acls': ExitCode.FAILED,
+  'no-master-key': ExitCode.FAILED,
+  'no-audit': ExitCode.FAILED,
+  'certificate-expiring': ExitCode.FAILED,
+  'disk-space': ExitCode.FAILED,
+  'disk-offline': ExitCode.FAILED,
+  'no-metrics': ExitCode.FAILED,
+  'not-checked': ExitCode.FAILED,
 } as const
 
 export interface Diagnosis {
@@ -36,8 +57,11 @@ export interface Diagnosis {
   readonly cure: string
 }
 
-/** `subject` is what was examined, such as `broker 2`. A warning does not change the exit code. */
+/**
+ * `subject` is what was examined, such as `broker 2`. A warning does not change the exit code. `unknown` is a check
+ * that could not be made.
+ */
 export type Finding = { readonly subject: string } & (
   | { readonly status: 'ok'; readonly message: string }
-  | ({ readonly status: 'problem' | 'warning' } & Diagnosis)
+  | ({ readonly status: 'problem' | 'warning' | 'unknown' } & Diagnosis)
 )

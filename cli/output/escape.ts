@@ -12,3 +12,7 @@ export const escapeControls = (text: string): string => text.replace(UNSAFE, esc
 /** Like `escapeControls`, but line feeds and tabs stay. */
 export const escapeControlsInLines = (text: string): string =>
   text.replace(UNSAFE, (one) => (one === '\n' || one === '\t' ? one : escaped(one)))
+
+/** Quotes a word of a command that the user may paste into a shell. */
+export const shellWord = (word: string): string =>
+  /^[\w.:=,@/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`

@@ -1,0 +1,144 @@
+// Reviews whether the brokers, the topics and the disks can take the loss of a machine or a zone.
+
+import type { BrokerDescription } from '../../../client/admin/cluster.ts'
+import type { ConfigEntry } from '../../../client/admin/configs.ts'
+import type { LogDir } from '../../../client/admin/log-dirs.ts'
+import { isOffline, isUnderReplicated, type TopicDescription } from '../../../client/admin/topics.ts'
+import { countOf, sizeText } from '../../output/units.ts'
+import type { Diagnosis, Finding } from '../finding.ts'
+import { SAFE_MIN_ISR, SAFE_REPLICAS } from './settings.ts'
+import { ok, problem, someOf, unknown, warning } from './verdicts.ts'
+
+/** The first is also the threshold of the alert rule. The second leaves room for the replicas of a lost broker. */
+const MIN_FREE_PERCENT = 10
+const AMPLE_FREE_PERCENT = 25
+
+export const TOPIC_CONFIGS = ['min.insync.replicas', 'unclean.leader.election.enable', 'milena.flush.on.acks.all']
+
+export interface ConfiguredTopic extends TopicDescription {
+  readonly configs: readonly Pick<ConfigEntry, 'name' | 'value'>[]
+}
+
+const zonesOf = (brokers: readonly BrokerDescription[]) => new Set(brokers.flatMap(({ rack }) => rack || []))
+
+export function reviewBrokers(brokers: readonly BrokerDescription[]): Finding[] {
+  const down = brokers.filter(({ isFenced }) => isFenced).map(({ id }) => id)
+  const findings: Finding[] = []
+  if (down.length > 0) {
+    const cure = 'Start them. Remove one that is gone for good with milena cluster drain and milena cluster unregister.'
+    findings.push(problem('brokers', 'broker-down', `these are down, and were not reviewed: ${someOf(down)}`, cure))
+  }
+  if (brokers.length < SAFE_REPLICAS) {
+    const message = `with ${countOf(brokers.length, 'broker')}, the loss of a machine stops writes or loses records`
+    return [
+      ...findings,
+      warning('brokers', 'few-brokers', message, 'Run three or more; milena init writes their files.'),
+    ]
+  }
+  if (down.length === 0) findings.push(ok('brokers', `all ${brokers.length} are up`))
+  const zones = zonesOf(brokers)
+  const without = brokers.filter(({ rack }) => !rack).map(({ id }) => id)
+  if (without.length === 0 && zones.size >= SAFE_REPLICAS) return [...findings, ok('zones', someOf([...zones]))]
+  const message =
+    without.length > 0 ? `these brokers have none: ${someOf(without)}` : `there are only ${someOf([...zones])}`
+  const cure = 'Run brokers in three zones, and set broker.rack on each to the name of its zone.'
+  return [...findings, warning('zones', 'few-zones', message, cure)]
+}
+
+type TopicRule = readonly [
+  verdict: typeof problem,
+  cause: Diagnosis['cause'],
+  applies: (topic: ConfiguredTopic) => boolean,
+  message: string,
+  cure: string,
+]
+
+function topicRules(brokers: readonly BrokerDescription[]): TopicRule[] {
+  const replicas = Math.min(SAFE_REPLICAS, brokers.length)
+  const zoneCount = Math.min(SAFE_REPLICAS, zonesOf(brokers).size)
+  const configOf = ({ configs }: ConfiguredTopic, name: string) => configs.find((one) => one.name === name)?.value
+  const minIsrOf = (topic: ConfiguredTopic) => Number(configOf(topic, 'min.insync.replicas'))
+  const sharesZone = (ids: readonly number[]) =>
+    zonesOf(brokers.filter(({ id }) => ids.includes(id))).size < Math.min(ids.length, zoneCount)
+  const set = 'Run: milena configs set --topic NAME'
+  return [
+    [
+      problem,
+      'offline-partitions',
+      ({ partitions }) => partitions.some(isOffline),
+      'partitions have no leader',
+      'Start the brokers that hold their replicas; milena topics describe names them.',
+    ],
+    [
+      warning,
+      'under-replicated',
+      ({ partitions }) => partitions.some(isUnderReplicated),
+      'replicas are out of sync',
+      'If this lasts, check the disk and the network of the brokers that milena topics describe names.',
+    ],
+    [
+      problem,
+      'low-replication',
+      ({ replicationFactor }) => replicationFactor < replicas,
+      `there are fewer than ${replicas} replicas`,
+      `Run: milena cluster replicate --factor ${replicas}`,
+    ],
+    [
+      problem,
+      'min-isr',
+      (topic) => topic.replicationFactor >= SAFE_REPLICAS && minIsrOf(topic) < SAFE_MIN_ISR,
+      'one replica alone may acknowledge a write',
+      `${set} min.insync.replicas=${SAFE_MIN_ISR}`,
+    ],
+    [
+      warning,
+      'min-isr',
+      (topic) => topic.replicationFactor >= SAFE_REPLICAS && minIsrOf(topic) >= topic.replicationFactor,
+      'the restart of any replica stops writes',
+      `${set} min.insync.replicas=${SAFE_MIN_ISR}`,
+    ],
+    [
+      warning,
+      'few-zones',
+      ({ partitions }) => partitions.some((partition) => sharesZone(partition.replicas)),
+      'replicas share a zone',
+      'Run: milena cluster rebalance',
+    ],
+    [
+      problem,
+      'unclean-election',
+      (topic) => configOf(topic, 'unclean.leader.election.enable') === 'true',
+      'a replica that lacks acknowledged records may become the leader',
+      `${set} unclean.leader.election.enable=false`,
+    ],
+    [
+      warning,
+      'no-fsync',
+      (topic) => configOf(topic, 'milena.flush.on.acks.all') === 'false',
+      'a power failure can lose acknowledged records',
+      `${set} milena.flush.on.acks.all=true`,
+    ],
+  ]
+}
+
+export function reviewTopics(topics: readonly ConfiguredTopic[], brokers: readonly BrokerDescription[]): Finding[] {
+  return topicRules(brokers).flatMap(([verdict, cause, applies, message, cure]) => {
+    const names = topics.filter(applies).map(({ name }) => name)
+    return names.length === 0 ? [] : verdict('topics', cause, `${message} in ${someOf(names)}`, cure)
+  })
+}
+
+export function reviewDisk({ brokerId, path, isOffline, totalBytes, usableBytes }: LogDir): Finding {
+  const subject = `disk of broker ${brokerId}`
+  if (isOffline) {
+    return problem(subject, 'disk-offline', `${path} is offline`, 'Repair or replace the disk, and restart the broker.')
+  }
+  if (!totalBytes || usableBytes === null) {
+    return unknown(subject, `the free space of ${path} is not reported`, 'Run df on that machine.')
+  }
+  const percent = Math.floor((100 * usableBytes) / totalBytes)
+  const message = `${path} has ${sizeText(usableBytes)} free, ${percent} %`
+  if (percent >= AMPLE_FREE_PERCENT) return ok(subject, message)
+  const cure = 'Enlarge the volume, add brokers, or lower retention.ms or retention.bytes of the largest topics.'
+  return (percent < MIN_FREE_PERCENT ? problem : warning)(subject, 'disk-space', message, cure)
+}

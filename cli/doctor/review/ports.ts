@@ -1,0 +1,148 @@
+// Reviews the ports of the brokers and of etcd: whether a stranger gets in, and when their certificates expire.
+//
+// A broker does not report the properties of a single listener, so each port with TLS is asked itself, without any
+// credentials. Only addresses that the cluster's own properties name are connected to.
+
+import { request } from 'node:https'
+import { parsePairs } from '../../../broker/network/listeners.ts'
+import { expiryOf } from '../../../host/certificate-chain.ts'
+import { isLoopback } from '../../../host/ip-address.ts'
+import { type Address, formatAddress } from '../../../host/network.ts'
+import type { Examiner } from '../endpoint.ts'
+import type { Finding } from '../finding.ts'
+import { type Probe, probe } from '../probe.ts'
+import { type ConfiguredBroker, listOf, textOf } from './settings.ts'
+import { ok, problem, unknown, warning } from './verdicts.ts'
+
+const DAY_MS = 86_400_000
+/** As in the alert rules. */
+const MIN_DAYS = 7
+const AMPLE_DAYS = 30
+const MAX_CHAIN_LENGTH = 10
+const FROM_INSIDE = "Run the review on a node's machine, or on one that reaches this port."
+
+interface Endpoint extends Address {
+  /** A listener's name or a URL's scheme, in upper case. */
+  readonly name: string
+}
+
+function endpointsOf(broker: ConfiguredBroker, property: string): Endpoint[] {
+  return listOf(broker, property).map((text) => {
+    const [, name = '', host = '', port = '0'] = /^(.*?):\/\/\[?(.*?)\]?(?::(\d+))?\/?$/.exec(text) ?? []
+    return { name: name.toUpperCase(), host, port: Number(port) }
+  })
+}
+
+/** null if the port cannot be reached from here, or does not begin a handshake. */
+async function knock(address: Address, broker: ConfiguredBroker, { timeoutMs }: Examiner): Promise<Probe | null> {
+  // The loopback address of a remote broker would lead to some other program on this machine.
+  const isElsewhere = isLoopback(address.host) && !isLoopback(broker.host)
+  if (isElsewhere || address.port < 1 || address.port > 65_535) return null
+  const found = await probe(address, undefined, timeoutMs)
+  return found.tls === null ? null : found
+}
+
+const unreachable = (subject: string, address: Address): Finding =>
+  unknown(subject, `no TLS connection to ${formatAddress(address)} can be made from here`, FROM_INSIDE)
+
+function reviewCertificate(owner: string, { tls }: Probe, { host, security }: Examiner): Finding {
+  const subject = `certificate of ${owner}`
+  const chain: string[] = []
+  for (let one = tls?.certificate; one && chain.length < MAX_CHAIN_LENGTH; one = one.issuerCertificate) {
+    chain.push(one.toString())
+  }
+  if (chain.length === 0) {
+    const cure = 'Read the metric milena_certificate_expiry_timestamp_seconds, or the file itself.'
+    return unknown(subject, 'it is shown only to a client with a certificate', cure)
+  }
+  const endMs = expiryOf(chain, security.tls?.trusted ?? [])
+  const days = (endMs - host.clock.now()) / DAY_MS
+  const message = `it ${days < 0 ? 'expired' : 'expires'} on ${new Date(endMs).toISOString().slice(0, 10)}`
+  if (days >= AMPLE_DAYS) return ok(subject, message)
+  const cure = 'Replace its file, for example after milena init DIRECTORY --renew. No restart is needed.'
+  return (days < MIN_DAYS ? problem : warning)(subject, 'certificate-expiring', message, cure)
+}
+
+/** On loopback only the users of that machine are concerned. */
+const exposed = ({ host }: Address) => (isLoopback(host) ? warning : problem)
+
+/** The advertised address, or else the bound one. A wildcard stands for the broker's own host. */
+function reachedAt(bound: Endpoint, broker: ConfiguredBroker, advertised: readonly Endpoint[] = []): Address {
+  const { host, port } = advertised.find(({ name }) => name === bound.name) ?? bound
+  return { host: ['', '0.0.0.0', '::'].includes(host) ? broker.host : host, port }
+}
+
+export async function reviewListeners(broker: ConfiguredBroker, examiner: Examiner): Promise<Finding[]> {
+  const protocols = parsePairs(textOf(broker, 'listener.security.protocol.map').toUpperCase())
+  const kafka = endpointsOf(broker, 'listeners').map(async (listener): Promise<Finding[]> => {
+    const { name } = listener
+    const subject = `listener ${name}`
+    // A controller's listener that the map omits is PLAINTEXT.
+    const protocol = protocols.get(name) ?? name
+    if (!protocol.endsWith('SSL')) {
+      const message = protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : 'it has neither a login nor encryption'
+      const cure = `Map ${name} to SASL_SSL in listener.security.protocol.map; milena init writes a complete example.`
+      return [exposed(listener)(subject, 'open-listener', message, cure)]
+    }
+    const address = reachedAt(listener, broker, endpointsOf(broker, 'advertised.listeners'))
+    const found = await knock(address, broker, examiner)
+    if (found === null) return [unreachable(subject, address)]
+    return [reviewLogin(listener, protocol, found), reviewCertificate(subject, found, examiner)]
+  })
+  const rest = endpointsOf(broker, 'milena.service.listeners').map(async (listener): Promise<Finding[]> => {
+    const subject = 'the REST API'
+    if (listener.name === 'HTTP') {
+      const verdict = textOf(broker, 'milena.service.url').startsWith('https:') ? warning : exposed(listener)
+      const cure = 'Use https:// in milena.service.listeners, unless only a proxy with TLS can reach the port.'
+      return [verdict('REST API', 'open-listener', 'passwords and tokens are not encrypted', cure)]
+    }
+    const address = reachedAt(listener, broker)
+    const found = await knock(address, broker, examiner)
+    return [found ? reviewCertificate(subject, found, examiner) : unreachable(`certificate of ${subject}`, address)]
+  })
+  const none = unknown('listeners', 'they are not reported', "Look at the broker's properties yourself.")
+  return [...(kafka.length === 0 ? [none] : []), ...(await Promise.all([...kafka, ...rest])).flat()]
+}
+
+function reviewLogin(listener: Endpoint, protocol: string, found: Probe): Finding {
+  const subject = `listener ${listener.name}`
+  if (protocol === 'SASL_SSL') return ok(subject, 'it needs TLS and a login')
+  if (found.protocol === 'closed') return ok(subject, 'it needs TLS and a client certificate')
+  if (found.protocol !== 'kafka') return unknown(subject, 'it does not respond as a Kafka listener', FROM_INSIDE)
+  const cure = `Set listener.name.${listener.name.toLowerCase()}.ssl.client.auth=required, or use SASL_SSL.`
+  return exposed(listener)(subject, 'open-listener', 'it serves clients without a login or a certificate', cure)
+}
+
+/** Of the members that any of the brokers names. */
+export async function reviewEtcd(brokers: readonly ConfiguredBroker[], examiner: Examiner): Promise<Finding[]> {
+  const named = brokers.flatMap((broker) =>
+    endpointsOf(broker, 'milena.etcd.endpoints').map((member) => [formatAddress(member), { member, broker }] as const),
+  )
+  const reviewed = Array.from(new Map(named), async ([where, { member, broker }]): Promise<Finding[]> => {
+    const subject = `etcd at ${where}`
+    const cure = 'Give etcd TLS, and client-cert-auth or a login; milena init writes a complete example.'
+    if (member.name === 'HTTP') return [exposed(member)(subject, 'open-etcd', 'it is not encrypted', cure)]
+    const found = await knock(member, broker, examiner)
+    if (found === null) return [unreachable(subject, member)]
+    const certificate = reviewCertificate(subject, found, examiner)
+    if (found.protocol === 'closed') return [ok(subject, 'it needs TLS and a client certificate'), certificate]
+    const status = await anonymousRead(member, examiner.timeoutMs)
+    if (status === 400 || status === 401) return [ok(subject, 'it needs TLS and a login'), certificate]
+    if (status !== 200) return [unknown(subject, 'it does not respond as etcd', FROM_INSIDE), certificate]
+    return [exposed(member)(subject, 'open-etcd', 'anybody can read and change the metadata', cure), certificate]
+  })
+  return (await Promise.all(reviewed)).flat()
+}
+
+/** The HTTP status with which etcd responds to a count of one key; 0 without a response. */
+function anonymousRead({ host, port }: Address, timeoutMs: number): Promise<number> {
+  return new Promise((resolve) => {
+    const options = { host, port, method: 'POST', path: '/v3/kv/range', agent: false, rejectUnauthorized: false }
+    request({ ...options, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
+      resolve(response.statusCode ?? 0)
+      response.destroy()
+    })
+      .on('error', () => resolve(0))
+      .end(JSON.stringify({ key: btoa('/milena/'), count_only: true }))
+  })
+}

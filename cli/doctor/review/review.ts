@@ -1,0 +1,92 @@
+// `milena doctor --production`: reads what a cluster reports of itself, and has it judged. Nothing is changed. What
+// cannot be read is reported as unknown, so that a review never passes because it saw nothing.
+
+import { type BrokerDescription, describeCluster, fromBrokers } from '../../../client/admin/cluster.ts'
+import { describeConfigs, describeTopicConfigs } from '../../../client/admin/configs.ts'
+import { describeLogDirs } from '../../../client/admin/log-dirs.ts'
+import { listTopics } from '../../../client/admin/topics.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
+import { checked } from '../../../client/errors.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { Address } from '../../../host/network.ts'
+import { countOf } from '../../output/units.ts'
+import type { Examiner } from '../endpoint.ts'
+import type { Finding } from '../finding.ts'
+import { reviewBrokers, reviewDisk, reviewTopics, TOPIC_CONFIGS } from './placement.ts'
+import { reviewEtcd, reviewListeners } from './ports.ts'
+import { type ConfiguredBroker, listOf, reviewSettings } from './settings.ts'
+import { AS_ADMINISTRATOR, attempt, ok, onEach, problem, someOf, unanswered, unknown, warning } from './verdicts.ts'
+
+/** The least quorum that survives the loss of one. */
+const SAFE_VOTERS = 3
+
+/** `address` is a bootstrap address that works, if there is one. */
+export async function review(address: Address | undefined, examiner: Examiner): Promise<Finding[]> {
+  if (address === undefined) return [unknown('review', 'no broker can be asked', 'Solve the problems above first.')]
+  const client = new WireClient(examiner.host, { ...examiner, bootstrap: [address] })
+  try {
+    return await attempt('review', () => reviewCluster(client, examiner))
+  } finally {
+    client.close()
+  }
+}
+
+async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<Finding[]> {
+  const { brokers } = await describeCluster(client)
+  const live = brokers.filter(({ isFenced }) => !isFenced)
+  const { results: configured, failures } = await fromBrokers(
+    live.map(({ id }) => id),
+    async (id) => {
+      const entries = await describeConfigs(client, { type: 'broker', name: String(id) })
+      return [{ ...live.find((one) => one.id === id)!, configs: new Map(entries.map((one) => [one.name, one])) }]
+    },
+  )
+  const parts = await Promise.all([
+    reviewBrokers(brokers),
+    failures.map(({ brokerId, error }) => unanswered(`settings and listeners of broker ${brokerId}`, error)),
+    attempt('metadata', () => reviewMetadata(client, configured, brokers.length)),
+    attempt('topics and disks', () => reviewData(client, brokers)),
+    onEach(configured, (broker) => reviewSettings(broker, brokers.length)),
+    onEach(configured, (broker) => reviewListeners(broker, examiner)),
+    reviewEtcd(configured, examiner),
+  ])
+  return parts.flat()
+}
+
+async function reviewMetadata(client: KafkaClient, configured: readonly ConfiguredBroker[], brokerCount: number) {
+  const subject = 'metadata'
+  // The finding about the number of brokers covers a single node.
+  if (brokerCount === 1) return []
+  if (configured.length === 0) return [unknown(subject, 'no broker tells where it is kept', AS_ADMINISTRATOR)]
+  const memberCount = Math.min(...configured.map((broker) => listOf(broker, 'milena.etcd.endpoints').length))
+  if (memberCount >= SAFE_VOTERS) return [ok(subject, `the brokers know ${memberCount} members of etcd`)]
+  if (memberCount > 0) {
+    const cure = 'Run three members, and name them all in milena.etcd.endpoints.'
+    return [
+      warning(subject, 'single-controller', `a broker knows only ${countOf(memberCount, 'member')} of etcd`, cure),
+    ]
+  }
+  const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
+  const { topics } = checked(await client.send('DescribeQuorum', request), 'the controllers')
+  const { length } = checked(topics[0]?.partitions[0], 'the controllers').currentVoters
+  if (length >= SAFE_VOTERS) return [ok(subject, `${length} controllers keep it`)]
+  const message = `with ${countOf(length, 'controller')}, nothing fails over once one is lost`
+  return [problem(subject, 'single-controller', message, 'Move the metadata to three members of etcd.')]
+}
+
+async function reviewData(client: KafkaClient, brokers: readonly BrokerDescription[]): Promise<Finding[]> {
+  const { logDirs, failures } = await describeLogDirs(client)
+  const listed = await listTopics(client, { includeInternal: true })
+  const names = listed.map(({ name }) => name)
+  const configs = await describeTopicConfigs(client, names, { keys: TOPIC_CONFIGS })
+  const topics = listed.map((topic) => ({ ...topic, configs: configs.get(topic.name) ?? [] }))
+  const findings = reviewTopics(topics, brokers)
+  // A listing leaves out in silence the topics that the user may not see, but the disks show them all.
+  const stored = logDirs.flatMap(({ replicas }) => replicas.map(({ topic }) => topic))
+  const hidden = [...new Set([...names, ...stored])].filter((name) => !configs.has(name))
+  if (hidden.length > 0) findings.push(unknown('topics', `these cannot be read: ${someOf(hidden)}`, AS_ADMINISTRATOR))
+  else if (failures.length > 0) findings.push(unanswered('topics that the user may not see', failures[0]!.error))
+  else if (findings.length === 0) findings.push(ok('topics', `no risk was found in ${countOf(names.length, 'topic')}`))
+  const unread = failures.map(({ brokerId, error }) => unanswered(`disk of broker ${brokerId}`, error))
+  return [...findings, ...logDirs.map(reviewDisk), ...unread]
+}

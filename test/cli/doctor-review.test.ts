@@ -1,0 +1,156 @@
+// `milena doctor --production` on clusters with faults. test/clients/secured-cluster.ts runs it on one without any.
+
+import { once } from 'node:events'
+import { createServer } from 'node:https'
+import { type AddressInfo, createServer as createTcpServer } from 'node:net'
+import t from 'tap'
+import { Broker, Cluster } from '../../broker/index.ts'
+import { parseBootstrap } from '../../cli/connection/settings.ts'
+import type { Finding } from '../../cli/doctor/finding.ts'
+import { reviewBrokers, reviewDisk, reviewTopics } from '../../cli/doctor/review/placement.ts'
+import { reviewEtcd, reviewListeners } from '../../cli/doctor/review/ports.ts'
+import { review } from '../../cli/doctor/review/review.ts'
+import { reviewSettings } from '../../cli/doctor/review/settings.ts'
+import { realHost } from '../../host/real/host.ts'
+import { freePorts } from '../clients/brokers.ts'
+import { Authority, pemProperties } from '../harness/certificates.ts'
+
+const DAY_MS = 86_400_000
+const examiner = { host: realHost(), security: { tls: undefined, sasl: undefined }, timeoutMs: 60_000 }
+const authority = new Authority()
+const lasting = (days: number) =>
+  authority.issue('CN=broker', { validity: [new Date(0), new Date(Date.now() + days * DAY_MS)] })
+const AUTHORIZER = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
+
+const faultsOf = (findings: readonly Finding[]) =>
+  findings.flatMap((one) => (one.status === 'ok' ? [] : `${one.status} ${one.cause}: ${one.subject}`))
+const reviewOf = (broker: Broker) => review({ host: '127.0.0.1', port: broker.listeners[0]!.address.port }, examiner)
+const brokerIn = (rack: string | null, id: number) => ({ id, host: '127.0.0.1', port: 1, rack, isFenced: false })
+const configured = (properties: Record<string, string>) => ({
+  ...brokerIn(null, 1),
+  configs: new Map(
+    Object.entries(properties).map(([name, value]) => [name, { value, source: 'static' as const, isSensitive: false }]),
+  ),
+})
+
+t.test('finds open listeners, missing ACLs and keys, and certificates that expire', async (t) => {
+  const names = ['PLAIN', 'ANYBODY', 'MUTUAL']
+  const ports = await freePorts(names.length)
+  const properties = {
+    listeners: names.map((name, at) => `${name}://127.0.0.1:${ports[at]}`).join(),
+    'listener.security.protocol.map': 'PLAIN:PLAINTEXT,ANYBODY:SSL,MUTUAL:SSL',
+    'inter.broker.listener.name': 'PLAIN',
+    ...pemProperties(lasting(20)),
+    ...pemProperties(lasting(3), 'listener.name.mutual.'),
+    'listener.name.mutual.ssl.client.auth': 'required',
+    ...AUTHORIZER,
+    'allow.everyone.if.no.acl.found': 'true',
+    'milena.flush.on.acks.all': 'false',
+  }
+  await using broker = await Broker.start({ properties })
+  t.strictSame(faultsOf(await reviewOf(broker)), [
+    'warning few-brokers: brokers',
+    'warning no-fsync: fsync',
+    'problem no-acls: ACLs',
+    'problem no-master-key: master key',
+    'warning no-audit: audit log',
+    'warning no-metrics: metrics',
+    'warning open-listener: listener PLAIN',
+    'warning open-listener: listener ANYBODY',
+    'warning certificate-expiring: certificate of listener ANYBODY',
+    'problem certificate-expiring: certificate of listener MUTUAL',
+  ])
+})
+
+t.test('finds a single controller, and weak defaults', async (t) => {
+  const properties = { 'default.replication.factor': 3, 'min.insync.replicas': 1 }
+  await using cluster = await Cluster.start({ nodes: 3, properties })
+  const faults = faultsOf(await review(parseBootstrap(cluster.bootstrap)![0], examiner))
+  t.strictSame(faults.slice(0, 3), [
+    'warning few-zones: zones',
+    'problem single-controller: metadata',
+    'problem min-isr: new topics',
+  ])
+})
+
+t.test('what the user may not see, or the broker does not tell, is unknown', async (t) => {
+  await using broker = await Broker.start({ properties: AUTHORIZER })
+  const findings = await reviewOf(broker)
+  t.strictSame(faultsOf(findings), [
+    'warning few-brokers: brokers',
+    'unknown not-checked: settings and listeners of broker 1',
+    'unknown not-checked: topics that the user may not see',
+    'unknown not-checked: disk of broker 1',
+  ])
+  t.equal(findings.length, 4, 'nothing is called fine')
+  t.strictSame(new Set(reviewSettings(configured(AUTHORIZER), 4).map(({ status }) => status)), new Set(['unknown']))
+  t.strictSame(faultsOf(await review(undefined, examiner)), ['unknown not-checked: review'])
+})
+
+t.test('a port that is open to the network is a problem, and one that cannot be reached is unknown', async (t) => {
+  const closing = createTcpServer((socket) => socket.destroy())
+  await once(closing.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void closing.close())
+  const broker = configured({
+    listeners: `SASL_PLAINTEXT://:9092,SSL://127.0.0.1:${(closing.address() as AddressInfo).port}`,
+    'milena.service.listeners': 'http://0.0.0.0:9292',
+  })
+  t.strictSame(faultsOf(await reviewListeners(broker, examiner)), [
+    'problem open-listener: listener SASL_PLAINTEXT',
+    'unknown not-checked: listener SSL',
+    'problem open-listener: REST API',
+  ])
+})
+
+t.test('etcd must refuse a stranger', async (t) => {
+  const { key, chain: cert } = authority.issue('CN=etcd')
+  let status = 200
+  const server = createServer({ key, cert }, (_request, response) => response.writeHead(status).end('{}'))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void server.close())
+  const where = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const faultsAt = async (scheme: string) =>
+    faultsOf(await reviewEtcd([configured({ 'milena.etcd.endpoints': `${scheme}://${where}` })], examiner))
+  t.strictSame(await faultsAt('http'), [`warning open-etcd: etcd at ${where}`])
+  t.strictSame(await faultsAt('https'), [`warning open-etcd: etcd at ${where}`])
+  status = 401
+  t.strictSame(await faultsAt('https'), [])
+  status = 404
+  t.strictSame(await faultsAt('https'), [`unknown not-checked: etcd at ${where}`])
+})
+
+t.test('judges topics, zones and disks', async (t) => {
+  const brokers = ['a', 'b', 'c', 'a'].map(brokerIn)
+  const causesOf = (partition: object, configs: Record<string, string> = {}) => {
+    const whole = { topic: 't', partition: 0, leader: 0, leaderEpoch: 0, offlineReplicas: [] }
+    const partitions = [{ ...whole, replicas: [0, 1, 2], isr: [0, 1, 2], ...partition }]
+    const entries = Object.entries({ 'min.insync.replicas': '2', ...configs }).map(([name, value]) => ({ name, value }))
+    const topic = {
+      name: 't',
+      id: '',
+      isInternal: false,
+      replicationFactor: partitions[0]!.replicas.length,
+      partitions,
+    }
+    return faultsOf(reviewTopics([{ ...topic, configs: entries }], brokers)).join()
+  }
+  t.equal(causesOf({}), '')
+  t.equal(causesOf({ leader: null }), 'problem offline-partitions: topics')
+  t.equal(causesOf({ isr: [0, 1] }), 'warning under-replicated: topics')
+  t.equal(causesOf({ replicas: [0, 1] }), 'problem low-replication: topics')
+  t.equal(causesOf({ replicas: [0, 1, 3] }), 'warning few-zones: topics')
+  t.equal(causesOf({}, { 'min.insync.replicas': '1' }), 'problem min-isr: topics')
+  t.equal(causesOf({}, { 'min.insync.replicas': '3' }), 'warning min-isr: topics')
+  t.equal(causesOf({}, { 'unclean.leader.election.enable': 'true' }), 'problem unclean-election: topics')
+  t.equal(causesOf({}, { 'milena.flush.on.acks.all': 'false' }), 'warning no-fsync: topics')
+
+  t.strictSame(faultsOf(reviewBrokers(brokers)), [])
+  t.strictSame(faultsOf(reviewBrokers(['a', 'b', 'a'].map(brokerIn))), ['warning few-zones: zones'])
+  const withDown = [...brokers, { ...brokerIn('b', 4), isFenced: true }]
+  t.strictSame(faultsOf(reviewBrokers(withDown)), ['problem broker-down: brokers'])
+
+  const disk = { brokerId: 1, path: '/data', isOffline: false, totalBytes: 100, replicas: [] }
+  const statuses = [25, 24, 10, 9, null].map((usableBytes) => reviewDisk({ ...disk, usableBytes }).status)
+  t.strictSame(statuses, ['ok', 'warning', 'warning', 'problem', 'unknown'])
+  t.equal(reviewDisk({ ...disk, usableBytes: null, isOffline: true }).status, 'problem')
+})
