@@ -11,7 +11,7 @@ Usage:
   milena [COMMAND] --help
   milena --version
 
-Commands that work with a running cluster:
+Commands that set up a cluster and work with it:
 ${commands.map(({ name, summary }) => `  ${name.padEnd(23)}${summary}`).join('\n')}
 
 Their options, before or after the verb:

@@ -46,7 +46,8 @@ export const commands: readonly CommandRow[] = [
   { name: 'logout', summary: 'Revoke and forget the tokens of the REST API', load: () => import('./logout.ts') },
   { name: 'secrets', summary: 'Rotate the keys behind tokens and instances', load: () => import('./secrets.ts') },
   { name: 'audit', summary: 'List and verify the audit log', load: () => import('./audit.ts') },
-  { name: 'doctor', summary: 'Find out why a connection fails', load: () => import('./doctor.ts') },
+  { name: 'init', summary: 'Write the files of a secured node or cluster', load: () => import('./init.ts') },
+  { name: 'doctor', summary: 'Diagnose a connection, or review a cluster', load: () => import('./doctor.ts') },
   { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },
   { name: 'completion', summary: 'Print a completion script for a shell', load: () => import('./completion.ts') },
 ]

@@ -56,14 +56,16 @@ function settingsAt(place: string, profile: unknown): Settings {
   return settings
 }
 
+export const profilesText = ({ current, byName }: Profiles): string =>
+  `${JSON.stringify({ current, profiles: Object.fromEntries(byName) }, null, 2)}\n`
+
 /** Replaces the file atomically. A symbolic link to it stays one. */
-export function writeProfiles({ current, byName }: Profiles): void {
+export function writeProfiles(profiles: Profiles): void {
   const path = existsSync(profilesPath()) ? realpathSync(profilesPath()) : profilesPath()
   const temporary = `${path}.${process.pid}.tmp`
-  const text = `${JSON.stringify({ current, profiles: Object.fromEntries(byName) }, null, 2)}\n`
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    writeFileSync(temporary, text, { mode: 0o600, flag: 'wx', flush: true })
+    writeFileSync(temporary, profilesText(profiles), { mode: 0o600, flag: 'wx', flush: true })
     renameSync(temporary, path)
   } catch (error) {
     if (existsSync(temporary)) rmSync(temporary)

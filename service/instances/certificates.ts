@@ -1,5 +1,5 @@
-// Makes a certificate authority, and certificates for servers. The package node-forge encodes and signs them, which
-// it can do only with RSA keys.
+// Makes certificate authorities and certificates, for instances and for `milena init`. The package node-forge encodes
+// and signs them, which it can do only with RSA keys.
 
 import { generateKeyPair, X509Certificate } from 'node:crypto'
 import { createRequire } from 'node:module'
@@ -36,13 +36,25 @@ export function newAuthority(host: IssuingHost, name: string): Promise<Issued> {
 
 /** `names` are host names and IP addresses. */
 export function newServerCertificate(host: IssuingHost, authority: Issued, names: readonly string[]): Promise<Issued> {
-  const altNames = [...new Set(names)].map(alternativeName)
-  return issue(host, 'Milena instance broker', SERVER_LIFETIME_MS, authority, [
+  return issue(host, 'Milena instance broker', SERVER_LIFETIME_MS, authority, extensionsFor(names, false))
+}
+
+/** For a server that also shows its certificate when it connects to others. `name` is the common name. */
+export function newPeerCertificate(
+  host: IssuingHost,
+  authority: Issued,
+  peer: { readonly name: string; readonly host: string; readonly lifetimeMs: number },
+): Promise<Issued> {
+  return issue(host, peer.name, peer.lifetimeMs, authority, extensionsFor([peer.host], true))
+}
+
+function extensionsFor(names: readonly string[], isAlsoClient: boolean): object[] {
+  return [
     { name: 'basicConstraints', cA: false },
     { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, critical: true },
-    { name: 'extKeyUsage', serverAuth: true },
-    { name: 'subjectAltName', altNames },
-  ])
+    { name: 'extKeyUsage', serverAuth: true, clientAuth: isAlsoClient },
+    { name: 'subjectAltName', altNames: [...new Set(names)].map(alternativeName) },
+  ]
 }
 
 function alternativeName(name: string): object {

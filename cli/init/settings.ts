@@ -1,0 +1,126 @@
+// The settings files that `milena init` writes: for a node, for a member of etcd, and for the administrator.
+
+import { formatAddress } from '../../host/network.ts'
+import { escapeValue } from '../../storage/java-properties.ts'
+import type { Settings } from '../connection/settings.ts'
+import { boundHost, etcdMembers, folderOf, type Plan, type PlannedNode, pathsOf, portsOf } from './plan.ts'
+
+export const ADMIN = 'admin'
+/** All nodes have this name in their certificates, so that a new node needs no change of `super.users`. */
+export const NODE_NAME = 'milena-node'
+const MECHANISM = 'SCRAM-SHA-512'
+
+type Port = keyof ReturnType<typeof portsOf>
+
+const addressOf = (plan: Plan, node: PlannedNode, port: Port, host = node.host): string =>
+  formatAddress({ host, port: portsOf(plan, node)[port] })
+
+export const serviceUrl = (plan: Plan): string => `https://${addressOf(plan, plan.nodes[0]!, 'service')}`
+
+const bootstrapOf = (plan: Plan): string => plan.nodes.map((node) => addressOf(plan, node, 'clients')).join()
+
+export function serverProperties(root: string, plan: Plan, node: PlannedNode, password: string): string {
+  const { file, data } = pathsOf(root, plan, 'node', node)
+  const bound = (port: Port) => addressOf(plan, node, port, boundHost(node))
+  return `# Node ${node.id}, on ${node.host}. Written by milena init; it may be edited.
+node.id=${node.id}
+${node.zone === null ? '' : `broker.rack=${node.zone}\n`}log.dirs=${escapeValue(data)}
+
+# Clients log in with a password, and nodes with their certificates.
+listeners=CLIENTS://${bound('clients')},NODES://${bound('nodes')}
+advertised.listeners=CLIENTS://${addressOf(plan, node, 'clients')},NODES://${addressOf(plan, node, 'nodes')}
+listener.security.protocol.map=CLIENTS:SASL_SSL,NODES:SSL
+inter.broker.listener.name=NODES
+sasl.enabled.mechanisms=${MECHANISM}
+listener.name.nodes.ssl.client.auth=required
+
+# A replaced file is in use within five seconds.
+ssl.keystore.type=PEM
+ssl.keystore.location=${escapeValue(file('node.pem'))}
+ssl.truststore.type=PEM
+ssl.truststore.location=${escapeValue(file('ca.pem'))}
+
+# Everybody except the administrator and the nodes needs ACLs.
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:${ADMIN};User:CN=${NODE_NAME}
+milena.audit.enable=true
+
+# The master key encrypts stored secrets, and the topics that have milena.encryption.enable=true.
+milena.encryption.key.file=${escapeValue(file('master.key'))}
+
+# The REST API and the console.
+milena.service.listeners=https://${bound('service')}
+
+# Health checks and metrics. This port has no login, so keep it on a private network.
+milena.http.listeners=http://${bound('metrics')}
+
+# The administrator. These two lines may be deleted once the console has accepted a login.
+milena.scram.bootstrap.users=${MECHANISM}=[name=${ADMIN},password=${password}]
+milena.service.admin.password=${password}
+${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
+}
+
+/** What a node of a cluster has beyond a single node. */
+export function clusterProperties(root: string, plan: Plan, node: PlannedNode): string {
+  const { file } = pathsOf(root, plan, 'node', node)
+  const endpoints = etcdMembers(plan).map((member) => `https://${addressOf(plan, member, 'etcdClients')}`)
+  return `
+# The metadata is in etcd, which accepts only the certificates of this cluster.
+milena.etcd.endpoints=${endpoints.join()}
+milena.etcd.ssl.keystore.type=PEM
+milena.etcd.ssl.keystore.location=${escapeValue(file('node.pem'))}
+milena.etcd.ssl.truststore.type=PEM
+milena.etcd.ssl.truststore.location=${escapeValue(file('ca.pem'))}
+
+# The loss of one node loses no acknowledged record, and writes go on.
+default.replication.factor=3
+min.insync.replicas=2
+milena.auto.balance.enable=true
+`
+}
+
+export function etcdSettings(root: string, plan: Plan, node: PlannedNode): string {
+  const { file, data } = pathsOf(root, plan, 'etcd', node)
+  const url = (port: Port, host?: string) => `https://${addressOf(plan, node, port, host)}`
+  const peers = etcdMembers(plan).map((one) => `${folderOf('etcd', one)}=https://${addressOf(plan, one, 'etcdPeers')}`)
+  const security = `
+  cert-file: ${JSON.stringify(file('etcd.pem'))}
+  key-file: ${JSON.stringify(file('etcd.pem'))}
+  trusted-ca-file: ${JSON.stringify(file('ca.pem'))}
+  client-cert-auth: true`
+  return `# The member of etcd on ${node.host}, for etcd --config-file. Written by milena init; it may be edited.
+name: ${folderOf('etcd', node)}
+data-dir: ${JSON.stringify(data)}
+listen-client-urls: ${url('etcdClients', boundHost(node))}
+advertise-client-urls: ${url('etcdClients')}
+listen-peer-urls: ${url('etcdPeers', boundHost(node))}
+initial-advertise-peer-urls: ${url('etcdPeers')}
+initial-cluster: ${peers.join()}
+
+# Milena uses the JSON gateway, and leaves compaction to etcd.
+enable-grpc-gateway: true
+auto-compaction-mode: periodic
+auto-compaction-retention: 1h
+
+client-transport-security:${security}
+peer-transport-security:${security}
+`
+}
+
+/** The authority's certificate is inside, so that the file works wherever it is copied. */
+export function clientProperties(plan: Plan, authority: string, password: string): string {
+  return `# The administrator's login, for Kafka's tools and for --command-config.
+bootstrap.servers=${bootstrapOf(plan)}
+security.protocol=SASL_SSL
+sasl.mechanism=${MECHANISM}
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\
+  username="${ADMIN}" password="${password}";
+ssl.truststore.type=PEM
+ssl.truststore.certificates=${authority.trim().replaceAll('\n', '\\n\\\n  ')}
+`
+}
+
+export function adminProfile(plan: Plan, authorityPath: string, password: string): Settings {
+  const login = { mechanism: MECHANISM, user: ADMIN, password }
+  return { bootstrap: bootstrapOf(plan), service: serviceUrl(plan), ca: authorityPath, ...login }
+}
