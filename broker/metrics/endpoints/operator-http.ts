@@ -3,6 +3,7 @@
 //   /metrics   Prometheus text (scrapes.ts)
 //   /healthz   200 as long as the event loop turns: any response means that a restart would not help
 //   /readyz    200 while clients are served; otherwise 503 with `starting`, `stopping` or the reasons of readiness.ts
+//   /in-sync   200 if this node's replicas are in sync, which a rolling restart waits for; otherwise 503 likewise
 
 import type { Host } from '../../../host/host.ts'
 import {
@@ -19,7 +20,7 @@ import { ListenerError } from '../../network/listeners.ts'
 import { brokerFamilies, clientFamilies, serviceFamilies } from '../families.ts'
 import { groupEndOffsets } from '../group-positions.ts'
 import type { MetricSources } from '../sources.ts'
-import { reasonsNotReady } from './readiness.ts'
+import { reasonsNotInSync, reasonsNotReady } from './readiness.ts'
 import { Scrapes } from './scrapes.ts'
 
 const LIMITS: HttpLimits = {
@@ -43,7 +44,8 @@ export class OperatorHttp implements HttpService {
   readonly #routes = new Map<string, Route>([
     ['/metrics', (request) => this.#metrics(request)],
     ['/healthz', () => textResponse(200, 'ok\n')],
-    ['/readyz', () => this.#readiness()],
+    ['/readyz', () => this.#probe('ready', reasonsNotReady)],
+    ['/in-sync', () => this.#probe('in sync', reasonsNotInSync)],
   ])
   #state: 'starting' | 'stopping' | { readonly sources: MetricSources; readonly scrapes: Scrapes } = 'starting'
 
@@ -106,12 +108,12 @@ export class OperatorHttp implements HttpService {
     this.#log.write('warn', 'HTTP connection closed', reason, fields)
   }
 
-  #readiness(): HttpResponse {
+  #probe(success: string, reasonsAgainst: (sources: MetricSources) => Iterable<string>): HttpResponse {
     const state = this.#state
-    const reasons = typeof state === 'string' ? [state] : [...reasonsNotReady(state.sources)]
+    const reasons = typeof state === 'string' ? [state] : [...reasonsAgainst(state.sources)]
     const waitingFor = this.waitingFor()
     if (waitingFor !== null) reasons.push(waitingFor)
-    return reasons.length === 0 ? textResponse(200, 'ready\n') : textResponse(503, `${reasons.join('\n')}\n`)
+    return reasons.length === 0 ? textResponse(200, `${success}\n`) : textResponse(503, `${reasons.join('\n')}\n`)
   }
 
   #metrics(request: HttpRequest): HttpResponse | Promise<HttpResponse> {

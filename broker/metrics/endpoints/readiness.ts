@@ -1,4 +1,4 @@
-// The reasons why a running broker is not ready. /readyz lists them under status 503, one a line.
+// The reasons why a running broker is not ready or not in sync. /readyz and /in-sync list them, one a line.
 //
 // Operators alert on these lines, so a released one keeps its wording.
 
@@ -17,4 +17,21 @@ export function* reasonsNotReady(sources: MetricSources): Generator<string> {
   if (offlineCount > 0) yield `logs are offline until a restart, as an fsync found no space: ${offlineCount}`
   if (host.descriptors?.acceptsConnections === false) yield 'too many open files: new connections are refused'
   yield* sources.settingProblems()
+}
+
+/**
+ * Empty when this broker is in the ISR of its partitions. A partition without a leader does not count, because there is
+ * nothing to copy from. Neither does a replica that a reassignment is still adding, because no other relies on it.
+ */
+export function* reasonsNotInSync({ metadata: { image }, nodeId }: MetricSources): Generator<string> {
+  if (image.brokers.get(nodeId)?.fenced !== false) yield 'fenced'
+  let behindCount = 0
+  for (const { partitions } of image.topics.values()) {
+    for (const { leader, replicas, isr, addingReplicas } of partitions) {
+      if (leader >= 0 && replicas.includes(nodeId) && !isr.includes(nodeId) && !addingReplicas.includes(nodeId)) {
+        behindCount++
+      }
+    }
+  }
+  if (behindCount > 0) yield `replicas that are catching up: ${behindCount}`
 }
