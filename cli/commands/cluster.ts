@@ -13,6 +13,7 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, examples, integer } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { countOf, sizeText } from '../output/units.ts'
+import { registerCanStop } from './cluster-can-stop.ts'
 import { registerPlans } from './cluster-plans.ts'
 import { registerReassignments } from './cluster-reassignments.ts'
 import { reportErrors } from './partial-failure.ts'
@@ -31,6 +32,7 @@ export function register(cluster: Command, context: Context): void {
 
   registerPlans(cluster, context)
   registerReassignments(cluster, context)
+  registerCanStop(cluster, context)
 
   examples(cluster.command('elect'), 'milena cluster elect')
     .description('Return the leadership of each partition to its preferred replica')
