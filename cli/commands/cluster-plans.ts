@@ -86,6 +86,12 @@ function withPlanOptions(command: Command): Command {
     .option('--no-wait', 'Start the moves and return; milena cluster reassignments --watch finishes them')
 }
 
+/** Does what `milena cluster drain` does. `throttle` is in bytes per second. */
+export function drainBroker(context: Context, id: number, exclude: number[], throttle?: number): Promise<void> {
+  const options = { exclude, throttle, wait: true }
+  return execute(context, options, { ...drain(id, options), nextStep: undefined })
+}
+
 const rebalance: Goal = {
   plan(layout, [downId]) {
     if (downId === undefined) return planRebalance(layout)

@@ -48,6 +48,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'audit', summary: 'List and verify the audit log', load: () => import('./audit.ts') },
   { name: 'init', summary: 'Write the files of a secured node or cluster', load: () => import('./init.ts') },
   { name: 'doctor', summary: 'Diagnose a connection, or review a cluster', load: () => import('./doctor.ts') },
+  { name: 'kubernetes', summary: 'Used by the pods of the Helm chart', load: () => import('./kubernetes.ts') },
   { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },
   { name: 'completion', summary: 'Print a completion script for a shell', load: () => import('./completion.ts') },
 ]

@@ -1,0 +1,82 @@
+// milena kubernetes VERB: what the init containers and the hooks of the Helm chart run.
+
+import { writeFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import type { Context } from '../context.ts'
+import { CommandFailure } from '../failure.ts'
+import { readObject } from '../kubernetes/api.ts'
+import { etcdConfig } from '../kubernetes/etcd-config.ts'
+import { findPlacement, type PlacementOptions } from '../kubernetes/placement.ts'
+import { drainLeaving, type Scale, unregisterLeft } from '../kubernetes/scale-down.ts'
+import { integer } from '../options.ts'
+import { byteRate } from './byte-rate.ts'
+
+const RETRY_MS = 1000
+
+export function register(kubernetes: Command, context: Context): void {
+  kubernetes
+    .command('placement')
+    .description("Write a broker's rack and outside address to a properties file, waiting until both are known")
+    .argument('<file>', 'The file to write')
+    .requiredOption('--node <name>', 'The Kubernetes node of the pod')
+    .option('--rack-label <label>', "The node's label that names the rack; without that label, its name does")
+    .option('--outside-service <name>', 'The Service through which outside clients reach this broker')
+    .option('--outside-host <host>', 'The host name of that Service (default: what Kubernetes reports)')
+    .action(async (file: string, options: PlacementOptions) => {
+      const placement = await persist(context, () => findPlacement(readObject, options))
+      const lines = Object.entries(placement).map(([name, value]) => `${name}=${value}\n`)
+      write(file, lines.join(''))
+      context.output.result(placement, () => context.output.fields(Object.entries(placement)))
+    })
+
+  kubernetes
+    .command('etcd-member')
+    .description("Write an etcd member's configuration; with an empty volume, first add the member to its cluster")
+    .argument('<file>', 'The file to write')
+    .requiredOption('--settings <file>', "The part of etcd's configuration that all members share, as JSON")
+    .requiredOption('--hosts <hosts>', 'The DNS names of all members, separated by commas')
+    .requiredOption('--name <name>', "The first label of this member's DNS name")
+    .action(async (file: string, { settings, hosts, name }: Record<'settings' | 'hosts' | 'name', string>) => {
+      const config = await etcdConfig(settings, hosts.split(','), name, (attempt) => persist(context, attempt))
+      write(file, JSON.stringify(config, null, 2))
+      context.output.result(config, `${name} starts with initial-cluster-state ${config['initial-cluster-state']}.`)
+    })
+
+  withScale(kubernetes.command('drain'))
+    .description('Before a StatefulSet shrinks, move all replicas off the brokers that will stop')
+    .action((scale: Scale) => drainLeaving(context, scale))
+
+  withScale(kubernetes.command('unregister'))
+    .description('After a StatefulSet has shrunk, remove its stopped brokers from the metadata')
+    .action((scale: Scale) => unregisterLeft(context, scale))
+}
+
+function withScale(command: Command): Command {
+  return command
+    .requiredOption('--stateful-set <name>', 'The StatefulSet of the brokers')
+    .requiredOption('--replicas <count>', 'The number of brokers that remain', integer(1))
+    .option('--throttle <rate>', 'Bytes per second for each broker (default: 50MiB)', byteRate)
+}
+
+/** An init container that exits is restarted after up to five minutes, so it waits instead, and logs for what. */
+async function persist<Result>(context: Context, attempt: () => Promise<Result>): Promise<Result> {
+  const signal = context.interruption()
+  for (let logged = ''; ; await sleep(RETRY_MS, undefined, { signal })) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof CommandFailure)) throw error
+      if (error.message !== logged) context.output.note(`Waiting: ${error.message}`)
+      logged = error.message
+    }
+  }
+}
+
+function write(file: string, text: string): void {
+  try {
+    writeFileSync(file, text)
+  } catch (error) {
+    throw new CommandFailure(`${file} cannot be written: ${(error as Error).message}`)
+  }
+}

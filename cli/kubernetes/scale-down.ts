@@ -1,0 +1,81 @@
+// The steps before and after a StatefulSet of brokers shrinks. A broker's id is the index of its pod.
+
+import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts'
+import { listTopics } from '../../client/admin/topics.ts'
+import { ClientError } from '../../client/errors.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { Retries } from '../../client/retries.ts'
+import { drainBroker } from '../commands/cluster-plans.ts'
+import type { Context } from '../context.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { readObject } from './api.ts'
+
+export interface Scale {
+  readonly statefulSet: string
+  /** How many brokers remain. */
+  readonly replicas: number
+  readonly throttle?: number
+}
+
+/** A topic that is created during a drain can get replicas on a leaving broker, which takes a further round. */
+const MAX_DRAIN_ROUNDS = 5
+const STOP_LIMIT_MS = 600_000
+/** Long enough for a failover during a rolling update. */
+const REACH_LIMIT_MS = 30_000
+
+/** Unless brokers are leaving, this does not connect to them, so that an upgrade can repair a cluster that is down. */
+export async function drainLeaving(context: Context, scale: Scale): Promise<void> {
+  const current = (await readObject('statefulsets', scale.statefulSet))?.spec.replicas ?? 0
+  if (current <= scale.replicas) return context.output.note('No broker is leaving.')
+  await drainAll(context, scale, await leavingIds(await context.kafka(), scale))
+}
+
+/** This runs after every upgrade, so a cluster that is down is no failure: the next upgrade does the work. */
+export async function unregisterLeft(context: Context, scale: Scale): Promise<void> {
+  const client = await context.kafka()
+  const ids: number[] = await leavingIds(client, scale).catch((error: unknown) => {
+    if (!(error instanceof ClientError)) throw error
+    context.output.warn(`could not look for brokers that have left: ${error.message}`)
+    return []
+  })
+  const stopping = new Retries(client.host, STOP_LIMIT_MS)
+  while (ids.length > 0 && (await brokersOf(client)).some(({ id, isFenced }) => ids.includes(id) && !isFenced)) {
+    if (!(await stopping.wait())) throw new CommandFailure(`not all of the brokers ${ids.join(', ')} have stopped`)
+  }
+  await drainAll(context, scale, ids)
+  for (const id of ids) {
+    await unregisterBroker(client, id)
+    context.output.note(`Unregistered broker ${id}.`)
+  }
+}
+
+async function brokersOf(client: KafkaClient) {
+  for (const retries = new Retries(client.host, REACH_LIMIT_MS); ; ) {
+    try {
+      return (await describeCluster(client)).brokers
+    } catch (error) {
+      if (!(error instanceof ClientError && error.isConnectionLoss && (await retries.wait()))) throw error
+    }
+  }
+}
+
+/** The host name tells the StatefulSet's brokers from others that have joined the cluster. */
+async function leavingIds(client: KafkaClient, { statefulSet, replicas }: Scale): Promise<number[]> {
+  return (await brokersOf(client))
+    .filter(({ id, host }) => id >= replicas && host.startsWith(`${statefulSet}-${id}.`))
+    .map(({ id }) => id)
+}
+
+async function drainAll(context: Context, { throttle }: Scale, ids: number[]): Promise<void> {
+  const client = await context.kafka()
+  for (let round = 0; ids.length > 0; round++) {
+    const partitions = (await listTopics(client, { includeInternal: true })).flatMap((topic) => topic.partitions)
+    const holders = ids.filter((id) => partitions.some(({ replicas }) => replicas.includes(id)))
+    if (holders.length === 0) return
+    if (round === MAX_DRAIN_ROUNDS) throw new CommandFailure(`brokers ${holders.join(', ')} keep getting replicas`)
+    for (const id of holders) {
+      await drainBroker(context, id, ids, throttle)
+      if (context.exitCode !== ExitCode.OK) throw new CommandFailure(`broker ${id} is not drained`, context.exitCode)
+    }
+  }
+}
