@@ -1,0 +1,68 @@
+{{/* The names and labels of the chart's objects. */}}
+
+{{/* A StatefulSet's name may have 52 characters, and the longest suffix must still fit. */}}
+{{- define "milena.name" -}}
+{{- $own := contains "milena" .Release.Name | ternary .Release.Name (printf "%s-milena" .Release.Name) -}}
+{{- .Values.fullnameOverride | default $own | trunc 45 | trimSuffix "-" -}}
+{{- end }}
+
+{{- define "milena.domain" -}}
+{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* A broker's host is its pod's name in this domain. */}}
+{{- define "milena.brokerDomain" -}}
+{{ include "milena.name" . }}-brokers.{{ include "milena.domain" . }}
+{{- end }}
+
+{{- define "milena.etcdDomain" -}}
+{{ include "milena.name" . }}-etcd.{{ include "milena.domain" . }}
+{{- end }}
+
+{{/* The hosts of the bundled etcd, separated by commas. */}}
+{{- define "milena.etcdHosts" -}}
+{{- range $index := until (int .Values.etcd.replicas) -}}
+{{ if $index }},{{ end }}{{ include "milena.name" $ }}-etcd-{{ $index }}.{{ include "milena.etcdDomain" $ }}
+{{- end -}}
+{{- end }}
+
+{{/* The names in the certificate for clients, separated by commas. Wildcards keep it valid when brokers are added. */}}
+{{- define "milena.clientHosts" -}}
+{{- $service := printf "%s.%s" (include "milena.name" .) .Release.Namespace -}}
+{{- $hosts := list (include "milena.name" .) $service (printf "%s.svc" $service) -}}
+{{- $hosts = append $hosts (printf "%s.svc.%s" $service .Values.clusterDomain) -}}
+{{- $hosts = append $hosts (printf "*.%s" (include "milena.brokerDomain" .)) -}}
+{{- if and .Values.outside.enabled .Values.outside.domain -}}
+{{- $hosts = append $hosts (printf "*.%s" .Values.outside.domain) -}}
+{{- end -}}
+{{ concat $hosts .Values.tls.extraHosts | join "," }}
+{{- end }}
+
+{{- define "milena.credentialsSecret" -}}
+{{ .Values.credentials.existingSecret | default (printf "%s-credentials" (include "milena.name" .)) }}
+{{- end }}
+
+{{- define "milena.internalSecret" -}}
+{{ .Values.internalTls.existingSecret | default (printf "%s-internal-tls" (include "milena.name" .)) }}
+{{- end }}
+
+{{- define "milena.tlsSecret" -}}
+{{ .Values.tls.existingSecret | default (printf "%s-tls" (include "milena.name" .)) }}
+{{- end }}
+
+{{/* Takes (list $ COMPONENT). These labels never change, because selectors and claim templates are immutable. */}}
+{{- define "milena.selector" -}}
+app.kubernetes.io/name: milena
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{/* Takes (list $ COMPONENT SUFFIX). Ends with the labels, so that the caller can add more. */}}
+{{- define "milena.metadata" -}}
+{{- $root := first . -}}
+name: {{ include "milena.name" $root }}{{ last . }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
+  {{- include "milena.selector" (initial .) | nindent 2 }}
+  app.kubernetes.io/managed-by: {{ $root.Release.Service }}
+{{- end }}

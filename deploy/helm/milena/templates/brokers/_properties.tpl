@@ -1,0 +1,133 @@
+{{/*
+The brokers' server.properties. It is the same for all pods, and has no secret: config providers fill in the rest.
+
+The listeners INTERNAL and CONTROLLER do not depend on any value. TLS and logins for clients can therefore be turned on
+in a rolling update, during which old and new brokers still replicate.
+*/}}
+
+{{- define "milena.clientProtocol" -}}
+{{ if .Values.sasl.enabled }}SASL_{{ end }}{{ .Values.tls.enabled | ternary "SSL" "PLAINTEXT" }}
+{{- end }}
+
+{{/* Takes (list PREFIX FOLDER). The files are read again every few seconds, so a renewal needs no restart. */}}
+{{- define "milena.keyStore" -}}
+{{ first . }}ssl.keystore.type: PEM
+{{ first . }}ssl.keystore.key: ${dir:{{ last . }}:tls.key}
+{{ first . }}ssl.keystore.certificate.chain: ${dir:{{ last . }}:tls.crt}
+{{- end }}
+
+{{- define "milena.trustStore" -}}
+{{ first . }}ssl.truststore.type: PEM
+{{ first . }}ssl.truststore.certificates: ${dir:{{ last . }}:ca.crt}
+{{- end }}
+
+{{/* As YAML, the properties that `config` may not replace. */}}
+{{- define "milena.fixedProperties" -}}
+{{- $host := printf "${env:POD_NAME}.%s" (include "milena.brokerDomain" .) -}}
+{{- $protocol := include "milena.clientProtocol" . -}}
+{{- $outside := .Values.outside.enabled -}}
+{{- $password := "${dir:/etc/milena/credentials:admin-password}" -}}
+config.providers: env,dir,file
+config.providers.env.class: org.apache.kafka.common.config.provider.EnvVarConfigProvider
+config.providers.dir.class: org.apache.kafka.common.config.provider.DirectoryConfigProvider
+config.providers.file.class: org.apache.kafka.common.config.provider.FileConfigProvider
+
+node.id: ${env:POD_INDEX}
+log.dirs: /var/lib/milena/data
+{{- if eq .Values.rack.source "node" }}
+broker.rack: ${file:/etc/milena/pod/placement.properties:rack}
+{{- else if eq .Values.rack.source "pod" }}
+broker.rack: ${env:POD_RACK}
+{{- end }}
+
+listeners: CLIENT://:9092,INTERNAL://:9091,CONTROLLER://:9093{{ if $outside }},OUTSIDE://:9094{{ end }}
+advertised.listeners: CLIENT://{{ $host }}:9092,INTERNAL://{{ $host }}:9091,CONTROLLER://{{ $host }}:9093
+  {{- if $outside }},OUTSIDE://${file:/etc/milena/pod/placement.properties:outside}{{ end }}
+listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:SSL,CONTROLLER:SSL
+  {{- if $outside }},OUTSIDE:{{ $protocol }}{{ end }}
+inter.broker.listener.name: INTERNAL
+controller.listener.names: CONTROLLER
+milena.http.listeners: http://:9644
+{{- range $prefix := list "listener.name.internal." "listener.name.controller." }}
+{{ include "milena.keyStore" (list $prefix "/etc/milena/internal") }}
+{{ include "milena.trustStore" (list $prefix "/etc/milena/internal") }}
+{{ $prefix }}ssl.client.auth: required
+{{ $prefix }}ssl.principal.mapping.rules: RULE:^.*$/milena-node/
+{{- end }}
+
+{{- if .Values.tls.enabled }}
+{{ include "milena.keyStore" (list "" "/etc/milena/tls") }}
+{{- end }}
+{{- if .Values.console.enabled }}
+milena.service.listeners: {{ .Values.tls.enabled | ternary "https" "http" }}://:9292
+milena.service.admin.password: {{ $password }}
+{{- end }}
+
+{{- /* Only a cluster's first start creates SCRAM users, so admin is created even while SASL is off. */}}
+{{- $admin := printf "[name=admin,password=%s]" $password }}
+milena.scram.bootstrap.users: SCRAM-SHA-512={{ $admin }},SCRAM-SHA-256={{ $admin }}
+{{- if .Values.sasl.enabled }}
+sasl.enabled.mechanisms: {{ join "," .Values.sasl.mechanisms }}
+authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users: {{ concat (list "User:admin" "User:milena-node") .Values.sasl.superUsers | join ";" | quote }}
+{{- end }}
+
+{{- $external := .Values.etcd.external }}
+{{- if $external.endpoints }}
+milena.etcd.endpoints: {{ join "," $external.endpoints | quote }}
+milena.cluster.name: {{ $external.clusterName | default (print .Release.Namespace "-" (include "milena.name" .)) | quote }}
+{{- if $external.caSecret }}
+{{ include "milena.trustStore" (list "milena.etcd." "/etc/milena/etcd-ca") }}
+{{- end }}
+{{- if $external.certificateSecret }}
+{{ include "milena.keyStore" (list "milena.etcd." "/etc/milena/etcd-certificate") }}
+{{- end }}
+{{- if $external.loginSecret }}
+milena.etcd.user: ${dir:/etc/milena/etcd-login:username}
+milena.etcd.password: ${dir:/etc/milena/etcd-login:password}
+{{- end }}
+{{- else }}
+milena.etcd.endpoints: https://{{ include "milena.etcdHosts" . | replace "," ":2379,https://" }}:2379
+{{ include "milena.keyStore" (list "milena.etcd." "/etc/milena/internal") }}
+{{ include "milena.trustStore" (list "milena.etcd." "/etc/milena/internal") }}
+{{- end }}
+{{- end }}
+
+{{/* As YAML, the properties that `config` may replace. From three brokers on, none depends on their number. */}}
+{{- define "milena.defaultProperties" -}}
+{{- $factor := min 3 .Values.replicas -}}
+{{- $minimum := max 1 (sub $factor 1) -}}
+default.replication.factor: {{ $factor }}
+min.insync.replicas: {{ $minimum }}
+{{- if lt $factor 3 }}
+offsets.topic.replication.factor: {{ $factor }}
+transaction.state.log.replication.factor: {{ $factor }}
+share.coordinator.state.topic.replication.factor: {{ $factor }}
+{{- end }}
+milena.auto.balance.enable: true
+{{- if not (hasKey .Values.config "milena.encryption.transit.url") }}
+milena.encryption.key.file: /etc/milena/credentials/master-key
+{{- end }}
+{{- if has "PLAIN" .Values.sasl.mechanisms }}
+milena.sasl.plain.scram.users: true
+{{- end }}
+{{- if .Values.tls.enabled }}
+ssl.allow.dn.changes: true
+ssl.allow.san.changes: true
+{{- end }}
+{{- end }}
+
+{{- define "milena.properties" -}}
+{{- $fixed := include "milena.fixedProperties" . | fromYaml -}}
+{{- with $fixed.Error }}{{ fail . }}{{ end -}}
+{{- $all := include "milena.defaultProperties" . | fromYaml -}}
+{{- range $name, $value := .Values.config -}}
+{{- if hasKey $fixed $name }}{{ fail (printf "config: the chart sets %s from its other values" $name) }}{{ end -}}
+{{- $_ := set $all $name $value -}}
+{{- end -}}
+{{- range $name, $value := merge $all $fixed }}
+{{- /* Helm would print a large number with an exponent, which toJson does not. */}}
+{{- $text := kindIs "string" $value | ternary $value (toJson $value) }}
+{{- printf "%s=%s\n" $name ($text | replace "\\" "\\\\" | replace "\n" "\\n") }}
+{{- end }}
+{{- end }}

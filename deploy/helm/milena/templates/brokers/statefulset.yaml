@@ -1,0 +1,150 @@
+{{- $name := include "milena.name" . }}
+{{- $outside := .Values.outside }}
+{{- $asksKubernetes := or (eq .Values.rack.source "node") $outside.enabled }}
+{{- /* Each of these Secrets is mounted in the folder of its key under /etc/milena. */}}
+{{- $secrets := dict "credentials" (include "milena.credentialsSecret" .) "internal" (include "milena.internalSecret" .) }}
+{{- if .Values.tls.enabled }}{{ $_ := set $secrets "tls" (include "milena.tlsSecret" .) }}{{ end }}
+{{- range $kind := list "ca" "certificate" "login" }}
+{{- with get $.Values.etcd.external (print $kind "Secret") }}{{ $_ := set $secrets (print "etcd-" $kind) . }}{{ end }}
+{{- end -}}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "milena.metadata" (list . "broker" "") | nindent 2 }}
+data:
+  server.properties: | {{- include "milena.properties" . | trim | nindent 4 }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{- include "milena.metadata" (list . "broker" "") | nindent 2 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-brokers
+  # No broker of a new cluster is ready before three have started. Updates still take one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "milena.selector" (list . "broker") | nindent 6 }}
+  {{- include "milena.claims" .Values.storage | nindent 2 }}
+  template:
+    metadata:
+      labels:
+        {{- include "milena.selector" (list . "broker") | nindent 8 }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      annotations:
+        checksum/config: {{ include "milena.properties" . | sha256sum | quote }}
+        {{- if $outside.enabled }}
+        checksum/outside: {{ print $outside.type $outside.port | sha256sum | quote }}
+        {{- end }}
+        kubectl.kubernetes.io/default-container: milena
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "milena.podSettings" . | nindent 6 }}
+      {{- include "milena.spread" (list . "broker") | nindent 6 }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      serviceAccountName: {{ $name }}
+      # Only the init container gets a token.
+      automountServiceAccountToken: false
+      # The wait of the preStop hook, and a minute to hand over leaderships and close the logs.
+      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 60 }}
+      {{- if $asksKubernetes }}
+      initContainers:
+        - name: placement
+          {{- include "milena.container" .Values.image | nindent 10 }}
+          {{- include "milena.commandResources" . | nindent 10 }}
+          args:
+            - milena
+            - kubernetes
+            - placement
+            - /etc/milena/pod/placement.properties
+            - --node=$(POD_NODE)
+            {{- if eq .Values.rack.source "node" }}
+            - --rack-label={{ .Values.rack.label }}
+            {{- end }}
+            {{- if $outside.enabled }}
+            - --outside-service=$(POD_NAME)-outside
+            {{- with $outside.domain }}
+            - --outside-host=$(POD_NAME).{{ . }}
+            {{- end }}
+            {{- end }}
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: POD_NODE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+          volumeMounts:
+            - { name: pod, mountPath: /etc/milena/pod }
+            - { name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
+      {{- end }}
+      containers:
+        - name: milena
+          {{- include "milena.container" .Values.image | nindent 10 }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          args: [serve, --config, /etc/milena/config/server.properties]
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - name: POD_INDEX
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
+            {{- if eq .Values.rack.source "pod" }}
+            - name: POD_RACK
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.rack.label }}']" } }
+            {{- end }}
+            - { name: MILENA_BOOTSTRAP, value: "$(POD_NAME).{{ include "milena.brokerDomain" . }}:9091" }
+            {{- include "milena.commandVariables" . | nindent 12 }}
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
+          ports:
+            - { name: internal, containerPort: 9091 }
+            - { name: kafka, containerPort: 9092 }
+            - { name: controller, containerPort: 9093 }
+            {{- if $outside.enabled }}
+            - { name: outside, containerPort: 9094 }
+            {{- end }}
+            {{- if .Values.console.enabled }}
+            - { name: console, containerPort: 9292 }
+            {{- end }}
+            - { name: metrics, containerPort: 9644 }
+          # A pod is not ready, and a rolling update does not go on, until its replicas have caught up. As a readiness
+          # probe, this check could take all brokers out of the Service when each lags a little. The limit is a week,
+          # because a restart does not speed up the copying of a large volume.
+          startupProbe:
+            httpGet: { path: /in-sync, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 10
+            failureThreshold: 302400
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 10
+          livenessProbe:
+            httpGet: { path: /healthz, port: metrics }
+            timeoutSeconds: 30
+          lifecycle:
+            # A StatefulSet stops the pod that it updates even while another pod is down.
+            preStop:
+              exec:
+                command: [sh, -c, 'exec milena cluster can-stop "$POD_INDEX" --wait {{ int .Values.stopWaitSeconds }}s']
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/milena }
+            - { name: config, mountPath: /etc/milena/config, readOnly: true }
+            {{- if $asksKubernetes }}
+            - { name: pod, mountPath: /etc/milena/pod, readOnly: true }
+            {{- end }}
+            {{- range $folder, $_ := $secrets }}
+            - { name: {{ $folder }}, mountPath: /etc/milena/{{ $folder }}, readOnly: true }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+      volumes:
+        - { name: config, configMap: { name: {{ $name }} } }
+        {{- range $folder, $secret := $secrets }}
+        - { name: {{ $folder }}, secret: { secretName: {{ quote $secret }}, defaultMode: 0440 } }
+        {{- end }}
+        {{- if $asksKubernetes }}
+        - { name: pod, emptyDir: { sizeLimit: 1Mi } }
+        - name: token
+          projected:
+            sources:
+              - serviceAccountToken: { path: token }
+              - configMap: { name: kube-root-ca.crt }
+              - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
+        {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+---
+{{ include "milena.disruptionBudget" (list . "broker" "") }}

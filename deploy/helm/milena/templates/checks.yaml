@@ -1,0 +1,29 @@
+{{- /* Refuses the combinations of values that the schema cannot describe in a clear message. Renders nothing. */}}
+{{- $tls := .Values.tls }}
+{{- $outside := .Values.outside }}
+{{- $issuer := $tls.certManager.issuerRef }}
+{{- if and $tls.existingSecret $issuer }}
+{{- fail "tls.existingSecret and tls.certManager.issuerRef both name a certificate: remove one" }}
+{{- end }}
+{{- if and (or $tls.existingSecret $issuer) (not $tls.enabled) }}
+{{- fail "a certificate is configured, but TLS is off: set tls.enabled=true" }}
+{{- end }}
+{{- if and $outside.enabled (not (and $tls.enabled .Values.sasl.enabled)) (not $outside.allowInsecure) }}
+{{- fail "outside access needs tls.enabled and sasl.enabled; on a trusted network, set outside.allowInsecure=true" }}
+{{- end }}
+{{- if and $outside.enabled $tls.enabled (not $outside.domain) (not $tls.existingSecret) (not $tls.extraHosts) }}
+{{- fail "the certificate has to name the brokers' outside addresses: set outside.domain" }}
+{{- end }}
+{{- if and $outside.loadBalancerSourceRanges (ne $outside.type "LoadBalancer") }}
+{{- fail "outside.loadBalancerSourceRanges restricts only the type LoadBalancer" }}
+{{- end }}
+
+{{- $external := .Values.etcd.external }}
+{{- if and (not $external.endpoints) (omit $external "endpoints" | values | compact) }}
+{{- fail "etcd.external has settings, but no endpoints" }}
+{{- end }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-etcd" (include "milena.name" .)) }}
+{{- if and (not $external.endpoints) (gt (int .spec.replicas) (int $.Values.etcd.replicas)) }}
+{{- fail "etcd.replicas cannot be lowered, because the remaining member would have no quorum" }}
+{{- end }}
+{{- end }}

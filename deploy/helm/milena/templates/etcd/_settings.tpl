@@ -1,0 +1,19 @@
+{{/* As YAML, the configuration that all of etcd's members share. Their init container adds the rest. */}}
+{{- define "milena.etcdSettings" -}}
+data-dir: /var/lib/etcd/data
+listen-client-urls: https://0.0.0.0:2379
+listen-peer-urls: https://0.0.0.0:2380
+listen-metrics-urls: http://0.0.0.0:2381
+enable-grpc-gateway: true
+auto-compaction-mode: periodic
+auto-compaction-retention: 1h
+{{- range $side := list "client" "peer" }}
+{{ $side }}-transport-security:
+  cert-file: /etc/milena/internal/tls.crt
+  key-file: /etc/milena/internal/tls.key
+  trusted-ca-file: /etc/milena/internal/ca.crt
+  client-cert-auth: true
+{{- end }}
+  # Otherwise etcd looks a peer's address up in DNS, which lags after a restart. The CA is the cluster's own.
+  skip-client-san-verification: true
+{{- end }}

@@ -1,0 +1,143 @@
+# docs/guides/kubernetes.md in Milena's repository explains these values and how to operate the cluster.
+
+# Replaces the name of the objects, which is otherwise the release's name with -milena.
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+# No image is published: build the repository's Dockerfile, and push it to a registry that the cluster can reach.
+image:
+  repository: milena
+  tag: latest
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The number of brokers. An upgrade that lowers it first moves the replicas off the brokers that leave.
+replicas: 3
+
+# Broker properties, such as log.retention.hours: 24. A change restarts the brokers one by one.
+config: {}
+
+resources:
+  requests: { cpu: 500m, memory: 2Gi }
+  limits: { memory: 2Gi }
+
+# Kubernetes does not let an upgrade change these two.
+storage:
+  size: 20Gi
+  className: ""
+
+rack:
+  # node: an init container reads the label of the pod's node, which takes a ClusterRole.
+  # pod: the pod's own label, which Kubernetes copies from the node if PodTopologyLabelsAdmission is on.
+  # none: the brokers have no racks.
+  source: node
+  label: topology.kubernetes.io/zone
+
+# Brokers, and etcd's members, are spread over zones and machines. If that is required, a pod waits for room in its zone.
+spread:
+  required: false
+
+# How long a broker that is told to stop waits for other brokers' replicas that are out of sync.
+stopWaitSeconds: 300
+
+scaleDown:
+  # Bytes per second for each broker. It must exceed the write rate of the partitions that move.
+  throttle: 50MiB
+
+# The REST API and the web console.
+console:
+  enabled: true
+
+credentials:
+  # A Secret with the keys admin-password and master-key. By default the chart generates one.
+  existingSecret: ""
+
+# Brokers and the bundled etcd always use TLS among themselves, and accept only this certificate's CA.
+internalTls:
+  # A Secret with the keys ca.crt, tls.crt and tls.key. By default the chart generates one.
+  existingSecret: ""
+
+# TLS for clients and the console. The certificate comes from one of the two sources, or else from a generated CA.
+tls:
+  enabled: false
+  # A Secret with the keys tls.crt and tls.key.
+  existingSecret: ""
+  certManager:
+    # For example { name: company-ca, kind: ClusterIssuer }.
+    issuerRef: {}
+  # Further DNS names for the certificate.
+  extraHosts: []
+
+# Logins and ACLs for clients. The user admin may do everything.
+sasl:
+  enabled: false
+  mechanisms: [SCRAM-SHA-512, SCRAM-SHA-256]
+  # Further principals that ACLs do not restrict, such as User:operator.
+  superUsers: []
+
+# Access from outside Kubernetes: one Service for each broker, and one for bootstrapping.
+outside:
+  enabled: false
+  # LoadBalancer or NodePort.
+  type: LoadBalancer
+  port: 9094
+  # With a domain, the brokers advertise NAME-0.DOMAIN and so on, and the bootstrap address is NAME.DOMAIN.
+  # Without one, they advertise the address of their load balancer or node.
+  domain: ""
+  annotations: {}
+  loadBalancerSourceRanges: []
+  # Allows outside access without TLS or without logins.
+  allowInsecure: false
+
+monitoring:
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+  # For the ServiceMonitor and the PrometheusRule, if Prometheus selects them by label.
+  labels: {}
+  # --set-file monitoring.rules=deploy/monitoring/alerts.yaml creates a PrometheusRule.
+  rules: ""
+  # --set-file monitoring.dashboard=deploy/monitoring/dashboard.json creates a ConfigMap for Grafana's sidecar.
+  dashboard: ""
+
+etcd:
+  # 3, or 1 for trying the chart out.
+  replicas: 3
+  image:
+    repository: gcr.io/etcd-development/etcd
+    tag: v3.6.18
+    pullPolicy: IfNotPresent
+  resources:
+    requests: { cpu: 100m, memory: 512Mi }
+    limits: { memory: 1Gi }
+  storage:
+    size: 4Gi
+    className: ""
+  # With endpoints, the chart runs no etcd of its own.
+  external:
+    endpoints: []
+    # Tells the clusters apart that share an etcd. By default it is NAMESPACE-NAME.
+    clusterName: ""
+    # A Secret with the key ca.crt.
+    caSecret: ""
+    # A Secret with the keys tls.crt and tls.key.
+    certificateSecret: ""
+    # A Secret with the keys username and password.
+    loginSecret: ""
+
+# For all pods. Set the three ids to null where the platform assigns them.
+podSecurityContext:
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# For the brokers' pods. A property can refer to a variable as ${env:NAME}, and to a file as ${dir:FOLDER:FILE}.
+podAnnotations: {}
+podLabels: {}
+affinity: {}
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
