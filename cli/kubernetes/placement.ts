@@ -14,7 +14,7 @@ export interface PlacementOptions {
   readonly outsideHost?: string
 }
 
-/** The properties `rack` and `outside`, as far as they are asked for. Rejects with CommandFailure while one is unknown. */
+/** The properties `rack` and `outside`, if they are asked for. Rejects with CommandFailure while one is unknown. */
 export async function findPlacement(read: ReadObject, options: PlacementOptions): Promise<Record<string, string>> {
   const { node, rackLabel, outsideService, outsideHost } = options
   const existing = async <Kind extends keyof Objects>(kind: Kind, name: string): Promise<Objects[Kind]> => {

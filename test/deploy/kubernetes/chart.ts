@@ -1,0 +1,279 @@
+// The Helm chart against a real API server on loopback. No pod runs here; life-cycle.ts runs them.
+//
+//   node --conditions=milena-source test/deploy/kubernetes/chart.ts
+
+import assert from 'node:assert/strict'
+import { X509Certificate } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { checkProperties } from '../../../broker/config/properties.ts'
+import { fillPlaceholders } from '../../../cli/providers.ts'
+import { parseEntries } from '../../../storage/java-properties.ts'
+import { expect, Report, refuse } from '../../clients/harness.ts'
+import { Authority } from '../../harness/certificates.ts'
+import { CHART, ControlPlane, installTools, pathOf, repository } from './control-plane.ts'
+
+const report = new Report('chart')
+const root = mkdtempSync(join(tmpdir(), 'milena-chart-'))
+await installTools()
+// Without controllers no service account is ready for a pod.
+const plane = await ControlPlane.start(root, '127.0.0.1', '--disable-admission-plugins=ServiceAccount')
+
+/** The operators' own schemas are not at hand, so these accept any `spec`. */
+for (const [group, kind] of [
+  ['cert-manager.io', 'Certificate'],
+  ['monitoring.coreos.com', 'ServiceMonitor'],
+  ['monitoring.coreos.com', 'PrometheusRule'],
+] as const) {
+  const plural = `${kind.toLowerCase()}s`
+  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } }
+  const versions = [{ name: 'v1', served: true, storage: true, schema }]
+  const spec = { group, scope: 'Namespaced', names: { kind, plural }, versions }
+  await plane.call('POST', pathOf(null, 'customresourcedefinitions'), {
+    metadata: { name: `${plural}.${group}` },
+    spec,
+  })
+}
+
+/** Installs or upgrades the release `milena` in a namespace. Its hooks would wait for pods. */
+function apply(namespace: string, values: object = {}, more: readonly string[] = [], exitCode = 0): Promise<string> {
+  const file = join(root, 'values.json')
+  writeFileSync(file, JSON.stringify(values))
+  const words = ['upgrade', '--install', 'milena', CHART, '--no-hooks', '--reset-values', `--values=${file}`, ...more]
+  return plane.helm(namespace, words, { exitCode })
+}
+
+const admit = (namespace: string, { metadata, spec }, claims: readonly object[] = []) => {
+  const volumes = [...spec.volumes, ...claims.map(({ metadata }) => ({ name: metadata.name, emptyDir: {} }))]
+  const pod = { metadata: { ...metadata, name: 'trial' }, spec: { ...spec, volumes } }
+  return plane.call('POST', `${pathOf(namespace, 'pods')}?dryRun=All&fieldValidation=Strict`, pod)
+}
+
+const brokerSet = (namespace: string) => plane.get(namespace, 'statefulsets', 'milena')
+const namesOf = async (namespace: string, kind: string) =>
+  (await plane.get(namespace, kind)).items
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => !/^sh\.helm/.test(name))
+const custom = (namespace: string, group: string, plural: string) =>
+  plane.call('GET', `/apis/${group}/v1/namespaces/${namespace}/${plural}/milena`)
+
+const { key, chain } = new Authority().issue('CN=stand-in')
+const STAND_INS = { POD_INDEX: '0', outside: 'outside.test:9094', 'tls.key': key, 'tls.crt': chain, 'ca.crt': chain }
+
+/** Resolves to the properties as written. The broker has no complaint, and each file that they name is mounted. */
+async function checkedProperties(namespace: string): Promise<Record<string, string>> {
+  const text = (await plane.get(namespace, 'configmaps', 'milena')).data['server.properties']
+  const written = Object.fromEntries(parseEntries(text).map(({ key, value }) => [key, value]))
+  const [{ env, volumeMounts }] = (await brokerSet(namespace)).spec.template.spec.containers
+  const fill = ({ alias, path, key }) => {
+    const isGiven =
+      alias === 'env'
+        ? env.some(({ name }) => name === key)
+        : volumeMounts.some((one) => path.startsWith(one.mountPath))
+    assert.ok(isGiven, `the pod has no ${alias} ${path} ${key}`)
+    return STAND_INS[key] ?? 'stand-in-value'
+  }
+  const filled = Object.entries(written).map(([name, value]) => [name, fillPlaceholders(value, fill)])
+  assert.deepEqual(checkProperties(Object.fromEntries(filled)), { errors: [], warnings: [] })
+  return written
+}
+
+/** Installs the values in a new `restricted` namespace, which has to admit their pods. */
+function variant(name: string, values: object, check: (namespace: string, properties) => unknown, more: string[] = []) {
+  const namespace = `variant-${report.passed + report.failed}`
+  return report.check(name, async () => {
+    await plane.createNamespace(namespace)
+    refuse(await apply(namespace, values, more), /would violate|unknown field/)
+    for (const { spec } of (await plane.get(namespace, 'statefulsets')).items) {
+      await admit(namespace, spec.template, spec.volumeClaimTemplates)
+    }
+    await check(namespace, await checkedProperties(namespace))
+  })
+}
+
+await report.check('helm lint has no complaint', async () => {
+  expect(await plane.helm('default', ['lint', '--strict', CHART]), /0 chart\(s\) failed/)
+})
+
+await variant('the defaults give three brokers and three etcd members', {}, async (namespace, properties) => {
+  const sets = (await plane.get(namespace, 'statefulsets')).items
+  assert.deepEqual(
+    sets.map(({ metadata, spec }) => `${metadata.name} ${spec.replicas}`),
+    ['milena 3', 'milena-etcd 3'],
+  )
+  assert.equal(properties['min.insync.replicas'], '2')
+  assert.equal(properties['milena.auto.balance.enable'], 'true')
+  const { spec, metadata } = sets[0].spec.template
+  await assert.rejects(
+    admit(namespace, { metadata, spec: { ...spec, hostPID: true } }, [{ metadata: { name: 'data' } }]),
+    {
+      message: /violates PodSecurity/,
+    },
+  )
+})
+
+await report.check('the hooks are valid, and their pods meet `restricted`', async () => {
+  const input = await plane.helm('variant-1', ['get', 'hooks', 'milena'])
+  const create = ['create', '--dry-run=server', '--validate=strict', '--filename=-']
+  const templates = await plane.kubectl('variant-1', [...create, '--output=jsonpath={.spec.template}{"\\n"}'], {
+    input,
+  })
+  const pods = templates.split('\n').filter((line) => line !== '')
+  assert.equal(pods.length, 2)
+  for (const pod of pods) await admit('variant-1', JSON.parse(pod))
+})
+
+const TLS = { tls: { enabled: true } }
+const SECRETS = ['milena-ca', 'milena-credentials', 'milena-internal-tls', 'milena-tls']
+const secretsOf = (namespace: string) => Promise.all(SECRETS.map((name) => plane.secret(namespace, name)))
+
+await variant('secrets survive upgrades, and only a changed config restarts the pods', TLS, async (namespace) => {
+  const [secrets, before] = [await secretsOf(namespace), await brokerSet(namespace)]
+  assert.equal(Buffer.from(secrets[1]!['master-key']!, 'base64').length, 32)
+  await apply(namespace, { ...TLS, replicas: 5 })
+  assert.deepEqual((await brokerSet(namespace)).spec.template, before.spec.template)
+  await apply(namespace, { ...TLS, config: { 'log.retention.bytes': 107374182400, 'milena.service.region': 'a\\b' } })
+  assert.notDeepEqual((await brokerSet(namespace)).spec.template.metadata, before.spec.template.metadata)
+  const properties = await checkedProperties(namespace)
+  assert.deepEqual([properties['log.retention.bytes'], properties['milena.service.region']], ['107374182400', 'a\\b'])
+  assert.deepEqual(await secretsOf(namespace), secrets)
+})
+
+await variant('a new name gets a new certificate from the same CA', TLS, async (namespace) => {
+  const [ca] = await secretsOf(namespace)
+  await apply(namespace, { tls: { enabled: true, extraHosts: ['kafka.example'] } })
+  const certificate = new X509Certificate((await plane.secret(namespace, 'milena-tls'))!['tls.crt']!)
+  assert.ok(certificate.verify(new X509Certificate(ca!['ca.crt']!).publicKey))
+  for (const host of ['kafka.example', `milena-7.milena-brokers.${namespace}.svc.cluster.local`, 'milena']) {
+    assert.ok(certificate.checkHost(host), host)
+  }
+})
+
+await variant('secrets survive a rendering without lookup, and a reinstallation', {}, async (namespace) => {
+  const secrets = await secretsOf(namespace)
+  const input = await plane.helm(namespace, ['template', 'milena', CHART, '--show-only=templates/secrets.yaml'])
+  expect(await plane.kubectl(namespace, ['apply', '--filename=-'], { input, exitCode: 1 }), /immutable/)
+  await plane.helm(namespace, ['uninstall', 'milena'])
+  await apply(namespace)
+  assert.deepEqual(await secretsOf(namespace), secrets)
+})
+
+const OWN_SECRETS = {
+  credentials: { existingSecret: 'a' },
+  internalTls: { existingSecret: 'b' },
+  tls: { enabled: true, existingSecret: 'c' },
+}
+await variant('with existing Secrets, each rendering is the same', OWN_SECRETS, async (namespace) => {
+  assert.deepEqual(await namesOf(namespace, 'secrets'), [])
+  const render = () => plane.helm(namespace, ['template', 'milena', CHART, `--values=${join(root, 'values.json')}`])
+  assert.equal(await render(), await render())
+})
+
+const SECURED = {
+  tls: { enabled: true, certManager: { issuerRef: { name: 'company', kind: 'ClusterIssuer' } } },
+  sasl: { enabled: true, mechanisms: ['SCRAM-SHA-512', 'PLAIN'], superUsers: ['User:operator'] },
+  outside: { enabled: true, domain: 'kafka.example', loadBalancerSourceRanges: ['192.0.2.0/24'] },
+}
+await variant('cert-manager, SASL and a load balancer for each broker', SECURED, async (namespace, properties) => {
+  const { spec } = await custom(namespace, 'cert-manager.io', 'certificates')
+  assert.ok(spec.secretName === 'milena-tls' && spec.dnsNames.includes('*.kafka.example'))
+  assert.equal(await plane.secret(namespace, 'milena-tls'), null)
+  assert.match(properties['listener.security.protocol.map'], /CLIENT:SASL_SSL.*OUTSIDE:SASL_SSL/)
+  assert.equal(properties['super.users'], 'User:admin;User:milena-node;User:operator')
+  const service = await plane.get(namespace, 'services', 'milena-2-outside')
+  assert.equal(service.spec.selector['statefulset.kubernetes.io/pod-name'], 'milena-2')
+  assert.deepEqual(service.spec.loadBalancerSourceRanges, ['192.0.2.0/24'])
+})
+
+const SMALL = {
+  replicas: 1,
+  etcd: { replicas: 1 },
+  console: { enabled: false },
+  rack: { source: 'none' },
+  outside: { enabled: true, type: 'NodePort', allowInsecure: true },
+}
+await variant('one broker and one member, behind a node port', SMALL, async (namespace, properties) => {
+  assert.equal(properties['offsets.topic.replication.factor'], '1')
+  assert.ok(!('broker.rack' in properties || 'milena.service.listeners' in properties))
+  assert.ok((await plane.get(namespace, 'services', 'milena-0-outside')).spec.ports[0].nodePort > 0)
+  await apply(namespace)
+  expect(await apply(namespace, SMALL, [], 1), /etcd.replicas cannot be lowered/)
+})
+
+const EXTERNAL = {
+  etcd: { external: { endpoints: ['https://etcd:2379'], caSecret: 'a', certificateSecret: 'b', loginSecret: 'c' } },
+  rack: { source: 'pod' },
+  spread: { required: true },
+  podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
+  imagePullSecrets: [{ name: 'registry' }],
+  nodeSelector: { pool: 'kafka' },
+  tolerations: [{ key: 'kafka', operator: 'Exists' }],
+  podLabels: { team: 'shop' },
+  podAnnotations: { note: 'x' },
+  affinity: { nodeAffinity: {} },
+  extraEnv: [{ name: 'OWN', value: 'x' }],
+  extraVolumes: [{ name: 'own', emptyDir: {} }],
+  extraVolumeMounts: [{ name: 'own', mountPath: '/own' }],
+  storage: { className: 'fast' },
+}
+await variant('an external etcd, with no rights in the whole cluster', EXTERNAL, async (namespace, properties) => {
+  assert.deepEqual(await namesOf(namespace, 'statefulsets'), ['milena'])
+  assert.equal(properties['milena.cluster.name'], `${namespace}-milena`)
+  const { securityContext, initContainers } = (await brokerSet(namespace)).spec.template.spec
+  assert.deepEqual([securityContext.runAsUser, initContainers], [undefined, undefined])
+  assert.equal(await plane.call('GET', `/apis/rbac.authorization.k8s.io/v1/clusterroles/milena.${namespace}`), null)
+})
+
+const monitoringFile = (name: string) => join(repository, 'deploy/monitoring', name)
+await variant(
+  'a ServiceMonitor, the alert rules and the dashboard',
+  { monitoring: { serviceMonitor: { enabled: true }, labels: { release: 'prometheus' } } },
+  async (namespace) => {
+    const { spec, metadata } = await custom(namespace, 'monitoring.coreos.com', 'servicemonitors')
+    assert.equal(metadata.labels.release, 'prometheus')
+    const selector = Object.entries(spec.selector.matchLabels).map((entry) => entry.join('='))
+    const { items } = await plane.call('GET', `${pathOf(namespace, 'services')}?labelSelector=${selector}`)
+    const hasPort = ({ name }) => name === spec.endpoints[0].port
+    assert.ok(items.length === 1 && items[0].spec.ports.some(hasPort))
+    const rules = await custom(namespace, 'monitoring.coreos.com', 'prometheusrules')
+    assert.match(JSON.stringify(rules.spec.groups), /\{\{ \$labels/)
+    const { data } = await plane.get(namespace, 'configmaps', 'milena-dashboard')
+    assert.equal(data['milena.json'], readFileSync(monitoringFile('dashboard.json'), 'utf8'))
+  },
+  [
+    `--set-file=monitoring.rules=${monitoringFile('alerts.yaml')}`,
+    `--set-file=monitoring.dashboard=${monitoringFile('dashboard.json')}`,
+  ],
+)
+
+await report.check('a release with the longest name has valid objects', async () => {
+  await plane.helm('default', [
+    'install',
+    'a'.repeat(53),
+    CHART,
+    '--set=outside.enabled=true,outside.allowInsecure=true',
+  ])
+})
+
+for (const [values, message] of [
+  ['replica=3', /additional properties 'replica' not allowed/],
+  ['etcd.replicas=2', /etcd\/replicas/],
+  ['config.listeners=PLAINTEXT://:1', /the chart sets listeners/],
+  ['outside.enabled=true,tls.enabled=true', /needs tls.enabled and sasl.enabled/],
+  ['outside.enabled=true,tls.enabled=true,sasl.enabled=true', /set outside.domain/],
+  ['outside.type=NodePort,outside.loadBalancerSourceRanges={10.0.0.0/8}', /only the type LoadBalancer/],
+  ['tls.existingSecret=a', /TLS is off/],
+  ['tls.enabled=true,tls.existingSecret=a,tls.certManager.issuerRef.name=b', /remove one/],
+  ['etcd.external.caSecret=a', /no endpoints/],
+  ['monitoring.rules=alerts.yaml', /use --set-file/],
+] as const) {
+  await report.check(`${values} is refused`, async () => {
+    expect(await plane.helm('default', ['template', CHART, `--set=${values}`], { exitCode: 1 }), message)
+  })
+}
+
+await plane.stop()
+rmSync(root, { recursive: true })
+process.stdout.write(`chart: ${report.passed} passed, ${report.failed} failed\n`)
+process.exit(report.failed === 0 ? 0 : 1)

@@ -1,0 +1,160 @@
+// The Helm chart's pods through their life, under load: with the defaults, or with TLS, SASL and load balancers.
+//
+//   node --conditions=milena-source test/deploy/kubernetes/life-cycle.ts plain | secure
+
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { send } from '../../../cli/kubernetes/https.ts'
+import type { Access } from '../../clients/cluster/access.ts'
+import { buildClients, LOAD_TOPICS, Load } from '../../clients/cluster/load.ts'
+import { checkDenial } from '../../clients/cluster/secure.ts'
+import { eventually } from '../../clients/cluster/servers.ts'
+import { expect, until } from '../../clients/harness.ts'
+import { BROKERS, DOMAIN, MEMBERS } from './release.ts'
+import { startScenario } from './scenario.ts'
+
+const variant = process.argv[2]
+if (variant !== 'plain' && variant !== 'secure') throw new Error('usage: life-cycle.ts plain | secure')
+const isSecure = variant === 'secure'
+const { root, report, release, step, finish } = await startScenario(variant, buildClients)
+const { plane, nodes } = release
+
+let access: Access = { addresses: [`milena.${DOMAIN}:9092`] }
+let load: Load
+
+await step('the chart installs, with a broker in each zone', async () => {
+  if (isSecure) {
+    await plane.runFromGuide('create secret generic my-credentials')
+    release.set('credentials.existingSecret=my-credentials,internalTls.existingSecret=my-internal-tls')
+    release.set('tls.enabled=true,sasl.enabled=true,outside.enabled=true,outside.domain=kafka.test')
+  }
+  await release.helm('install')
+  const { brokers } = await release.describe()
+  assert.deepEqual(brokers.map(({ rack }) => rack).sort(), ['zone-a', 'zone-b', 'zone-c'])
+  assert.equal((await release.etcdMembers()).length, 3)
+})
+
+await step("etcd and the brokers' own ports refuse a pod without the internal certificate", async () => {
+  const ca = (await release.secret('internal-tls'))['ca.crt']
+  const etcd = `milena-etcd-0.milena-etcd.${DOMAIN}`
+  const broker = `milena-0.milena-brokers.${DOMAIN}`
+  for (const url of [`${etcd}:2379/version`, `${etcd}:2380/members`, `${broker}:9091`, `${broker}:9093`]) {
+    await assert.rejects(send(`https://${url}`, { ca }), /certificate required|ECONNRESET|socket hang up|EPIPE/)
+  }
+})
+
+await step('the console is served, and admin logs in with the password of the Secret', () => release.logIn())
+
+await step('clients produce and consume', async () => {
+  if (isSecure) {
+    await release.milena(['users', 'create', 'shop', '--mechanism', 'SCRAM-SHA-256'], 'shop-secret\n')
+    const resources = LOAD_TOPICS.flatMap((name) => ['--topic', name, '--group', name, '--transactional-id', name])
+    await release.milena(['acls', 'create', '--principal', 'shop', '--operation', 'all', '--prefix', ...resources])
+    const caFile = join(root, 'ca.pem')
+    writeFileSync(caFile, (await release.secret('tls'))['ca.crt']!)
+    access = {
+      addresses: ['milena.kafka.test:9094'],
+      credentials: { caFile, username: 'shop', password: 'shop-secret' },
+    }
+  }
+  load = await Load.start(access, root)
+  if (isSecure) await checkDenial(access)
+})
+
+await step('an upgrade replaces every broker and every etcd member, one at a time', async () => {
+  const before = [...BROKERS, ...MEMBERS].map((name) => nodes.pod(name))
+  release.set('image.tag=next,config.log\\.retention\\.hours=24')
+  await release.helm('upgrade')
+  await release.untilReady()
+  for (const pod of before) {
+    assert.notEqual(nodes.pod(pod.name), pod)
+    if (BROKERS.includes(pod.name)) expect(pod.log, /preStop has ended with 0/, /milena has stopped/)
+  }
+  await load.untilAllProgress()
+})
+
+await step('a broker that is told to stop keeps serving until another one is back in sync', async () => {
+  nodes.held.add('milena-0')
+  await release.deletePods('milena-0')
+  const waiting = nodes.pod('milena-2')
+  await plane.kubectl('default', ['delete', 'pod', 'milena-2', '--wait=false'])
+  await until('the preStop hook runs', () => waiting.isStopping)
+  expect((await release.exec('milena-1', ['milena', 'cluster', 'can-stop', '2'])).stderr, /would refuse acks=all/)
+  await load.untilWritesProgress()
+  assert.ok(waiting.container!.isRunning)
+  nodes.held.clear()
+  await waiting.done
+  expect(waiting.log, /preStop has ended with 0/)
+  await release.untilReady()
+  await load.untilAllProgress()
+})
+
+await step("a broker and etcd's first member lose their volumes, and rejoin the same cluster", async () => {
+  const { cluster_id } = await release.describe()
+  const before = await release.etcdMembers()
+  await release.loseVolumes('milena-1', 'milena-etcd-0')
+  await release.untilReady()
+  await release.untilHealthy([0, 1, 2])
+  assert.equal((await release.describe('milena-1')).cluster_id, cluster_id)
+  const after = await release.etcdMembers()
+  const isKept = after.map(({ ID }, index) => ID === before[index].ID)
+  assert.deepEqual(isKept, [false, true, true])
+  await load.untilAllProgress()
+})
+
+await step('a fourth broker gets replicas, and no other restarts', async () => {
+  const before = BROKERS.map((name) => nodes.pod(name))
+  release.set('replicas=4')
+  await release.helm('upgrade')
+  await eventually('broker 3 has replicas', async () => (await release.describe()).brokers[3]?.replicas > 0)
+  await release.writeSample()
+  assert.ok(before.every((pod) => !pod.isStopping))
+  await load.untilAllProgress()
+})
+
+await step('scaling down drains the broker first, and unregisters it afterwards', async () => {
+  release.set('replicas=3')
+  await (isSecure ? release.rollBack() : release.helm('upgrade'))
+  expect(nodes.pod('milena-3').log, /milena has stopped/)
+  await release.untilHealthy([0, 1, 2])
+  await release.assertSample()
+  await load.untilAllProgress()
+})
+
+await step('scaling below the replication factor is refused, and stops no broker', async () => {
+  await release.helm('upgrade', ['--set=replicas=2'], 1)
+  const drains = nodes.pods.filter(({ name, failureCount }) => name.startsWith('milena-drain') && failureCount > 0)
+  expect(drains.at(-1)!.log, /no broker can replace 2/)
+  for (const pod of drains) pod.failureCount = 0
+  assert.equal((await plane.get('default', 'statefulsets', 'milena')).spec.replicas, 3)
+  await release.untilHealthy([0, 1, 2])
+})
+
+await load!.verify(report)
+
+if (isSecure) {
+  await step('a renewed certificate is served without a restart', async () => {
+    const pod = nodes.pod('milena-0')
+    release.set('tls.extraHosts={new.kafka.example}')
+    await release.helm('upgrade')
+    await pod.syncVolumes()
+    const options = { ca: (await release.secret('tls'))['ca.crt'], servername: 'new.kafka.example' }
+    await eventually('the new name is served', () => send(`https://${pod.machine.address}:9292/`, options))
+    assert.ok(!pod.isStopping)
+  })
+
+  await step('a dedicated instance runs', async () => {
+    const { 'admin-password': password } = await release.secret('credentials')
+    const login = [`MILENA_SERVICE=https://milena.${DOMAIN}:9292`, 'MILENA_CA=/etc/milena/tls/ca.crt']
+    const create = ['milena', 'instances', 'create', 'orders']
+    const words = ['env', '-u', 'MILENA_CERT', '-u', 'MILENA_KEY', ...login, 'MILENA_USER=admin']
+    const { code, stdout, stderr } = await release.exec('milena-0', [
+      ...words,
+      `MILENA_PASSWORD=${password}`,
+      ...create,
+    ])
+    assert.equal(code, 0, stdout + stderr)
+  })
+}
+await finish()
