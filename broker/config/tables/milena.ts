@@ -137,7 +137,11 @@ export const milenaConfigs = {
     doc: 'De-duplication ids that a node holds for the queues it leads. A project may hold as many as it leaves free.',
   }),
   'milena.queues.max.groups': int(3, { min: 1, max: 10, doc: 'Consumer groups that one queue may have.' }),
-  'milena.queues.partitions': int(3, { min: 1, max: 100, doc: 'Partitions of a new queue, unless it is FIFO.' }),
+  'milena.queues.partitions': int(3, {
+    min: 1,
+    max: 100,
+    doc: 'Partitions of a new queue, unless it is FIFO. A queue of SQS gets one unless this is set.',
+  }),
   'milena.log.levels': list('', {
     check: startLevelsFault,
     doc: 'Levels of loggers from the start, as root:WARN,kafka.request.logger:DEBUG; the others inherit.',
