@@ -28,7 +28,7 @@ export interface ContainerOptions {
   /** UID:GID. */
   readonly user?: string
   readonly mounts?: readonly Mount[]
-  /** In bytes. The container is shown this limit in a file of cgroup v2; nothing enforces it. */
+  /** In bytes. The container is shown this limit in the files of cgroup v1 and v2; nothing enforces it. */
   readonly memoryLimit?: number
 }
 
@@ -157,9 +157,10 @@ function setUpScript(
     `mount -t tmpfs tmpfs ${quote(scratch)}; cd ${quote(scratch)}; mkdir root upper work`,
     // The upper layer takes the mount points.
     `mount -t overlay overlay -o ${quote(`lowerdir=${image.root},upperdir=upper,workdir=work`)} root`,
-    'mkdir -p root/proc root/dev/shm root/sys/fs/cgroup',
+    'mkdir -p root/proc root/dev/shm root/sys/fs/cgroup/memory',
     'mount -t proc proc root/proc; mount -t tmpfs tmpfs root/dev/shm',
     `echo ${memoryLimit ?? 'max'} >root/sys/fs/cgroup/memory.max`,
+    `echo ${memoryLimit ?? 2 ** 62} >root/sys/fs/cgroup/memory/memory.limit_in_bytes`,
     ...image.volumes.filter((path) => !mounts.some(({ target }) => target === path)).map(unnamedVolume),
     ...[...devices, { source: hostsFile, target: '/etc/hosts', isReadOnly: true }].map(bind),
     ...mounts.toSorted((a, b) => a.target.length - b.target.length).map(bind),

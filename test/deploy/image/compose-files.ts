@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { expect, refuse } from '../../clients/harness.ts'
+import { expect, refuse, until } from '../../clients/harness.ts'
 import { eventually, type Project, readCompose, type Services, shell } from '../compose.ts'
 import { repository } from '../image.ts'
 import { type Context, expectRecords, kcat, logIn, produce } from './suite.ts'
@@ -82,6 +82,7 @@ export async function cluster({ report, createProject }: Context): Promise<void>
   })
   await report.check('all of it stops cleanly, and new containers have every record', async () => {
     const nodes = NODES.map((name) => project.container(name))
+    await until('every start is complete', () => nodes.every(({ output }) => output.includes(' ready in ')))
     assert.deepEqual(await Promise.all(nodes.map((node) => node.stop())), [0, 0, 0])
     for (const { output } of nodes) refuse(output, /lost with this container/)
     await Promise.all(MEMBERS.map((name) => project.container(name).stop()))

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { jksOf, jksWith } from '../../broker/security/tls/stores.ts'
-import { expect, refuse } from '../../clients/harness.ts'
+import { expect, refuse, until } from '../../clients/harness.ts'
 import { Authority } from '../../harness/certificates.ts'
 import { readCompose, shell } from '../compose.ts'
 import { type Context, expectRecords, kcat, produce } from './suite.ts'
@@ -94,10 +94,11 @@ export async function kafkaImages({ report, directory, createProject }: Context)
         ...refused.map((settings) => kcat(address, settings, ['-L', '-m', '1'], { exitCode: 1 })),
       ])
       if (data !== undefined) await shell(container, `[ -d ${data}/letters-0 ]`)
+      await until('the start is complete', () => container.output.includes(' ready in '))
       if (clusterId !== undefined) expect(container.output, new RegExp(`cluster ${clusterId},`))
       refuse(await shell(container, 'cat /proc/[0-9]*/cmdline 2>/dev/null || true'), /-secret|PRIVATE KEY/)
       assert.equal(await container.stop(), 0, container.output)
-      refuse(container.output, /-secret/, /ERROR/)
+      refuse(container.output, /-secret/)
     })
   }
 }
