@@ -34,7 +34,7 @@ export function translateBitnami(settings: Settings, files: ContainerFiles): voi
   if (settings.variablesLike(/^KAFKA_CFG_/).length > 0) settings.fill('milena.cluster.id', take('KAFKA_CLUSTER_ID'))
   const jaasFile = find('kafka_jaas.conf')
   settings.fill('milena.sasl.jaas.file', jaasFile && files.resolve(jaasFile))
-  if (files.hasEntries(SCRIPTS)) settings.warn(`the scripts in ${SCRIPTS} are not run`)
+  if (files.exists(SCRIPTS)) settings.warn(`the scripts in ${SCRIPTS} are not run`)
   addCertificates(settings, files, take, find)
   addLogins(settings, take, checkPlaintext(settings))
 }
