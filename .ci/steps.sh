@@ -44,6 +44,11 @@ install_clients() {
   command -v promtool >/dev/null || # unpacked, because installing the package would start a Prometheus server
     step 'promtool' sh -c 'cd "$0" && apt-get -qq update && apt-get -qq download prometheus &&
       dpkg-deb -x prometheus_*.deb prometheus && install prometheus/usr/bin/promtool /usr/local/bin' "$results"
+  command -v buildah >/dev/null ||
+    step 'buildah package' sh -c 'apt-get -qq update && apt-get -qq install -y buildah >/dev/null'
+  command -v systemd-analyze >/dev/null ||
+    step 'systemd package' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends systemd >/dev/null'
   step 'Kafka jars' node_modules/.bin/node test/clients/java/install.ts
 }
 
