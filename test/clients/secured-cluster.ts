@@ -1,83 +1,150 @@
-// Runs the commands at the top of docs/guides/security.md as they are printed, but on free ports. Needs openssl, kcat
-// and Java.
+// Runs the commands of docs/guides/deploy.md as they are printed, on three servers in a private network. Needs root,
+// iproute2, Debian's etcd, promtool, kcat and Java.
 //
 //   node --conditions=milena-source test/clients/secured-cluster.ts
+//
+// The page's marks are those of manual.ts, and `retry` for a block that may fail while the cluster is not yet ready.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { connect } from 'node:tls'
 import { milenaCommand } from './built.ts'
-import { Child, expect, Report, run, until } from './harness.ts'
+import { isInsidePrivateNetwork, rerunInPrivateNetwork } from './cluster/network.ts'
+import { startSshServers } from './cluster/ssh-servers.ts'
+import { expect, Report, refuse, run, sleep } from './harness.ts'
 import { KafkaTools } from './java/kafka.ts'
 
-const LIMIT_MS = 300_000
+const LIMIT_MS = 180_000
+const HOSTS = [1, 2, 3].map((number) => `mq${number}.example.com`)
 const checkout = join(import.meta.dirname, '..', '..')
-const cwd = mkdtempSync(join(tmpdir(), 'milena-secured-'))
-const bin = mkdtempSync(join(tmpdir(), 'milena-secured-bin-'))
-const report = new Report('secured-cluster')
 
+// This may download Kafka's jars, which the private network could not.
 const tools = await KafkaTools.resolve()
+if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
+
+process.umask(0o022)
+const scratch = mkdtempSync(join(tmpdir(), 'milena-secured-'))
+const [cwd, bin] = [join(scratch, 'clone'), join(scratch, 'bin')]
+for (const directory of [cwd, bin]) mkdirSync(directory)
+symlinkSync(join(checkout, 'deploy'), join(cwd, 'deploy'))
 const commands = {
   milena: [process.execPath, ...milenaCommand(checkout)],
   'kafka-acls': tools.commandLine('kafka-acls'),
 }
 for (const [name, words] of Object.entries(commands)) {
-  writeFileSync(join(bin, name), `#!/bin/sh\nexec ${words.map((word) => `'${word}'`).join(' ')} "$@"\n`, {
-    mode: 0o755,
-  })
+  const script = `#!/bin/sh\nexec ${words.map((word) => `'${word}'`).join(' ')} "$@"\n`
+  writeFileSync(join(bin, name), script, { mode: 0o755 })
+}
+await startSshServers(HOSTS, checkout, scratch, bin)
+
+const guide = readFileSync(join(checkout, 'docs/guides/deploy.md'), 'utf8')
+const sections = guide.split(/^#+ /m).map((text) => ({
+  title: text.split('\n')[0]!,
+  blocks: [...text.matchAll(/^(?:<!-- test: (\w+)[^\n]*\n)?```(\w+)\n(.*?)^```$/gms)]
+    .map(([, mark = 'run', language, script = '']) => ({ mark, language, script }))
+    .filter(({ mark, language }) => mark === 'output' || (mark !== 'skip' && language === 'sh')),
+}))
+/** Each block has a shell of its own, which gets the variables of the earlier ones. */
+const exported = [`export PATH='${bin}':$PATH`]
+const bash = (script: string, exitCode = 0) =>
+  run('bash', ['-eo', 'pipefail', '-c', [...exported, script].join('\n')], { cwd, exitCode, timeoutMs: LIMIT_MS })
+
+async function retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  for (const end = performance.now() + LIMIT_MS; ; await sleep(250)) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (performance.now() > end) throw error
+    }
+  }
 }
 
-const manual = readFileSync(join(checkout, 'docs/guides/security.md'), 'utf8')
-const blocks = Array.from(manual.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block)
-const setup = blocks.slice(0, -1).join('\n')
-const usage = blocks.at(-1) ?? ''
-const shell = (script: string) => ['-eo', 'pipefail', '-c', `PATH='${bin}':$PATH\n${script}`]
-const port = () => cluster.lines.map((line) => /serves 127\.0\.0\.1:(\d+)\S* \(3 nodes\)/.exec(line)?.[1]).find(Boolean)
-const bash = (script: string, exitCode = 0) =>
-  run('bash', shell(script.replaceAll(':9092', `:${port()}`)), { cwd, exitCode, timeoutMs: LIMIT_MS })
+const metricsOf = async (host: string) => (await fetch(`http://${host}:9644/metrics`)).text()
+
+async function follow({ blocks }: (typeof sections)[number]): Promise<void> {
+  for (const [at, { mark, script }] of blocks.entries()) {
+    if (mark === 'output') continue
+    const attempt = async () => {
+      const printed = await bash(script)
+      if (blocks[at + 1]?.mark !== 'output') return
+      for (const line of blocks[at + 1]!.script.split(/[\n…]+/))
+        assert.ok(printed.includes(line), `${line}\n${printed}`)
+      refuse(printed, /^(WARNING|UNKNOWN)/)
+    }
+    await (mark === 'retry' ? retried(attempt) : attempt())
+    exported.push(...(script.match(/^export .*/gm) ?? []))
+    if (script.includes('systemctl')) {
+      await retried(async () => {
+        for (const host of HOSTS) expect(await metricsOf(host), /^milena_ready 1$/m)
+      })
+    }
+  }
+}
+
+const report = new Report('secured-cluster')
+const steps = sections.filter(({ blocks }) => blocks.length > 0)
+assert.equal(steps.length, 7, 'the sections with commands')
+
+async function followAll(some: typeof steps): Promise<boolean> {
+  for (const step of some) if (!(await report.check(`as printed: ${step.title}`, () => follow(step)))) return false
+  return true
+}
 
 const kcat = (user: string, password: string) =>
-  'kcat -b 127.0.0.1:9092 -X security.protocol=SASL_SSL -X ssl.ca.location=cert.pem ' +
+  `kcat -b ${HOSTS[1]}:9092 -X security.protocol=SASL_SSL -X ssl.ca.location=prod/admin/ca.pem ` +
   `-X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=${user} -X sasl.password=${password}`
-const asAlice = kcat('alice', 'alice-secret')
-const adminPassword = `$(grep jaas admin.properties | cut -d '"' -f 4)`
-const readAudit = `${kcat('admin', adminPassword)} -C -e -q -t __milena_audit`
+const asAdmin = kcat('admin', '$(cat prod/admin/password)')
 
-// With exec, the signal below reaches the cluster and not the shell.
-const cluster = new Child('bash', shell(setup.replace(':9092', ':0').replace(/^milena cluster/m, 'exec $&')), { cwd })
-try {
-  const isUp = await report.check('the printed files start a cluster', async () => {
-    await until('the ready line', () => port() !== undefined || !cluster.running, LIMIT_MS)
-    assert.ok(cluster.running, cluster.lines.join('\n'))
-  })
-  if (isUp) await useCluster()
-} finally {
-  cluster.kill('SIGINT')
-  await cluster.exited()
-  for (const directory of [cwd, bin]) rmSync(directory, { recursive: true, force: true })
+async function checkKafkaTool(): Promise<void> {
+  const list = `kafka-acls --bootstrap-server ${HOSTS[0]}:9092 --command-config prod/admin/client.properties --list`
+  await retried(async () => expect(await bash(list), /principal=User:alice, host=\*, operation=WRITE/))
 }
+
+async function checkAudit(): Promise<void> {
+  const produce = `echo hello | ${kcat('alice', 'alice-secret')} -P -t payments`
+  await retried(async () => expect(await bash(produce, 1), /Topic authorization failed/))
+  await retried(() =>
+    bash(`${asAdmin} -C -e -q -t __milena_audit > audit.jsonl; grep '"denial".*"payments"' audit.jsonl`),
+  )
+  assert.doesNotMatch(readFileSync(join(cwd, 'audit.jsonl'), 'utf8'), /alice-secret/)
+  expect(
+    await bash('milena audit verify audit.jsonl'),
+    /^node \d, chain \S+: records 0 to \d+/m,
+    /^\d+ records, intact$/m,
+  )
+  expect(await bash('sed s/payments/other/ audit.jsonl | milena audit verify', 1), /does not match its hash/)
+  expect(await bash('milena audit verify absent', 2), /cannot read absent/)
+}
+
+async function checkRenewal(): Promise<void> {
+  const read = (path: string) => readFileSync(join(cwd, 'prod', path))
+  for (const [at, host] of HOSTS.entries()) {
+    const own = read(`node-${at + 1}/node.pem`)
+    const end = new X509Certificate(own).validToDate.getTime() / 1000
+    const listeners = ['CLIENTS', 'NODES', 'SERVICE', 'etcd']
+    const renewed = listeners.map((name) => new RegExp(`_expiry_timestamp_seconds{listener="${name}"} ${end}$`, 'm'))
+    await retried(async () => expect(await metricsOf(host), ...renewed))
+    const socket = connect({ host, port: 2379, servername: host, ca: read('admin/ca.pem'), key: own, cert: own })
+    await once(socket, 'secureConnect')
+    const served = socket.getPeerX509Certificate()?.serialNumber
+    socket.destroy()
+    assert.equal(served, new X509Certificate(read(`etcd-${at + 1}/etcd.pem`)).serialNumber)
+  }
+  expect(await bash(`${asAdmin} -C -e -q -t orders`), /^hello$/m)
+}
+
+if (await followAll(steps.slice(0, 4))) {
+  await Promise.all([
+    report.check("Kafka's own tool logs in with the administrator's file", checkKafkaTool),
+    report.check('a denial is recorded in the audit log, and a changed record is found', checkAudit),
+    followAll(steps.slice(4)).then((ok) => ok && report.check('the renewed certificates are in use', checkRenewal)),
+  ])
+}
+if (report.failed > 0) process.stdout.write(`${await bash(`ssh root@${HOSTS[0]} 'tail -n 20 /var/log/*.log; true'`)}\n`)
+rmSync(scratch, { recursive: true, force: true })
 process.stdout.write(`secured-cluster: ${report.passed} passed, ${report.failed} failed\n`)
-process.exitCode = report.failed === 0 ? 0 : 1
-
-async function useCluster(): Promise<void> {
-  await report.check('the tools add a user and her ACLs, and the audit log is intact', async () => {
-    await bash(`sed -i 's/^bootstrap.servers=.*/bootstrap.servers=127.0.0.1:9092/' admin.properties`)
-    await bash(`until ${readAudit} | grep node-start; do sleep 0.2; done`)
-    await bash(usage)
-    const acls = await bash('kafka-acls --bootstrap-server 127.0.0.1:9092 --command-config admin.properties --list')
-    expect(acls, /principal=User:alice, host=\*, operation=WRITE/)
-    expect(await bash(`${readAudit} | milena audit verify`), /^\d+ records, intact$/m)
-  })
-  await report.check('she may produce to her topics, and to no others', async () => {
-    await bash(`echo hello | ${asAlice} -P -t orders-1`)
-    expect(await bash(`echo hello | ${asAlice} -P -t payments`, 1), /Topic authorization failed/)
-  })
-  await report.check('her denial is recorded, and a changed record is found', async () => {
-    await bash(`until ${readAudit} > audit.jsonl && grep '"denial".*"payments"' audit.jsonl; do sleep 0.2; done`)
-    assert.doesNotMatch(readFileSync(join(cwd, 'audit.jsonl'), 'utf8'), /alice-secret/)
-    expect(await bash('milena audit verify audit.jsonl'), /^node 1, chain \S+: records 0 to \d+/m)
-    expect(await bash('sed s/payments/other/ audit.jsonl | milena audit verify', 1), /does not match its hash/)
-    expect(await bash('milena audit verify absent', 2), /cannot read absent/)
-  })
-}
+process.exit(report.failed === 0 ? 0 : 1)
