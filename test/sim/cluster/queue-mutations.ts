@@ -32,7 +32,7 @@ export const QUEUE_MUTATIONS = {
   'queue: a forwarded dead letter is acknowledged only once it is stored': inQueue(
     'service/queues/transfer/transfer.ts',
     'await append(node, topic.name, index, copies)',
-    '(append(node, topic.name, index, copies), null)',
+    'null',
   ),
   'queue: a renewed lock survives its leader': inQueue(
     IN_FLIGHT,

@@ -61,7 +61,11 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     async drain() {
       let isDrained = false
       cluster.watch(queue.drain().then(() => (isDrained = true)))
-      await cluster.runUntil(() => isDrained, DRAIN_LIMIT_MS)
+      await cluster
+        .runUntil(() => isDrained, DRAIN_LIMIT_MS)
+        .catch((cause: Error) => {
+          throw new Error(`the messages [${queue.history.open}] have not ended: ${cause.message}`, { cause })
+        })
     },
     verify() {
       check()
