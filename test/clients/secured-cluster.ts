@@ -100,8 +100,8 @@ const kcat = (user: string, password: string) =>
 const asAdmin = kcat('admin', '$(cat prod/admin/password)')
 
 async function checkKafkaTool(): Promise<void> {
-  const list = `kafka-acls --bootstrap-server ${HOSTS[0]}:9092 --command-config prod/admin/client.properties --list`
-  await retried(async () => expect(await bash(list), /principal=User:alice, host=\*, operation=WRITE/))
+  const login = `--bootstrap-server ${HOSTS[0]}:9092 --command-config prod/admin/client.properties`
+  await retried(() => bash(`kafka-acls ${login} --add --allow-principal User:bob --operation read --topic letters`))
 }
 
 async function checkAudit(): Promise<void> {
@@ -137,12 +137,14 @@ async function checkRenewal(): Promise<void> {
   expect(await bash(`${asAdmin} -C -e -q -t orders`), /^hello$/m)
 }
 
-if (await followAll(steps.slice(0, 4))) {
-  await Promise.all([
-    report.check("Kafka's own tool logs in with the administrator's file", checkKafkaTool),
-    report.check('a denial is recorded in the audit log, and a changed record is found', checkAudit),
-    followAll(steps.slice(4)).then((ok) => ok && report.check('the renewed certificates are in use', checkRenewal)),
-  ])
+if (await followAll(steps.slice(0, 2))) {
+  // The JVM is slow to start, and the nodes take seconds to see new certificates, so other checks run meanwhile.
+  const tool = report.check("Kafka's own tool logs in with the administrator's file", checkKafkaTool)
+  if (await followAll(steps.slice(2))) {
+    await report.check('a denial is recorded in the audit log, and a changed record is found', checkAudit)
+    await report.check('the renewed certificates are in use', checkRenewal)
+  }
+  await tool
 }
 if (report.failed > 0) process.stdout.write(`${await bash(`ssh root@${HOSTS[0]} 'tail -n 20 /var/log/*.log; true'`)}\n`)
 rmSync(scratch, { recursive: true, force: true })
