@@ -7,6 +7,7 @@ import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { SlabPool } from './memory/slab.ts'
 import type { Network } from './network.ts'
+import type { ObjectStore } from './object-store.ts'
 
 export interface Host {
   readonly clock: Clock
@@ -20,8 +21,12 @@ export interface Host {
    * there are no providers.
    */
   readonly resolveAgain?: (name: string, value: string) => string
+  /** The variables of the process; absent on a simulated host. */
+  readonly environment?: Readonly<Record<string, string | undefined>>
   readonly network: Network
   readonly http: Http
+  /** Stands in for the bucket that milena.remote.url names. Absent on a real host. */
+  readonly bucket?: ObjectStore
   /** Memory for batches, from a socket to the disk and on to consumers. */
   readonly slabs: SlabPool
   /**

@@ -27,11 +27,17 @@ export interface HttpClient {
 export interface OutgoingRequest {
   /** http or https. */
   readonly url: string
-  readonly method: 'GET' | 'POST'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly headers: Readonly<Record<string, string>>
-  readonly body?: string | undefined
+  /** For bytes, the headers include Content-Length. */
+  readonly body?: string | readonly Uint8Array[] | undefined
   /** For https, instead of the defaults of Node.js. */
   readonly tls?: TlsClientOptions
+  /** Later requests with the same `tls` object may reuse the connection. */
+  readonly keepsAlive?: boolean
+  readonly signal?: AbortSignal | undefined
+  /** For a connection on which no byte moves. */
+  readonly idleTimeoutMs?: number
   /** For the whole request, until the last byte of the response. */
   readonly timeoutMs: number
   /** Bytes of the response's body. */

@@ -11,7 +11,7 @@ const MAX_LINES_PER_INTERVAL = 10
 const MAX_KINDS = 100
 
 interface Kind {
-  readonly level: 'info' | 'warn'
+  readonly level: 'info' | 'warn' | 'error'
   readonly message: string
   count: number
   lastFields: LogFields

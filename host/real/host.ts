@@ -41,6 +41,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     disk: realDisk(logger),
     network: new RealNetwork(logger),
     http: realHttp,
+    environment: process.env,
     slabs,
     offload: (inPool) => inPool(nextTurn),
     logger,

@@ -1,7 +1,7 @@
 // The HTTP/1.1 client, on node:http, which the first request loads. Unless a request by URL has TLS options, it uses
 // Node's pool of connections, and HTTPS trusts the certificate authorities of Node and those of NODE_EXTRA_CA_CERTS.
 
-import type { ClientRequest, IncomingMessage } from 'node:http'
+import type { Agent, ClientRequest, IncomingMessage } from 'node:http'
 import { Duplex } from 'node:stream'
 import type { HttpClient, HttpReply, OutgoingRequest } from '../http.ts'
 import { type Connection, type ConnectionEvents, NetworkError } from '../network.ts'
@@ -11,23 +11,44 @@ import type { TlsClientOptions } from '../tls.ts'
 const DEFAULT_HEADERS = { 'User-Agent': 'node', Accept: '*/*' }
 
 export async function sendHttp(request: OutgoingRequest): Promise<HttpReply> {
-  const { method, headers, body, tls, timeoutMs, maxSize } = request
-  const signal = AbortSignal.timeout(timeoutMs)
+  const { method, headers, body, tls, keepsAlive, idleTimeoutMs, timeoutMs, maxSize } = request
+  const abort = new AbortController()
+  const { signal } = abort
+  const failWith = (code: string, message: string) => () => abort.abort(new NetworkError(code, message))
+  const deadline = setTimeout(failWith('ETIMEDOUT', `no response within ${timeoutMs} ms`), timeoutMs).unref()
+  const abandon = failWith('ECONNABORTED', 'the request was abandoned')
+  // Hundreds of requests may share the caller's signal, and Node.js warns of more than ten listeners on one.
+  const ended = request.signal && AbortSignal.any([request.signal])
+  if (ended?.aborted) abandon()
+  ended?.addEventListener('abort', abandon)
   try {
     const url = new URL(request.url)
     const client = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http')
-    const secure = tls && (await optionsFor(url.hostname, tls))
+    const secure = tls && { ...(await optionsFor(url.hostname, tls)), ...(keepsAlive && { agent: agentFor(tls) }) }
     const options = { ...secure, method, headers: { ...DEFAULT_HEADERS, ...headers }, signal }
-    const reply = await exchange(client.request(url, options), body, maxSize)
+    const outgoing = client.request(url, { ...options, ...(idleTimeoutMs && { timeout: idleTimeoutMs }) })
+    if (idleTimeoutMs) outgoing.on('timeout', failWith('ETIMEDOUT', `no progress for ${idleTimeoutMs} ms`))
+    const reply = await exchange(outgoing, body, maxSize)
     // The abort closes the connection, which looks like the end of a body that has no stated length.
     signal.throwIfAborted()
     return reply
   } catch (error) {
+    signal.throwIfAborted()
     if (error instanceof NetworkError || !(error instanceof Error)) throw error
-    if (signal.aborted) throw new NetworkError('ETIMEDOUT', `no response within ${timeoutMs} ms`)
     const code = 'code' in error ? String(error.code) : 'EPROTO'
     throw new NetworkError(code, error.message || code)
+  } finally {
+    clearTimeout(deadline)
+    ended?.removeEventListener('abort', abandon)
   }
+}
+
+const agents = new WeakMap<TlsClientOptions, Agent>()
+
+function agentFor(tls: TlsClientOptions): Agent {
+  const agent = agents.get(tls) ?? new (process.getBuiltinModule('node:https').Agent)({ keepAlive: true })
+  agents.set(tls, agent)
+  return agent
 }
 
 /** Without an agent each request has its own connection, and so proves that the options work. */
@@ -37,11 +58,13 @@ async function optionsFor(hostname: string, tls: TlsClientOptions) {
 }
 
 /** Sends the request, and reads a body of at most `maxSize` bytes. Rejects with NetworkError or an error of Node.js. */
-async function exchange(request: ClientRequest, body: string | undefined, maxSize: number): Promise<HttpReply> {
+async function exchange(request: ClientRequest, body: OutgoingRequest['body'], maxSize: number): Promise<HttpReply> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     // After a switch of protocols Node.js emits neither a response nor an error, and no longer heeds an abort.
     const onClose = () => reject(new NetworkError('EPROTO', 'the connection ended without an HTTP response'))
-    request.on('response', resolve).on('error', reject).on('close', onClose).end(body)
+    request.on('response', resolve).on('error', reject).on('close', onClose)
+    if (typeof body === 'object') for (const part of body) request.write(part)
+    request.end(typeof body === 'string' ? body : undefined)
   })
   const chunks: Uint8Array[] = []
   let size = 0

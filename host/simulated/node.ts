@@ -2,6 +2,7 @@
 
 import type { Clock, Host, Random, Timers } from '../host.ts'
 import { SlabPool } from '../memory/slab.ts'
+import type { ObjectStore } from '../object-store.ts'
 import { windowsDisk } from '../windows-disk.ts'
 import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
@@ -10,6 +11,7 @@ import type { VirtualTime } from './event-queue.ts'
 import { SimulatedHttp } from './http.ts'
 import { SimulatedLogger } from './logger.ts'
 import type { SimulatedFabric } from './network.ts'
+import type { SimulatedBucket } from './object-store.ts'
 import type { SeededRandom } from './random.ts'
 
 export interface NodeOptions {
@@ -18,6 +20,8 @@ export interface NodeOptions {
   readonly clockSkewMs?: number
   /** Directories that exist, durably, from the start; `/data` when not given. */
   readonly directories?: readonly string[]
+  /** The simulation's when not given. */
+  readonly bucket?: SimulatedBucket
 }
 
 /** 2026-01-01T00:00:00Z: a run does not depend on the day. */
@@ -30,6 +34,7 @@ export class SimulatedNode {
   readonly name: string
   readonly disk: SimulatedDisk
   readonly logger: SimulatedLogger
+  readonly bucket: SimulatedBucket | undefined
   /** A change takes effect at once, which simulates a clock step. */
   clockSkewMs: number
   #host: SimulatedHost
@@ -39,6 +44,7 @@ export class SimulatedNode {
 
   constructor(time: VirtualTime, network: SimulatedFabric, name: string, random: SeededRandom, options: NodeOptions) {
     this.name = name
+    this.bucket = options.bucket
     this.clockSkewMs = options.clockSkewMs ?? 0
     this.#time = time
     this.#network = network
@@ -122,6 +128,7 @@ export class SimulatedHost implements Host, Process {
   readonly disk: Host['disk']
   readonly network: Host['network']
   readonly http: SimulatedHttp
+  readonly bucket?: ObjectStore
   readonly slabs = new SlabPool({ poisons: true })
   readonly offload: Host['offload'] = async (_inPool, atOnce) => atOnce()
   readonly logger: SimulatedLogger
@@ -154,6 +161,7 @@ export class SimulatedHost implements Host, Process {
     this.disk = node.disk.options.hasWindowsRules ? windowsDisk(disk, this.timers, () => {}) : disk
     this.network = network.session(this, node.name)
     this.http = new SimulatedHttp(this.network)
+    if (node.bucket !== undefined) this.bucket = node.bucket.session(this.timers)
   }
 
   dispatch(run: () => void): void {

@@ -16,6 +16,7 @@
 import { EventQueue, type SimulatedEvent, type VirtualTime } from './event-queue.ts'
 import { SimulatedFabric } from './network.ts'
 import { type NodeOptions, SimulatedNode } from './node.ts'
+import { SimulatedBucket } from './object-store.ts'
 import { SeededRandom } from './random.ts'
 
 /** Events due within this time of the first one may run in the same event-loop iteration. */
@@ -33,6 +34,7 @@ export class Simulation implements VirtualTime {
   /** For the test's own choices. */
   readonly random: SeededRandom
   readonly network: SimulatedFabric
+  readonly bucket: SimulatedBucket
   nowMs = 0
   readonly #queue = new EventQueue()
   readonly #nodes = new Map<string, SimulatedNode>()
@@ -47,13 +49,14 @@ export class Simulation implements VirtualTime {
     this.#turnRandom = this.random.fork()
     this.#nodeRandom = this.random.fork()
     this.network = new SimulatedFabric(this, this.random.fork())
+    this.bucket = new SimulatedBucket(this, new SeededRandom(seed + 1).fork())
   }
 
   /** The machine of that name, created on first use. The name is also its network address. */
   node(name: string, options: NodeOptions = {}): SimulatedNode {
     let node = this.#nodes.get(name)
     if (node === undefined) {
-      node = new SimulatedNode(this, this.network, name, this.#nodeRandom.fork(), options)
+      node = new SimulatedNode(this, this.network, name, this.#nodeRandom.fork(), { bucket: this.bucket, ...options })
       this.#nodes.set(name, node)
     }
     return node

@@ -27,6 +27,7 @@ const storageArrows: Readonly<Record<string, readonly string[]>> = {
   'storage/log/leader-epoch-cache.ts': storageBase,
   'storage/durability': logFiles,
   'storage/log': storageParts,
+  'storage/remote': [...storageParts, 'storage/log'],
   'storage/cleaner': [...storageParts, 'storage/log'],
   'storage/scrub': [...storageParts, 'storage/log', 'storage/cleaner'],
   'storage/directory': [...storageParts, 'storage/log'],
@@ -81,6 +82,7 @@ const coordinatorArrows: Readonly<Record<string, readonly string[]>> = {
 /** Packages, and `node:` modules outside host/real, cli, bench and test: who may import them. */
 const modules: Readonly<Record<string, readonly string[]>> = {
   '@node-rs/crc32': ['protocol/records'],
+  '@rgrove/parse-xml': ['client/aws/xml.ts'],
   'crc-32/crc32c.js': ['protocol/records'],
   esbuild: ['scripts/build.mjs', 'deploy/image/build.mjs', 'console/bundle.mjs', 'bench/load/preload.ts'],
   preact: ['console'],

@@ -1,0 +1,200 @@
+// Finds AWS credentials where AWS's own tools look for them, and renews temporary ones before they expire.
+
+import { type ConfigFileHost, readConfigFile } from '../../host/config-file.ts'
+import { DiskError } from '../../host/disk.ts'
+import type { Host } from '../../host/host.ts'
+import type { OutgoingRequest } from '../../host/http.ts'
+import { NetworkError } from '../../host/network.ts'
+import { StoreError } from '../../host/object-store.ts'
+import { rootOf, textAt } from './xml.ts'
+
+const MAX_FILE_SIZE = 1024 * 1024
+const TIMEOUT_MS = 5000
+/** Keys without an expiry are looked up again after this time, so that a changed file takes effect. */
+const REFRESH_MS = 60_000
+const EXPIRY_MARGIN_MS = 5 * 60_000
+const CONTAINER_ADDRESS = 'http://169.254.170.2'
+const INSTANCE_ADDRESS = 'http://169.254.169.254'
+
+export interface Credentials {
+  readonly accessKey: string
+  readonly secretKey: string
+  readonly sessionToken?: string | undefined
+  /** Epoch milliseconds. */
+  readonly expiresAtMs?: number
+}
+
+export type CredentialsHost = ConfigFileHost & Pick<Host, 'clock' | 'http' | 'environment'>
+type Source = (host: CredentialsHost, region: string) => Promise<Credentials | null> | Credentials | null
+
+const SOURCES: Readonly<Record<string, Source>> = {
+  environment: fromEnvironment,
+  'web-identity': fromWebIdentity,
+  profile: fromProfile,
+  container: fromContainer,
+  instance: fromInstance,
+}
+
+export class CredentialChain {
+  readonly #host: CredentialsHost
+  readonly #names: readonly string[]
+  readonly #region: string
+  #known: Credentials | null = null
+  #refreshAtMs = 0
+  #lookup: Promise<Credentials> | null = null
+
+  /** `names` are keys of SOURCES. The first source that is configured counts, even if it fails. */
+  constructor(host: CredentialsHost, names: readonly string[], region: string) {
+    this.#host = host
+    this.#names = names
+    this.#region = region
+  }
+
+  /** Rejects with StoreError. */
+  async get(): Promise<Credentials> {
+    if (this.#known !== null && this.#host.clock.monotonic() < this.#refreshAtMs) return this.#known
+    this.#lookup ??= this.#refresh().finally(() => {
+      this.#lookup = null
+    })
+    return await this.#lookup
+  }
+
+  async #refresh(): Promise<Credentials> {
+    const { clock } = this.#host
+    try {
+      this.#known = await this.#find()
+    } catch (error) {
+      if (!(error instanceof StoreError || error instanceof DiskError || error instanceof NetworkError)) throw error
+      // Keys that have not expired yet outlast an outage of their source.
+      if (this.#known === null || !(clock.now() < (this.#known.expiresAtMs ?? 0))) {
+        throw new StoreError('failed', `no credentials for the bucket: ${error.message}`)
+      }
+    }
+    const leftMs = (this.#known.expiresAtMs ?? 0) - clock.now()
+    const validMs = leftMs > 0 ? Math.max(leftMs - EXPIRY_MARGIN_MS, Math.min(REFRESH_MS, leftMs / 2)) : REFRESH_MS
+    this.#refreshAtMs = clock.monotonic() + validMs
+    return this.#known
+  }
+
+  async #find(): Promise<Credentials> {
+    for (const name of this.#names) {
+      const found = await SOURCES[name]!(this.#host, this.#region)
+      if (found !== null) return found
+    }
+    const advice = 'set milena.remote.access.key and milena.remote.secret.key'
+    throw new StoreError('failed', `none was found in ${this.#names.join(', ') || 'any source'}; ${advice}`)
+  }
+}
+
+function fromEnvironment({ environment = {} }: CredentialsHost): Credentials | null {
+  const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey, AWS_SESSION_TOKEN: token } = environment
+  return accessKey && secretKey ? { accessKey, secretKey, sessionToken: token || undefined } : null
+}
+
+function fromProfile(host: CredentialsHost): Credentials | null {
+  const { environment = {}, disk, configDisk = disk } = host
+  const home = environment.HOME ?? environment.USERPROFILE
+  const profile = environment.AWS_PROFILE || 'default'
+  const files = [
+    [environment.AWS_SHARED_CREDENTIALS_FILE || (home && `${home}/.aws/credentials`), profile],
+    [
+      environment.AWS_CONFIG_FILE || (home && `${home}/.aws/config`),
+      profile === 'default' ? profile : `profile ${profile}`,
+    ],
+  ] as const
+  for (const [path, section] of files) {
+    if (!path || !configDisk.exists(path)) continue
+    const values = sectionOf(readText(host, path), section)
+    const [accessKey, secretKey] = [values.get('aws_access_key_id'), values.get('aws_secret_access_key')]
+    if (accessKey && secretKey) return { accessKey, secretKey, sessionToken: values.get('aws_session_token') }
+  }
+  return null
+}
+
+function sectionOf(text: string, wanted: string): Map<string, string> {
+  const values = new Map<string, string>()
+  let section = ''
+  for (const line of text.split('\n').map((each) => each.replace(/(^|\s)[#;].*/s, '').trim())) {
+    const equals = line.indexOf('=')
+    if (/^\[.*\]$/.test(line)) section = line.slice(1, -1).trim().replace(/\s+/, ' ')
+    else if (section === wanted && equals > 0) {
+      values.set(line.slice(0, equals).trim().toLowerCase(), line.slice(equals + 1).trim())
+    }
+  }
+  return values
+}
+
+async function fromWebIdentity(host: CredentialsHost, region: string): Promise<Credentials | null> {
+  const { environment = {} } = host
+  const { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: role } = environment
+  if (!tokenFile || !role) return null
+  const domain = region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
+  const form = new URLSearchParams({
+    Action: 'AssumeRoleWithWebIdentity',
+    Version: '2011-06-15',
+    RoleArn: role,
+    RoleSessionName: environment.AWS_ROLE_SESSION_NAME || 'milena',
+    WebIdentityToken: readText(host, tokenFile),
+  })
+  const root = rootOf(
+    await send(host, {
+      method: 'POST',
+      url: environment.AWS_ENDPOINT_URL_STS || environment.AWS_ENDPOINT_URL || `https://sts.${region}.${domain}/`,
+      headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
+      body: form.toString(),
+    }),
+  )
+  const field = (name: string) => textAt(root, 'AssumeRoleWithWebIdentityResult', 'Credentials', name)
+  return temporary(field('AccessKeyId'), field('SecretAccessKey'), field('SessionToken'), field('Expiration'))
+}
+
+async function fromContainer(host: CredentialsHost): Promise<Credentials | null> {
+  const { environment = {} } = host
+  const path = environment.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI
+  const url = path ? CONTAINER_ADDRESS + path : environment.AWS_CONTAINER_CREDENTIALS_FULL_URI
+  if (!url) return null
+  const tokenFile = environment.AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE
+  const token = tokenFile ? readText(host, tokenFile) : environment.AWS_CONTAINER_AUTHORIZATION_TOKEN
+  return fromJson(await send(host, { method: 'GET', url, headers: token ? { Authorization: token } : {} }))
+}
+
+/** Version 2 of the instance metadata service. */
+async function fromInstance(host: CredentialsHost): Promise<Credentials | null> {
+  const { environment = {} } = host
+  if (environment.AWS_EC2_METADATA_DISABLED?.toLowerCase() === 'true') return null
+  const base = `${(environment.AWS_EC2_METADATA_SERVICE_ENDPOINT || INSTANCE_ADDRESS).replace(/\/$/, '')}/latest`
+  const lifetime = { 'X-aws-ec2-metadata-token-ttl-seconds': '60' }
+  const token = await send(host, { method: 'PUT', url: `${base}/api/token`, headers: lifetime })
+  const headers = { 'X-aws-ec2-metadata-token': token.toString() }
+  const url = `${base}/meta-data/iam/security-credentials/`
+  const role = (await send(host, { method: 'GET', url, headers })).toString().trim()
+  return fromJson(await send(host, { method: 'GET', url: url + encodeURIComponent(role), headers }))
+}
+
+function fromJson(body: Buffer): Credentials {
+  try {
+    const { AccessKeyId, SecretAccessKey, Token, Expiration } = JSON.parse(body.toString()) ?? {}
+    return temporary(AccessKeyId, SecretAccessKey, Token, Expiration)
+  } catch (error) {
+    // The parser's message would quote the response, which may hold a key.
+    throw error instanceof SyntaxError ? new StoreError('failed', 'the response is not JSON') : error
+  }
+}
+
+function temporary(accessKey: unknown, secretKey: unknown, sessionToken: unknown, expiry: unknown): Credentials {
+  const expiresAtMs = Date.parse(String(expiry))
+  if (typeof accessKey !== 'string' || typeof secretKey !== 'string' || typeof sessionToken !== 'string') {
+    throw new StoreError('failed', 'the response has no keys')
+  }
+  return { accessKey, secretKey, sessionToken, expiresAtMs: Number.isNaN(expiresAtMs) ? 0 : expiresAtMs }
+}
+
+const readText = (host: CredentialsHost, path: string): string =>
+  readConfigFile(host, path, MAX_FILE_SIZE).toString().trim()
+
+async function send({ http }: CredentialsHost, request: Omit<OutgoingRequest, 'timeoutMs' | 'maxSize'>) {
+  const { status, body } = await http.send({ ...request, timeoutMs: TIMEOUT_MS, maxSize: MAX_FILE_SIZE })
+  if (status === 200) return Buffer.from(body)
+  const code = textAt(rootOf(body), 'Error', 'Code')?.slice(0, 100) ?? ''
+  throw new StoreError('failed', `${new URL(request.url).origin} responds with ${status} ${code}`.trim())
+}

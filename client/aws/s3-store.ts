@@ -1,0 +1,186 @@
+// An object store on any service that speaks S3. It uses only what all of them have: a plain PUT with Content-Length
+// and Content-MD5, a ranged GET, DELETE, and the first version of the listing. Several refuse the checksum trailers
+// that AWS's SDKs send.
+
+import { createHash } from 'node:crypto'
+import type { Host } from '../../host/host.ts'
+import type { HttpReply, OutgoingRequest } from '../../host/http.ts'
+import { NetworkError } from '../../host/network.ts'
+import { type ObjectPage, type ObjectStore, StoreError } from '../../host/object-store.ts'
+import { backoffMs } from '../../host/scheduling/backoff.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
+import type { TlsClientOptions } from '../../host/tls.ts'
+import type { Credentials } from './credentials.ts'
+import { authorizationOf, formatTime, percentEncode, sha256Hex } from './signature-v4.ts'
+import { childrenOf, rootOf, textAt } from './xml.ts'
+
+const MAX_ATTEMPTS = 3
+const RETRY = { firstMs: 100, maxMs: 1000 }
+const RETRIED_STATUSES: readonly number[] = [408, 409, 429, 500, 502, 503, 504]
+/** A request fails when no byte has moved for this long, or when it is slower than MIN_BYTES_PER_MS as a whole. */
+const IDLE_TIMEOUT_MS = 10_000
+const MIN_BYTES_PER_MS = 100
+const MAX_ERROR_SIZE = 64 * 1024
+const MAX_LISTING_SIZE = 8 * 1024 * 1024
+const MAX_QUOTED_LENGTH = 200
+/** The signature covers Content-MD5, which protects the body at a third of the cost of hashing it twice. */
+const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD'
+const EMPTY_PAYLOAD = sha256Hex('')
+
+export interface S3Options {
+  /** The origin, with the bucket in its host name or as its path. It ends with a slash. */
+  readonly bucketUrl: string
+  /** Put before every key; empty, or ending with a slash. */
+  readonly prefix: string
+  readonly region: string
+  readonly credentials: () => Promise<Credentials>
+  readonly tls?: TlsClientOptions | undefined
+  /** Ends all requests. */
+  readonly signal?: AbortSignal | undefined
+}
+
+interface S3Request {
+  readonly method: OutgoingRequest['method']
+  /** null addresses the bucket. */
+  readonly key: string | null
+  readonly query?: readonly (readonly [string, string])[]
+  /** With names in lower case. All are signed. */
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: readonly Uint8Array[]
+  /** Of the body that is sent or expected. */
+  readonly size: number
+}
+
+type S3Host = Pick<Host, 'http' | 'clock' | 'timers' | 'random' | 'offload'>
+
+export class S3Store implements ObjectStore {
+  readonly #host: S3Host
+  readonly #options: S3Options
+
+  constructor(host: S3Host, options: S3Options) {
+    this.#host = host
+    this.#options = options
+  }
+
+  async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+    const size = parts.reduce((all, { length }) => all + length, 0)
+    const headers = {
+      'content-length': String(size),
+      'content-md5': await md5Of(this.#host, parts),
+      'content-type': 'application/octet-stream',
+    }
+    const request: S3Request = { method: 'PUT', key, headers, body: parts, size }
+    const reply = await this.#send(request)
+    if (reply.status !== 200 || textAt(rootOf(reply.body), 'Code') !== undefined) throw failure(request, reply)
+  }
+
+  async get(key: string, position: number, size: number): Promise<Uint8Array> {
+    const request: S3Request = {
+      method: 'GET',
+      key,
+      headers: { range: `bytes=${position}-${position + size - 1}` },
+      size,
+    }
+    const reply = await this.#send(request)
+    // Some stores respond to a range that covers the whole object as to a plain GET.
+    const isRange = reply.status === 206 || (reply.status === 200 && position === 0)
+    if (isRange && reply.body.length >= size) return reply.body.subarray(0, size)
+    if (isRange || reply.status === 416) throw new StoreError('damaged', `${key} is too short`)
+    throw failure(request, reply)
+  }
+
+  async list(prefix: string, after: string): Promise<ObjectPage> {
+    const base = this.#options.prefix
+    const marker = after === '' ? [] : [['marker', base + after] as const]
+    const query = [...marker, ['prefix', base + prefix] as const]
+    const request: S3Request = { method: 'GET', key: null, query, size: MAX_LISTING_SIZE }
+    const reply = await this.#send(request)
+    const root = rootOf(reply.body)
+    // Another server's page must not pass for an empty bucket.
+    if (reply.status !== 200 || root?.name !== 'ListBucketResult') throw failure(request, reply)
+    const objects = childrenOf(root, 'Contents')
+      .map((object) => ({ key: textAt(object, 'Key') ?? '', size: Number(textAt(object, 'Size')) }))
+      .filter(({ key }) => key.startsWith(base + prefix) && key > base + after && !key.endsWith('/'))
+      .map(({ key, size }) => ({ key: key.slice(base.length), size }))
+    return { objects, isLast: textAt(root, 'IsTruncated') !== 'true' }
+  }
+
+  async delete(key: string): Promise<void> {
+    const request: S3Request = { method: 'DELETE', key, size: 0 }
+    const reply = await this.#send(request)
+    if (reply.status === 200 || reply.status === 204) return
+    const error = failure(request, reply)
+    if (error.reason !== 'missing') throw error
+  }
+
+  /** Every request may be repeated, because an object never changes. */
+  async #send(request: S3Request): Promise<HttpReply> {
+    const { timers, random } = this.#host
+    for (let attempt = 1; ; attempt++) {
+      const isLast = attempt === MAX_ATTEMPTS
+      try {
+        const reply = await this.#sendOnce(request)
+        if (isLast || !RETRIED_STATUSES.includes(reply.status)) return reply
+      } catch (error) {
+        if (!(error instanceof NetworkError)) throw error
+        if (isLast || this.#options.signal?.aborted)
+          throw new StoreError('failed', `${nameOf(request)}: ${error.message}`)
+      }
+      await sleep(timers, 1 + random.below(backoffMs(RETRY, attempt - 1)))
+    }
+  }
+
+  async #sendOnce({ method, key, query = [], headers, body, size }: S3Request): Promise<HttpReply> {
+    const { bucketUrl, prefix, region, credentials, tls, signal } = this.#options
+    const { accessKey, secretKey, sessionToken } = await credentials()
+    const path = key === null ? '' : (prefix + key).split('/').map(percentEncode).join('/')
+    const search = query.map((pair) => pair.map(percentEncode).join('=')).join('&')
+    const url = new URL(`${bucketUrl}${path}${search && '?'}${search}`)
+    const scope = { time: formatTime(this.#host.clock.now()), region, service: 's3' }
+    const bodyHash = body === undefined ? EMPTY_PAYLOAD : UNSIGNED_PAYLOAD
+    const signed = {
+      ...headers,
+      ...(sessionToken !== undefined && { 'x-amz-security-token': sessionToken }),
+      host: url.host,
+      'x-amz-content-sha256': bodyHash,
+      'x-amz-date': scope.time,
+    }
+    const parts = { method, path: url.pathname, query, headers: Object.entries(signed), bodyHash }
+    return await this.#host.http.send({
+      url: url.href,
+      method,
+      headers: { ...signed, authorization: authorizationOf(accessKey, secretKey, scope, parts) },
+      body,
+      ...(tls && { tls, keepsAlive: true }),
+      signal,
+      idleTimeoutMs: IDLE_TIMEOUT_MS,
+      timeoutMs: 2 * IDLE_TIMEOUT_MS + Math.ceil(size / MIN_BYTES_PER_MS),
+      maxSize: Math.max(MAX_ERROR_SIZE, body === undefined ? size : 0),
+    })
+  }
+}
+
+const nameOf = ({ method, key }: S3Request): string => (key === null ? 'listing the bucket' : `${method} ${key}`)
+
+function failure(request: S3Request, { status, body }: HttpReply): StoreError {
+  const root = rootOf(body)
+  const code = textAt(root, 'Code')
+  const region = textAt(root, 'Region')
+  const said = [code, textAt(root, 'Message'), region && `(milena.remote.region is ${region})`].filter(Boolean)
+  const message = `${nameOf(request)}: the store responds with ${status} ${said.join(': ').slice(0, MAX_QUOTED_LENGTH)}`
+  // A missing bucket, or a proxy's 404, says nothing about the object.
+  return new StoreError(code === 'NoSuchKey' ? 'missing' : 'failed', message.trim())
+}
+
+/** Hashing a segment takes about 30 ms, so the event loop turns between its blocks. */
+function md5Of({ offload }: S3Host, parts: readonly Uint8Array[]): Promise<string> {
+  const hash = createHash('md5')
+  const inPieces = async (nextTurn: () => Promise<void>): Promise<string> => {
+    for (const part of parts) {
+      hash.update(part)
+      await nextTurn()
+    }
+    return hash.digest('base64')
+  }
+  return offload(inPieces, () => parts.reduce((all, part) => all.update(part), hash).digest('base64'))
+}
