@@ -25,6 +25,8 @@ export interface Notes {
   readonly vacated?: readonly number[] | undefined
   /** On a topic: a user has lowered its replication factor, or has named its replicas at its creation. */
   readonly hasChosenReplicas?: true | undefined
+  /** On a topic: the replication factor that it had before it was restored on one node. */
+  readonly restoredReplicas?: number | undefined
   /** On a topic or the cluster: a user has asked for a min.insync.replicas of 1, or has deleted the config. */
   readonly hasChosenMinIsr?: true | undefined
   /** On a broker: a user has moved its last replica away. */
@@ -47,7 +49,8 @@ export function parseNotes(text: string | null | undefined): Notes {
 
 /** null if the notes are empty. */
 export function notesText(notes: Notes): string | null {
-  const isEmpty = (value: unknown) => value === undefined || (value !== true && Object.keys(value ?? {}).length === 0)
+  const isEmpty = (value: unknown) =>
+    value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0)
   const kept = Object.entries(notes).filter(([, value]) => !isEmpty(value))
   return kept.length === 0 ? null : JSON.stringify({ format: FORMAT, ...Object.fromEntries(kept) })
 }

@@ -9,12 +9,13 @@ import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { Dispatch } from '../api/dispatch.ts'
 import { controllerHandlers } from '../api/handlers/table.ts'
-import { LocalClient } from '../api/local-client/local-client.ts'
+import { BROKER, LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
 import { usesEtcd } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
 import { unusableSettings } from '../config/unusable-settings.ts'
 import { ControlPlane, chooseBackend } from '../controller/backends/control-plane.ts'
+import { restoreProgress } from '../metadata/restore-progress.ts'
 import { serveNodeReports } from '../metrics/node-report.ts'
 import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
@@ -35,6 +36,7 @@ import {
 } from './serving.ts'
 import { type NodeSetup, setUpNode } from './setup.ts'
 import { type LogStorage, openAudit, openStorage, resumeClock, startCleaner, startScrubber } from './storage.ts'
+import { restoreGroups, restoreState, restoresState, startTiering } from './tiering.ts'
 
 /** Stops one part of the broker. */
 export type ShutdownHook = () => void | Promise<void>
@@ -81,7 +83,13 @@ export async function assemble(
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
   if (isControllerOnly(node)) return asController(node, storage, ports, control)
   await register(storage, control, replication)
+  if (restoresState(node, control)) {
+    await restoreState(node, storage, control, replication)
+    await shutDown(machine, shutdownHooks)
+    return await assemble(machine, properties, shutdownHooks, signal)
+  }
   const catalogAndKeys = createCatalog(node, storage, control, replication)
+  const tiering = await startTiering(node, storage, control, replication, catalogAndKeys)
   const clockWatch = watchClock(node, storage, control, replication)
   await startReplicas(storage, control, replication)
   freeFullFollowers(node, storage, replication)
@@ -92,10 +100,16 @@ export async function assemble(
   const localClient = new LocalClient(services)
   serveNodeReports(services)
   authorizeClosedQueues(node, services)
-  serve(node, ports, control, services)
+  const isRestoring = restoreProgress(control.metadata.image) !== null
+  if (!isRestoring) serve(node, ports, control, services)
   await clockWatch.check()
   const health = watchHealth(node, storage, control, services)
   await control.unfence()
+  if (isRestoring) {
+    await restoreGroups(node, storage, control, catalogAndKeys, localClient)
+    serve(node, ports, control, services)
+  }
+  tiering?.keepBucket(localClient.as(BROKER), node.masterKey)
   // Fetched ahead, so that new idempotent producers can start while etcd is down.
   if (usesEtcd(properties)) void services.producerIds.replenish()
   sendClientsAwayWhenIsolated(node, ports, control, replication)
@@ -113,6 +127,7 @@ export async function assemble(
     cleaner,
     clockWatch,
     scrubber,
+    tiering,
     health,
     settingProblems,
   })
@@ -127,6 +142,22 @@ export async function assemble(
     localClient,
     failure: control.failure,
   }
+}
+
+/** Runs every shutdown hook, even if one throws, and then throws the first error. */
+export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
+  const faults: unknown[] = []
+  // The listeners close first, and timers alone do not keep the process alive.
+  const held = host.hold?.()
+  for (const hook of shutdownHooks.splice(0).reverse()) {
+    try {
+      await hook()
+    } catch (error) {
+      faults.push(error)
+    }
+  }
+  held?.cancel()
+  if (faults.length > 0) throw faults[0]
 }
 
 /** Only the library's Cluster gives a node this role: Broker.start refuses it. */

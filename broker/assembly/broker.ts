@@ -9,8 +9,9 @@ import { formatAddress } from '../../host/network.ts'
 import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { checkProperties } from '../config/properties.ts'
 import { RegistrationError } from '../metadata/broker-lifecycle.ts'
+import { RestoreError } from '../metadata/restore-progress.ts'
 import { ListenerError, type OpenListener } from '../network/listeners.ts'
-import { assemble, type BrokerFacts, type ShutdownHook } from './assembly.ts'
+import { assemble, type BrokerFacts, type ShutdownHook, shutDown } from './assembly.ts'
 import { embedded } from './embedded.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
@@ -53,6 +54,7 @@ export class Broker implements AsyncDisposable {
       return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, sqs, host, shutdownHooks)
     } catch (error) {
       await shutDown(host, shutdownHooks)
+      if (error instanceof RestoreError) throw new ConfigError(`the restore has failed: ${error.message}`)
       throw error instanceof ListenerError || error instanceof RegistrationError || error instanceof KeyUnavailable
         ? new ConfigError(error.message)
         : error
@@ -90,22 +92,6 @@ export class Broker implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop()
   }
-}
-
-/** Runs every shutdown hook, even if one throws, and then throws the first error. */
-export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
-  const faults: unknown[] = []
-  // The listeners close first, and timers alone do not keep the process alive.
-  const held = host.hold?.()
-  for (const hook of shutdownHooks.splice(0).reverse()) {
-    try {
-      await hook()
-    } catch (error) {
-      faults.push(error)
-    }
-  }
-  held?.cancel()
-  if (faults.length > 0) throw faults[0]
 }
 
 /** A broker on disk keeps its access key, so the environment stays valid if the port does. */

@@ -48,6 +48,11 @@ function isCodec(name: string): name is Codec {
   return CODECS.some((codec) => codec === name)
 }
 
+/** A negative local limit stands for the limit of both tiers, which it never exceeds. */
+function localLimit(local: number, total: number): number {
+  return local < 0 ? total : total < 0 ? local : Math.min(local, total)
+}
+
 export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, 'validatesRecords'>): LogConfig {
   const compression = values['compression.type']
   const policies = values['cleanup.policy']
@@ -65,7 +70,10 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     flushOnAcksAll: values['milena.flush.on.acks.all'],
     indexIntervalBytes: values['index.interval.bytes'],
     isEncrypted: values['milena.encryption.enable'],
+    isTiered: values['remote.storage.enable'],
     keyRotationMs: values['milena.encryption.key.rotation.ms'],
+    localRetentionBytes: localLimit(values['local.retention.bytes'], values['retention.bytes']),
+    localRetentionMs: localLimit(values['local.retention.ms'], values['retention.ms']),
     minKeyVersion: values['milena.encryption.key.version'],
     maxCompactionLagMs: values['max.compaction.lag.ms'],
     maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,

@@ -24,6 +24,7 @@ export const LOGGERS = {
   /** Logs, their recovery, their directories. */
   storage: 'org.apache.kafka.storage.internals.log.LogManager',
   cleaner: 'org.apache.kafka.storage.internals.log.LogCleaner',
+  tiering: 'org.apache.kafka.server.log.remote.storage.RemoteLogManager',
   catalog: 'milena.catalog',
   encryption: 'milena.encryption',
   http: 'milena.http',

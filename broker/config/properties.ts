@@ -136,6 +136,19 @@ function* combinations(properties: Properties): Iterable<string> {
   if (cordoned !== null) yield cordoned
   const perIp = perIpFault((name) => properties[name])
   if (perIp !== null) yield perIp
+  const isTiering = properties['remote.log.storage.system.enable']?.trim().toLowerCase() === 'true'
+  if (!isTiering && properties['milena.remote.restore']?.trim().toLowerCase() === 'true') {
+    yield 'milena.remote.restore needs remote.log.storage.system.enable=true'
+  }
+  if (isTiering && properties['milena.remote.url'] === undefined) {
+    yield 'remote.log.storage.system.enable needs milena.remote.url; Java plug-ins for a store cannot be loaded'
+  }
+  if (
+    (properties['milena.remote.access.key'] === undefined) !==
+    (properties['milena.remote.secret.key'] === undefined)
+  ) {
+    yield 'milena.remote.access.key and milena.remote.secret.key must be set together'
+  }
 }
 
 function* backendErrors(properties: Properties): Iterable<string> {

@@ -67,6 +67,7 @@ export const topicConfigs = {
     'milena.flush.on.acks.all',
     'Whether acks=all waits for the fsync on every in-sync replica; false trusts the page cache, as Kafka does.',
   ),
+  'milena.remote.max.delay.ms': inherited('milena.remote.max.delay.ms'),
   'milena.retention.min.ms': long(0, {
     min: 0,
     doc: 'Age below which `retention.ms` deletes no segment. The messages of a queue still expire by `retention.ms`.',
@@ -90,9 +91,13 @@ export const topicConfigs = {
   preallocate: inherited('log.preallocate'),
   'remote.copy.lag.bytes': inherited('log.remote.copy.lag.bytes'),
   'remote.copy.lag.ms': inherited('log.remote.copy.lag.ms'),
-  'remote.log.copy.disable': boolean(false),
-  'remote.log.delete.on.disable': boolean(false),
-  'remote.storage.enable': boolean(false),
+  'remote.log.copy.disable': boolean(false, {
+    doc: 'Stops the uploads of a tiered topic, which is still read from the bucket.',
+  }),
+  'remote.log.delete.on.disable': boolean(false, {
+    doc: 'Allows remote.storage.enable to be turned off, which deletes the records that only the bucket has.',
+  }),
+  'remote.storage.enable': boolean(false, { doc: 'Whether the records of the topic are uploaded to tiered storage.' }),
   'retention.bytes': inherited('log.retention.bytes'),
   'retention.ms': long(604_800_000, {
     server: 'log.retention.ms',

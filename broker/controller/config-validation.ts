@@ -12,6 +12,7 @@ import { topicConfigRow } from '../config/log-configs.ts'
 import { mayBeEncrypted } from '../metadata/encrypted-topics.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { ControllerState } from './decision.ts'
+import { tieringFault } from './tiered-topics.ts'
 import { topicNameError } from './topic-names.ts'
 
 type Values = ReadonlyMap<string, string | null>
@@ -75,12 +76,8 @@ export function topicConfigError(state: ControllerState, topic: string, values: 
       return invalid(`milena.encryption.enable needs a master key: set ${sources.join(' or ')} on every node.`)
     }
   }
-  if (config['remote.storage.enable']) {
-    return invalid(
-      'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.',
-    )
-  }
-  return null
+  const tiering = tieringFault(state, topic, config)
+  return tiering === null ? null : invalid(tiering)
 }
 
 export function nullConfigs(names: readonly string[]): ApiError {

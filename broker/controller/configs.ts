@@ -11,6 +11,7 @@ import { type ConfigRow, changedList } from '../config/config-row.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
+import { RESTORING } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { resourceConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
@@ -154,9 +155,8 @@ const MAX_VALUE_SIZE = 32_767
 
 function changesError(state: ControllerState, type: number, name: string, changes: Changes): ApiError | null {
   // A broker's configs may have any name. A topic's notes are protected as a fixed config.
-  if (type === RESOURCE.broker && changes.has(NOTES)) {
-    return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${NOTES}.`)
-  }
+  const own = type === RESOURCE.broker ? [NOTES, RESTORING].find((key) => changes.has(key)) : undefined
+  if (own !== undefined) return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${own}.`)
   for (const value of changes.values()) {
     if (value === null || Buffer.byteLength(value) <= MAX_VALUE_SIZE) continue
     const what = `it exceeds the maximum value size of ${MAX_VALUE_SIZE} bytes.`

@@ -207,6 +207,11 @@ export class Controller {
     return this.#run((state) => decide({ ...state, principal }, request), mutations)
   }
 
+  /** For a restore from the bucket, whose records a controller has validated before. @throws {NotCommitted} */
+  appendRestored(records: readonly MetadataRecord[]): Promise<void> {
+    return this.#run(() => ({ records: [...records], response: undefined, divisible: true }))
+  }
+
   /** A broker fetches the metadata log from `offset`, and so has all records below it. */
   onBrokerFetch(brokerId: number, offset: number): void {
     this.#sessions.sawMetadata(brokerId, offset - 1)

@@ -79,10 +79,11 @@ export function directoryFor(broker: BrokerImage | undefined): string {
 }
 
 export function newPartition(
-  { image }: ControllerState,
+  { image }: Pick<ControllerState, 'image'>,
   topicId: string,
   partitionId: number,
   replicas: readonly number[],
+  leaderEpoch = 0,
 ): MetadataRecord {
   const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
   return recordMaker(image)('PartitionRecord', {
@@ -93,7 +94,7 @@ export function newPartition(
     removingReplicas: [],
     addingReplicas: [],
     leader: isr.find((id) => !hasFault(image.brokers.get(id))) ?? isr[0]!,
-    leaderEpoch: 0,
+    leaderEpoch,
     partitionEpoch: 0,
     directories: replicas.map((id) => directoryFor(image.brokers.get(id))),
   })

@@ -12,7 +12,13 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { healthFeature, heartbeatFields } from './broker-health.ts'
 import { type ControllerChannel, ControllerUnavailable, NotCommitted } from './controller-channel.ts'
-import { CORDONED_METADATA_VERSION, DIRECTORIES_METADATA_VERSION, FEATURES, MILENA_FEATURE } from './features.ts'
+import {
+  CORDONED_METADATA_VERSION,
+  DIRECTORIES_METADATA_VERSION,
+  FEATURES,
+  MILENA_FEATURE,
+  TIERING_FEATURE,
+} from './features.ts'
 import type { EndPoint, MetadataImage } from './image.ts'
 import type { MetadataLoader } from './loader.ts'
 import { OutageLog } from './outage-log.ts'
@@ -31,6 +37,7 @@ export interface BrokerLifecycleOptions {
   readonly clusterId: string
   /** The advertised listeners. */
   readonly endPoints: readonly EndPoint[]
+  readonly hasTiering?: boolean
   readonly rack: string | null
   /** Ids of the log directories that were there at the start. */
   readonly logDirs: readonly string[]
@@ -200,11 +207,13 @@ export class BrokerLifecycle {
 
   #registration(): RequestOf<'BrokerRegistration'> {
     const { nodeId, clusterId, endPoints, rack, logDirs, offlineLogDirs, previousBrokerEpoch } = this.#options
-    const features = [...FEATURES, MILENA_FEATURE].map(({ name, min, max }) => ({
-      name,
-      minSupportedVersion: min,
-      maxSupportedVersion: max,
-    }))
+    const features = [...FEATURES, MILENA_FEATURE, ...(this.#options.hasTiering ? [TIERING_FEATURE] : [])].map(
+      ({ name, min, max }) => ({
+        name,
+        minSupportedVersion: min,
+        maxSupportedVersion: max,
+      }),
+    )
     return {
       brokerId: nodeId,
       clusterId,

@@ -55,6 +55,13 @@ export const FEATURES: readonly Feature[] = [
  */
 export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 2 }
 
+/** Listed in the same way by a broker with remote.log.storage.system.enable. Its level is the bucket's layout. */
+export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 1 }
+
+export function hasTiering(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
+  return broker.features.some(({ name }) => name === TIERING_FEATURE.name)
+}
+
 export function isMilena(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
   return broker.features.some(({ name }) => name === MILENA_FEATURE.name)
 }

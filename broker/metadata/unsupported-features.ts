@@ -5,9 +5,11 @@ import { FEATURES } from './features.ts'
 import type { MetadataImage } from './image.ts'
 
 const TIERED = 'remote.storage.enable'
+/** Kafka lists its remote segments in this topic. Their layout is that of its plug-in. */
+const KAFKAS_TIER_TOPIC = '__remote_log_metadata'
 
 /** The reason, with advice; null if everything can be served. */
-export function unsupportedFeature({ features, configs }: MetadataImage): string | null {
+export function unsupportedFeature({ features, configs, topics }: MetadataImage, hasTiering: boolean): string | null {
   for (const [name, level] of features) {
     const feature = FEATURES.find((one) => one.name === name)
     const range = feature === undefined ? 'does not know it' : `has ${feature.min} to ${feature.max}`
@@ -16,8 +18,10 @@ export function unsupportedFeature({ features, configs }: MetadataImage): string
   }
   for (const [{ name }, values] of configs) {
     if (values.get(TIERED)?.trim().toLowerCase() !== 'true') continue
-    const found = `has records of topic ${name} in tiered storage, which Milena does not read`
-    return `${found}: set ${TIERED}=false with Kafka first`
+    const found = `has records of topic ${name} in tiered storage`
+    const ifKafkas = `set ${TIERED}=false with Kafka first`
+    if (topics.byName(KAFKAS_TIER_TOPIC) !== undefined) return `${found}, which only Kafka can read: ${ifKafkas}`
+    if (!hasTiering) return `${found}: set remote.log.storage.system.enable=true, or if Kafka wrote them, ${ifKafkas}`
   }
   return null
 }

@@ -13,6 +13,7 @@ import { replicationFamilies } from './replication-families.ts'
 import { requestFamilies } from './request-families.ts'
 import { scrubFamilies } from './scrub-families.ts'
 import type { MetricSources } from './sources.ts'
+import { tieringFamilies } from './tiering-families.ts'
 
 /** Kafka's BrokerState.RUNNING. */
 const RUNNING = 3
@@ -37,6 +38,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ...loginFamilies(sources),
     ...logFamilies(sources),
     ...scrubFamilies(sources),
+    ...tieringFamilies(sources.tiering),
     ...replicationFamilies(sources),
     ...clockFamilies(sources.clockWatch),
     ...balanceFamilies(sources),

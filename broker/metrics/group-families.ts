@@ -94,7 +94,7 @@ function topicFamilies({ metadata, replicas }: MetricSources): Family[] {
     perPartition(
       'kafka_topic_partition_oldest_offset',
       'Log start offset of a partition.',
-      ({ log }) => log.logStartOffset,
+      ({ log }) => log.earliestOffset,
     ),
   ]
 }

@@ -34,7 +34,7 @@ export function logFamilies(sources: MetricSources): Family[] {
       ({ bytesOut }) => bytesOut,
     ),
     perLog('kafka_log_log_size', "Size of a partition's log, in bytes.", ({ log }) => log.size),
-    perLog('kafka_log_log_logstartoffset', "First offset in a partition's log.", ({ log }) => log.logStartOffset),
+    perLog('kafka_log_log_logstartoffset', "First offset in a partition's log.", ({ log }) => log.earliestOffset),
     perLog(
       'kafka_log_log_logendoffset',
       'Offset that the next record in a partition will get.',

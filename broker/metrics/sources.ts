@@ -17,6 +17,7 @@ import type { Server } from '../network/server.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { ListenerLogins } from '../security/logins.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
+import type { TieringStatus } from '../tiering/status.ts'
 import type { ClockReport } from './clock-families.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -35,6 +36,8 @@ export interface MetricSources {
   readonly cleaner: LogCleaner
   readonly clockWatch: ClockReport
   readonly scrubber: Scrubber
+  /** null without tiered storage. */
+  readonly tiering: TieringStatus | null
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly metadata: MetadataLoader
   readonly router: PeerRouter

@@ -10,6 +10,7 @@ import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
+import type { RemoteTier } from '../../storage/log/remote-tier.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { Follower } from './follower.ts'
 import type { Assignment } from './isr.ts'
@@ -22,6 +23,7 @@ import { type PartitionWatcher, Watchers } from './watchers.ts'
 export const NO_LEADER_EPOCH = -1
 
 type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writtenEndOffset' | 'logEndOffset'
+type Tiers = 'remote' | 'earliestOffset' | 'isLoaded'
 type Copies = 'readStored' | 'readStoredToSend'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
 type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueued' | 'writeFailure'
@@ -30,7 +32,10 @@ type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'produ
 
 /** A log without the means to append, truncate or move an offset. */
 export type ReadableLog = Readonly<
-  Pick<Log, Offsets | 'purgedOffset' | 'recoveryReport' | 'isRetry' | Reads | Copies | Epochs | Facts | DiskState>
+  Pick<
+    Log,
+    Offsets | Tiers | Reads | Copies | Epochs | Facts | DiskState | 'purgedOffset' | 'recoveryReport' | 'isRetry'
+  >
 >
 
 /** The state that a Partition shares with its role, and with nobody else. */
@@ -89,6 +94,8 @@ export class Partition implements LogListener {
   recordsIn = 0
   bytesIn = 0
   bytesOut = 0
+  /** Set by broker/tiering/ while this broker leads a tiered partition. */
+  remote: RemoteTier | null = null
   readonly #replica: LocalReplica
   #leaderEpoch = -1
   #leader: Leader | null = null
@@ -233,10 +240,31 @@ export class Partition implements LogListener {
     this.#replica.log.requestSync()
   }
 
-  /** Moves the log start offset up to `offset`, which is not above the high watermark. Followers follow. */
+  /**
+   * Moves the log start offset up to `offset`, which is not above the high watermark. Followers follow. A tiered log
+   * keeps what is not uploaded, unless RemoteTier.deleteBefore has given it up.
+   */
   deleteRecordsBefore(offset: number): void {
     if (this.#leader === null) throw new Error(`assertion: ${this.topic}-${this.index} deletes without leading`)
-    this.#replica.log.deleteRecordsBefore(offset)
+    this.#replica.log.deleteRecordsBefore(Math.min(offset, this.remote?.endOffset ?? offset))
+  }
+
+  /** For an elected replica without a role, whose log does not continue the bucket's records. Throws DiskError. */
+  startLocallyAt(offset: number, keepsTail: boolean): void {
+    if (this.#role !== null) throw new Error(`assertion: ${this.topic}-${this.index} restarts while it has a role`)
+    const replica = this.#replica
+    if (keepsTail) {
+      replica.raiseHighWatermark(offset)
+      replica.log.deleteRecordsBefore(offset)
+    } else {
+      replica.broker.beforeTruncation(replica)
+      replica.log.truncateFullyAndStartAt(offset)
+    }
+  }
+
+  /** A read from the bucket has ended, for which a fetch may wait. */
+  onRemoteLoaded(): void {
+    this.#replica.consumers?.notify()
   }
 
   reconfigure(config: LogConfig): void {

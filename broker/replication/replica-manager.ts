@@ -23,6 +23,7 @@ import type { PurgedOffsetAt } from './purged-offset.ts'
 import type { ReplicaFetchers } from './replica-fetchers.ts'
 import type { ReplicaRepairs } from './replica-repairs.ts'
 import type { ReplicaContext } from './role.ts'
+import { type TierGate, withoutTiering } from './tier-gate.ts'
 
 export interface ReplicaManagerOptions {
   readonly nodeId: number
@@ -53,6 +54,8 @@ export class ReplicaManager {
   readonly leaderThrottle: ReplicationThrottle
   /** Called when a log directory has failed, which the controller has to learn. */
   onDirectoryOffline: (() => void) | null = null
+  /** Replaced before the start on a broker with tiered storage. */
+  tiers: TierGate
   /** The timeouts of the fetch and produce requests that wait on partitions. */
   readonly deadlines: Deadlines
   /** For metrics: the traffic of partitions that have been closed since the start. */
@@ -66,6 +69,8 @@ export class ReplicaManager {
   readonly #leaderListeners: LeaderListener[] = []
   /** The leaders here that have followers. */
   readonly #replicatingLeaders = new Set<Leader>()
+  /** The state in which `tiers` has not admitted an elected replica. */
+  readonly #heldBack = new Map<Partition, PartitionImage>()
   #lagCheck: Timer | null = null
   #reopening: Timer | null = null
   /** Deltas that arrive while logs are opened in the background are applied afterwards. */
@@ -82,6 +87,7 @@ export class ReplicaManager {
     this.isrChanges = isrChanges
     this.recovery = options.recovery
     this.recovery.onRecovered = (partition, state) => this.#takeRole(partition, state)
+    this.tiers = withoutTiering(host.logger)
     this.leaderThrottle = new ReplicationThrottle('leader', host.clock, options.config)
     this.deadlines = new Deadlines(host)
     this.#context = {
@@ -204,8 +210,18 @@ export class ReplicaManager {
   refreshConfigs(topics: readonly string[] | null): void {
     for (const topic of topics ?? this.#byName.keys()) {
       const config = this.#options.config.logConfigFor(topic)
-      for (const partition of this.#byName.get(topic) ?? []) partition?.reconfigure(config)
+      for (const partition of this.#byName.get(topic) ?? []) {
+        if (partition === undefined) continue
+        partition.reconfigure(config)
+        this.tiers.onReconfigured(partition)
+      }
     }
+  }
+
+  /** For an elected replica that `tiers` has held back. */
+  retakeRole(partition: Partition): void {
+    const state = this.#heldBack.get(partition)
+    if (state !== undefined) this.#takeRole(partition, state)
   }
 
   /** To be called before the directories are closed. */
@@ -274,7 +290,12 @@ export class ReplicaManager {
 
   #takeRole(partition: Partition, state: PartitionImage): void {
     const { leader: formerLeader, follower: formerFollower } = partition
-    const isAdmitted = this.recovery.admits(partition, state)
+    const isRecovered = this.recovery.admits(partition, state)
+    const mayLead = isRecovered && state.leader === this.#options.nodeId
+    const isAdmitted = mayLead ? this.tiers.admits(partition, state) : isRecovered
+    if (mayLead && !isAdmitted) this.#heldBack.set(partition, state)
+    else this.#heldBack.delete(partition)
+    if (!mayLead) this.tiers.forget(partition)
     const isNewEpoch = partition.apply(isAdmitted ? state : { ...state, leader: -1 })
     const { leader, follower } = partition
     if (formerLeader !== null) this.#replicatingLeaders.delete(formerLeader)
@@ -360,6 +381,8 @@ export class ReplicaManager {
     if (leader !== null) this.#replicatingLeaders.delete(leader)
     if (follower !== null) this.fetchers.remove(follower)
     this.recovery.forget(partition)
+    this.tiers.forget(partition)
+    this.#heldBack.delete(partition)
     partition.close(errorCode)
     this.#notify(partition)
   }

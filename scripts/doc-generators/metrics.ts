@@ -2,8 +2,12 @@
 // a metric without samples is not scraped, so the workload here must give every metric one.
 
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import { Broker } from '../../broker/assembly/broker.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -27,22 +31,31 @@ async function scrape(): Promise<string> {
   const url = `http://${HOST}:${await freePort()}`
   const listeners = `PLAINTEXT://${HOST}:0,SSL://${HOST}:0`
   const tls = pemProperties(new Authority().issue('CN=broker'))
-  const broker = await Broker.start({ properties: { 'milena.http.listeners': url, listeners, ...tls } })
+  const bucket = mkdtempSync(join(tmpdir(), 'milena-docs-'))
+  const tiering = { 'remote.log.storage.system.enable': true, 'milena.remote.url': pathToFileURL(bucket).href }
+  const broker = await Broker.start({ properties: { 'milena.http.listeners': url, listeners, ...tls, ...tiering } })
   try {
     const port = broker.listeners[0]!.address.port
     const client = new WireClient(await realHost().network.connect({ host: HOST, port }), NAME)
     await runWorkload(client)
-    const response = await fetch(`${url}/metrics`, { headers: { connection: 'close' } })
-    if (!response.ok) throw new Error(`/metrics returned ${response.status}`)
-    return await response.text()
+    let text = ''
+    await untilAccepted('the first snapshot', async () => {
+      const response = await fetch(`${url}/metrics`, { headers: { connection: 'close' } })
+      if (!response.ok) throw new Error(`/metrics returned ${response.status}`)
+      text = await response.text()
+      return text.includes('milena_remote_snapshot_age_seconds') ? ErrorCode.NONE : undefined
+    })
+    return text
   } finally {
     await broker.stop()
+    rmSync(bucket, { recursive: true })
   }
 }
 
 /** Produces, fetches, commits an offset and registers a transactional id. */
 async function runWorkload(client: WireClient): Promise<void> {
-  const topic = { name: NAME, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
+  const configs = [{ name: 'remote.storage.enable', value: 'true' }]
+  const topic = { name: NAME, numPartitions: 1, replicationFactor: 1, assignments: [], configs }
   const created = await client.send('CreateTopics', 7, { topics: [topic], timeoutMs: TIMEOUT_MS, validateOnly: false })
   if (created?.topics[0]?.errorCode !== ErrorCode.NONE) throw new Error('the topic was not created')
   await untilAccepted('Produce', async () => {

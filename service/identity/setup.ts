@@ -75,7 +75,8 @@ export class Setup {
       changes.push(put(SETUP, key, key === SIGNING_KEY ? await newSigningKey(this.#services) : '', ABSENT))
     }
     const isFirst = markers.includes(SIGNING_KEY)
-    const projectId = isFirst ? newId(host.random) : null
+    // A restore without a master key brings back the users and projects, but not the signing key.
+    const projectId = isFirst && catalog.list(PROJECTS).length === 0 ? newId(host.random) : null
     if (projectId !== null) {
       changes.push(put(PROJECTS, projectId, { name: DEFAULT_PROJECT, description: '', isEnabled: true }, ABSENT))
       changes.push(put(PROJECT_NAMES, DEFAULT_PROJECT, projectId, ABSENT))

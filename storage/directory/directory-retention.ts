@@ -137,6 +137,7 @@ export class DirectoryRetention {
     const limit = this.#limits.get(log)
     if (limit === undefined) return 'DeleteRecords'
     if (limit === 'leader') return "the leader's log start offset"
+    if (log.config.isTiered) return `local.${limit}`
     return `${limit}=${limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes}`
   }
 

@@ -22,7 +22,12 @@ export interface LogConfig {
   readonly indexIntervalBytes: number
   /** What the config asks for. A topic that has keys is encrypted without it: see Log.cipher. */
   readonly isEncrypted: boolean
+  /** The topic's remote.storage.enable. */
+  readonly isTiered: boolean
   readonly keyRotationMs: number
+  /** What a tiered log keeps on disk; -1: no limit. */
+  readonly localRetentionBytes: number
+  readonly localRetentionMs: number
   readonly minKeyVersion: number
   readonly maxCompactionLagMs: number
   /** The limit for all records of a compressed batch that a client sends. */
@@ -79,7 +84,10 @@ export const defaultLogConfig: LogConfig = {
   flushOnAcksAll: true,
   indexIntervalBytes: 4096,
   isEncrypted: false,
+  isTiered: false,
   keyRotationMs: 7_776_000_000,
+  localRetentionBytes: -1,
+  localRetentionMs: 604_800_000,
   minKeyVersion: 1,
   maxCompactionLagMs: UNLIMITED,
   maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,

@@ -5,6 +5,7 @@ import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { LogConfig } from './log-config.ts'
+import type { RemoteTier } from './remote-tier.ts'
 
 export interface LogOptions {
   readonly environment: StorageEnvironment
@@ -58,6 +59,8 @@ export interface DirectoryListener {
 
 /** Events for whoever appends to the log. */
 export interface LogListener {
+  /** The log's older records, while this replica leads a tiered partition. */
+  readonly remote?: RemoteTier | null
   /** writtenEndOffset has moved. */
   onWritten(): void
   /** durableEndOffset has moved. */

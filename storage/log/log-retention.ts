@@ -8,9 +8,10 @@ import { syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
 import { roll } from './log-append.ts'
+import type { LogConfig } from './log-config.ts'
 import type { LogState } from './log-state.ts'
 import { markStart } from './missing-start.ts'
-import { type Expiry, expiredSegments, loadTimes, type RetentionLimit } from './retention.ts'
+import { type Expiry, expiredSegments, type Limits, loadTimes, type RetentionLimit } from './retention.ts'
 
 /**
  * Moves the log start offset past the expired segments, and returns the limit that moved it, if one did. An active
@@ -21,20 +22,35 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
   const { local, range } = log
   const place = { topic: log.topic, partition: local.partition, directory: local.directory }
   // Asked again after every wait, in which the replica may have lost its leadership.
-  const applies = (): boolean => log.config.cleanupPolicy.includes('delete') && log.environment.appliesRetention(place)
-  const expiry = (): Expiry | null =>
-    applies() ? expiredSegments(local.segments, log.config, now, range.highWatermark, local.logEndOffset) : null
+  const deletes = (): boolean => log.config.cleanupPolicy.includes('delete')
+  const applies = (): boolean => (deletes() || log.config.isTiered) && log.environment.appliesRetention(place)
+  const expiry = (limits = localLimits(log.config)): Expiry | null =>
+    applies() ? expiredSegments(local.segments, limits, now, range.highWatermark, local.logEndOffset) : null
+  const endOf = ({ count }: Expiry): number => local.segments[Math.min(count, local.segments.length - 1)]!.baseOffset
   const isAllGone = (expired: Expiry | null): boolean =>
     expired?.count === local.segments.length || (range.logStartOffset === local.logEndOffset && !local.isActiveEmpty)
-  if (applies()) yield* loadTimes(local, now)
+  if (applies()) yield* loadTimes(local, now, localLimits(log.config))
   if (local.sync.needsDirectorySync && isAllGone(expiry())) yield* local.sync.syncDirectoryEntries()
   const expired = expiry()
   if (isAllGone(expired)) rollIfPossible(log)
   if (expired === null) return log.environment.appliesRetention(place) ? null : 'leader'
-  const { baseOffset } = local.segments[Math.min(expired.count, local.segments.length - 1)]!
+  const { remote } = log.listener
+  if (remote && deletes()) remote.onExpired(endOf(expiry(log.config)!))
+  const baseOffset = Math.min(endOf(expired), uploadedOffset(log))
   if (baseOffset <= range.logStartOffset) return null
   range.advanceLogStart(baseOffset)
   return expired.limit
+}
+
+function localLimits(config: LogConfig): Limits {
+  const { isTiered, localRetentionMs: retentionMs, localRetentionBytes: retentionBytes, minRetentionMs } = config
+  return isTiered ? { retentionMs, retentionBytes, minRetentionMs } : config
+}
+
+/** The start of the first segment that has to stay on disk, because the bucket does not have all of it. */
+function uploadedOffset({ config, listener: { remote }, local: { segments } }: LogState): number {
+  if (!remote) return config.isTiered ? 0 : Number.POSITIVE_INFINITY
+  return segments.findLast(({ baseOffset }) => baseOffset <= remote.endOffset)?.baseOffset ?? 0
 }
 
 /**

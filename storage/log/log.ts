@@ -11,6 +11,7 @@
 // This class holds no logic of its own. The state is in log-state.ts, and each job has a file: recovery.ts,
 // log-append.ts, log-reader.ts, time-search.ts, log-truncation.ts, log-retention.ts and log-close.ts.
 
+import { DiskError } from '../../host/disk.ts'
 import { type Coroutine, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { parentOf } from '../file-names.ts'
 import type { AppendLimit } from '../limits/append-limit.ts'
@@ -34,6 +35,7 @@ import { LogState } from './log-state.ts'
 import { deleteRecordsBefore, restartingAt, truncatingTo } from './log-truncation.ts'
 import type { PartitionProducers } from './partition-producers.ts'
 import { loadLog, type RecoveryReport } from './recovery.ts'
+import { type RemoteTier, searchBothTiers } from './remote-tier.ts'
 import type { RetentionLimit } from './retention.ts'
 import { knownDamage, type SegmentDamage } from './segment-patch.ts'
 import { findByTimestamp, findMaxTimestamp, type OffsetAndTimestamp } from './time-search.ts'
@@ -112,8 +114,20 @@ export class Log {
 
   // Offsets and size
 
+  /** The first offset on this disk. Consumers may begin earlier, at `earliestOffset`. */
   get logStartOffset(): number {
     return this.#state.range.logStartOffset
+  }
+
+  /** null unless this replica leads a tiered partition. */
+  get remote(): RemoteTier | null {
+    return this.#state.listener.remote ?? null
+  }
+
+  /** The first offset in either tier. */
+  get earliestOffset(): number {
+    const { remote, logStartOffset } = this
+    return remote === null ? logStartOffset : Math.min(remote.startOffset, logStartOffset)
   }
 
   /**
@@ -253,31 +267,31 @@ export class Log {
     return this.#state.cipher
   }
 
-  /** Batches as clients know them: sealed ones are opened. To copy a log, use `readStored`. */
+  /** False: a read would wait for the bucket. See RemoteTier.isLoaded. */
+  isLoaded(offset: number): boolean {
+    return offset >= this.logStartOffset || (this.remote?.isLoaded(offset) ?? true)
+  }
+
+  /** Batches of either tier as clients know them: sealed ones are opened. To copy a log, use `readStored`. */
   read(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
-    if (this.cipher === null) {
+    if (this.cipher === null && this.remote === null) {
       this.readStored(offset, maxSize, endOffset, minOneBatch, done)
       return
     }
     const { environment } = this.#state
-    const read = (opensSealed: boolean, onRead: ReadDone): void =>
-      readLog(
-        environment,
-        this.#local,
-        this.logStartOffset,
-        offset,
-        maxSize,
-        endOffset,
-        minOneBatch,
-        onRead,
-        opensSealed,
-      )
+    const read = (opensSealed: boolean, onRead: ReadDone): void => {
+      const { remote, logStartOffset } = this
+      if (remote !== null && offset < logStartOffset) remote.read(offset, maxSize, endOffset, minOneBatch, onRead)
+      else
+        readLog(environment, this.#local, logStartOffset, offset, maxSize, endOffset, minOneBatch, onRead, opensSealed)
+    }
     readInClear(this, environment.host.slabs, read, done)
   }
 
   /** As `read`, but `done` may receive parts of files instead of bytes. */
   readToSend(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: SendDone): void {
-    if (this.cipher === null) this.readStoredToSend(offset, maxSize, endOffset, minOneBatch, done)
+    const isPlain = this.cipher === null && offset >= this.logStartOffset
+    if (isPlain) this.readStoredToSend(offset, maxSize, endOffset, minOneBatch, done)
     else this.read(offset, maxSize, endOffset, minOneBatch, done)
   }
 
@@ -300,6 +314,12 @@ export class Log {
 
   /** Aborted transactions that overlap [offset, upperBound), by first offset. `segments`: as of the read. */
   abortedTransactions(offset: number, upperBound: number, segments = this.segments): AbortedTransaction[] {
+    const { remote } = this
+    const uploaded = offset < this.logStartOffset ? remote?.abortedTransactions(offset, upperBound) : null
+    if (uploaded) return uploaded
+    if (offset < segments[0]!.baseOffset && this.config.isTiered) {
+      throw new DiskError('missing', this.directory, `the aborted transactions at offset ${offset} have left the disk`)
+    }
     return abortedTransactions(segments, offset, upperBound)
   }
 
@@ -307,14 +327,22 @@ export class Log {
   async offsetForTimestamp(timestamp: number): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#state.writeNow()
     const { timeSearches } = this.#state.environment
-    return await withKeys(this, () => timeSearches.run(findByTimestamp(this, this.#local, timestamp)))
+    const local = () => timeSearches.run(findByTimestamp(this, this.#local, timestamp))
+    const both = async (remote: RemoteTier, localStart: number) =>
+      (await remote.offsetForTimestamp(timestamp, localStart)) ?? (await local())
+    return await withKeys(this, () => searchBothTiers(this, local, both))
   }
 
   /** The written record below `end` with the highest timestamp; null if none has a timestamp. */
   async offsetOfMaxTimestamp(end = this.logEndOffset): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#state.writeNow()
     const search = () => findMaxTimestamp(this, this.#local, Math.min(end, this.writtenEndOffset))
-    return await withKeys(this, () => this.#state.environment.timeSearches.run(search()))
+    const local = () => this.#state.environment.timeSearches.run(search())
+    const both = async (remote: RemoteTier, localStart: number) => {
+      const found = await local()
+      return (await remote.offsetOfMaxTimestamp(found?.timestamp ?? 0, localStart)) ?? found
+    }
+    return await withKeys(this, () => searchBothTiers(this, local, both))
   }
 
   // Truncation and retention

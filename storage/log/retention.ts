@@ -7,8 +7,10 @@ import { visit } from '../segment/segment-visit.ts'
 import type { LogConfig } from './log-config.ts'
 import { loadCheckedMaxTimestamp, type RepairedLog } from './segment-repair.ts'
 
+export type Limits = Pick<LogConfig, 'retentionMs' | 'minRetentionMs' | 'retentionBytes'>
+
 /** Negative for no limit. */
-const keptMs = ({ retentionMs, minRetentionMs }: LogConfig): number =>
+export const keptMs = ({ retentionMs, minRetentionMs }: Limits): number =>
   retentionMs < 0 ? retentionMs : Math.max(retentionMs, minRetentionMs)
 
 /**
@@ -16,9 +18,9 @@ const keptMs = ({ retentionMs, minRetentionMs }: LogConfig): number =>
  * damaged time index must not expire a segment. The active one is verified only once it seems expired. Throws
  * DiskError.
  */
-export function* loadTimes(log: RepairedLog, now: number): Coroutine {
+export function* loadTimes(log: RepairedLog, now: number, limits: Limits): Coroutine {
   const { segments } = log
-  const retentionMs = keptMs(log.config)
+  const retentionMs = keptMs(limits)
   if (retentionMs < 0) return
   const isRetained = (segment: Segment): boolean => segment.size > 0 && now - lastTime(segment) <= retentionMs
   for (const segment of segments) {
@@ -38,7 +40,7 @@ export interface Expiry {
 
 export function expiredSegments(
   segments: readonly Segment[],
-  config: LogConfig,
+  config: Limits,
   now: number,
   highWatermark: number,
   logEndOffset: number,
@@ -52,7 +54,7 @@ export function expiredSegments(
 
 type IsDeletable = (index: number) => boolean
 
-function countByTime(segments: readonly Segment[], config: LogConfig, now: number, isDeletable: IsDeletable): number {
+function countByTime(segments: readonly Segment[], config: Limits, now: number, isDeletable: IsDeletable): number {
   if (keptMs(config) < 0) return 0
   let count = 0
   for (let index = 0; isDeletable(index); index++) {
@@ -68,7 +70,7 @@ function countByTime(segments: readonly Segment[], config: LogConfig, now: numbe
 }
 
 /** The active segment is counted only if nothing is to be retained. */
-function countBySize(segments: readonly Segment[], { retentionBytes }: LogConfig, isDeletable: IsDeletable): number {
+function countBySize(segments: readonly Segment[], { retentionBytes }: Limits, isDeletable: IsDeletable): number {
   if (retentionBytes < 0) return 0
   let excess = -retentionBytes
   for (const segment of segments) excess += segment.size

@@ -3,8 +3,7 @@
 import '../exact-arrays.ts'
 import type { LocalClient } from '../../broker/api/local-client/local-client.ts'
 import type { Services } from '../../broker/api/services.ts'
-import { assemble, type ShutdownHook } from '../../broker/assembly/assembly.ts'
-import { shutDown } from '../../broker/assembly/broker.ts'
+import { assemble, type ShutdownHook, shutDown } from '../../broker/assembly/assembly.ts'
 import type { Properties } from '../../broker/config/properties.ts'
 import type { Host } from '../../host/host.ts'
 import type { Http } from '../../host/http.ts'
@@ -21,6 +20,7 @@ export class Nodes {
   readonly simulation = simulate(seed)
   /** Replaces the outgoing HTTP requests of nodes that start from now on. */
   sendHttp: Http['send'] | null = null
+  readonly #launched = new Set<number>()
   readonly #running = new Map<number, { host: Host; hooks: ShutdownHook[]; services: Services; client: LocalClient }>()
 
   /** Every node has `masterKey(1)` at KEY_PATH, whether or not `properties` name it. */
@@ -46,9 +46,15 @@ export class Nodes {
   }
 
   /** A node that has run before is killed, unless it has been stopped, and started again with its disk. */
-  async start(id: number, properties: Properties = WITH_KEY): Promise<void> {
+  start(id: number, properties: Properties = WITH_KEY): Promise<void> {
+    return this.simulation.complete(this.launch(id, properties))
+  }
+
+  /** As `start`, without running the simulation. */
+  async launch(id: number, properties: Properties): Promise<void> {
     const node = this.node(id)
-    const given = this.#running.has(id) ? node.restart() : node.host
+    const given = this.#launched.has(id) ? node.restart() : node.host
+    this.#launched.add(id)
     const http = this.sendHttp && { listen: given.http.listen.bind(given.http), send: this.sendHttp }
     const host = http === null ? given : { ...given, http }
     const listeners = `PLAINTEXT://node${id}:9092`
@@ -65,9 +71,7 @@ export class Nodes {
       'milena.journal.size': '4194304',
     }
     const hooks: ShutdownHook[] = []
-    const { services, localClient } = await this.simulation.complete(
-      assemble(host, { ...defaults, ...role, ...properties }, hooks),
-    )
+    const { services, localClient } = await assemble(host, { ...defaults, ...role, ...properties }, hooks)
     this.#running.set(id, { host, hooks, services: services!, client: localClient! })
   }
 

@@ -14,6 +14,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'controller',
     'replication',
     'coordinator',
+    'tiering',
     'data',
     'security',
     'delivery',

@@ -115,8 +115,16 @@ export const logConfigs = {
     internal: true,
     doc: 'How long after the start retention is looked at first.',
   }),
-  'log.local.retention.bytes': long(-2, { min: -2, dynamic: 'cluster' }),
-  'log.local.retention.ms': long(-2, { min: -2, dynamic: 'cluster' }),
+  'log.local.retention.bytes': long(-2, {
+    min: -2,
+    dynamic: 'cluster',
+    doc: 'Size of a tiered partition above which uploaded segments leave the disk; -2 stands for retention.bytes.',
+  }),
+  'log.local.retention.ms': long(-2, {
+    min: -2,
+    dynamic: 'cluster',
+    doc: 'Age at which uploaded segments of a tiered topic leave the disk; -2 stands for retention.ms.',
+  }),
   'log.message.timestamp.after.max.ms': long(3_600_000, {
     min: 0,
     dynamic: 'cluster',
@@ -133,8 +141,16 @@ export const logConfigs = {
     doc: 'Whether a record carries the time it was created or the time it was appended.',
   }),
   'log.preallocate': boolean(false, { dynamic: 'cluster' }),
-  'log.remote.copy.lag.bytes': long(-1, { min: -1, dynamic: 'cluster' }),
-  'log.remote.copy.lag.ms': long(0, { min: -1, dynamic: 'cluster' }),
+  'log.remote.copy.lag.bytes': long(-1, {
+    min: -1,
+    dynamic: 'cluster',
+    doc: 'A closed segment is uploaded at the latest once so many bytes follow it; -1: at the local retention.',
+  }),
+  'log.remote.copy.lag.ms': long(0, {
+    min: -1,
+    dynamic: 'cluster',
+    doc: 'A closed segment is uploaded at the latest at this age; -1: at the local retention.',
+  }),
   'log.retention.bytes': long(-1, {
     dynamic: 'cluster',
     doc: 'Size of a partition above which its oldest segments are deleted, -1 for no limit.',

@@ -1,25 +1,56 @@
-// Kafka's server properties: tiered storage.
+// The server properties of tiered storage: Kafka's, and Milena's own for the store.
 // A row with `doc` acts in Milena; the others are accepted, shown, and named in a warning when set.
 
-import { boolean, double, int, long, string, UNLIMITED } from '../config-row.ts'
+import { boolean, double, int, list, long, password, string, UNLIMITED } from '../config-row.ts'
 
 export const remoteStorageConfigs = {
-  'remote.fetch.max.wait.ms': int(500, { min: 1, dynamic: 'cluster' }),
-  'remote.list.offsets.request.timeout.ms': long(30_000, { min: 1, dynamic: 'cluster' }),
-  'remote.log.index.file.cache.total.size.bytes': long(1_073_741_824, { min: 1, dynamic: 'cluster' }),
+  'remote.fetch.max.wait.ms': int(500, {
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'How long a fetch that has nothing else to return waits for records from the bucket.',
+  }),
+  'remote.list.offsets.request.timeout.ms': long(30_000, {
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'Time limit of a search by timestamp in the bucket.',
+  }),
+  'remote.log.index.file.cache.total.size.bytes': long(1_073_741_824, {
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'Memory for the indexes of segments in the bucket; at most 32 MiB of it is used.',
+  }),
   'remote.log.index.file.cache.ttl.ms': long(900_000, { min: -1, internal: true }),
   'remote.log.manager.copier.thread.pool.size': int(10, { min: 1, dynamic: 'cluster' }),
-  'remote.log.manager.copy.max.bytes.per.second': long(UNLIMITED, { min: 1, dynamic: 'cluster' }),
+  'remote.log.manager.copy.max.bytes.per.second': long(UNLIMITED, {
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'Limit on the uploads of this broker to the bucket.',
+  }),
   'remote.log.manager.copy.quota.window.num': int(11, { min: 1 }),
   'remote.log.manager.copy.quota.window.size.seconds': int(1, { min: 1 }),
   'remote.log.manager.expiration.thread.pool.size': int(10, { min: 1, dynamic: 'cluster' }),
-  'remote.log.manager.fetch.max.bytes.per.second': long(UNLIMITED, { min: 1, dynamic: 'cluster' }),
+  'remote.log.manager.fetch.max.bytes.per.second': long(UNLIMITED, {
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'Limit on the reads of this broker from the bucket.',
+  }),
   'remote.log.manager.fetch.quota.window.num': int(11, { min: 1 }),
   'remote.log.manager.fetch.quota.window.size.seconds': int(1, { min: 1 }),
   'remote.log.manager.follower.thread.pool.size': int(2, { min: 1, dynamic: 'cluster' }),
-  'remote.log.manager.task.interval.ms': long(30_000, { min: 1 }),
-  'remote.log.manager.task.retry.backoff.max.ms': long(30_000, { min: 1, internal: true }),
-  'remote.log.manager.task.retry.backoff.ms': long(500, { min: 1, internal: true }),
+  'remote.log.manager.task.interval.ms': long(30_000, {
+    min: 1,
+    doc: 'Period of uploads, of retention in the bucket, and of its deletions.',
+  }),
+  'remote.log.manager.task.retry.backoff.max.ms': long(30_000, {
+    min: 1,
+    internal: true,
+    doc: 'Longest wait before a failed upload is tried again.',
+  }),
+  'remote.log.manager.task.retry.backoff.ms': long(500, {
+    min: 1,
+    internal: true,
+    doc: 'First wait before a failed upload is tried again.',
+  }),
   'remote.log.manager.task.retry.jitter': double(0.2, { min: 0, max: 0.5, internal: true }),
   'remote.log.manager.thread.pool.size': int(2, { min: 1 }),
   'remote.log.metadata.custom.metadata.max.bytes': int(128, { min: 0 }),
@@ -35,5 +66,49 @@ export const remoteStorageConfigs = {
   'remote.log.storage.manager.class.name': string(null, { nonEmpty: true }),
   'remote.log.storage.manager.class.path': string(null),
   'remote.log.storage.manager.impl.prefix': string('rsm.config.', { nonEmpty: true }),
-  'remote.log.storage.system.enable': boolean(false),
+  'remote.log.storage.system.enable': boolean(false, {
+    doc: 'Whether this broker has tiered storage. It needs milena.remote.url.',
+  }),
+  'milena.remote.url': string(null, {
+    check: (text) =>
+      /^(https?:\/\/[^\s@?#/]+\/[^\s?#/][^\s?#]*|file:\/\/\/[^?#]+)$/.test(text) && URL.canParse(text)
+        ? null
+        : 'Must be http(s)://HOST/BUCKET[/PREFIX] or file:///DIRECTORY',
+    doc: 'The bucket of tiered storage: https://HOST/BUCKET/PREFIX at an S3-compatible service, or file:///DIRECTORY.',
+  }),
+  'milena.remote.access.key': string(null, { nonEmpty: true, doc: 'The id of the access key for the bucket.' }),
+  'milena.remote.secret.key': password(null, { nonEmpty: true, doc: 'The secret of milena.remote.access.key.' }),
+  'milena.remote.credential.sources': list('environment,web-identity,profile', {
+    values: ['environment', 'web-identity', 'profile', 'container', 'instance'],
+    doc: 'Where keys for the bucket are looked for without those two properties, in this order.',
+  }),
+  'milena.remote.region': string(null, {
+    check: (text) => (/^[\w.-]{1,64}$/.test(text) ? null : 'Must be letters, digits, _ . and -'),
+    doc: 'The region in signatures; by default that in the host name, then AWS_REGION, then us-east-1.',
+  }),
+  'milena.remote.addressing': string('auto', {
+    values: ['auto', 'path', 'host'],
+    doc: 'Whether requests name the bucket in the path or in the host name; auto knows the large services.',
+  }),
+  'milena.remote.ca.file': string(null, {
+    nonEmpty: true,
+    doc: 'PEM file of the certificate authorities that are trusted for the store, instead of the usual ones.',
+  }),
+  'milena.remote.max.delay.ms': long(600_000, {
+    min: 0,
+    dynamic: 'cluster',
+    doc: 'After this time the records of a tiered topic are uploaded even if their segment is still active.',
+  }),
+  'milena.remote.restore': boolean(false, {
+    doc: 'Whether a node that starts a new cluster restores it from the bucket. A cluster that has topics ignores it.',
+  }),
+  'milena.remote.adopt': string(null, {
+    nonEmpty: true,
+    doc: 'Takes a bucket over from a cluster that is gone, by the name of its last marker, and deletes its records.',
+  }),
+  'milena.remote.cache.bytes': long(67_108_864, {
+    min: 8_388_608,
+    dynamic: 'cluster',
+    doc: 'Memory for records that are read from the bucket.',
+  }),
 }

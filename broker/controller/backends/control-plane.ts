@@ -74,6 +74,7 @@ export class ControlPlane {
         ...address,
         securityProtocol: SECURITY_PROTOCOLS[node.listeners.protocols.get(address.name)!].id,
       })),
+      hasTiering: config.get('remote.log.storage.system.enable'),
       rack: config.get('broker.rack'),
       logDirs: directories.map(({ directoryId }) => directoryId),
       offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),
@@ -110,7 +111,7 @@ export class ControlPlane {
     await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
       throw this.metadata.haltReason === null ? error : new RegistrationError(this.metadata.haltReason)
     })
-    const reason = unsupportedFeature(this.metadata.image)
+    const reason = unsupportedFeature(this.metadata.image, this.#node.config.get('remote.log.storage.system.enable'))
     if (reason !== null) throw this.#backend.errorOf('unserved', reason)
     // The assembly opens the controller's own listener next.
     if (this.sharedListener === null) elected?.onReachable()

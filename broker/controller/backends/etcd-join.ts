@@ -196,7 +196,8 @@ export class EtcdJoin {
       quorum.close()
     }
     const { image } = replay.publish()
-    const reason = image.metadataVersion === 0 ? null : unsupportedFeature(image)
+    const hasTiering = this.#node.config.get('remote.log.storage.system.enable')
+    const reason = image.metadataVersion === 0 ? null : unsupportedFeature(image, hasTiering)
     if (reason !== null) throw new StorageFault(storage.metadata!.path, reason)
     const bytes = Buffer.concat(await encodeSnapshot(this.#node.host, image, null))
     return { endOffset: image.offset + 1, epoch: image.epoch, bytes }

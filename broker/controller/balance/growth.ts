@@ -62,6 +62,8 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
   }
   if (isQueueTopic(name)) return SAFE
   if (DEAD_LETTER_TOPIC.test(name) && config.topicConfigs(name).has('errors.deadletterqueue.group.enable')) return SAFE
+  const { restoredReplicas } = topicNotes(image.configs, name)
+  if (restoredReplicas !== undefined) return { replicas: restoredReplicas, minIsr: 1 }
   return isInstance(config) ? orderedReplication(image, name) : null
 }
 

@@ -109,6 +109,11 @@ export class Catalog {
     return partition && new Term(partition.leaderEpoch, this.#attempts)
   }
 
+  /** Also those of parts that this node has not loaded, and of later releases. */
+  kinds(): Kind<unknown>[] {
+    return this.#follower.view.kindNames.map((name) => ({ name }))
+  }
+
   // A kind's name ties its entries to their type. In the view that link is lost, hence the casts.
 
   get<Value>(kind: Kind<Value>, key: string): Entry<Value> | undefined {

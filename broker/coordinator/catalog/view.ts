@@ -30,6 +30,10 @@ export class CatalogView {
     return this.#kinds.get(kind) ?? NO_ENTRIES
   }
 
+  get kindNames(): string[] {
+    return [...this.#kinds.keys()]
+  }
+
   revisionOf(kind: string, key: string): number {
     return this.entriesOf(kind).get(key)?.revision ?? ABSENT
   }

@@ -44,6 +44,8 @@ export interface FetchLimits {
   readonly readCommitted: boolean
   /** For a follower that serves consumers: a new high watermark ends the wait, as records do. */
   readonly awaitsHighWatermark?: boolean
+  /** remote.fetch.max.wait.ms: a fetch that finds nothing waits at least so long for records from the bucket. */
+  readonly remoteWaitMs?: number
   /** Sealed batches are not opened, as for a follower. */
   readonly readsStored?: boolean
 }
@@ -71,6 +73,7 @@ export class DelayedFetch extends Deadline {
   readonly #memory: FetchMemory
   readonly #done: () => void
   #waiting = false
+  #hasWaited = false
   /** The fetch is in `awake`, so `onAwake` will be called. */
   #isAwake = false
   #isDone = false
@@ -97,6 +100,8 @@ export class DelayedFetch extends Deadline {
   #hasPartition = false
   /** The last read was granted no memory. */
   #isStarved = false
+  /** Records of some target are being loaded from the bucket. */
+  #isLoading = false
   /** A read is under way. */
   #isReading = false
   /** The current read did not complete synchronously. */
@@ -162,6 +167,7 @@ export class DelayedFetch extends Deadline {
     }
     const isEnough =
       this.#missingSize <= 0 ||
+      (target.isCold && partition.log.isLoaded(target.fetchOffset)) ||
       (this.#limits.readCommitted && hasSurfaced(target, partition.log)) ||
       this.#hasNewHighWatermark(target, partition)
     if (this.#isAwake || (!isEnough && this.#accessError(target, partition) === ErrorCode.NONE)) return
@@ -208,9 +214,14 @@ export class DelayedFetch extends Deadline {
     this.#memory.release(size)
   }
 
+  /** Other brokers read the log as it is on this disk. */
+  get #readsStored(): boolean {
+    return this.#limits.reader === 'follower' || this.#limits.readsStored === true
+  }
+
   #readOn(): void {
     const { reader, readCommitted } = this.#limits
-    const readsStored = reader === 'follower' || this.#limits.readsStored === true
+    const readsStored = this.#readsStored
     while (this.#index < this.#reading.length) {
       const target = this.#reading[this.#index]!
       if (this.#nextOffset < 0 && !this.#begin(target)) {
@@ -223,6 +234,10 @@ export class DelayedFetch extends Deadline {
       const visibleEnd = readCommitted ? target.lastStableOffset : target.highWatermark
       const end = reader === 'follower' ? (partition?.log.writtenEndOffset ?? 0) : visibleEnd
       if (partition === null || this.#nextOffset >= end || this.#isStarved || (!isFirst && budget <= 0)) {
+        this.#nextTarget()
+        continue
+      }
+      if (!readsStored && this.#nextOffset < partition.log.logStartOffset && !this.#mayReadRemote(target, partition)) {
         this.#nextTarget()
         continue
       }
@@ -240,8 +255,21 @@ export class DelayedFetch extends Deadline {
     this.#onAllRead()
   }
 
+  /** A fetch reads one block of a partition from the bucket, and other partitions never wait for it. */
+  #mayReadRemote(target: FetchTarget, { log }: Partition): boolean {
+    if (target.recordsSize > 0) return false
+    target.isRemote = true
+    target.isCold = !log.isLoaded(this.#nextOffset)
+    if (target.isCold) this.#isLoading = true
+    // More records follow than this fetch will get, so waiting for its minimum size would not help.
+    else this.#isUrgent = true
+    return !target.isCold
+  }
+
   /** False: there is nothing to read. */
   #begin(target: FetchTarget): boolean {
+    target.isRemote = false
+    target.isCold = false
     target.recordsSize = 0
     target.abortedTransactions = null
     const { partition } = target
@@ -275,7 +303,7 @@ export class DelayedFetch extends Deadline {
     const { log } = partition
     target.seenProgress = this.#progressOf(partition)
     target.errorCode = this.#accessError(target, partition) || target.errorCode
-    const { logStartOffset } = log
+    const logStartOffset = this.#readsStored ? log.logStartOffset : log.earliestOffset
     const isOutOfRange = target.fetchOffset < logStartOffset || target.fetchOffset > log.logEndOffset
     if (isOutOfRange && target.errorCode === ErrorCode.NONE && target.divergingEpoch === undefined) {
       // A follower may lag. Only the leader may make a consumer reset its offset.
@@ -339,7 +367,7 @@ export class DelayedFetch extends Deadline {
       target.fail(errorCode === ErrorCode.NONE ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode)
       this.#isUrgent = true
       this.#nextTarget()
-    } else if (this.#totalSize < this.#limits.minSize) {
+    } else if (this.#totalSize < this.#limits.minSize && !target.isRemote) {
       // Too little, and nothing in the way: it was the end of a segment.
       this.#nextOffset = nextOffset
     } else {
@@ -376,7 +404,12 @@ export class DelayedFetch extends Deadline {
 
   #onAllRead(): void {
     this.#releaseMemory()
-    const minSize = this.#isStarved ? 1 : Math.min(this.#limits.minSize, this.#maxSize)
+    const { maxWaitMs, remoteWaitMs = 0 } = this.#limits
+    if (this.#isLoading && this.#totalSize === 0 && !this.#hasWaited && !this.#isUrgent && remoteWaitMs > maxWaitMs) {
+      this.#isTimeUp = false
+      this.#deadlines.add(this, remoteWaitMs)
+    }
+    const minSize = this.#isStarved || this.#isLoading ? 1 : Math.min(this.#limits.minSize, this.#maxSize)
     if (this.#totalSize + this.#cutSize >= minSize || this.#isUrgent || this.#isTimeUp || !this.#hasPartition)
       this.#finish()
     else this.#wait()
@@ -392,6 +425,7 @@ export class DelayedFetch extends Deadline {
 
   #wait(): void {
     this.#waiting = true
+    this.#hasWaited = true
     this.#missingSize = Math.max(1, this.#limits.minSize) - this.#totalSize - this.#cutSize
     if (this.#totalSize > 0) this.#drop()
     if (this.list === null) this.#deadlines.add(this, this.#limits.maxWaitMs)
@@ -406,7 +440,7 @@ export class DelayedFetch extends Deadline {
       if (partition === null) continue
       const hasGrown =
         this.#progressOf(partition) !== target.seenProgress || this.#hasNewHighWatermark(target, partition)
-      if (hasGrown || this.#accessError(target, partition) !== ErrorCode.NONE) this.onProgress(target)
+      if (hasGrown || target.isCold || this.#accessError(target, partition) !== ErrorCode.NONE) this.onProgress(target)
     }
   }
 

@@ -81,6 +81,9 @@ export class FetchTarget implements PartitionWatcher {
   fetch: WaitingFetch | null = null
   waitIndex = -1
   hasChanged = false
+  /** The fetch offset lies in the bucket; and, for `isCold`, its records are not in memory yet. */
+  isRemote = false
+  isCold = false
   /** How far the partition had grown when this fetch last looked; see `progressOf` in delayed-fetch.ts. */
   seenProgress = 0
 

@@ -177,12 +177,12 @@ export abstract class Produce extends DelayedProduce {
     produced.errorCode = refused?.errorCode ?? this.#requestError(partition)
     produced.errorMessage = refused?.message ?? null
     const { log } = partition
-    if (refused?.includesLogStart) produced.logStartOffset = log.logStartOffset
+    if (refused?.includesLogStart) produced.logStartOffset = log.earliestOffset
     if (produced.errorCode !== ErrorCode.NONE) return
     const result = batch instanceof Uint8Array ? partition.appendAsLeader(batch, origin, acks) : batch
     produced.errorCode = result.errorCode
     produced.errorMessage = result.errorMessage
-    if (!WITHOUT_LOG_START.has(result.errorCode)) produced.logStartOffset = log.logStartOffset
+    if (!WITHOUT_LOG_START.has(result.errorCode)) produced.logStartOffset = log.earliestOffset
     if (result.errorCode === ErrorCode.NONE) {
       produced.baseOffset = result.baseOffset
       produced.logAppendTimeMs = result.logAppendTimeMs

@@ -56,7 +56,7 @@ export async function readStamps({ host }: DeduplicationParts, partition: Partit
   // Reads from the cache would otherwise keep the event loop from turning.
   await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
   const stamps: StoredStamp[] = []
-  const start = Math.max(from, partition.log.logStartOffset)
+  const start = Math.max(from, partition.log.earliestOffset)
   if (start >= end) return { next: end, stamps }
   const next = await scan(partition, start, end, ({ offset }, headers) => {
     const text = readStamp(headers)

@@ -299,7 +299,7 @@ function withinLog(progress: Progress, { log }: Partition): Progress {
   const { cursor, intent, cursorEpoch } = progress
   const { endOffset } = log.endOffsetForEpoch(cursorEpoch)
   const end = endOffset < 0 ? log.logEndOffset : endOffset
-  const clamp = (offset: number): number => Math.max(log.logStartOffset, Math.min(offset, end))
+  const clamp = (offset: number): number => Math.max(log.earliestOffset, Math.min(offset, end))
   return {
     ...progress,
     cursor: { ...cursor, floor: clamp(cursor.floor), seen: clamp(cursor.seen) },

@@ -84,7 +84,7 @@ export class Movers implements DelayReport {
     for (const { move, selector, isRetrying } of this.#allMovers()) {
       const { source, target } = move
       const waiting = selector instanceof InletSelector ? selector.index.count : null
-      const unread = Math.max(0, source.highWatermark - Math.max(selector.cursor.seen, source.log.logStartOffset))
+      const unread = Math.max(0, source.highWatermark - Math.max(selector.cursor.seen, source.log.earliestOffset))
       yield { topic: target.name, partition: source.index, waiting, unread, isRetrying }
     }
   }

@@ -55,7 +55,7 @@ export async function recordsAt(
   let readEnd = 0
   let walkedSize = 0
   for (const [index, offset] of sorted.entries()) {
-    if (offset < readEnd || offset < partition.log.logStartOffset) continue
+    if (offset < readEnd || offset < partition.log.earliestOffset) continue
     if (walkedSize >= MAX_WALKED_SIZE) {
       await nextTurn()
       walkedSize = 0

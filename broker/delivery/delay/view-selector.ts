@@ -22,7 +22,7 @@ export class ViewSelector implements Selector {
   }
 
   async select(step: Step): Promise<void> {
-    const from = Math.max(this.cursor.seen, this.#partition.log.logStartOffset)
+    const from = Math.max(this.cursor.seen, this.#partition.log.earliestOffset)
     const end = stableEnd(this.#partition)
     if (from >= end) return
     const seen = await scan(this.#partition, from, end, ({ offset }, headers, size) => {

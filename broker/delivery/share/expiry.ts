@@ -60,12 +60,12 @@ export class Expiry {
   async #passRecordsBefore(limitMs: number): Promise<void> {
     const { log, committedOffset } = this.#partition
     const nowMs = earliestTime(this.#host.clock)
-    const isEmpty = Math.max(log.logStartOffset, this.endOffset) >= log.logEndOffset
+    const isEmpty = Math.max(log.earliestOffset, this.endOffset) >= log.logEndOffset
     const found = isEmpty ? null : await log.offsetForTimestamp(limitMs)
     if (this.#isStopped) return
     this.#oldestMs = found?.timestamp ?? nowMs
     const endOffset = Math.min(found?.offset ?? committedOffset, committedOffset)
-    if (endOffset <= Math.max(this.endOffset, log.logStartOffset)) return
+    if (endOffset <= Math.max(this.endOffset, log.earliestOffset)) return
     this.endOffset = endOffset
     this.#listener.onMoved()
   }

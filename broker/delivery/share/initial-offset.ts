@@ -13,7 +13,7 @@ export async function initialOffset(log: ReadableLog, settings: ShareGroupSettin
   const { autoOffsetReset } = settings
   // Also with read_committed: transactions that are open now began before the group arrived.
   const end = log.highWatermark
-  if (autoOffsetReset === EARLIEST) return log.logStartOffset
+  if (autoOffsetReset === EARLIEST) return log.earliestOffset
   if (!autoOffsetReset.toLowerCase().startsWith(BY_DURATION)) return end
   const since = clock.now() - durationMs(autoOffsetReset.slice(BY_DURATION.length))
   const found = await log.offsetForTimestamp(since)

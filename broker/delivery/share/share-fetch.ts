@@ -52,7 +52,7 @@ export interface FetchedShare
     Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder'> {
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
   readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
-    readonly log: Pick<Partition['log'], 'read' | 'abortedTransactions' | 'segments'>
+    readonly log: Pick<Partition['log'], 'read' | 'isLoaded' | 'abortedTransactions' | 'segments'>
   }
 }
 
@@ -249,6 +249,8 @@ export class ShareFetch extends Deadline {
       share.requestFlush()
       return DONE
     }
+    // The partition notifies this fetch when the records have come from the bucket.
+    if (!partition.log.isLoaded(fetchOffset)) return DONE
     if (!target.isVerified && share.mayBeReplaced) return this.#verify(target, share, records)
     const minSize = keyOrder?.isSearching ? SEARCH_READ_SIZE : MIN_READ_SIZE
     const wanted = Math.max(minSize, (maxRecords - this.#acquiredCount) * share.recordSize * READ_SLACK)

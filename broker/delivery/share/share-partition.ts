@@ -256,7 +256,7 @@ export class SharePartition {
 
   /** Must be called before anything is read or acquired. */
   followLogStart(): void {
-    this.#records?.moveStart(Math.max(this.partition.log.logStartOffset, this.#expiry?.endOffset ?? 0))
+    this.#records?.moveStart(Math.max(this.partition.log.earliestOffset, this.#expiry?.endOffset ?? 0))
   }
 
   /** Called after records were acquired: schedules their lock timeout and, in a queue group, their write. */

@@ -51,7 +51,7 @@ export class SourceRecords {
     // If the read fails, the records of the last chunk must be read again, or they would count as deleted.
     this.#end = this.#from
     const { log } = this.#partition
-    const from = Math.max(offset, log.logStartOffset)
+    const from = Math.max(offset, log.earliestOffset)
     // A new leader's high watermark lags. The read would return nothing, and the record would count as deleted.
     if (offset === from && from >= log.highWatermark && from < log.logEndOffset) {
       throw new Error(`the offset ${offset} is above the high watermark`)

@@ -2,6 +2,8 @@
 // start is kept in log-start-offset-checkpoint, so that it survives a restart before whole segments go. The
 // response waits for the followers that are alive.
 
+import { DiskError } from '../../../../host/disk.ts'
+import { mapInWindows } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
 import { delayTargetOf } from '../../../metadata/derived-topics.ts'
@@ -14,6 +16,11 @@ const NO_LOW_WATERMARK = -1n
 
 export const deleteRecords = handler('DeleteRecords', async (services, request) => {
   const moved = new Map<Partition, number>()
+  const tiered = new Map<Partition, number>()
+  const deleteLocally = (partition: Partition, offset: number): void => {
+    partition.deleteRecordsBefore(offset)
+    moved.set(partition, partition.log.logStartOffset)
+  }
   const topics = request.topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex, offset }) => {
@@ -31,11 +38,14 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
         return refused(ErrorCode.POLICY_VIOLATION)
       const target = Number(offset) === HIGH_WATERMARK ? log.highWatermark : Number(offset)
       if (target < 0 || target > log.highWatermark) return refused(ErrorCode.OFFSET_OUT_OF_RANGE)
-      partition.deleteRecordsBefore(target)
-      moved.set(partition, log.logStartOffset)
+      if (partition.remote !== null) tiered.set(partition, Math.max(target, tiered.get(partition) ?? 0))
+      else deleteLocally(partition, target)
       return { partitionIndex, lowWatermark: BigInt(log.logStartOffset), errorCode: ErrorCode.NONE }
     }),
   }))
+  await mapInWindows([...tiered], async ([partition, offset]) => {
+    if (await deleteRemotely(partition, offset)) deleteLocally(partition, offset)
+  })
   // The checkpoint makes the new log start offsets survive a crash.
   const { directories } = services.replicas
   const errors = await Promise.all(directories.map((directory) => directory.persistLogStartOffsets()))
@@ -52,8 +62,22 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
       name,
       partitions: partitions.map((row) => {
         const errorCode = row.errorCode || errorOf(name, row.partitionIndex)
-        return errorCode === row.errorCode ? row : { ...row, lowWatermark: NO_LOW_WATERMARK, errorCode }
+        if (errorCode !== ErrorCode.NONE) return { ...row, lowWatermark: NO_LOW_WATERMARK, errorCode }
+        const partition = services.replicas.partition(name, row.partitionIndex)!
+        return tiered.has(partition) ? { ...row, lowWatermark: BigInt(partition.log.earliestOffset) } : row
       }),
     })),
   }
 })
+
+/** Resolves to false if it may not have happened, or if the leadership has ended. The client then tries again. */
+async function deleteRemotely(partition: Partition, offset: number): Promise<boolean> {
+  const { leader, remote } = partition
+  try {
+    await remote?.deleteBefore(offset)
+    return partition.leader === leader
+  } catch (error) {
+    if (error instanceof DiskError) return false
+    throw error
+  }
+}

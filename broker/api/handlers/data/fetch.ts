@@ -54,6 +54,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     readCommitted: follower === null && request.isolationLevel === READ_COMMITTED,
     awaitsHighWatermark: follower !== null && selectsByRack,
     readsStored: isRepair,
+    remoteWaitMs: services.config.get('remote.fetch.max.wait.ms'),
   }
   const respond = (): void => {
     if (services.authorizer.changeCount !== changeCount) dropRevoked(targets, fetchAccess(services, call, isBroker))

@@ -1,7 +1,7 @@
 // ListOffsets (2), v1–11. KIP-79 (by timestamp), KIP-98 (isolation, v2), KIP-320 (leader epochs, v4), KIP-734 (max
 // timestamp, v7), KIP-405 (local and tiered ends, v8 and v9), KIP-1023 (earliest pending upload, v11).
 //
-// There is no tiered storage: the local log is the whole log, and nothing is tiered or pending.
+// To a follower the earliest offset is that of the local log, because a new replica copies only that.
 
 import { DiskError } from '../../../../host/disk.ts'
 import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
@@ -59,8 +59,11 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       typeof partition === 'number' ? partition : partition.accessError(epoch, request.replicaId === DEBUGGING_CONSUMER)
     if (typeof partition === 'number' || errorCode !== ErrorCode.NONE) return { ...blank, errorCode }
     const isConsumer = request.replicaId === CONSUMER
-    const found = await findOrFail(partition, timestamp, readCommitted, isConsumer)
+    const { remote } = partition
+    const found = await findOrFail(partition, localIf(request.replicaId >= 0, timestamp), readCommitted, isConsumer)
     if (found === null) return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
+    // A replica that has ceased to lead meanwhile has seen only its local tier.
+    if (partition.remote !== remote) return { ...blank, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
     if (isConsumer && mayGoBack(partition, timestamp, found)) {
       const errorCode =
         apiVersion >= NOT_AVAILABLE_SINCE ? ErrorCode.OFFSET_NOT_AVAILABLE : ErrorCode.LEADER_NOT_AVAILABLE
@@ -90,6 +93,9 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
   return { topics: Array.from(rows, ([name, ofTopic]) => ({ name, partitions: [...ofTopic.values()] })) }
 })
 
+const localIf = (isFollower: boolean, timestamp: number): number =>
+  isFollower && timestamp === EARLIEST ? EARLIEST_LOCAL : timestamp
+
 /** A new leader's high watermark may be below the one that the leader before it has reported (KIP-207). */
 function mayGoBack({ leader, highWatermark }: Partition, timestamp: number, found: Found): boolean {
   if (leader === null || leader.isr.followers.length === 0 || highWatermark >= leader.isr.epochStartOffset) return false
@@ -115,22 +121,28 @@ async function findOrFail(
 }
 
 async function find(
-  { log, leaderEpoch }: Partition,
+  { log, leaderEpoch, remote }: Partition,
   timestamp: number,
   readCommitted: boolean,
   isConsumer: boolean,
 ): Promise<Found> {
   const visibleEnd = isConsumer ? log.highWatermark : log.logEndOffset
   const end = isConsumer && readCommitted ? log.lastStableOffset : visibleEnd
+  const at = (offset: number): Found => ({ offset, timestamp: -1, leaderEpoch: log.epochForOffset(offset) })
   switch (timestamp) {
     case LATEST:
       return { offset: end, timestamp: -1, leaderEpoch }
     case EARLIEST:
+      await remote?.whenCurrent()
+      return at(log.earliestOffset)
     case EARLIEST_LOCAL:
-      return { offset: log.logStartOffset, timestamp: -1, leaderEpoch: log.epochForOffset(log.logStartOffset) }
+      return at(log.logStartOffset)
     case LATEST_TIERED:
+      await remote?.whenCurrent()
+      return remote !== null && remote.startOffset < remote.endOffset ? at(remote.endOffset - 1) : NOT_FOUND
     case EARLIEST_PENDING_UPLOAD:
-      return NOT_FOUND
+      await remote?.whenCurrent()
+      return remote === null ? NOT_FOUND : at(Math.max(remote.endOffset, log.logStartOffset))
     default: {
       const found = await (timestamp === MAX_TIMESTAMP
         ? log.offsetOfMaxTimestamp(visibleEnd)

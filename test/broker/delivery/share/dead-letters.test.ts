@@ -158,7 +158,7 @@ t.test('a dead letter that is too large even compressed is stored whole, and its
 t.test('after a read has failed, the records before it are not taken for deleted', async (t) => {
   const read = (from, _size, _end, _needsOne, done) =>
     from === 0 ? done(ErrorCode.NONE, [batchOf(['a'])], 0, 1) : done(ErrorCode.KAFKA_STORAGE_ERROR, [], 0, from)
-  const log = { logStartOffset: 0, highWatermark: 2, read }
+  const log = { earliestOffset: 0, highWatermark: 2, read }
   const sources = new SourceRecords({ log } as never, [{ firstOffset: 0, lastOffset: 1 }])
   await sources.read(0)
   await t.rejects(sources.read(1), /cannot be read/)

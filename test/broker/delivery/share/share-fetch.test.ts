@@ -42,6 +42,7 @@ class Share implements FetchedShare {
     unwatch() {},
     log: {
       segments: [],
+      isLoaded: () => true,
       abortedTransactions: () => [],
       read: (offset: number, maxSize: number, end: number, minOneBatch: boolean, done: ReadDone) => {
         if (maxSize === 0) this.#world.readsOfNothing++

@@ -26,7 +26,7 @@ async function begin(settings: Partial<typeof SETTINGS> = {}) {
   const { host } = simulation.node('a')
   const writes: ((response: StateResponse) => void)[] = []
   const buried: number[] = []
-  const log = { logStartOffset: 0, highWatermark: 100, lastStableOffset: 100 }
+  const log = { earliestOffset: 0, highWatermark: 100, lastStableOffset: 100 }
   const partition = { topic: 'topic', index: 0, leaderEpoch: 1, log } as unknown as Partition
   const deadLetters = {
     write: async (letters: readonly DeadLetter[]) => void buried.push(...letters.map((one) => one.firstOffset)),

@@ -1,0 +1,102 @@
+// Starts tiered storage and a restore from its bucket. Only a broker with remote.log.storage.system.enable loads them.
+
+import { StoreError } from '../../host/object-store.ts'
+import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { Catalog } from '../coordinator/catalog/catalog.ts'
+import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
+import { RestoreError, restoreProgress } from '../metadata/restore-progress.ts'
+import type { Restore } from '../tiering/restore/restore.ts'
+import type { Tiering } from '../tiering/tiering.ts'
+import { type CatalogAndKeys, type Replication, startReplicas } from './replication.ts'
+import type { NodeSetup } from './setup.ts'
+import type { LogStorage } from './storage.ts'
+
+type Loaded = typeof import('../tiering/tiering.ts') & typeof import('../tiering/restore/restore.ts')
+let loaded: Loaded | null = null
+
+/** A simulation calls this first, because an import takes real time and would make a seed's run irreproducible. */
+export async function loadTiering(): Promise<Loaded> {
+  loaded ??= { ...(await import('../tiering/tiering.ts')), ...(await import('../tiering/restore/restore.ts')) }
+  return loaded
+}
+
+/** Runs before the replicas take their roles, because a tiered one may have to wait for the catalog. */
+export async function startTiering(
+  { config, hostOf, shutdownHooks }: NodeSetup,
+  { clusterId }: LogStorage,
+  { metadata }: ControlPlane,
+  { replicas }: Replication,
+  { catalog }: CatalogAndKeys,
+): Promise<Tiering | null> {
+  if (!config.get('remote.log.storage.system.enable')) return null
+  const { Tiering } = await loadTiering()
+  const tiering = new Tiering({ host: hostOf('tiering'), config, metadata, catalog, clusterId, replicas })
+  shutdownHooks.push(() => tiering.stop())
+  replicas.tiers = tiering
+  return tiering
+}
+
+/** Whether this start is to restore the metadata and the catalog. A cluster that has topics is never overwritten. */
+export function restoresState({ host, config }: NodeSetup, { metadata: { image } }: ControlPlane): boolean {
+  const progress = restoreProgress(image)
+  if (progress !== null || !config.get('milena.remote.restore')) return progress?.step === 'state'
+  if (image.topics.size > 0) host.logger.info('milena.remote.restore is ignored, because the cluster has topics')
+  return image.topics.size === 0
+}
+
+/** Starts only the replicas and the catalog, so that no other part acts on a half-restored state. */
+export async function restoreState(node: NodeSetup, storage: LogStorage, control: ControlPlane, parts: Replication) {
+  const { config, hostOf, shutdownHooks } = node
+  const catalog = new Catalog({ host: hostOf('catalog'), config, metadata: control.metadata, ...parts })
+  shutdownHooks.push(() => catalog.close())
+  parts.replicas.tiers = { admits: ({ log }) => !log.config.isTiered, onReconfigured() {}, forget() {} }
+  await startReplicas(storage, control, parts)
+  await control.unfence()
+  await restoring(node, storage, control, catalog, (restore) => restore.writeState())
+}
+
+/** Before the listeners serve, because a client that found no committed offset would reset its position. */
+export function restoreGroups(
+  node: NodeSetup,
+  storage: LogStorage,
+  control: ControlPlane,
+  { catalog }: CatalogAndKeys,
+  client: LocalClient,
+): Promise<void> {
+  return restoring(node, storage, control, catalog, (restore) => restore.writeGroups(client.as(BROKER)))
+}
+
+async function restoring(
+  { config, hostOf, masterKey: master, startup }: NodeSetup,
+  { clusterId }: LogStorage,
+  { metadata, activeController }: ControlPlane,
+  catalog: Catalog,
+  step: (restore: Restore) => Promise<void>,
+): Promise<void> {
+  const controller = activeController()
+  if (controller === null || metadata.image.brokers.size > 1 || !config.get('remote.log.storage.system.enable')) {
+    throw new RestoreError('a restore needs one node alone, which is the controller and has tiered storage')
+  }
+  const { Restore } = await loadTiering()
+  const host = hostOf('tiering')
+  const ending = new AbortController()
+  try {
+    const restore = new Restore({
+      host,
+      config,
+      metadata,
+      controller,
+      catalog,
+      master,
+      clusterId,
+      signal: ending.signal,
+    })
+    await startup.wait('the restore', () => null, step(restore))
+  } catch (error) {
+    const isExpected = error instanceof StoreError || error instanceof CatalogUnavailable
+    throw isExpected ? new RestoreError(error.message) : error
+  } finally {
+    ending.abort()
+  }
+}

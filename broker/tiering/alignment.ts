@@ -1,0 +1,21 @@
+// Compares the log of an elected replica with what the bucket holds. The bucket has only committed records, so where
+// the two differ, the bucket is right. They differ after the loss of a disk, an unclean election or a restore.
+
+import type { Manifest } from '../../storage/remote/manifest.ts'
+import type { ReadableLog } from '../replication/partition.ts'
+
+/**
+ * `continues`: the log has the bucket's last record, or begins after it. `keeps-tail`: it has other records there, but
+ * those from the bucket's end on were written by a later leader. `restarts`: it has nothing that follows the bucket.
+ */
+export type Alignment = 'continues' | 'keeps-tail' | 'restarts'
+
+/** Throws DiskError. */
+export function alignmentOf(log: ReadableLog, manifest: Manifest | undefined): Alignment {
+  if (manifest === undefined || log.logStartOffset >= manifest.endOffset) return 'continues'
+  const { endOffset, lastEpoch } = manifest
+  if (log.logEndOffset < endOffset) return 'restarts'
+  const ownEpoch = log.epochForOffset(endOffset - 1)
+  if (ownEpoch === lastEpoch || ownEpoch < 0 || lastEpoch < 0) return 'continues'
+  return log.logEndOffset > endOffset && log.epochForOffset(endOffset) > lastEpoch ? 'keeps-tail' : 'restarts'
+}

@@ -1,0 +1,33 @@
+// What the parts of tiered storage on one broker share, and its entries in the catalog.
+
+import type { Host } from '../../host/host.ts'
+import type { TokenBucket } from '../../host/metrics/token-bucket.ts'
+import type { ObjectStore } from '../../host/object-store.ts'
+import type { Semaphore } from '../../host/scheduling/semaphore.ts'
+import type { BucketReader } from '../../storage/remote/bucket-reader.ts'
+import type { Manifest } from '../../storage/remote/manifest.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Catalog } from '../coordinator/catalog/catalog.ts'
+import { catalogKind } from '../coordinator/catalog/entries.ts'
+import type { MetadataLoader } from '../metadata/loader.ts'
+import type { Ownership } from './ownership.ts'
+
+/** By `partitionKey`. An entry is written before its partition's first upload, and is removed only with its topic. */
+export const MANIFESTS = catalogKind<Manifest>('tiered-partition')
+
+export interface TieringContext {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: Pick<MetadataLoader, 'image'>
+  readonly catalog: Catalog
+  readonly store: ObjectStore
+  readonly reader: BucketReader
+  readonly ownership: Ownership
+  /** Each upload holds a segment in memory. */
+  readonly uploads: Semaphore
+  readonly uploadQuota: TokenBucket
+  /** A failover must not flood the catalog with the writes of thousands of partitions. */
+  readonly claims: Semaphore
+}
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

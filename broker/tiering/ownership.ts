@@ -1,0 +1,180 @@
+// Keeps two clusters from using one bucket, without conditional writes, which some stores ignore.
+//
+// The owner writes a chain of markers, `v1/owner/SEQUENCE-NONCE`, and records each in its catalog before it writes it.
+// A cluster owns the bucket while the bucket has its marker, and no later one that it does not know. That also stops a
+// copy of the cluster, such as one that was started from a backup, and a node whose URL leads to another bucket.
+//
+//   record the next marker ──▶ PUT it ──▶ list: nobody else has come as far ──▶ record it as confirmed
+//
+// Of two clusters that take this step at once, at least one sees the other's marker, and stops.
+
+import type { Host } from '../../host/host.ts'
+import { listAll, type ObjectStore, type StoredObject, StoreError } from '../../host/object-store.ts'
+import { FORMAT, TOPICS_PREFIX } from '../../storage/remote/manifest.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Catalog } from '../coordinator/catalog/catalog.ts'
+import { ABSENT, catalogKind, put } from '../coordinator/catalog/entries.ts'
+
+export const OWNER_PREFIX = 'v1/owner/'
+const SEQUENCE_DIGITS = 16
+const NONCE_BYTES = 8
+const MAX_MARKER_SIZE = 4096
+/** A running cluster writes a marker at least this often, by which a restore sees that it runs. */
+export const RENEWAL_MS = 10_000
+/** Uploads rely on a check for so long. A late upload harms nothing, and a deletion never relies on it. */
+const VERIFIED_MS = 10_000
+
+export interface Claim {
+  readonly format: number
+  /** The name of the last marker that made this cluster the owner. */
+  readonly confirmed: string | null
+  /** The marker that is being written. A retry writes the same, so a late request leaves no unknown one. */
+  readonly next: string | null
+}
+
+export const CLAIMS = catalogKind<Claim>('tiered-bucket')
+export const CLAIM_KEY = 'owner'
+const NO_CLAIM: Claim = { format: FORMAT, confirmed: null, next: null }
+
+export class NotOwner extends StoreError {
+  constructor(message: string) {
+    super('failed', message)
+  }
+}
+
+/** What a marker holds. */
+interface Marker {
+  readonly format: number
+  readonly clusterId: string
+  readonly timeMs: number
+  readonly renewalMs: number
+}
+
+export const renewalMs = (config: BrokerConfig): number =>
+  Math.min(RENEWAL_MS, config.get('remote.log.manager.task.interval.ms'))
+
+export interface OwnershipOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly catalog: Catalog
+  readonly store: ObjectStore
+  readonly clusterId: string
+  /** A marker that the operator has declared to be this cluster's. */
+  readonly adopted: string | null
+}
+
+export class Ownership {
+  readonly #options: OwnershipOptions
+  #verifiedAtMs = Number.NEGATIVE_INFINITY
+  #verifying: Promise<void> | null = null
+
+  constructor(options: OwnershipOptions) {
+    this.#options = options
+  }
+
+  /** To be called before an upload. Rejects with NotOwner, StoreError or CatalogUnavailable. */
+  async verify(): Promise<void> {
+    if (this.#options.host.clock.monotonic() - this.#verifiedAtMs < VERIFIED_MS) return
+    this.#verifying ??= this.#verify().finally(() => {
+      this.#verifying = null
+    })
+    await this.#verifying
+  }
+
+  /**
+   * Writes the next marker, and resolves if this cluster was the only owner after the call had begun. For the catalog's
+   * leader alone. Rejects as `verify`.
+   */
+  async renew(): Promise<{ previous: string | null; marker: string }> {
+    const { host, config, catalog, store, clusterId, adopted } = this.#options
+    await catalog.sync()
+    const entry = catalog.get(CLAIMS, CLAIM_KEY)
+    const markers = await this.#markers()
+    const isAdopted = adopted !== null && markers.at(-1) === adopted && entry?.value.confirmed !== adopted
+    const claim = isAdopted ? { ...NO_CLAIM, confirmed: adopted } : (entry?.value ?? NO_CLAIM)
+    check(claim, markers)
+    if (claim.confirmed === null && (await store.list(TOPICS_PREFIX, '')).objects.length > 0) {
+      throw new NotOwner(`the bucket has records of another cluster under ${TOPICS_PREFIX}; use another prefix`)
+    }
+    const nonce = Buffer.from(host.random.fill(new Uint8Array(NONCE_BYTES))).toString('hex')
+    const next = claim.next ?? `${String(sequenceOf(claim.confirmed) + 1).padStart(SEQUENCE_DIGITS, '0')}-${nonce}`
+    const revision = await this.#record({ ...claim, next }, entry?.revision ?? ABSENT)
+    const contents: Marker = { format: FORMAT, clusterId, timeMs: host.clock.now(), renewalMs: renewalMs(config) }
+    await store.put(OWNER_PREFIX + next, [Buffer.from(JSON.stringify(contents))])
+    const after = await this.#markers()
+    check({ ...claim, next }, after)
+    await this.#record({ ...claim, confirmed: next, next: null }, revision)
+    // The marker before stays, for nodes that have yet to learn of the new one.
+    const outdated = after.filter((name) => sequenceOf(name) < sequenceOf(claim.confirmed))
+    for (const name of outdated) await store.delete(OWNER_PREFIX + name)
+    return { previous: claim.confirmed, marker: next }
+  }
+
+  /** The last marker of any cluster. One that cannot be read counts as fresh. Rejects with StoreError. */
+  async newest(): Promise<(Marker & { readonly name: string }) | null> {
+    const { host, store } = this.#options
+    const object = (await this.#objects()).at(-1)
+    if (object === undefined) return null
+    const name = object.key.slice(OWNER_PREFIX.length)
+    const unknown = { format: FORMAT, clusterId: 'of an unknown id', timeMs: host.clock.now(), renewalMs: RENEWAL_MS }
+    try {
+      const bytes = await store.get(object.key, 0, Math.max(1, Math.min(object.size, MAX_MARKER_SIZE)))
+      return { ...unknown, ...JSON.parse(Buffer.from(bytes).toString()), name }
+    } catch (error) {
+      if (error instanceof SyntaxError || (error instanceof StoreError && error.reason !== 'failed'))
+        return { ...unknown, name }
+      throw error
+    }
+  }
+
+  async #verify(): Promise<void> {
+    const { host, catalog } = this.#options
+    const startMs = host.clock.monotonic()
+    const claim = () => catalog.get(CLAIMS, CLAIM_KEY)?.value ?? NO_CLAIM
+    const before = claim()
+    const markers = await this.#markers()
+    if (before.confirmed === null || problemOf(before, markers) !== null) {
+      await catalog.sync()
+      check(claim(), markers)
+      if (claim().confirmed === null) throw new NotOwner('the cluster has not claimed the bucket yet')
+    }
+    this.#verifiedAtMs = startMs
+  }
+
+  async #objects(): Promise<StoredObject[]> {
+    const objects: StoredObject[] = []
+    for await (const object of listAll(this.#options.store, OWNER_PREFIX)) objects.push(object)
+    return objects.filter(({ key }) => /^\d+-[0-9a-f]+$/.test(key.slice(OWNER_PREFIX.length)))
+  }
+
+  async #markers(): Promise<string[]> {
+    return (await this.#objects()).map(({ key }) => key.slice(OWNER_PREFIX.length))
+  }
+
+  /** Resolves to the new revision. */
+  async #record(claim: Claim, revision: number): Promise<number> {
+    const { catalog } = this.#options
+    const isWritten = await catalog.write([put(CLAIMS, CLAIM_KEY, claim, revision)])
+    const entry = catalog.get(CLAIMS, CLAIM_KEY)
+    if (isWritten && entry?.value.next === claim.next && entry.value.confirmed === claim.confirmed)
+      return entry.revision
+    throw new NotOwner('another node of the cluster is renewing the claim to the bucket')
+  }
+}
+
+const sequenceOf = (marker: string | null): number => (marker === null ? 0 : Number.parseInt(marker, 10))
+
+function problemOf({ confirmed, next }: Claim, markers: readonly string[]): string | null {
+  const foreign = markers.findLast((name) => sequenceOf(name) > sequenceOf(confirmed) && name !== next)
+  if (foreign !== undefined) {
+    const cure = `use another prefix, or if that cluster is gone for good, set milena.remote.adopt=${markers.at(-1)}`
+    return `another cluster uses the bucket, and has written ${OWNER_PREFIX}${foreign}; ${cure}`
+  }
+  if (confirmed === null || markers.includes(confirmed) || (next !== null && markers.includes(next))) return null
+  return `the bucket lacks this cluster's marker ${OWNER_PREFIX}${confirmed}; check milena.remote.url on every node`
+}
+
+function check(claim: Claim, markers: readonly string[]): void {
+  const problem = problemOf(claim, markers)
+  if (problem !== null) throw new NotOwner(problem)
+}

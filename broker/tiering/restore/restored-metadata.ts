@@ -1,0 +1,45 @@
+// The metadata records that bring a snapshot's topics, configs, ACLs, users and quotas back, on one broker.
+
+import { NOTES, notesText } from '../../../protocol/controller-notes.ts'
+import { recordMaker } from '../../controller/decision.ts'
+import { newPartition } from '../../controller/placement.ts'
+import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { decodeRecord, type MetadataRecord } from '../../metadata/records.ts'
+import type { SavedTopic, Snapshot } from './snapshot.ts'
+
+/**
+ * Clients that outlive the disaster know leader epochs and producer ids from after the snapshot. They ignore a leader
+ * of a lower epoch, and a producer id that is given out twice would mix up two producers.
+ */
+const EPOCH_GAP = 10_000
+const PRODUCER_ID_GAP = 1_000_000_000n
+
+/** Leaves out what the image has, so an interrupted restore can go on, and the new node's own users stay. */
+export function* restoredRecords(snapshot: Snapshot, image: MetadataImage, nodeId: number): Generator<MetadataRecord> {
+  const make = recordMaker(image)
+  const nextProducerId = BigInt(snapshot.nextProducerId) + PRODUCER_ID_GAP
+  if (image.nextProducerId < nextProducerId) {
+    yield make('ProducerIdsRecord', { brokerId: nodeId, brokerEpoch: image.brokers.get(nodeId)!.epoch, nextProducerId })
+  }
+  for (const { name, id } of snapshot.topics) {
+    if (image.topics.byId(id) === undefined) yield make('TopicRecord', { name, topicId: id })
+  }
+  for (const { type: resourceType, name: resourceName, values } of snapshot.configs) {
+    for (const [name, value] of values) yield make('ConfigRecord', { resourceType, resourceName, name, value })
+  }
+  for (const topic of snapshot.topics) yield* partitionRecords(topic, image, nodeId)
+  for (const [key, bytes] of snapshot.records) {
+    if (image.keyedRecords.get(key) === undefined) yield decodeRecord(Buffer.from(bytes, 'base64'))
+  }
+}
+
+function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number): Generator<MetadataRecord> {
+  const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
+  if (replicationFactor > 1) {
+    const value = notesText({ restoredReplicas: replicationFactor })
+    yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: name, name: NOTES, value })
+  }
+  for (let index = image.topics.byId(id)?.partitions.length ?? 0; index < partitionCount; index++) {
+    yield newPartition({ image }, id, index, [nodeId], leaderEpoch + EPOCH_GAP)
+  }
+}

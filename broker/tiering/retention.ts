@@ -1,0 +1,61 @@
+// Applies retention.ms and retention.bytes to both tiers of a partition, by moving the start of its manifest. It counts
+// only what the manifest refers to, so neither failed uploads nor records that are in both tiers inflate the size.
+
+import { earliestTime } from '../../host/earliest-time.ts'
+import { keptMs } from '../../storage/log/retention.ts'
+import { type Extent, type Manifest, prefixOf, sizeOf } from '../../storage/remote/manifest.ts'
+import type { Partition, ReadableLog } from '../replication/partition.ts'
+import type { TieringContext } from './context.ts'
+import type { ManifestWriter } from './manifest-writer.ts'
+
+/** `expiredOffset`: the local records below it have expired. Rejects with StoreError if a page cannot be read. */
+export async function applyRetention(
+  context: TieringContext,
+  { log }: Partition,
+  writer: ManifestWriter,
+  expiredOffset: number,
+): Promise<void> {
+  const { manifest } = writer
+  if (manifest === undefined) return
+  const { config } = log
+  const { retentionBytes } = config
+  const retentionMs = keptMs(config)
+  const deletes = config.cleanupPolicy.includes('delete')
+  const nowMs = earliestTime(context.host.clock)
+  const localSize = sizeFrom(log, manifest.endOffset)
+  const rest = await restOf(context, writer.key, manifest, (extent, sizeAfter) => {
+    const isOld = retentionMs >= 0 && nowMs - extent.timeMs > retentionMs
+    return deletes && (isOld || (retentionBytes >= 0 && sizeAfter + localSize >= retentionBytes))
+  })
+  // With nothing left in the bucket, records that were never uploaded expire as in any log.
+  const startOffset = rest.size > 0 ? rest.startOffset : Math.max(rest.startOffset, expiredOffset, log.logStartOffset)
+  const isChanged = startOffset > manifest.startOffset || rest.size !== manifest.size
+  if (isChanged && log.config === config) await writer.expire(manifest, startOffset, rest.size)
+}
+
+/** What remains without the oldest segments that are deleted or `isExpired`. A page is opened only if it must be. */
+async function restOf(
+  { reader }: TieringContext,
+  key: string,
+  manifest: Manifest,
+  isExpired: (extent: Extent, sizeAfter: number) => boolean,
+): Promise<{ startOffset: number; size: number }> {
+  let { startOffset, extents } = manifest
+  let size = sizeOf(extents)
+  for (;;) {
+    const kept = extents.find((extent) => {
+      if (extent.endOffset > startOffset && !isExpired(extent, size - extent.size)) return true
+      startOffset = Math.max(startOffset, extent.endOffset)
+      size -= extent.size
+      return false
+    })
+    if (kept === undefined || kept.level === 0) return { startOffset, size }
+    const later = extents.slice(extents.indexOf(kept) + 1)
+    extents = [...(await reader.extentsIn(prefixOf(key), kept)), ...later]
+  }
+}
+
+/** The bytes of the local segments that begin at or after the offset. */
+function sizeFrom({ segments }: ReadableLog, offset: number): number {
+  return segments.reduce((all, { baseOffset, size }) => (baseOffset >= offset ? all + size : all), 0)
+}

@@ -1,0 +1,30 @@
+// What tiered storage on one broker shows to metrics and tools.
+
+export const WORK_KINDS = ['leading', 'uploading', 'retention', 'reading', 'maintenance'] as const
+export type WorkKind = (typeof WORK_KINDS)[number]
+
+/** A tiered partition that this broker leads, or is about to. */
+export interface PartitionStatus {
+  readonly topic: string
+  readonly index: number
+  readonly localSize: number
+  readonly remoteSize: number
+  /** The closed segments that are not completely in the bucket, and their bytes. */
+  readonly pendingCount: number
+  readonly pendingSize: number
+  /** How long the oldest record that is not in the bucket has waited at this leader. */
+  readonly waitedMs: number
+  /** Why the last round of uploads and retention has failed; null if it has not. */
+  readonly problem: string | null
+}
+
+export interface TieringStatus {
+  partitions(): Iterable<PartitionStatus>
+  /** Since the start. */
+  readonly counts: { readonly putSize: number; readonly gotSize: number }
+  readonly errorCounts: Readonly<Record<WorkKind, number>>
+  /** Why this node, as the catalog's leader, cannot write snapshots or delete objects; null if nothing is wrong. */
+  readonly bucketProblem: string | null
+  /** null unless this node writes the snapshots, and has written one. */
+  readonly snapshotAgeMs: number | null
+}

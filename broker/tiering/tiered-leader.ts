@@ -1,0 +1,210 @@
+// The work of a broker for one tiered partition, from its election to the end of its leadership.
+//
+//   elected ── its log may lack uploaded records ──▶ claim the manifest ──▶ align the log ──▶ lead
+//      └────── it was an in-sync follower ──▶ lead ──▶ claim the manifest
+//
+//   then, every remote.log.manager.task.interval.ms:  retention ──▶ upload what is due
+//
+// None of this is on the path of a produce or of a fetch from the disk. Leading needs the catalog, never the store.
+
+import { Task } from '../../host/scheduling/task.ts'
+import type { Manifest } from '../../storage/remote/manifest.ts'
+import type { TopicConfigValues } from '../config/log-configs.ts'
+import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
+import type { Partition } from '../replication/partition.ts'
+import { alignmentOf } from './alignment.ts'
+import { messageOf, type TieringContext } from './context.ts'
+import { ManifestWriter } from './manifest-writer.ts'
+import { PartitionTier } from './partition-tier.ts'
+import { applyRetention } from './retention.ts'
+import type { PartitionStatus, WorkKind } from './status.ts'
+import { dueOffset, settledOffset, uploadSegment } from './upload.ts'
+
+const ADMISSION_RETRY = { firstMs: 50, maxMs: 1000 }
+
+/** `complete`: the replica has every committed record. `unclean`: an earlier leader may still be uploading others. */
+export type Election = 'complete' | 'restarted' | 'unclean'
+
+export interface TieredLeaderEvents {
+  /** The replica may lead now. */
+  onAdmitted(): void
+  /** Tiering is off for the partition, and the bucket has none of its records. */
+  onDisabled(): void
+  onFailed(work: WorkKind, error: unknown): void
+}
+
+export class TieredLeader {
+  readonly partition: Partition
+  readonly #context: TieringContext
+  readonly #events: TieredLeaderEvents
+  readonly #writer: ManifestWriter
+  #task: Task
+  #tier: PartitionTier | null = null
+  #claimedEpoch = -1
+  #problem: string | null = null
+  /** The records below `offset` were settled at the monotonic time `sinceMs`, and are not all uploaded. */
+  #waiting: { readonly offset: number; readonly sinceMs: number } | null = null
+
+  constructor(context: TieringContext, partition: Partition, election: Election, events: TieredLeaderEvents) {
+    this.partition = partition
+    this.#context = context
+    this.#events = events
+    this.#writer = new ManifestWriter(context, partition)
+    const log = (error: unknown): void => {
+      this.#problem = messageOf(error)
+      events.onFailed('leading', error)
+    }
+    this.#task =
+      election === 'complete'
+        ? this.#lead(false)
+        : new Task(context.host, () => this.#admit(election), { retry: ADMISSION_RETRY, logFromMs: 1000, log })
+  }
+
+  get isAdmitted(): boolean {
+    return this.#tier !== null
+  }
+
+  get manifest(): Manifest | undefined {
+    return this.#writer.manifest
+  }
+
+  get status(): PartitionStatus {
+    const { topic, index, log } = this.partition
+    const { endOffset = 0, size: remoteSize = 0 } = this.manifest ?? {}
+    const pending = log.segments.filter((_, place) => (log.segments[place + 1]?.baseOffset ?? 0) > endOffset)
+    const pendingSize = pending.reduce((all, { size }) => all + size, 0)
+    const lag = { pendingCount: pending.length, pendingSize, waitedMs: this.#waitedMs }
+    return { topic, index, localSize: log.size, remoteSize, ...lag, problem: this.#problem }
+  }
+
+  get #waitedMs(): number {
+    return this.#waiting === null ? 0 : this.#context.host.clock.monotonic() - this.#waiting.sinceMs
+  }
+
+  wake(): void {
+    this.#task.wake()
+  }
+
+  /** For a broker that shuts down. Its readers keep the tier until their partition closes. */
+  stop(): void {
+    this.#task.stop()
+    this.#writer.end()
+  }
+
+  end(): void {
+    this.stop()
+    if (this.partition.remote === this.#tier) this.partition.remote = null
+  }
+
+  async #admit(election: Election): Promise<null> {
+    const { partition } = this
+    const { catalog, host } = this.#context
+    const task = this.#task
+    await catalog.sync()
+    try {
+      await this.#claim()
+    } catch (error) {
+      // A full disk refuses the claim, and only a leader can free that disk.
+      const isHarmless = election === 'restarted' && alignmentOf(partition.log, this.manifest) === 'continues'
+      if (!(error instanceof CatalogUnavailable && isHarmless)) throw error
+    }
+    if (task.isStopped) return null
+    const alignment = alignmentOf(partition.log, this.manifest)
+    if (alignment !== 'continues') {
+      const { endOffset } = this.manifest!
+      const fields = { partition: `${partition.topic}-${partition.index}`, logEndOffset: partition.log.logEndOffset }
+      host.logger.warn('a log lacks records of the bucket, and goes on after them', { ...fields, endOffset })
+      partition.startLocallyAt(endOffset, alignment === 'keeps-tail')
+    }
+    task.stop()
+    this.#task = this.#lead(true)
+    this.#events.onAdmitted()
+    this.#task.wake()
+    return null
+  }
+
+  #lead(isCurrent: boolean): Task {
+    const { host, config } = this.#context
+    const onReadFailed = (error: Error) => this.#events.onFailed('reading', error)
+    const tier = new PartitionTier(this.#context, this.partition, this.#writer, { isCurrent, onReadFailed })
+    this.#tier = tier
+    this.partition.remote = tier
+    const retry = {
+      firstMs: config.get('remote.log.manager.task.retry.backoff.ms'),
+      maxMs: config.get('remote.log.manager.task.retry.backoff.max.ms'),
+    }
+    const step = async (): Promise<number | null> => {
+      try {
+        return await this.#round(tier)
+      } catch (error) {
+        this.#problem = messageOf(error)
+        throw error
+      }
+    }
+    return new Task(host, step, {
+      retry,
+      logFromMs: 2 * retry.firstMs,
+      log: (error) => this.#events.onFailed('uploading', error),
+    })
+  }
+
+  async #claim(): Promise<void> {
+    const { leaderEpoch } = this.partition
+    await this.#writer.claim()
+    this.#claimedEpoch = leaderEpoch
+  }
+
+  async #round(tier: PartitionTier): Promise<number | null> {
+    const { config } = this.#context
+    const { partition } = this
+    await tier.whenCurrent()
+    if (this.#claimedEpoch !== partition.leaderEpoch || this.manifest === undefined) await this.#claim()
+    const values = config.topicValues(config.topicConfigs(partition.topic))
+    if (!partition.log.config.isTiered && values['remote.log.delete.on.disable']) await this.#writer.disable()
+    if (this.#task.isStopped) return null
+    if (this.manifest === undefined) {
+      if (partition.log.config.isTiered) return 0
+      this.#events.onDisabled()
+      return null
+    }
+    if (!partition.isLeader) return ADMISSION_RETRY.firstMs
+    const problem = await this.#expire(tier)
+    const hasUploaded = !this.#task.isStopped && (await this.#upload(values))
+    this.#problem = problem
+    return hasUploaded ? 0 : config.get('remote.log.manager.task.interval.ms')
+  }
+
+  /** A page that cannot be read stops retention, and must not stop the uploads too. Resolves to that problem. */
+  async #expire(tier: PartitionTier): Promise<string | null> {
+    const { partition } = this
+    try {
+      await applyRetention(this.#context, partition, this.#writer, tier.expiredOffset)
+    } catch (error) {
+      this.#events.onFailed('retention', error)
+      return messageOf(error)
+    }
+    const { manifest } = this
+    if (this.#task.isStopped || manifest === undefined) return null
+    const localStart = alignmentOf(partition.log, manifest) === 'keeps-tail' ? manifest.endOffset : manifest.startOffset
+    partition.deleteRecordsBefore(Math.min(localStart, partition.highWatermark))
+    return null
+  }
+
+  async #upload(values: TopicConfigValues): Promise<boolean> {
+    const { host, ownership, uploads } = this.#context
+    const { partition } = this
+    const endOffset = this.manifest?.endOffset ?? 0
+    const settled = settledOffset(partition)
+    const isCopied = partition.log.config.isTiered && !values['remote.log.copy.disable']
+    if (!isCopied || endOffset >= (this.#waiting?.offset ?? 0)) this.#waiting = null
+    if (!isCopied || settled <= endOffset) return false
+    this.#waiting ??= { offset: settled, sinceMs: host.clock.monotonic() }
+    const lagMs = values['remote.copy.lag.ms'] < 0 ? Number.POSITIVE_INFINITY : values['remote.copy.lag.ms']
+    const isOverdue = this.#waitedMs >= Math.max(values['milena.remote.max.delay.ms'], lagMs)
+    const limitOffset = isOverdue ? settled : Math.min(settled, dueOffset(partition.log, values, host.clock.now()))
+    if (limitOffset <= endOffset) return false
+    if (alignmentOf(partition.log, this.manifest) !== 'continues') throw new Error('the log differs from the bucket')
+    await ownership.verify()
+    return await uploads.run(() => uploadSegment(this.#context, partition, this.#writer, limitOffset))
+  }
+}

@@ -1,0 +1,173 @@
+// Tiered storage on one broker (KIP-405). Only a broker with remote.log.storage.system.enable loads this folder.
+// docs/internals/tiered-storage.md has the design.
+//
+//   tiered-leader.ts     for each partition that this broker leads: uploads and retention
+//   partition-tier.ts    reads for that partition's log
+//   bucket-keeper.ts     on one node: the claim to the bucket, snapshots, and all deletions
+//   restore/             brings a cluster back from its snapshot
+
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { LogFields, Timer } from '../../host/host.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import { TokenBucket } from '../../host/metrics/token-bucket.ts'
+import type { ObjectStore } from '../../host/object-store.ts'
+import { every } from '../../host/scheduling/every.ts'
+import { queueMicrotask } from '../../host/scheduling/microtask.ts'
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
+import { BucketReader } from '../../storage/remote/bucket-reader.ts'
+import { partitionKey } from '../../storage/remote/manifest.ts'
+import type { PartitionImage } from '../metadata/image.ts'
+import type { Partition } from '../replication/partition.ts'
+import type { ReplicaManager } from '../replication/replica-manager.ts'
+import type { TierGate } from '../replication/tier-gate.ts'
+import { BucketKeeper } from './bucket-keeper.ts'
+import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
+import { openStore } from './open-store.ts'
+import { Ownership } from './ownership.ts'
+import type { KeyWrapper } from './restore/snapshot-store.ts'
+import type { PartitionStatus, TieringStatus, WorkKind } from './status.ts'
+import { type Election, TieredLeader } from './tiered-leader.ts'
+
+const PARALLEL_UPLOADS = 4
+const PARALLEL_CLAIMS = 16
+/** Heads and pages are kept in memory, so remote.log.index.file.cache.total.size.bytes counts only up to this. */
+const MAX_HEAD_CACHE_SIZE = 32 * 1024 * 1024
+const TRIM_MS = 30_000
+/** The leaderRecoveryState after an unclean election. */
+const RECOVERING = 1
+
+export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog'> {
+  readonly clusterId: string
+  readonly replicas: Pick<ReplicaManager, 'partitionById' | 'retakeRole'>
+}
+
+export class Tiering implements TierGate, TieringStatus {
+  readonly counts = { putSize: 0, gotSize: 0 }
+  readonly errorCounts = { leading: 0, uploading: 0, retention: 0, reading: 0, maintenance: 0 }
+  /** null until the broker serves. */
+  #keeper: BucketKeeper | null = null
+  readonly #context: TieringContext
+  readonly #replicas: TieringOptions['replicas']
+  readonly #leaders = new Map<Partition, TieredLeader>()
+  readonly #log: RateLimitedLog
+  readonly #trimming: Timer
+  readonly #requests = new AbortController()
+  #isStopped = false
+
+  constructor({ host, config, metadata, catalog, clusterId, replicas }: TieringOptions) {
+    const store = counted(openStore(host, config, this.#requests.signal), this.counts)
+    const reader = new BucketReader({
+      host,
+      store,
+      blockCacheSize: () => config.get('milena.remote.cache.bytes'),
+      headCacheSize: () => Math.min(MAX_HEAD_CACHE_SIZE, config.get('remote.log.index.file.cache.total.size.bytes')),
+      maxBytesPerSecond: () => config.get('remote.log.manager.fetch.max.bytes.per.second'),
+    })
+    this.#context = {
+      ...{ host, config, metadata, catalog, store, reader },
+      ownership: new Ownership({ host, config, catalog, store, clusterId, adopted: config.get('milena.remote.adopt') }),
+      uploads: new Semaphore(PARALLEL_UPLOADS),
+      uploadQuota: new TokenBucket(1),
+      claims: new Semaphore(PARALLEL_CLAIMS),
+    }
+    this.#replicas = replicas
+    this.#log = new RateLimitedLog(host.logger, host.timers)
+    this.#trimming = every(host.timers, TRIM_MS, () => reader.trim())
+    // A partition whose tiering is off may still have a manifest, of which this node learns late.
+    catalog.subscribe(MANIFESTS, (key) => {
+      const [topicId = '', index] = key.split('/')
+      const partition = replicas.partitionById(topicId, Number(index))
+      if (partition !== undefined && !this.#leaders.has(partition)) this.onReconfigured(partition)
+    })
+  }
+
+  /** Starts the snapshots and the deletions, whenever this node leads the catalog. `client` acts as the broker. */
+  keepBucket(client: KafkaClient, master: KeyWrapper): void {
+    this.#keeper = new BucketKeeper(this.#context, client, master, (error) => this.#onFailed('maintenance', error, {}))
+  }
+
+  *partitions(): Iterable<PartitionStatus> {
+    for (const leader of this.#leaders.values()) yield leader.status
+  }
+
+  get bucketProblem(): string | null {
+    return this.#keeper?.problem ?? null
+  }
+
+  get snapshotAgeMs(): number | null {
+    const savedAtMs = this.#keeper?.savedAtMs ?? null
+    return savedAtMs === null ? null : this.#context.host.clock.monotonic() - savedAtMs
+  }
+
+  admits(partition: Partition, state: PartitionImage): boolean {
+    const known = this.#leaders.get(partition)
+    if (known?.isAdmitted) return true
+    if (known === undefined && !this.#isTiered(partition)) return true
+    // The partition takes its leader epoch only after this call, so a waiting replica starts over in a new one.
+    if (known !== undefined && state.leaderEpoch === partition.leaderEpoch) return false
+    this.forget(partition)
+    const isUnclean = state.leaderRecoveryState === RECOVERING
+    const hadRole = partition.isLeader || partition.follower !== null
+    return this.#begin(partition, isUnclean ? 'unclean' : hadRole ? 'complete' : 'restarted')
+  }
+
+  onReconfigured(partition: Partition): void {
+    const known = this.#leaders.get(partition)
+    if (known !== undefined) known.wake()
+    else if (partition.isLeader && this.#isTiered(partition)) this.#begin(partition, 'complete')
+  }
+
+  forget(partition: Partition): void {
+    this.#leaders.get(partition)?.end()
+    this.#leaders.delete(partition)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#trimming.cancel()
+    this.#keeper?.stop()
+    this.#requests.abort()
+    for (const leader of this.#leaders.values()) leader.stop()
+    this.#log.flush()
+  }
+
+  #onFailed(work: WorkKind, error: unknown, fields: LogFields): void {
+    this.errorCounts[work]++
+    this.#log.write('error', `tiered storage: ${work} has failed`, '', { ...fields, error: messageOf(error) })
+  }
+
+  #isTiered({ log, topicId, index }: Partition): boolean {
+    const manifest = this.#context.catalog.get(MANIFESTS, partitionKey(topicId, index))?.value
+    return log.config.isTiered || manifest?.isDisabled === false
+  }
+
+  /** Returns whether the replica may lead at once. */
+  #begin(partition: Partition, election: Election): boolean {
+    if (this.#isStopped) return false
+    const name = `${partition.topic}-${partition.index}`
+    const leader: TieredLeader = new TieredLeader(this.#context, partition, election, {
+      onAdmitted: () => this.#replicas.retakeRole(partition),
+      onDisabled: () => this.forget(partition),
+      onFailed: (work, error) => this.#onFailed(work, error, { partition: name }),
+    })
+    this.#leaders.set(partition, leader)
+    queueMicrotask(() => leader.wake())
+    return leader.isAdmitted
+  }
+}
+
+function counted(store: ObjectStore, counts: { putSize: number; gotSize: number }): ObjectStore {
+  return {
+    async put(key, parts) {
+      await store.put(key, parts)
+      for (const { length } of parts) counts.putSize += length
+    },
+    async get(key, position, size) {
+      const bytes = await store.get(key, position, size)
+      counts.gotSize += size
+      return bytes
+    },
+    list: (prefix, after) => store.list(prefix, after),
+    delete: (key) => store.delete(key),
+  }
+}

@@ -1,0 +1,100 @@
+// Copies a partition's records to the bucket, one segment at a time:
+//
+//   read and verify ──▶ PUT with its checksum ──▶ read its end back ──▶ record it in the manifest
+//
+// Only the last step lets the records leave the disk. A failure before it leaves an orphan, which is collected.
+
+import { StoreError } from '../../host/object-store.ts'
+import { crc32c } from '../../protocol/records/crc32c.ts'
+import { payFor } from '../../storage/remote/bucket-reader.ts'
+import {
+  type Extent,
+  encodeHead,
+  fullPage,
+  type Manifest,
+  objectName,
+  prefixOf,
+  summaryOf,
+} from '../../storage/remote/manifest.ts'
+import { buildSegment } from '../../storage/remote/segment-builder.ts'
+import type { TopicConfigValues } from '../config/log-configs.ts'
+import type { Partition, ReadableLog } from '../replication/partition.ts'
+import type { TieringContext } from './context.ts'
+import type { ManifestWriter } from './manifest-writer.ts'
+
+/** So much of an object's end is read back, which shows that the store has it at its full length. */
+const VERIFIED_SIZE = 4096
+const UNIQUE_BYTES = 8
+
+/** Below this offset the records are committed, fsynced and outside open transactions. Throws DiskError. */
+export function settledOffset({ log, committedOffset }: Partition): number {
+  return Math.min(log.lastStableOffset, log.durableEndOffset, committedOffset)
+}
+
+/** The end of the closed segments whose upload `remote.copy.lag.*` does not postpone any longer. */
+export function dueOffset({ segments, size, config }: ReadableLog, values: TopicConfigValues, nowMs: number): number {
+  const orLocal = (lag: number, localRetention: number): number => {
+    const limit = lag === -1 ? localRetention : lag
+    return limit < 0 ? Number.POSITIVE_INFINITY : limit
+  }
+  const lagMs = orLocal(values['remote.copy.lag.ms'], config.localRetentionMs)
+  const lagSize = orLocal(values['remote.copy.lag.bytes'], config.localRetentionBytes)
+  if (lagMs === 0 || lagSize === 0) return segments.at(-1)!.baseOffset
+  let newerSize = size
+  const postponed = segments.find((segment) => {
+    newerSize -= segment.size
+    // A timestamp in the future must not keep a segment from being uploaded.
+    const ageMs = nowMs - segment.maxTimestamp
+    return ageMs >= 0 && ageMs < lagMs && newerSize < lagSize
+  })
+  return (postponed ?? segments.at(-1)!).baseOffset
+}
+
+/** Uploads records from the manifest's end to at most `limitOffset`. Resolves to false if there are none. */
+export async function uploadSegment(
+  context: TieringContext,
+  partition: Partition,
+  writer: ManifestWriter,
+  limitOffset: number,
+): Promise<boolean> {
+  const { host, config, uploadQuota } = context
+  const { manifest } = writer
+  const { log, leader } = partition
+  if (manifest === undefined || leader === null) return false
+  const baseOffset = Math.max(manifest.endOffset, log.logStartOffset)
+  const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+  const segment = await buildSegment(log, baseOffset, limitOffset, nextTurn)
+  // Only a replica that has ceased to lead truncates its log.
+  if (segment === null || partition.leader !== leader) return false
+  const { head, blocks, endOffset, maxTimestamp, size, lastEpoch } = segment
+  await payFor(size, uploadQuota, config.get('remote.log.manager.copy.max.bytes.per.second'), host)
+  const put = (summary: Summary, parts: Parts) => putObject(context, writer.key, manifest, summary, parts)
+  const timeMs = maxTimestamp >= 0 ? maxTimestamp : host.clock.now()
+  const uploaded = await put({ level: 0, baseOffset, endOffset, maxTimestamp, timeMs, size }, [head, ...blocks])
+  const extents = [...manifest.extents, uploaded]
+  for (let full = fullPage(extents); full.length > 0; full = fullPage(extents)) {
+    extents.splice(-full.length, full.length, await put(summaryOf(full), [encodeHead({ extents: full })]))
+  }
+  await writer.commit(manifest, { extents, endOffset, lastEpoch, size: manifest.size + size })
+  return true
+}
+
+type Summary = ReturnType<typeof summaryOf>
+type Parts = readonly [head: Uint8Array, ...rest: Uint8Array[]]
+
+async function putObject(
+  { host, store }: TieringContext,
+  partitionKey: string,
+  { generation }: Manifest,
+  summary: Summary,
+  parts: Parts,
+): Promise<Extent> {
+  const name = objectName(summary.level, summary.endOffset, generation, host.random.fill(new Uint8Array(UNIQUE_BYTES)))
+  const key = prefixOf(partitionKey) + name
+  const size = parts.reduce((all, { length }) => all + length, 0)
+  await store.put(key, parts)
+  const end = parts.at(-1)!.subarray(-VERIFIED_SIZE)
+  const stored = await store.get(key, size - end.length, end.length)
+  if (Buffer.compare(stored, end) !== 0) throw new StoreError('damaged', `the store has changed ${key}`)
+  return { name, ...summary, headSize: parts[0].length, headCrc: crc32c(parts[0]) }
+}

@@ -1,0 +1,94 @@
+// Makes the next segment for the bucket from the batches of a log. Its bounds are independent of the log's own
+// segments, which differ from replica to replica. Sealed batches stay sealed.
+
+import { releaseAll } from '../../host/memory/slab.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
+import { crc32c } from '../../protocol/records/crc32c.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
+import type { Log } from '../log/log.ts'
+import { STALE_READ } from '../log/log-reader.ts'
+import { type Block, encodeHead, type Span } from './manifest.ts'
+
+/** A block holds what one fetch takes by default. Only a single batch makes it larger. */
+const BLOCK_SIZE = 1024 * 1024
+/** A segment is held in memory for its upload, and is sent in one request. */
+export const SEGMENT_SIZE = 16 * BLOCK_SIZE
+
+export type SourceLog = Pick<Log, 'readStored' | 'abortedTransactions' | 'epochForOffset'>
+
+export interface BuiltSegment extends Span {
+  readonly head: Uint8Array
+  readonly blocks: readonly Uint8Array[]
+  readonly size: number
+  readonly lastEpoch: number
+}
+
+/**
+ * Takes batches from `baseOffset` on that end at or below `limitOffset`, which must not be above the last stable
+ * offset. Resolves to null if there are none. Rejects if the log cannot be read, or is damaged there. The caller
+ * discards the result if the log may have been truncated meanwhile.
+ */
+export async function buildSegment(
+  log: SourceLog,
+  baseOffset: number,
+  limitOffset: number,
+  nextTurn: () => Promise<void>,
+): Promise<BuiltSegment | null> {
+  const blocks: Block[] = []
+  const contents: Uint8Array[] = []
+  let endOffset = baseOffset
+  let size = 0
+  for (let offset = baseOffset; offset < limitOffset && size < SEGMENT_SIZE; ) {
+    const { bytes, nextOffset } = await read(log, offset, limitOffset)
+    if (nextOffset <= offset) break
+    offset = nextOffset
+    if (bytes.length === 0) continue
+    const block = { ...spanOf(bytes, endOffset), position: size, size: bytes.length, crc: crc32c(bytes) }
+    blocks.push(block)
+    contents.push(bytes)
+    endOffset = block.endOffset
+    size += bytes.length
+    // Reads from the tail cache would otherwise keep the event loop from turning.
+    await nextTurn()
+  }
+  if (blocks.length === 0) return null
+  const aborted = log
+    .abortedTransactions(baseOffset, endOffset)
+    .map(({ producerId, firstOffset, lastOffset }) => [String(producerId), firstOffset, lastOffset] as const)
+  return {
+    baseOffset,
+    endOffset,
+    maxTimestamp: blocks.reduce((latest, { maxTimestamp }) => Math.max(latest, maxTimestamp), -1),
+    head: encodeHead({ blocks, aborted }),
+    blocks: contents,
+    size,
+    lastEpoch: log.epochForOffset(endOffset - 1),
+  }
+}
+
+/** The log verifies what it reads from a file. The result is a copy, which needs no release. */
+function read(log: SourceLog, offset: number, limit: number): Promise<{ bytes: Uint8Array; nextOffset: number }> {
+  return new Promise((resolve, reject) => {
+    log.readStored(offset, BLOCK_SIZE, limit, true, (errorCode, slices, size, nextOffset) => {
+      if (errorCode !== ErrorCode.NONE) reject(new Error(`offset ${offset} cannot be read: ${errorName(errorCode)}`))
+      else if (nextOffset === STALE_READ) reject(new Error(`the log changed while offset ${offset} was read`))
+      else resolve({ bytes: Buffer.concat(slices, size), nextOffset })
+      releaseAll(slices)
+    })
+  })
+}
+
+function spanOf(bytes: Uint8Array, baseOffset: number): Span {
+  const cursor = new BatchCursor()
+  let endOffset = baseOffset
+  let maxTimestamp = -1
+  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  while (cursor.next()) {
+    if (cursor.lastOffset < endOffset) throw new Error(`the batch after offset ${endOffset - 1} is out of order`)
+    endOffset = cursor.lastOffset + 1
+    maxTimestamp = Math.max(maxTimestamp, cursor.maxTimestamp)
+  }
+  if (cursor.fault !== null) throw new Error(`assertion: a read has ended within the batch at offset ${endOffset}`)
+  return { baseOffset, endOffset, maxTimestamp }
+}
