@@ -1,0 +1,62 @@
+// conda-forge's SeaweedFS as a real S3 server, with dummy keys. Its callers run in a network namespace with loopback
+// alone, so its ports are fixed.
+
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { authorizationOf, formatTime, sha256Hex } from '../../../client/aws/signature-v4.ts'
+import { cacheDir } from '../cache.ts'
+import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../cluster/network.ts'
+import { Child, run, sleep } from '../harness.ts'
+import { forgetAwsSettings } from '../sqs/environment.ts'
+
+const INSTALL_LIMIT_MS = 600_000
+const START_LIMIT_MS = 180_000
+const prefix = join(cacheDir(), 'seaweedfs')
+const program = join(prefix, 'bin', 'weed')
+
+export const ADDRESS = '127.0.0.1:8333'
+export const KEYS = { 'milena.remote.access.key': 'dummy', 'milena.remote.secret.key': 'dummy-secret' }
+
+/** Installs the server, and starts this script again in a namespace. Returns only there. */
+export async function enterNamespace(): Promise<void> {
+  if (!isInsidePrivateNetwork()) {
+    const install = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'seaweedfs']
+    if (!existsSync(program)) await run('micromamba', install, { timeoutMs: INSTALL_LIMIT_MS })
+    process.exit(await rerunInPrivateNetwork())
+  }
+  await run('ip', ['link', 'set', 'lo', 'up'])
+  forgetAwsSettings()
+}
+
+/** Resolves when the bucket takes objects. */
+export async function startSeaweed(directory: string, bucket: string): Promise<Child> {
+  mkdirSync(directory, { recursive: true })
+  const [accessKey, secretKey] = Object.values(KEYS)
+  const identities = [
+    { name: 'test', credentials: [{ accessKey, secretKey }], actions: ['Admin', 'Read', 'Write', 'List'] },
+  ]
+  writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }))
+  const volumes = ['-master.volumeSizeLimitMB=512', '-volume.max=50', '-volume.minFreeSpace=0']
+  const args = ['server', '-ip=127.0.0.1', `-dir=${directory}`, '-s3', '-s3.config=s3.json', ...volumes]
+  const server = new Child(program, args, { cwd: directory })
+  for (const end = performance.now() + START_LIMIT_MS; server.running && performance.now() < end; await sleep(250)) {
+    await put(`/${bucket}`, '')
+    if (await put(`/${bucket}/ready`, 'x')) return server
+  }
+  throw new Error(`SeaweedFS has not started:\n${server.lines.slice(-20).join('\n')}`)
+}
+
+async function put(path: string, body: string): Promise<boolean> {
+  const scope = { time: formatTime(Date.now()), region: 'us-east-1', service: 's3' }
+  const own = { 'x-amz-date': scope.time, 'x-amz-content-sha256': sha256Hex(body) }
+  const headers = Object.entries({ ...own, host: ADDRESS })
+  const [accessKey, secretKey] = Object.values(KEYS)
+  const parts = { method: 'PUT', path, query: [], headers, bodyHash: sha256Hex(body) }
+  const authorization = authorizationOf(accessKey!, secretKey!, scope, parts)
+  const request = { method: 'PUT', headers: { ...own, authorization }, body, signal: AbortSignal.timeout(20_000) }
+  // The server refuses connections until it has started.
+  return await fetch(`http://${ADDRESS}${path}`, request).then(
+    ({ ok }) => ok,
+    () => false,
+  )
+}
