@@ -42,6 +42,7 @@ const PAGES = [
   'docs/guides/queues-over-rest.md',
   'docs/guides/sasl.md',
   'docs/guides/security.md',
+  'docs/guides/tiered-storage.md',
 ]
 
 const checkout = join(import.meta.dirname, '..', '..')
