@@ -1,7 +1,7 @@
 // Runs the commands of docs/guides/deploy.md as they are printed, on three servers in a private network. Needs root,
-// iproute2, Debian's etcd, promtool, kcat and Java.
+// iproute2, Debian's etcd, promtool and kcat. With --java, one of Kafka's own tools logs in too.
 //
-//   node --conditions=milena-source test/clients/secured-cluster.ts
+//   node --conditions=milena-source test/clients/secured-cluster.ts [--java]
 //
 // The page's marks are those of manual.ts, and `retry` for a block that may fail while the cluster is not yet ready.
 
@@ -23,7 +23,7 @@ const HOSTS = [1, 2, 3].map((number) => `mq${number}.example.com`)
 const checkout = join(import.meta.dirname, '..', '..')
 
 // This may download Kafka's jars, which the private network could not.
-const tools = await KafkaTools.resolve()
+const tools = process.argv.includes('--java') ? await KafkaTools.resolve() : null
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 
 process.umask(0o022)
@@ -33,7 +33,7 @@ for (const directory of [cwd, bin]) mkdirSync(directory)
 symlinkSync(join(checkout, 'deploy'), join(cwd, 'deploy'))
 const commands = {
   milena: [process.execPath, ...milenaCommand(checkout)],
-  'kafka-acls': tools.commandLine('kafka-acls'),
+  ...(tools && { 'kafka-acls': tools.commandLine('kafka-acls') }),
 }
 for (const [name, words] of Object.entries(commands)) {
   const script = `#!/bin/sh\nexec ${words.map((word) => `'${word}'`).join(' ')} "$@"\n`
@@ -49,7 +49,7 @@ const sections = guide.split(/^#+ /m).map((text) => ({
     .filter(({ mark, language }) => mark === 'output' || (mark !== 'skip' && language === 'sh')),
 }))
 /** Each block has a shell of its own, which gets the variables of the earlier ones. */
-const exported = [`export PATH='${bin}':$PATH`]
+const exported = [`export PATH='${bin}':$PATH NODE_COMPILE_CACHE='${join(scratch, 'compiled')}'`]
 const bash = (script: string, exitCode = 0) =>
   run('bash', ['-eo', 'pipefail', '-c', [...exported, script].join('\n')], { cwd, exitCode, timeoutMs: LIMIT_MS })
 
@@ -139,7 +139,7 @@ async function checkRenewal(): Promise<void> {
 
 if (await followAll(steps.slice(0, 2))) {
   // The JVM is slow to start, and the nodes take seconds to see new certificates, so other checks run meanwhile.
-  const tool = report.check("Kafka's own tool logs in with the administrator's file", checkKafkaTool)
+  const tool = tools && report.check("Kafka's own tool logs in with the administrator's file", checkKafkaTool)
   if (await followAll(steps.slice(2))) {
     await report.check('a denial is recorded in the audit log, and a changed record is found', checkAudit)
     await report.check('the renewed certificates are in use', checkRenewal)
