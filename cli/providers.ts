@@ -19,8 +19,11 @@ import { UsageError } from './arguments.ts'
 import type { Environment } from './environment.ts'
 import { decodeProperties, readSmallFile } from './text-file.ts'
 
-/** Provider, optional path, key. */
-const PLACEHOLDER = /\$\{([^}:$]*):(?:([^}:]*):)?([^}]*)\}/g
+/** Provider, optional path, key. On Windows a path may begin with a drive letter and its colon. */
+const PLACEHOLDER =
+  process.platform === 'win32'
+    ? /\$\{([^}:$]*):(?:((?:[A-Za-z]:(?=[/\\]))?[^}:]*):)?([^}]*)\}/g
+    : /\$\{([^}:$]*):(?:([^}:]*):)?([^}]*)\}/g
 const PACKAGE = 'org.apache.kafka.common.config.provider.'
 
 interface Lookup {

@@ -7,7 +7,7 @@
 const echoMs = 500
 
 export interface SignalSource {
-  on(signal: 'SIGINT' | 'SIGTERM' | 'SIGHUP', run: () => void): unknown
+  on(signal: 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGBREAK', run: () => void): unknown
 }
 
 /** Calls `stop` at the first signal, `quit` at a second one that is no echo of the first: with the code to end with. */
@@ -29,4 +29,6 @@ export function onStopSignals(
   source.on('SIGTERM', onSignal(143))
   // The terminal has gone. Node forgets that nohup asked to ignore it, so without this the broker would die by it.
   source.on('SIGHUP', onSignal(129))
+  // Ctrl-Break on Windows. It is also the only signal that a program there can send to a single process group.
+  source.on('SIGBREAK', onSignal(149))
 }

@@ -8,7 +8,7 @@ import { plainWords } from '../routing.ts'
 export function pipeReader(): 'produce' | 'other' | 'unknown' {
   const stats = fstatSync(1)
   if (!stats.isFIFO() && !stats.isSocket()) return 'other'
-  if (!existsSync('/proc/self/fd/1')) return 'unknown'
+  if (process.platform !== 'linux' || !existsSync('/proc/self/fd/1')) return 'unknown'
   const pipe = readlinkSync('/proc/self/fd/1')
   const ids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
   return ids.some((id) => isProduceCommand(commandReading(id, pipe))) ? 'produce' : 'other'

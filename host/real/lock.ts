@@ -86,6 +86,7 @@ function loadSqlite(): typeof import('node:sqlite') {
  * 1073742335`.
  */
 function lockHolder(path: string): string {
+  if (process.platform !== 'linux') return 'another process'
   try {
     const inode = statSync(path).ino
     for (const line of readFileSync('/proc/locks', 'utf8').split('\n')) {
@@ -95,7 +96,7 @@ function lockHolder(path: string): string {
       }
     }
   } catch {
-    // Outside Linux the message has no pid.
+    // Without /proc the message has no pid.
   }
   return 'another process'
 }

@@ -86,7 +86,8 @@ t.test('the first signal stops, its echo is not heard, a later one quits', async
   nowMs += 1000
   source.emit('SIGTERM')
   source.emit('SIGHUP')
-  t.same(heard, ['stop', 143, 129])
+  source.emit('SIGBREAK')
+  t.same(heard, ['stop', 143, 129, 149])
 })
 
 t.test('cluster takes its own options, and those of serve for every node', async (t) => {
