@@ -20,10 +20,9 @@ if (!isOwnProject) {
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
 }
 
-// `npx milena` in a clone links the project's own command, which has to exist by then. The launcher builds it.
+// `npx milena` in a clone links the project's own command, which has to exist by then.
 if (isOwnProject && process.env.npm_command === 'exec') {
-  const { status } = spawnSync(join(root, 'milena'), ['--version'], { stdio: 'inherit' })
-  if (status !== 0) process.exit(status ?? 1)
+  run('scripts/ensure-built.mjs')
 }
 
 function run(...args) {
