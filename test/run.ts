@@ -28,6 +28,16 @@ const NODE_OPTIONS = [
   '--disable-warning=TimeoutNegativeWarning',
 ]
 
+/** The other tests expect the paths, modes, signals or shell of a POSIX system. */
+const TESTS_ON_WINDOWS = [
+  'test/protocol',
+  'test/storage/cleaner',
+  'test/storage/log',
+  'test/storage/segment',
+  'test/host/windows-disk.test.ts',
+  'test/platforms/disks.test.ts',
+]
+
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
 /** Silent when it succeeds. */
@@ -113,7 +123,9 @@ if (names.length === 0) {
   if (!check('types of the console', 'typescript/bin/tsc', ['-p', 'console'])) failed++
   if (!check('lint', '@biomejs/biome/bin/biome', ['check'])) failed++
 }
-const files = testFiles(names.length === 0 ? ['test'] : names)
+const isPartial = names.length === 0 && process.platform === 'win32'
+if (isPartial) print('Windows runs only a part of the tests; use WSL 2 for all of them')
+const files = testFiles(isPartial ? TESTS_ON_WINDOWS : names.length === 0 ? ['test'] : names)
 let passed = 0
 if (files.length > 0) {
   buildTapPlugins()

@@ -9,10 +9,10 @@ import { type FileSession, OpenFile } from './open-file.ts'
 const HUNG_RETRY_MS = 250
 const INVALID_ON_WINDOWS = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|.{256}/i
 
-/** `./data/a` and `/data/a` are the same: a simulated process works in the root. */
+/** `./data/a`, `/data/a` and `C:\data\a` are the same: a simulated process works in the root of the only drive. */
 function parts(path: string): string[] {
   const names: string[] = []
-  for (const name of path.split(/[/\\]/)) {
+  for (const name of path.replace(/^[A-Za-z]:/, '').split(/[/\\]/)) {
     if (name === '..') names.pop()
     else if (name !== '' && name !== '.') names.push(name)
   }

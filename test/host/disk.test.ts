@@ -9,6 +9,7 @@ import { realHost } from '../../host/real/host.ts'
 import { SimulatedDisk } from '../../host/simulated/disk.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
+import { linuxOnly } from '../low-file-limit.ts'
 import { seed, subjects } from './implementations.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -446,7 +447,7 @@ t.test('errors of Node are known where Error is another one, as under Jest', asy
   )
 })
 
-t.test('a write to a disk that answers nothing any more fails, and nothing else does', async (t) => {
+t.test('a write to a disk that answers nothing any more fails, and nothing else does', linuxOnly, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'milena-disk-'))
   t.teardown(() => rmSync(directory, { recursive: true, force: true }))
   const path = join(directory, 'a')

@@ -1,22 +1,18 @@
 // A whole broker on simulated disks that behave like those of macOS and Windows.
 
+import { resolve } from 'node:path'
 import t from 'tap'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { batchOf, type Client, SimulatedBroker } from '../harness/broker.ts'
 import { move, placesOf, TWO } from '../harness/log-dirs.ts'
+import { QUICK_CLEANUP } from './storage-checks.ts'
 
 const MACOS = { ignoresCase: true }
 const WINDOWS = { ignoresCase: true, hasWindowsRules: true }
 const TWINS = ['Orders', 'orders', 'ORDERS']
 /** These would meet the metadata log, a file of the journal, and devices. */
 const AWKWARD = ['__CLUSTER_METADATA', '.MILENA-JOURNAL', 'con', 'con.orders', 'NUL.txt', 'dot.']
-const QUICK = {
-  'log.segment.delete.delay.ms': '100',
-  'log.retention.check.interval.ms': '500',
-  'log.initial.task.delay.ms': '0',
-  'log.cleaner.backoff.ms': '500',
-}
 
 async function valuesOf(client: Client, topic: string, fromOffset = 0): Promise<string[]> {
   const values: string[] = []
@@ -46,7 +42,7 @@ const deleteTopic = (client: Client, topic: string) =>
 
 for (const [platform, disk] of Object.entries({ macOS: MACOS, Windows: WINDOWS })) {
   t.test(`${platform}: topics whose names differ only in case keep their own records`, async (t) => {
-    const world = await SimulatedBroker.start(t, QUICK, disk)
+    const world = await SimulatedBroker.start(t, QUICK_CLEANUP, disk)
     let client = await world.connect()
     await fill(client, [...TWINS, ...AWKWARD])
     const directories = () => world.node.disk.names('/data').filter((name) => /^(\d\+)?orders/i.test(name))
@@ -77,7 +73,7 @@ for (const [platform, disk] of Object.entries({ macOS: MACOS, Windows: WINDOWS }
     for (const path of ['/a', '/b']) {
       for (const topic of topics) t.equal(await move(client, topic, 0, path), ErrorCode.NONE)
       await world.simulation.run(3000)
-      for (const topic of topics) t.same(await placesOf(client, topic), [path])
+      for (const topic of topics) t.same(await placesOf(client, topic), [resolve(path)])
     }
     await world.restart()
     await checkFilled(t, await world.connect(), topics, 'after moves and a kill')
@@ -96,7 +92,7 @@ t.test('a disk that respects case has the names of Kafka, and opens those of a d
   await checkFilled(t, await world.connect(), TWINS, 'in a copied directory')
   await world.stop()
   world.node.host.disk.makeDirectory('/data/orders-0')
-  await t.rejects(world.restart(), /\/data\/orders-0.* holds the same partition as \/data\/1\+orders-0/)
+  await t.rejects(world.restart(), /data\/orders-0.* holds the same partition as .*data\/1\+orders-0/)
 })
 
 t.test('a partition whose numbered name would be too long is unavailable, and leaves its twin alone', async (t) => {
@@ -115,10 +111,11 @@ t.test('a partition whose numbered name would be too long is unavailable, and le
 })
 
 t.test('Windows: retention and compaction remove segments', async (t) => {
-  const world = await SimulatedBroker.start(t, QUICK, WINDOWS)
+  const world = await SimulatedBroker.start(t, QUICK_CLEANUP, WINDOWS)
   const client = await world.connect()
   await client.createTopic('expiring', 1, { 'retention.ms': '1000', 'segment.ms': '100' })
-  await client.createTopic('compacted', 1, { 'cleanup.policy': 'compact', 'segment.ms': '100' })
+  const compacting = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0.01' }
+  await client.createTopic('compacted', 1, { ...compacting, 'segment.ms': '100' })
   for (let round = 0; round < 5; round++) {
     const records = [{ key: Buffer.from('key'), value: Buffer.from(String(round)) }]
     for (const topic of ['expiring', 'compacted']) {
@@ -137,7 +134,7 @@ t.test('Windows: retention and compaction remove segments', async (t) => {
 
 t.test('Windows: deleting a topic that is being written to leaves the log directory online', async (t) => {
   const slowFsync = { ...WINDOWS, syncLatencyMs: [200, 200] }
-  const world = await SimulatedBroker.start(t, { ...QUICK, 'milena.journal.size': '0' }, slowFsync)
+  const world = await SimulatedBroker.start(t, { ...QUICK_CLEANUP, 'milena.journal.size': '0' }, slowFsync)
   const client = await world.connect()
   await fill(client, ['kept'])
   await client.createTopic('busy')
