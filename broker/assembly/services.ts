@@ -44,6 +44,7 @@ export function createServices(
     metadata,
     shareState,
     calls,
+    controller: control.channel,
     encryption,
     createTopics,
   })

@@ -5,6 +5,7 @@
 // Unlike in Kafka, which gives up after five attempts, a dead letter is never dropped. The write is retried until it
 // succeeds or the group no longer names a dead letter topic; meanwhile its record holds the group's start offset back.
 // A record that exceeds the topic's size limits even when compressed is written whole, beyond those limits.
+// Where a replica would refuse it, the limits are raised.
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
@@ -15,6 +16,8 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { BatchBuilder, buildBatchWithin } from '../../../protocol/records/builder.ts'
 import { editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
 import { CAUSE_HEADER, DEAD_LETTER_HEADERS, TIMESTAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import type { LogConfig } from '../../../storage/log/log-config.ts'
+import type { NeededSizes, SizeLimit } from '../../data/produce/size-limits.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { Ending } from './in-flight-run.ts'
 import { type OffsetRange, SourceRecords } from './source-records.ts'
@@ -46,9 +49,9 @@ export interface DeadLetterDependencies {
   readonly host: Host
   readonly settings: (groupId: string) => DeadLetterSettings
   readonly partitionCount: (topic: string) => number
-  readonly maxMessageBytes: (topic: string) => number
-  /** The largest record that the topic takes in a compressed batch. */
-  readonly maxDecompressedSize: (topic: string) => number
+  readonly logConfig: (topic: string) => LogConfig
+  /** Resolves to whether it has changed the topic's configs. */
+  readonly raiseLimits: (topic: string, sizes: NeededSizes) => Promise<boolean>
   /** Resolves to an error code once the batch is committed or has failed, wherever the partition is led. */
   readonly produce: (topic: string, index: number, batch: Uint8Array) => Promise<number>
   /** As `produce`, whatever the topic's size limits. */
@@ -61,6 +64,15 @@ export interface DeadLetterDependencies {
 const RETRY = { firstMs: 100, maxMs: 10_000 }
 /** A new topic or a change of leader explains shorter failures. */
 const LOG_FROM_PAUSE_MS = 1_000
+/** A follower that runs Kafka stops at a batch above its segment.bytes, so it has to learn of a new limit first. */
+const NEW_LIMITS_PAUSE_MS = 1_000
+/** The limit behind each error. */
+const EXCEEDED: ReadonlyMap<number, SizeLimit> = new Map([
+  [ErrorCode.MESSAGE_TOO_LARGE, 'max.message.bytes'],
+  [ErrorCode.RECORD_LIST_TOO_LARGE, 'segment.bytes'],
+])
+/** No codec makes data grow by more than this factor. */
+const MAX_EXPANSION = 1.25
 const CREATE_TIMEOUT_MS = 30_000
 const DEFAULT = -1
 const encoder = new TextEncoder()
@@ -143,9 +155,10 @@ export class DeadLetters {
   ): Promise<Position | null> {
     const timestamp = this.#dependencies.host.clock.now()
     const builder = new BatchBuilder({ timestamp })
-    const maxMessageBytes = this.#dependencies.maxMessageBytes(target.topic)
+    const config = this.#dependencies.logConfig(target.topic)
+    const maxSize = Math.min(config.maxMessageBytes, config.segmentBytes) / expansionIn(config)
     let batch: Uint8Array | null = null
-    let fits = true
+    let recordSize = 0
     let next: Position | null = from
     while (next !== null && batch === null) {
       const { offset } = next
@@ -158,22 +171,36 @@ export class DeadLetters {
       const copied = copiesHeaders && source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
       const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)
       const whole = { key: source?.key ?? null, value: source?.value ?? null, headers, encodedHeaders }
-      if (builder.size + builder.sizeOf(whole) <= maxMessageBytes) builder.append(whole)
+      if (builder.size + builder.sizeOf(whole) <= maxSize) builder.append(whole)
       else if (builder.count > 0) break
       else {
-        batch = buildBatchWithin(maxMessageBytes, { records: [whole], timestamp })
-        fits =
-          batch.length <= maxMessageBytes &&
-          builder.sizeOf(whole) <= this.#dependencies.maxDecompressedSize(target.topic)
+        batch = buildBatchWithin(maxSize, { records: [whole], timestamp })
+        recordSize = builder.sizeOf(whole)
       }
       next = after(letters, next)
     }
-    const produce = fits ? this.#dependencies.produce : this.#dependencies.produceOversized
-    const errorCode = await produce(target.topic, target.index, batch ?? builder.build())
-    if (errorCode !== ErrorCode.NONE) throw new Error(`${target.topic}-${target.index}: ${errorName(errorCode)}`)
+    await this.#produce(target, config, batch ?? builder.build(), recordSize)
     return next
   }
+
+  /** `recordSize` is that of the only record of a compressed batch, and otherwise 0. Rejects unless it is committed. */
+  async #produce({ topic, index }: Target, config: LogConfig, batch: Uint8Array, recordSize: number): Promise<void> {
+    const { host, produce, produceOversized, raiseLimits } = this.#dependencies
+    const fits = batch.length <= config.maxMessageBytes && recordSize <= config.maxDecompressedMessageBytes
+    const errorCode = await (fits ? produce : produceOversized)(topic, index, batch)
+    if (errorCode === ErrorCode.NONE) return
+    const pinned = EXCEEDED.get(errorCode)
+    if (pinned !== undefined) {
+      const expansion = expansionIn(config)
+      const batchSize = expansion === 1 ? batch.length : Math.ceil(Math.max(batch.length, recordSize) * expansion)
+      if (await raiseLimits(topic, { batchSize, recordSize, pinned })) await sleep(host.timers, NEW_LIMITS_PAUSE_MS)
+    }
+    throw new Error(`${topic}-${index}: ${errorName(errorCode)}`)
+  }
 }
+
+/** A topic with a compression.type of its own converts a batch, which may then be larger than its records. */
+const expansionIn = ({ compressionType }: LogConfig): number => (compressionType === 'producer' ? 1 : MAX_EXPANSION)
 
 function checkSettings({ topic, prefix, createsTopics, isAllowedByTopic }: DeadLetterSettings): void {
   if (topic.startsWith('__')) throw new Error(`the dead letter topic ${topic} begins with __`)

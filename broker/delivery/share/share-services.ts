@@ -6,6 +6,8 @@ import type { CreateTopics } from '../../coordinator/runtime/internal-topic.ts'
 import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
 import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
 import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
+import { type NeededSizes, raiseSizeLimits } from '../../data/produce/size-limits.ts'
+import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
@@ -16,6 +18,7 @@ import { SharePartitions } from './share-partitions.ts'
 export interface ShareDependencies extends ProduceRoute {
   readonly config: BrokerConfig
   readonly calls: PrivateCalls
+  readonly controller: ControllerChannel
   readonly shareState: ShareStateClient
   readonly encryption: Pick<Encryption, 'inherit'>
   readonly createTopics: CreateTopics
@@ -26,7 +29,7 @@ const DEAD_LETTERS_LEVEL = 2
 const MAX_KNOWN_GROUPS = 1000
 
 export function createSharePartitions(dependencies: ShareDependencies): SharePartitions {
-  const { host, config, metadata, replicas, shareState, createTopics } = dependencies
+  const { host, config, metadata, replicas, shareState, controller, createTopics } = dependencies
   const ownValues = (groupId: string) => metadata.image.configs.of(RESOURCE.group, groupId)
   const hasDeadLetters = () => (metadata.image.features.get('share.version') ?? 0) >= DEAD_LETTERS_LEVEL
   /** A cache, valid until any configuration changes. */
@@ -54,6 +57,8 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     return config.topicValues(configs.of(RESOURCE.topic, topic))['errors.deadletterqueue.group.enable']
   }
   const oversized = new OversizedBatches(dependencies, dependencies.calls)
+  const raiseLimits = (topic: string, sizes: NeededSizes) =>
+    raiseSizeLimits({ logger: host.logger, config, metadata, controller }, topic, sizes)
   const deadLetters = new DeadLetters({
     host,
     settings: (groupId) => {
@@ -68,8 +73,8 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
       }
     },
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
-    maxMessageBytes: (topic) => config.logConfigFor(topic).maxMessageBytes,
-    maxDecompressedSize: (topic) => config.logConfigFor(topic).maxDecompressedMessageBytes,
+    logConfig: (topic) => config.logConfigFor(topic),
+    raiseLimits,
     produce: (topic, index, batch) => produceToLeader(dependencies, topic, index, batch),
     produceOversized: (topic, index, batch) => oversized.produce(topic, index, batch),
     inheritEncryption: (source, topic, index) => dependencies.encryption.inherit(source, topic, index),

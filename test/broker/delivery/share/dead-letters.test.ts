@@ -3,9 +3,11 @@
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
 import { SourceRecords } from '../../../../broker/delivery/share/source-records.ts'
+import { UNKNOWN_CALL } from '../../../../broker/network/peers/private-calls.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ACCEPT, REJECT } from '../../../../protocol/share-record-state.ts'
 import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
+import { createReplicated, Nodes } from '../../../harness/nodes.ts'
 import { batch, joined, prepareGroup } from './harness.ts'
 
 const LETTERS = 'dlq.q'
@@ -154,6 +156,54 @@ t.test('a dead letter that is too large even compressed is stored whole, and its
   t.equal(refused.errorCode, ErrorCode.MESSAGE_TOO_LARGE, 'the limit still holds for clients')
   await world.stop()
 })
+
+const LIMITED = {
+  'exceeds segment.bytes': { configs: { 'segment.bytes': '1048576' }, isOldLeader: false },
+  'is stored in a larger form': { configs: { 'segment.bytes': '1048576', 'compression.type': 'uncompressed' } },
+  'goes to a leader that keeps to max.message.bytes': { configs: {}, isOldLeader: true },
+  'goes to a leader that keeps to max.decompressed.message.bytes': {
+    configs: { 'max.decompressed.message.bytes': '100000' },
+    isOldLeader: true,
+  },
+}
+
+for (const [name, { configs, isOldLeader }] of Object.entries(LIMITED)) {
+  t.test(`a dead letter that ${name} makes room for itself`, async (t) => {
+    const cluster = await Nodes.start(1, {})
+    const { simulation } = cluster
+    const controller = await cluster.connect(1)
+    const group = { 'errors.deadletterqueue.topic.name': LETTERS, 'milena.delivery.limit': '1' }
+    await prepareGroup(cluster, controller, 'g', group)
+    await createReplicated(controller, LETTERS, [1], { ...ALLOWS, ...configs })
+    await cluster.start(2, {})
+    const topicId = await createReplicated(controller, 'q', [2], { 'max.message.bytes': '4000000' })
+    if (isOldLeader) {
+      const calls = cluster.services(2).privateCalls
+      const attempt = calls.attempt.bind(calls)
+      calls.attempt = async (id, call, ...rest) =>
+        call.name === 'AppendOversized' ? UNKNOWN_CALL : attempt(id, call, ...rest)
+    }
+    const client = await cluster.connect(2)
+    await simulation.run(500)
+    const value = randomBytes(1_100_000).toString('base64')
+    await client.produce('q', batchOf([value]))
+    const partitions = [{ partitionIndex: 0, startOffset: 0n }]
+    await controller.request('AlterShareGroupOffsets', 0, { groupId: 'g', topics: [{ topicName: 'q', partitions }] })
+    const limits = { maxRecords: 1, maxPayloadSize: 1, lockDurationMs: 0, waitMs: 5000 }
+    await simulation.complete(cluster.services(2).sessionless.receive({ groupId: 'g', topicId }, limits))
+    await simulation.run(5_000)
+    const { read } = await controller.fetch(LETTERS, 0)
+    t.strictSame(
+      read.map((record) => Buffer.from(record.value!).toString() === value),
+      [true],
+    )
+    const described = await controller.request('DescribeShareGroupOffsets', 1, {
+      groups: [{ groupId: 'g', topics: null }],
+    })
+    t.match(described.groups[0]?.topics[0]?.partitions, [{ lag: 0n }], 'the record is archived')
+    t.match(cluster.log(2), /size limits were raised/)
+  })
+}
 
 t.test('after a read has failed, the records before it are not taken for deleted', async (t) => {
   const read = (from, _size, _end, _needsOne, done) =>
