@@ -25,6 +25,7 @@ import { EARLIEST, initialOffset } from './initial-offset.ts'
 import { KeyOrder } from './key-order.ts'
 import { LeaderLease } from './leader-lease.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
+import type { SnapshotRoom } from './snapshot-room.ts'
 import { queueStateBatches, stateBatches } from './stored-runs.ts'
 
 /** Persists delivery state. A call resolves when the state is durable. */
@@ -44,6 +45,7 @@ export interface SharePartitionOptions {
   readonly partition: Partition
   readonly persister: SharePersister
   readonly deadLetters: DeadLetters
+  readonly snapshotRoom: SnapshotRoom
   readonly settings: () => ShareGroupSettings
   /** Called when the share partition is fenced. */
   readonly onFenced: (partition: SharePartition) => void
@@ -355,6 +357,7 @@ export class SharePartition {
     waitsForPredecessor = batches.length > 0,
   ): void {
     const merged = this.settings.isQueue ? stateBatches(records.takeMerged()) : []
+    if (this.settings.isQueue) this.#options.snapshotRoom.reserve(records.runs.length)
     const startedAtMs = this.#now()
     this.#openCount++
     this.#writeInParts({

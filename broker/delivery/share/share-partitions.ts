@@ -8,7 +8,8 @@ import type { ShareGroupSettings } from './share-group-settings.ts'
 import { SharePartition, type SharePartitionOptions } from './share-partition.ts'
 import { type ShareSession, ShareSessions } from './share-sessions.ts'
 
-export interface SharePartitionsOptions extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters'> {
+export interface SharePartitionsOptions
+  extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters' | 'snapshotRoom'> {
   readonly settingsOf: (groupId: string) => ShareGroupSettings
   readonly maxSessions: () => number
   readonly onLeaderChange: (
@@ -69,13 +70,14 @@ export class SharePartitions {
     const name = `${partition.topicId}:${partition.index}`
     let found = ofGroup.get(name)
     if (found === undefined) {
-      const { host, persister, deadLetters, settingsOf } = this.#options
+      const { host, persister, deadLetters, snapshotRoom, settingsOf } = this.#options
       found = new SharePartition({
         host,
         key: { groupId, topicId: partition.topicId, partition: partition.index },
         partition,
         persister,
         deadLetters,
+        snapshotRoom,
         settings: () => settingsOf(groupId),
         onFenced: (fenced) => this.#drop(fenced),
       })

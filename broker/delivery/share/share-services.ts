@@ -14,6 +14,7 @@ import type { Encryption } from '../../security/encryption/encryption.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
 import { SharePartitions } from './share-partitions.ts'
+import { SnapshotRoom } from './snapshot-room.ts'
 
 export interface ShareDependencies extends ProduceRoute {
   readonly config: BrokerConfig
@@ -84,6 +85,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     host,
     persister: shareState,
     deadLetters,
+    snapshotRoom: new SnapshotRoom(host, raiseLimits),
     settingsOf,
     maxSessions: () => config.get('group.share.max.share.sessions'),
     onLeaderChange: (listener) => replicas.onLeaderChange(listener),
