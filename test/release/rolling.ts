@@ -1,7 +1,8 @@
 // Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
+// With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids, which the release lacks.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -18,9 +19,10 @@ import { filesWith } from '../clients/cluster/secure.ts'
 import { activeController, etcdMembers, MilenaNode, untilInSync } from '../clients/cluster/servers.ts'
 import { Report, refuse } from '../clients/harness.ts'
 import { buildRelease, CURRENT, commandOf } from './builds.ts'
+import { JobLoad } from './job-load.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
 
-const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' } } })
+const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' }, jobs: { type: 'boolean' } } })
 const report = new Report('rolling-upgrade')
 const [release] = await Promise.all([buildRelease('latest'), buildClients()])
 const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
@@ -69,6 +71,13 @@ await report.check('the run reaches its end', async () => {
   const data = await ServiceData.write(addresses[0]!, bootstrap.join(), nodes.length)
   const load = await Load.start({ addresses: bootstrap }, root)
   const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)))
+  const cluster = {
+    upgraded: () => addresses.filter((address, index) => nodes[index] === newNodes[index] && !down.has(address)),
+    isMixed: () => down.size > 0 || nodes.some((node) => oldNodes.includes(node)),
+    random: new SeededRandom(Number(values.seed)),
+  }
+  const jobs = []
+  for (const mode of values.jobs ? ['NORMAL', 'FIFO'] : []) jobs.push(await JobLoad.start(addresses[0]!, mode, cluster))
   const untilProgress = async () => void (await Promise.all([load.untilWritesProgress(), queues.untilProgress()]))
   for (const index of await upgradeOrder()) {
     await report.check(`node ${index + 1} is upgraded under load`, async () => {
@@ -80,6 +89,7 @@ await report.check('the run reaches its end', async () => {
     })
   }
   await report.check('no message of a queue is lost, early or out of order', () => queues.verify())
+  for (const one of jobs) await report.check('renewals, retry delays, keys and ids work', () => one.verify())
   await load.verify(report)
   const directories = nodes.map(({ directory }) => directory)
   await report.check('the replicas are equal', () => untilReplicasAreEqual(directories))
