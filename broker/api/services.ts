@@ -41,6 +41,7 @@ import type { ListenerLogins } from '../security/logins.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
+import type { TieringStatus } from '../tiering/status.ts'
 
 export interface ServedApi {
   readonly apiKey: number
@@ -114,4 +115,6 @@ export interface Services extends ControlServices {
   readonly deduplication: Deduplication
   readonly delay: Delay
   readonly coordinators: CoordinatorFinder
+  /** null without tiered storage. */
+  readonly tiering: TieringStatus | null
 }

@@ -95,7 +95,7 @@ export async function assemble(
   freeFullFollowers(node, storage, replication)
   const cleaner = startCleaner(node, storage)
   const scrubber = startScrubber(node, storage)
-  const services = createServices(node, controlServices, control, replication, catalogAndKeys)
+  const services = createServices(node, controlServices, control, replication, catalogAndKeys, tiering)
   if (audit !== null) node.shutdownHooks.push(audit.ship({ ...services, createTopics: replication.createTopics }))
   const localClient = new LocalClient(services)
   serveNodeReports(services)
@@ -127,7 +127,6 @@ export async function assemble(
     cleaner,
     clockWatch,
     scrubber,
-    tiering,
     health,
     settingProblems,
   })

@@ -27,6 +27,7 @@ export function createServices(
   control: ControlPlane,
   replication: Replication,
   { catalog, encryption }: CatalogAndKeys,
+  tiering: Services['tiering'],
 ): Services {
   const { host, config, nodeId, hostOf, shutdownHooks } = node
   const { metadata } = controlServices
@@ -86,5 +87,6 @@ export function createServices(
     deduplication,
     delay,
     storageLimit,
+    tiering,
   }
 }

@@ -31,6 +31,10 @@ const report = {
   }),
   /** Sizes are -1 if they are unknown. */
   logDirs: array({ path: string(), isOffline: bool(), totalSize: float64(), freeSize: float64() }),
+  /** The tiered topics with partitions whose uploads or retention fail, each with one of the causes. */
+  failingTiers: array({ topic: string(), partitionCount: int32(), problem: string() }, { tag: 0 }),
+  /** Why the broker cannot write snapshots or delete objects; empty if nothing is wrong. */
+  bucketProblem: string({ tag: 1 }),
 }
 
 export const DescribeNode = privateCall('DescribeNode', versions(0, 0, { flexible: 0 }), {}, report)
@@ -42,7 +46,7 @@ const measurement = { startedAtMs: report.startedAtMs, topics: report.topics, la
 export const MeasureNode = privateCall('MeasureNode', versions(0, 0, { flexible: 0 }), {}, measurement)
 export type NodeMeasurement = Body<typeof measurement>
 
-type Sources = GroupSources & Pick<MetricSources, 'host'> & { readonly privateCalls: PrivateCalls }
+type Sources = GroupSources & Pick<MetricSources, 'host' | 'tiering'> & { readonly privateCalls: PrivateCalls }
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
 
 /** For each partition in which a group has lag: how far the group is, and since when. */
@@ -56,6 +60,8 @@ export function serveNodeReports(sources: Sources): void {
     groups: await groupsOf(sources, progress),
     topics: topicsOf(sources),
     logDirs: logDirsOf(sources),
+    failingTiers: failingTiersOf(sources),
+    bucketProblem: sources.tiering?.bucketProblem ?? '',
   }))
   sources.privateCalls.serve(MeasureNode, async () => ({
     startedAtMs,
@@ -122,6 +128,14 @@ async function groupsOf(sources: Sources, progress: Progress): Promise<NodeRepor
     group.stalledForMs = Math.max(group.stalledForMs, nowMs - sinceMs)
   }
   return [...groups.values()]
+}
+
+function failingTiersOf({ tiering }: Sources): NodeReport['failingTiers'] {
+  const failing = [...(tiering?.partitions() ?? [])].filter(({ problem }) => problem !== null)
+  return Array.from(
+    Map.groupBy(failing, ({ topic }) => topic),
+    ([topic, all]) => ({ topic, partitionCount: all.length, problem: all[0]!.problem! }),
+  )
 }
 
 function logDirsOf({ host, replicas }: Sources): NodeReport['logDirs'] {

@@ -8,6 +8,8 @@ export interface PartitionStatus {
   readonly topic: string
   readonly index: number
   readonly localSize: number
+  /** Without its manifest the leader does not know what the bucket has, and takes it for empty. */
+  readonly hasManifest: boolean
   readonly remoteSize: number
   /** The closed segments that are not completely in the bucket, and their bytes. */
   readonly pendingCount: number

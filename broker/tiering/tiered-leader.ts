@@ -74,7 +74,8 @@ export class TieredLeader {
     const pending = log.segments.filter((_, place) => (log.segments[place + 1]?.baseOffset ?? 0) > endOffset)
     const pendingSize = pending.reduce((all, { size }) => all + size, 0)
     const lag = { pendingCount: pending.length, pendingSize, waitedMs: this.#waitedMs }
-    return { topic, index, localSize: log.size, remoteSize, ...lag, problem: this.#problem }
+    const hasManifest = this.manifest !== undefined
+    return { topic, index, localSize: log.size, hasManifest, remoteSize, ...lag, problem: this.#problem }
   }
 
   get #waitedMs(): number {

@@ -24,7 +24,7 @@ import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 import type { Requester } from '../../security/audit/audit.ts'
 import { Dispatch } from '../dispatch.ts'
 import { servedVersions } from '../handlers/handler.ts'
-import { handlers } from '../handlers/table.ts'
+import { handlers, privateHandlers } from '../handlers/table.ts'
 import type { Services } from '../services.ts'
 import { CallerClient } from './caller-client.ts'
 import { dispatchInProcess } from './in-process.ts'
@@ -43,6 +43,7 @@ const ForwardRequest = privateCall('ForwardRequest', versions(0, 0, { flexible: 
   frame: bytes({ nullable: true }),
 })
 
+const ROWS = [...handlers, ...privateHandlers]
 const TIMEOUT_MS = 30_000
 const NAMES_ENDPOINTS: ReadonlySet<ApiName> = new Set(['Metadata', 'DescribeCluster', 'FindCoordinator'])
 
@@ -111,7 +112,7 @@ export class LocalClient {
     { maxVersion = Number.POSITIVE_INFINITY, timeoutMs = TIMEOUT_MS }: RequestOptions = {},
   ): Promise<ResponseOf<Name> | null> {
     const api: Api = apis[name]
-    const row = handlers.find((one) => one.name === name)
+    const row = ROWS.find((one) => one.name === name)
     if (row === undefined) throw new Error(`assertion: ${name} is not served to clients`)
     const version = Math.min(servedVersions(row).maxVersion, maxVersion)
     const writer = new Writer()
@@ -147,7 +148,7 @@ export class LocalClient {
   async #handle({ principal, frame, ...address }: Body<typeof forwarded>) {
     const clientId = principal === BROKER_PRINCIPAL ? decodeEnvelopedHeader(frame).header.clientId : null
     if (!this.#senders.admits(this.#services.metadata.image, principal, clientId)) return { frame: null }
-    this.#dispatch ??= new Dispatch(this.#services, handlers)
+    this.#dispatch ??= new Dispatch(this.#services, ROWS)
     const peer = {
       ...address,
       connectionId: --this.#lastConnectionId,

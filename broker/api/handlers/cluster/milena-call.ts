@@ -1,24 +1,27 @@
 // MilenaCall (1000), v0. Not one of Kafka's APIs: the calls between Milena brokers of peers/private-calls.ts, and the
-// two calls of clients in share/client-locks.ts.
+// calls of clients in share/client-locks.ts and describe-tiers.ts.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { DESCRIBE_TIERS } from '../../../../protocol/messages/cluster/describe-tiers.ts'
 import { refusal } from '../../../network/peers/private-calls.ts'
 import type { Guard } from '../authorization/guard.ts'
 import { handler } from '../handler.ts'
 import { isClientLockCall, serveClientLockCall } from '../share/client-locks.ts'
+import { describeTiers } from './describe-tiers.ts'
 
 /** The service measures an instance by these calls (metrics/node-report.ts), without the proof of a broker. */
 const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
 
 export const milenaCall = handler('MilenaCall', (services, request, context) => {
   if (isClientLockCall(request)) return serveClientLockCall(services, request, context)
+  if (request.callName === DESCRIBE_TIERS) return describeTiers(services, request, context)
   const isOperator = context.listener === services.config.get('milena.operator.listener')?.toUpperCase()
   if (isOperator && OPERATOR_CALLS.has(request.callName)) return services.privateCalls.receiveTrusted(request)
   return services.privateCalls.receive(request, context.listener)
 })
 
-/** The calls of clients check the ACLs of their topic and group themselves. */
+/** The calls of clients check the ACLs themselves. */
 export const milenaCallGuard: Guard<'MilenaCall'> = (access, request, next) =>
-  isClientLockCall(request) || access.checkCluster('clusterAction')
+  isClientLockCall(request) || request.callName === DESCRIBE_TIERS || access.checkCluster('clusterAction')
     ? next(request)
     : refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
