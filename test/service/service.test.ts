@@ -233,34 +233,31 @@ t.test('the right password gets its turn at an address from which somebody keeps
 })
 
 for (const connectionCount of [8, 24]) {
-  t.test(
-    `each of a guesser's ${connectionCount} connections delays a login by 12 s, and gains no guess`,
-    async (t) => {
-      const { nodes } = await start()
-      const { clock } = nodes.node(1).host
-      const send = (password: string, cookie: string) =>
-        new RestClient(nodes).send('POST', TOKENS, loginBody('admin', password), { headers: { cookie } })
-      const untilChecked = async (password: string) => {
-        let response = await send(password, '')
-        for (let count = 0; count < 20 && response.status === 429; count++) {
-          response = await send(password, response.headers['Set-Cookie']!.split(';')[0]!)
-        }
-        return response.status
+  t.test(`each of ${connectionCount} guessing connections delays a login by 12 s, and gains no guess`, async (t) => {
+    const { nodes } = await start()
+    const { clock } = nodes.node(1).host
+    const send = (password: string, cookie: string) =>
+      new RestClient(nodes).send('POST', TOKENS, loginBody('admin', password), { headers: { cookie } })
+    const untilChecked = async (password: string) => {
+      let response = await send(password, '')
+      for (let count = 0; count < 20 && response.status === 429; count++) {
+        response = await send(password, response.headers['Set-Cookie']!.split(';')[0]!)
       }
-      let guessCount = 0
-      const startMs = clock.monotonic()
-      const guessing = async () => {
-        while (guessCount < 1000 && (await untilChecked('guess')) === 401) guessCount++
-      }
-      for (let count = 0; count < connectionCount; count++) void guessing()
-      await nodes.simulation.run(1000)
-      let status = 0
-      void untilChecked(ADMIN_PASSWORD).then((checked) => (status = checked))
-      await nodes.simulation.run(12_000 * (connectionCount + 2))
-      t.equal(status, 201)
-      t.ok(guessCount <= 6 + (clock.monotonic() - startMs) / 12_000, `${guessCount} guesses`)
-    },
-  )
+      return response.status
+    }
+    let guessCount = 0
+    const startMs = clock.monotonic()
+    const guessing = async () => {
+      while (guessCount < 1000 && (await untilChecked('guess')) === 401) guessCount++
+    }
+    for (let count = 0; count < connectionCount; count++) void guessing()
+    await nodes.simulation.run(1000)
+    let status = 0
+    void untilChecked(ADMIN_PASSWORD).then((checked) => (status = checked))
+    await nodes.simulation.run(12_000 * (connectionCount + 2))
+    t.equal(status, 201)
+    t.ok(guessCount <= 6 + (clock.monotonic() - startMs) / 12_000, `${guessCount} guesses`)
+  })
 }
 
 t.test('a ticket keeps a place for one repetition, and an unused one frees its slot', async (t) => {
