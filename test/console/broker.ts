@@ -27,12 +27,12 @@ const PROPERTIES = [
 
 export type TestBroker = Awaited<ReturnType<typeof startBroker>>
 
-export async function startBroker() {
+export async function startBroker(more: readonly string[] = []) {
   const directory = mkdtempSync(join(tmpdir(), 'milena-console-'))
   const command = milenaCommand(join(import.meta.dirname, '..', '..'))
   const data = join(directory, 'data')
   const firstPort = await reservePorts(2)
-  const properties = [...PROPERTIES, `milena.instances.ports=${firstPort}-${firstPort + 1}`]
+  const properties = [...PROPERTIES, ...more, `milena.instances.ports=${firstPort}-${firstPort + 1}`]
   const args = [...command, 'serve', '--listen', '127.0.0.1:0', '--data', data, ...properties]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   const exited = once(child, 'exit')

@@ -53,6 +53,18 @@ const WORDING: Readonly<Record<string, Wording>> = {
     advice: 'Writes fail on a full disk. Add space, shorten retention or move partitions.',
     detail: ({ value, path }) => `${Math.floor(value * 100)} % used, ${path}`,
   },
+  uploads_failing: {
+    tone: 'warning',
+    title: 'Uploads to the bucket fail',
+    advice: 'Records stay on disk meanwhile, and a restore would lack them.',
+    detail: (finding) => `${partitions(finding)}: ${finding.error}`,
+  },
+  bucket_failing: {
+    tone: 'warning',
+    title: 'The bucket is not maintained',
+    advice: "The cluster's state is not saved for a restore, or expired objects are not deleted.",
+    detail: ({ error = '' }) => error,
+  },
   broker_silent: {
     tone: 'warning',
     title: 'Brokers do not respond',

@@ -20,6 +20,7 @@ export function TopicBadges({ topic }: { topic: Topic }) {
   return (
     <>
       {kind !== 'topic' && <Badge tone={kind === 'internal' ? 'neutral' : 'info'}>{KINDS[kind]}</Badge>}
+      {topic.tier && <Badge tone="info">Tiered</Badge>}
       {offline > 0 && (
         <Badge tone="danger" dot>
           {offline} offline
@@ -28,6 +29,11 @@ export function TopicBadges({ topic }: { topic: Topic }) {
       {behind > 0 && (
         <Badge tone="warning" dot>
           {behind} under-replicated
+        </Badge>
+      )}
+      {topic.tier?.error && (
+        <Badge tone="warning" dot>
+          Uploads fail
         </Badge>
       )}
     </>

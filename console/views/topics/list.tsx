@@ -16,11 +16,18 @@ import { QueueLink, TopicBadges } from './badges.tsx'
 import { CreateTopicDialog } from './create-dialog.tsx'
 import { topicHref } from './topic.ts'
 
-const COLUMNS: Column<ListedTopic>[] = [
+const IN_BUCKET: Column<ListedTopic> = {
+  title: 'In bucket',
+  kind: 'number',
+  cell: ({ tier }) => (tier ? formatBytes(tier.bucket_size) : <span class="muted">not tiered</span>),
+}
+
+const columnsOf = (hasTiers: boolean): Column<ListedTopic>[] => [
   { title: 'Name', sort: 'name', cell: (topic) => <Name topic={topic} /> },
   { title: 'Partitions', sort: 'partition_count', kind: 'number', cell: (one) => formatNumber(one.partition_count) },
   { title: 'Replicas', sort: 'replication_factor', kind: 'number', cell: (topic) => topic.replication_factor },
-  { title: 'Size', sort: 'size', kind: 'number', cell: (topic) => formatBytes(topic.size) },
+  { title: hasTiers ? 'On disk' : 'Size', sort: 'size', kind: 'number', cell: (topic) => formatBytes(topic.size) },
+  ...(hasTiers ? [IN_BUCKET] : []),
   { title: 'Messages', kind: 'number', cell: (topic) => formatNumber(topic.messages) },
   { title: 'Groups', kind: 'number', cell: (topic) => formatNumber(topic.group_count) },
   { title: 'Lag', kind: 'number', cell: (topic) => formatSum(topic.lag, topic.lag_complete) },
@@ -78,7 +85,7 @@ export function TopicList() {
             label="Topics"
             rows={topics}
             rowKey={({ name }) => name}
-            columns={COLUMNS}
+            columns={columnsOf(topics.some(({ tier }) => tier))}
             {...{ list, total, empty }}
           />
         )}

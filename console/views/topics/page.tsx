@@ -1,10 +1,10 @@
 // The page of one topic, with its tabs.
 
 import { useState } from 'preact/hooks'
-import type { TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
+import type { Tier, TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
-import { formatBytes, formatCount, formatNumber } from '../../core/format.ts'
+import { formatBytes, formatCount, formatDuration, formatNumber } from '../../core/format.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInCluster } from '../../core/session.ts'
@@ -57,15 +57,22 @@ export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
 
 function Content(props: { topic: TopicDetails; tab: string; writing: Writing; onChange(): void }) {
   const { topic, tab, writing, onChange } = props
+  const { tier } = topic
   const canRead = canInCluster('user') && !isManaged(topic)
   const tabs = Object.entries(TABS).filter(([id]) => id !== 'messages' || canRead)
   const [current] = tabs.find(([id]) => id === tab) ?? tabs[0]!
   return (
     <>
       <Purpose topic={topic} />
+      {tier?.error && (
+        <Notice tone="warning" title="Uploads to the bucket fail">
+          {tier.error}
+        </Notice>
+      )}
       <Stats>
         <Stat label="Messages" value={formatNumber(topic.messages)} />
-        <Stat label="Size" value={formatBytes(topic.size)} />
+        <Stat label={tier ? 'On disk' : 'Size'} value={formatBytes(topic.size)} />
+        {tier && <TierStats tier={tier} />}
         <Stat label="Partitions" value={formatNumber(topic.partition_count)} />
         <Stat label="Replicas" value={topic.replication_factor} />
       </Stats>
@@ -77,6 +84,16 @@ function Content(props: { topic: TopicDetails; tab: string; writing: Writing; on
       {current === 'partitions' && <TopicPartitions topic={topic} canRead={canRead} onChange={onChange} />}
       {current === 'groups' && <GroupTable topic={topic.name} />}
       {current === 'configs' && <TopicConfigs topic={topic} onChange={onChange} />}
+    </>
+  )
+}
+
+function TierStats({ tier }: { tier: Tier }) {
+  const pending = tier.pending_size ? `${formatBytes(tier.pending_size)} in closed segments` : undefined
+  return (
+    <>
+      <Stat label="In bucket" value={formatBytes(tier.bucket_size)} />
+      <Stat label="Upload lag" value={formatDuration(tier.upload_lag_ms)} hint={pending} />
     </>
   )
 }

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
-import { formatBytes, formatCount, formatNumber, NONE } from '../../core/format.ts'
+import { formatBytes, formatCount, formatDuration, formatNumber, NONE } from '../../core/format.ts'
 import { queryString } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
 import { canInCluster } from '../../core/session.ts'
@@ -13,14 +13,34 @@ import { Badge } from '../../ui/display.tsx'
 import { TextField } from '../../ui/fields.tsx'
 import { Row, Toolbar } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
-import { Table } from '../../ui/table.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { type Partition, topicHref, topicUrl } from './topic.ts'
 
 const countOf = ({ start_offset: start, end_offset: end }: Partition): bigint | null =>
   start === null || end === null ? null : BigInt(end) - BigInt(start)
 
-const SORT_KEYS = { partition: (one: Partition) => one.partition, size: (one: Partition) => one.size, count: countOf }
+const SORT_KEYS = {
+  partition: (one: Partition) => one.partition,
+  size: (one: Partition) => one.size,
+  bucket: (one: Partition) => one.tier?.bucket_size ?? null,
+  lag: (one: Partition) => one.tier?.upload_lag_ms ?? null,
+  count: countOf,
+}
+
+const TIER_COLUMNS: Column<Partition>[] = [
+  { title: 'In bucket', sort: 'bucket', kind: 'number', cell: ({ tier }) => formatBytes(tier?.bucket_size) },
+  {
+    title: 'Upload lag',
+    sort: 'lag',
+    kind: 'number',
+    cell: ({ tier }) => (
+      <span title={tier?.error ?? undefined}>
+        {tier?.error && <Badge tone="warning">Failing</Badge>} {formatDuration(tier?.upload_lag_ms)}
+      </span>
+    ),
+  },
+]
 
 export function TopicPartitions(props: { topic: TopicDetails; canRead: boolean; onChange(): void }) {
   const { topic, canRead, onChange } = props
@@ -47,7 +67,13 @@ export function TopicPartitions(props: { topic: TopicDetails; canRead: boolean; 
           { title: 'First offset', kind: 'number', cell: (partition) => partition.start_offset ?? NONE },
           { title: 'Next offset', kind: 'number', cell: (partition) => partition.end_offset ?? NONE },
           { title: 'Messages', sort: 'count', kind: 'number', cell: (partition) => formatNumber(countOf(partition)) },
-          { title: 'Size', sort: 'size', kind: 'number', cell: ({ size }) => formatBytes(size) },
+          {
+            title: topic.tier ? 'On disk' : 'Size',
+            sort: 'size',
+            kind: 'number',
+            cell: ({ size }) => formatBytes(size),
+          },
+          ...(topic.tier ? TIER_COLUMNS : []),
         ]}
       />
       {isAdding && <AddDialog topic={topic} onAdded={onChange} onClose={() => setAdding(false)} />}

@@ -33,6 +33,7 @@ export function* brokerFindings(image: MetadataImage, { reports }: Sample): Gene
     if (fenced) yield ['broker_down', { subject, value: 0 }]
     else if (faults.length > 0) yield ['broker_unhealthy', { subject, value: 0, faults }]
     else if (report === null) yield ['broker_silent', { subject, value: 0 }]
+    if (report?.bucketProblem) yield ['bucket_failing', { subject, value: 0, error: report.bucketProblem }]
     for (const { path, isOffline, totalSize, freeSize } of report?.logDirs ?? []) {
       const used = totalSize > 0 ? 1 - freeSize / totalSize : 0
       if (isOffline) yield ['log_dir_offline', { subject, value: 0, path }]
@@ -60,6 +61,19 @@ export function* partitionFindings(
     if (offline > 0) yield ['offline_partitions', { subject, value: offline }]
     if (refusing > 0) yield ['below_min_isr', { subject, value: refusing }]
     if (underReplicated > 0) yield ['under_replicated', { subject, value: underReplicated }]
+  }
+}
+
+/** For callers who may describe the cluster, because an error can name the store's address. */
+export function* tierFindings(
+  { reports }: Sample,
+  subjects: Subjects,
+  isVisible: (topic: string) => boolean,
+): Generator<Found> {
+  const failing = [...reports.values()].flatMap((report) => report?.failingTiers ?? [])
+  for (const [name, all] of Map.groupBy(failing, ({ topic }) => topic)) {
+    const value = all.reduce((sum, { partitionCount }) => sum + partitionCount, 0)
+    if (isVisible(name)) yield ['uploads_failing', { subject: subjects.topic(name), value, error: all[0]!.problem }]
   }
 }
 

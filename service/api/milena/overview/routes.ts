@@ -11,7 +11,7 @@ import { topicOf } from '../../../queues/definition.ts'
 import { authorize } from '../context.ts'
 import { Visibility } from '../visibility.ts'
 import { Monitor, type Observation } from './monitor.ts'
-import { brokerFindings, groupFindings, isStalled, partitionFindings, problemsOf } from './problems.ts'
+import { brokerFindings, groupFindings, isStalled, partitionFindings, problemsOf, tierFindings } from './problems.ts'
 import { type GroupSample, isDeadLetterName, isUserTopic, type Sample } from './sample.ts'
 import { ClusterOverview, ProjectOverview } from './schemas.ts'
 import { Subjects } from './subjects.ts'
@@ -85,6 +85,7 @@ function clusterOverview(
     problems: problemsOf([
       ...brokerFindings(image, latest),
       ...partitionFindings(image, latest, subjects, isVisible),
+      ...tierFindings(latest, subjects, isVisible),
       ...groupFindings(groups, latest, subjects),
     ]),
     history: history.map(({ timeMs, rates, lag, isLagComplete }) => ({

@@ -20,6 +20,8 @@ export const PROBLEM_KINDS = {
   broker_unhealthy: '0',
   log_dir_offline: '0',
   disk_full: 'the used share of the volume, from 0 to 1',
+  uploads_failing: 'partitions whose uploads or retention fail',
+  bucket_failing: '0',
   broker_silent: '0',
   under_replicated: 'partitions with replicas out of sync',
   dead_letters_growing: 'waiting dead letters',
@@ -37,6 +39,7 @@ const Finding = Type.Object({
   }),
   path: Type.Optional(Type.String({ description: 'Of a log directory' })),
   faults: Type.Optional(Type.Array(Type.String(), { description: 'Why a broker cannot commit' })),
+  error: Type.Optional(Type.String({ description: 'Why tiered storage fails' })),
   stalled_ms: Type.Optional(Type.Number({ description: 'At least this long without progress' })),
 })
 export type Finding = Static<typeof Finding>

@@ -6,6 +6,7 @@ import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { groupLags, lagByTopic, type TotalLag } from '../../../../client/admin/lag.ts'
 import { type ReplicaSizes, replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { type OffsetRange, offsetRanges } from '../../../../client/admin/offsets.ts'
+import { partitionTiers, type Tier, totalTier } from '../../../../client/admin/tiers.ts'
 import {
   describeTopic,
   findTopics,
@@ -61,8 +62,9 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
   const topics = names.flatMap((name) => found.get(name) ?? [])
   const counted = counts ? topics : []
   const partitions = counted.flatMap((topic) => topic.partitions)
-  const [sizes, ranges, lags] = await Promise.all([
+  const [sizes, tiers, ranges, lags] = await Promise.all([
     allSizes ?? sizesOf(context, caller, partitions),
+    tiersOf(context, caller, topics, counts),
     rangesOf(kafka, counted),
     lagsOf(services, kafka, visibility, counted),
   ])
@@ -77,7 +79,7 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
       lag: isKnown ? String(most) : null,
       lag_complete: isComplete,
     }
-    return { ...summaryOf(services, ownership, topic, sizes, ranges), ...groups }
+    return { ...summaryOf(services, ownership, topic, sizes, ranges), ...tiers.ofTopic(topic), ...groups }
   })
   return { total, topics: rows }
 }
@@ -86,9 +88,14 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
   const { services, localClient } = context
   const kafka = localClient.as(caller)
   const topic = await describeTopic(kafka, name)
-  const [sizes, ranges] = await Promise.all([sizesOf(context, caller, topic.partitions), rangesOf(kafka, [topic])])
+  const [sizes, tiers, ranges] = await Promise.all([
+    sizesOf(context, caller, topic.partitions),
+    tiersOf(context, caller, [topic], true),
+    rangesOf(kafka, [topic]),
+  ])
   return {
     ...summaryOf(services, new Ownership(services), topic, sizes, ranges),
+    ...tiers.ofTopic(topic),
     delay_enabled: isDelayEnabled(services, name),
     partitions: topic.partitions.map((one) => ({
       partition: one.partition,
@@ -98,6 +105,7 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
       start_offset: ranges.get(partitionKey(one))?.start?.toString() ?? null,
       end_offset: ranges.get(partitionKey(one))?.end?.toString() ?? null,
       size: sizes.of(one),
+      ...tiers.ofPartition(one),
     })),
   }
 }
@@ -144,9 +152,31 @@ function sizeOf(topic: string, partitionCount: number, sizes: ReplicaSizes): num
 }
 
 /** A caller who may not ask is not asked for, because each refresh of a list would add a denial to the audit log. */
+const mayAsk = ({ services }: AdminContext, caller: Caller): boolean =>
+  new Access(services, caller, 'REST').allowsCluster('describe')
+
 async function sizesOf(context: AdminContext, caller: Caller, partitions?: readonly TopicPartition[]) {
-  const mayAsk = new Access(context.services, caller, 'REST').allowsCluster('describe')
-  return mayAsk ? await replicaSizes(context.localClient.as(caller), partitions) : NO_SIZES
+  return mayAsk(context, caller) ? await replicaSizes(context.localClient.as(caller), partitions) : NO_SIZES
+}
+
+/** Gives the field `tier` of the tiered topics and their partitions. Unless `isMeasured`, its figures are unknown. */
+async function tiersOf(
+  context: AdminContext,
+  caller: Caller,
+  topics: readonly TopicDescription[],
+  isMeasured: boolean,
+) {
+  const isTiered = (name: string) => context.services.config.logConfigFor(name).isTiered
+  const asked = isMeasured && mayAsk(context, caller) ? topics.filter(({ name }) => isTiered(name)) : []
+  const tierOf = await partitionTiers(context.localClient.as(caller), asked)
+  const field = ({ bucketBytes, pendingBytes, uploadLagMs, error }: Tier) => ({
+    tier: { bucket_size: bucketBytes, pending_size: pendingBytes, upload_lag_ms: uploadLagMs, error },
+  })
+  return {
+    ofTopic: ({ name, partitions }: TopicDescription) =>
+      isTiered(name) ? field(totalTier(partitions.map(tierOf))) : {},
+    ofPartition: (partition: TopicPartition) => (isTiered(partition.topic) ? field(tierOf(partition)) : {}),
+  }
 }
 
 /** By `partitionKey`. It does not wait for partitions that are offline. */

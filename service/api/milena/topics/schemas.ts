@@ -22,7 +22,19 @@ export const OwningQueue = nullable(
 )
 export type OwningQueue = NonNullable<Static<typeof OwningQueue>>
 
-const Size = nullable(Type.Integer({ description: "Bytes of each partition's largest replica; null: unknown" }))
+const Size = nullable(Type.Integer({ description: "Bytes of each partition's largest replica on disk; null: unknown" }))
+
+const Figure = (description: string) => nullable(Type.Integer({ description: `${description}; null: unknown` }))
+const Tier = Type.Object(
+  {
+    bucket_size: Figure('Bytes in the bucket, of which some may also be on disk'),
+    pending_size: Figure('Bytes of the closed segments that are not completely uploaded'),
+    upload_lag_ms: Figure('How long the oldest record that is not in the bucket has waited'),
+    error: nullable(Type.String({ description: 'Why uploads or retention fail; of a topic, the first error' })),
+  },
+  { description: 'Only for a tiered topic' },
+)
+export type Tier = Static<typeof Tier>
 
 const common = {
   name: Type.String(),
@@ -35,6 +47,7 @@ const common = {
   offline_partitions: Type.Integer(),
   under_replicated_partitions: Type.Integer(),
   size: Size,
+  tier: Type.Optional(Tier),
   /** Offsets: transaction markers and what compaction has removed count too. */
   messages: nullable(Decimal),
 }
@@ -59,6 +72,7 @@ export const TopicDetails = Type.Object({
       start_offset: nullable(Decimal),
       end_offset: nullable(Decimal),
       size: Size,
+      tier: Type.Optional(Tier),
     }),
   ),
 })

@@ -1,0 +1,73 @@
+// A tiered topic's figures, and failing uploads. The broker is the flow's own, because it logs errors.
+
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createTopic } from '../../../client/admin/topics.ts'
+import { produceRecords } from '../../../client/records/producer.ts'
+import { startBroker } from '../broker.ts'
+import type { Flow } from '../flow.ts'
+
+export const flow: Flow = async ({ visit, step }) => {
+  const directory = mkdtempSync(join(tmpdir(), 'milena-console-bucket-'))
+  const bucket = join(directory, 'bucket')
+  mkdirSync(bucket)
+  const broker = await startBroker([
+    'remote.log.storage.system.enable=true',
+    `milena.remote.url=file://${bucket}`,
+    'milena.remote.max.delay.ms=0',
+    'remote.log.manager.task.interval.ms=200',
+  ])
+  const until = async (holds: (tier: { bucket_size: number; error: string | null }) => unknown) => {
+    for (let round = 0; !holds((await broker.rest('GET', '/milena/v1/topics/events')).tier); round++) {
+      assert.ok(round < 600, 'the state of the tier does not change')
+      await sleep(100)
+    }
+  }
+  const produce = () => produceRecords(broker.kafka, 'events', [{ partition: 0, value: Buffer.alloc(3000, 'x') }])
+  try {
+    await createTopic(broker.kafka, { name: 'plain', partitions: 1 })
+    await createTopic(broker.kafka, { name: 'events', partitions: 2, configs: { 'remote.storage.enable': 'true' } })
+    await produce()
+    await until((tier) => tier.bucket_size > 0)
+    const admin = await visit('admin', '/topics', broker.url)
+    const { page } = admin
+
+    await step('the list shows the size of each tier', async () => {
+      await page.getByRole('columnheader', { name: 'In bucket' }).waitFor()
+      assert.equal(
+        await page
+          .getByRole('row', { name: /^events/ })
+          .getByText(/^3(\.\d+)? KiB$/)
+          .count(),
+        2,
+      )
+      await page
+        .getByRole('row', { name: /^plain/ })
+        .getByText('not tiered')
+        .waitFor()
+      await admin.inspect('list')
+    })
+
+    await step('the overview and the topic name the cause of failing uploads', async () => {
+      renameSync(bucket, `${bucket}-away`)
+      await produce()
+      await until((tier) => tier.error)
+      await admin.open('/')
+      await admin.sees(`1 partition: the directory ${bucket} does not exist`)
+      await admin.inspect('overview')
+      await admin.open('/topics/events/partitions')
+      await page.locator('.notice').getByText(`the directory ${bucket} does not exist`).waitFor()
+      assert.equal(await page.getByRole('row').getByText('Failing').count(), 1)
+      await admin.inspect('topic')
+      await page.setViewportSize({ width: 390, height: 860 })
+      await admin.inspect('topic-narrow')
+    })
+    await page.close()
+  } finally {
+    await broker.stop()
+    rmSync(directory, { recursive: true })
+  }
+}
