@@ -2,9 +2,10 @@
 
 import type { Command } from 'commander'
 import { liveBrokerIds } from '../../client/admin/cluster.ts'
-import { describeConfigs, topicResource } from '../../client/admin/configs.ts'
-import { replicaSizes } from '../../client/admin/log-dirs.ts'
+import { describeConfigs, describeTopicConfigs, topicResource } from '../../client/admin/configs.ts'
+import { type ReplicaSizes, replicaSizes } from '../../client/admin/log-dirs.ts'
 import { type OffsetRange, offsetRanges } from '../../client/admin/offsets.ts'
+import { enablesTiering, partitionTiers, TIERING_ENABLE, type Tier, totalTier } from '../../client/admin/tiers.ts'
 import {
   describeTopic,
   isOffline,
@@ -22,6 +23,7 @@ import type { Column } from '../output/table.ts'
 import { sizeText } from '../output/units.ts'
 import { printConfigs, shownValue } from './config-changes.ts'
 import { reportErrors } from './partial-failure.ts'
+import { durationText } from './queues/durations.ts'
 
 interface ListOptions {
   readonly internal?: boolean
@@ -61,6 +63,8 @@ const totalSize = (sizes: readonly (number | null)[]): number | null =>
 
 const sizeCell = (bytes: number | null | undefined) => (bytes == null ? null : sizeText(bytes))
 
+const lagCell = (ms: number | null | undefined) => (ms == null ? null : durationText(ms - (ms % 1000)))
+
 const summaryOf = ({ name, id, isInternal, replicationFactor, partitions }: TopicDescription) => ({
   name,
   id,
@@ -72,12 +76,13 @@ const summaryOf = ({ name, id, isInternal, replicationFactor, partitions }: Topi
   offlineReplicas: partitions.reduce((count, { offlineReplicas }) => count + offlineReplicas.length, 0),
 })
 
-type Summary = ReturnType<typeof summaryOf> & { records?: bigint | null; sizeBytes?: number | null }
+type Summary = ReturnType<typeof summaryOf> & { records?: bigint | null; sizeBytes?: number | null; tier?: Tier }
 
-function healthOf({ offlinePartitions, underReplicatedPartitions, offlineReplicas }: Summary): string {
+function healthOf({ offlinePartitions, underReplicatedPartitions, offlineReplicas, tier }: Summary): string {
   if (offlinePartitions > 0) return `${offlinePartitions} offline`
   if (underReplicatedPartitions > 0) return `${underReplicatedPartitions} under-replicated`
-  return offlineReplicas > 0 ? `${offlineReplicas} on unhealthy brokers` : 'ok'
+  if (offlineReplicas > 0) return `${offlineReplicas} on unhealthy brokers`
+  return tier?.error ? 'uploads fail' : 'ok'
 }
 
 /** A running broker's replicas are reported as offline if it cannot commit, or if their log directory has failed. */
@@ -95,15 +100,12 @@ async function list(context: Context, text: string, options: ListOptions): Promi
   const isUnhealthy = (topic: TopicDescription) => healthOf(summaryOf(topic)) !== 'ok'
   const topics = all.filter((topic) => topic.name.includes(text) && (!options.unhealthy || isUnhealthy(topic)))
   const rows: Summary[] = options.sizes ? await withSizes(context, client, topics) : topics.map(summaryOf)
-  const sizeColumns: Column<Summary>[] = [
-    ['RECORDS', (row) => row.records],
-    ['SIZE', (row) => sizeCell(row.sizeBytes), 'right'],
-  ]
+  const recordColumn: Column<Summary> = ['RECORDS', (row) => row.records]
   const columns: Column<Summary>[] = [
     ['NAME', (row) => row.name],
     ['PARTITIONS', (row) => row.partitions],
     ['REPLICAS', (row) => row.replicationFactor],
-    ...(options.sizes ? sizeColumns : []),
+    ...(options.sizes ? [recordColumn, ...sizeColumns(rows)] : []),
     ['HEALTH', healthOf],
   ]
   const isFiltered = text !== '' || options.unhealthy
@@ -112,15 +114,36 @@ async function list(context: Context, text: string, options: ListOptions): Promi
   await nameUnhealthyBrokers(context, client, topics)
 }
 
+/** For topics and for partitions. */
+function sizeColumns<Row extends Pick<Summary, 'sizeBytes' | 'tier'>>(rows: readonly Row[]): Column<Row>[] {
+  const onDisk = (row: Row) => sizeCell(row.sizeBytes)
+  if (rows.every(({ tier }) => tier === undefined)) return [['SIZE', onDisk, 'right']]
+  return [
+    ['ON-DISK', onDisk, 'right'],
+    ['IN-BUCKET', ({ tier }) => (tier ? sizeCell(tier.bucketBytes) : 'not tiered'), 'right'],
+    ['UPLOAD-LAG', ({ tier }) => lagCell(tier?.uploadLagMs), 'right'],
+  ]
+}
+
+/** A caller who has got no size of a topic may not describe the cluster, and would be refused its tiers too. */
+const hasSize = (sizes: ReplicaSizes) => (topic: TopicDescription) =>
+  topic.partitions.some((one) => sizes.of(one) !== null)
+
 async function withSizes(context: Context, client: KafkaClient, topics: readonly TopicDescription[]) {
   const partitions = topics.flatMap((topic) => topic.partitions)
   const [ranges, sizes] = await Promise.all([offsetRanges(client, partitions), replicaSizes(client, partitions)])
   reportErrors(context, ranges.map(errorOf))
   const rangesOf = Map.groupBy(ranges, ({ topic }) => topic)
+  const measured = topics.filter(hasSize(sizes))
+  const names = measured.map(({ name }) => name)
+  const configs = await describeTopicConfigs(client, names, { keys: [TIERING_ENABLE] })
+  const isTiered = ({ name }: TopicDescription) => enablesTiering(configs.get(name) ?? [])
+  const tierOf = await partitionTiers(client, measured.filter(isTiered))
   return topics.map((topic) => ({
     ...summaryOf(topic),
     records: recordCount(rangesOf.get(topic.name) ?? []),
     sizeBytes: totalSize(topic.partitions.map(sizes.of)),
+    ...(isTiered(topic) && { tier: totalTier(topic.partitions.map(tierOf)) }),
   }))
 }
 
@@ -135,13 +158,14 @@ async function describe(context: Context, name: string): Promise<void> {
     replicaSizes(client, topic.partitions),
     ownConfigs(context, client, name),
   ])
+  const tierOf = enablesTiering(configs ?? []) ? await partitionTiers(client, [topic].filter(hasSize(sizes))) : null
   const partitions = topic.partitions.map((one, index) => {
     const { partition, leader, leaderEpoch, replicas, isr, offlineReplicas } = one
     const { start: startOffset, end: endOffset } = ranges[index]!
-    const sizeBytes = sizes.of(one)
-    return { partition, leader, leaderEpoch, replicas, isr, offlineReplicas, startOffset, endOffset, sizeBytes }
+    const size = { sizeBytes: sizes.of(one), ...(tierOf && { tier: tierOf(one) }) }
+    return { partition, leader, leaderEpoch, replicas, isr, offlineReplicas, startOffset, endOffset, ...size }
   })
-  const summary = summaryOf(topic)
+  const summary: Summary = { ...summaryOf(topic), ...(tierOf && { tier: totalTier(topic.partitions.map(tierOf)) }) }
   const totals = { records: recordCount(ranges), sizeBytes: totalSize(topic.partitions.map(sizes.of)) }
   const values = configs && new Map(configs.map((entry) => [entry.name, shownValue(entry)]))
   output.result(snakeCase({ ...summary, ...totals, configs: values, partitions }), () => {
@@ -151,7 +175,7 @@ async function describe(context: Context, name: string): Promise<void> {
       ['Partitions', summary.partitions],
       ['Replicas', summary.replicationFactor],
       ['Records', totals.records],
-      ['Size', sizeCell(totals.sizeBytes)],
+      ...sizeFields(totals.sizeBytes, summary.tier),
       ['Health', healthOf(summary)],
     ])
     output.line()
@@ -162,13 +186,34 @@ async function describe(context: Context, name: string): Promise<void> {
       ['IN-SYNC', (row) => row.isr],
       ['START', (row) => row.startOffset],
       ['END', (row) => row.endOffset],
-      ['SIZE', (row) => sizeCell(row.sizeBytes), 'right'],
+      ...sizeColumns(partitions),
     ])
+    printUploadErrors(context, partitions)
     if (configs === null || configs.length === 0) return
     output.line()
     printConfigs(output, configs)
   })
   reportErrors(context, ranges.map(errorOf))
+}
+
+function sizeFields(sizeBytes: number | null, tier: Tier | undefined): [string, string | null][] {
+  if (tier === undefined) return [['Size', sizeCell(sizeBytes)]]
+  const lag = lagCell(tier.uploadLagMs)
+  return [
+    ['On disk', sizeCell(sizeBytes)],
+    ['In bucket', sizeCell(tier.bucketBytes)],
+    ['Upload lag', tier.pendingBytes ? `${lag}, with ${sizeText(tier.pendingBytes)} in closed segments` : lag],
+  ]
+}
+
+function printUploadErrors({ output }: Context, partitions: readonly { partition: number; tier?: Tier }[]): void {
+  const failing = partitions.filter(({ tier }) => tier?.error)
+  if (failing.length === 0) return
+  output.line()
+  output.table(failing, [
+    ['PARTITION', (row) => row.partition],
+    ['UPLOAD-ERROR', (row) => row.tier?.error],
+  ])
 }
 
 /** null for a caller who may describe the topic but not its configs, as a plain consumer. */
