@@ -1,11 +1,12 @@
 // milena doctor: goes the way of a client's connection, and names the cause and the cure of what fails. With
-// --production it also reviews the cluster itself.
+// --production it also reviews the cluster itself. With --bucket it tests a node's bucket instead.
 
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { WireClient } from '../../client/connection/wire-client.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { Address } from '../../host/network.ts'
 import { formatAddress } from '../../host/network.ts'
+import { UsageError } from '../arguments.ts'
 import { type KafkaTarget, kafkaTarget } from '../connection/kafka-target.ts'
 import type { Settings } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
@@ -24,11 +25,15 @@ interface Options {
   readonly topic?: string[]
   readonly group?: string[]
   readonly production?: boolean
+  /** true: the properties come from the environment alone. */
+  readonly bucket?: string | true
   readonly timeout?: number
 }
 
 const TIMEOUT_MS = 5000
 const MAX_TIMEOUT_MS = 600_000
+
+const timeoutOf = ({ timeout }: Options): number => Math.min(timeout || TIMEOUT_MS, MAX_TIMEOUT_MS)
 
 export function register(command: Command, context: Context): void {
   examples(
@@ -36,15 +41,22 @@ export function register(command: Command, context: Context): void {
     'milena doctor',
     'milena doctor --profile prod --topic orders --group billing',
     'milena doctor --production',
+    'milena doctor --bucket /etc/milena/server.properties',
   )
     .option('--production', "Also review the cluster's replication, security, certificates and disks")
     .option('--topic <topic>', 'Also check the permissions for this topic; may be repeated', repeated(String))
     .option('--group <group>', 'Also check the permissions for this group; may be repeated', repeated(String))
+    .addOption(
+      new Option(
+        '--bucket [file]',
+        "Instead, test the bucket that a node's properties file or KAFKA_* variables name",
+      ).conflicts(['production', 'topic', 'group']),
+    )
     .option('--timeout <duration>', 'How long to wait for each response (default: 5s)', duration)
     .action(async (options: Options) => {
       const { output } = context
       const findings: Finding[] = []
-      for await (const finding of examineAll(options, context)) {
+      for await (const finding of (options.bucket === undefined ? examineAll : examineStore)(options, context)) {
         findings.push(finding)
         if (!output.isJson) print(finding, output)
       }
@@ -64,12 +76,28 @@ function print(finding: Finding, output: Output): void {
   if (finding.status !== 'ok') output.line(`${'  cure:'.padEnd(9)}${finding.cure}`)
 }
 
+/** Needs no running node, so it also serves before a first start or a restore. */
+async function* examineStore(options: Options, context: Context): AsyncGenerator<Finding> {
+  const [{ loadConfiguration }, { BrokerConfig }, { examineBucket }] = await Promise.all([
+    import('../configuration.ts'),
+    import('../../broker/config/broker-config.ts'),
+    import('../doctor/bucket.ts'),
+  ])
+  const configFile = typeof options.bucket === 'string' ? options.bucket : null
+  const { properties } = loadConfiguration({ name: 'serve', configFile, properties: {}, outdated: [] }, process.env)
+  const config = new BrokerConfig(properties)
+  if (config.get('milena.remote.url') === null) {
+    throw new UsageError("milena.remote.url is not set; name the node's properties file after --bucket")
+  }
+  yield* examineBucket(await context.host(), config, timeoutOf(options))
+}
+
 async function* examineAll(options: Options, context: Context): AsyncGenerator<Finding> {
   const [host, settings] = await Promise.all([context.host(), context.settings()])
   // With only a remote REST API in the settings, the doctor still goes on to examine that.
   const { service: given, ...kafkaSettings } = settings
   const { bootstrap, security } = await kafkaTarget(host, kafkaSettings, context.surroundings)
-  const examiner = { host, security, timeoutMs: Math.min(options.timeout || TIMEOUT_MS, MAX_TIMEOUT_MS) }
+  const examiner = { host, security, timeoutMs: timeoutOf(options) }
   const results = await Promise.all(
     bootstrap.map(async (address) => ({ address, ...(await examine(address, examiner)) })),
   )

@@ -28,6 +28,13 @@ export const CAUSES = {
   'missing-topic': ExitCode.NOT_FOUND,
   'offline-partitions': ExitCode.FAILED,
   unexplained: ExitCode.FAILED,
+  // Those of --bucket.
+  'bucket-keys': ExitCode.DENIED,
+  'bucket-rights': ExitCode.DENIED,
+  'clock-skew': ExitCode.DENIED,
+  'missing-bucket': ExitCode.NOT_FOUND,
+  'bucket-region': ExitCode.FAILED,
+  'bucket-inconsistent': ExitCode.FAILED,
   // Those of --production.
   'few-brokers': ExitCode.FAILED,
   'broker-down': ExitCode.FAILED,
@@ -48,6 +55,7 @@ export const CAUSES = {
   'disk-space': ExitCode.FAILED,
   'disk-offline': ExitCode.FAILED,
   'no-metrics': ExitCode.FAILED,
+  'tiering-failing': ExitCode.FAILED,
   'not-checked': ExitCode.FAILED,
 } as const
 

@@ -58,6 +58,8 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
     'security/tls/certificate-usage.ts',
     'security/tls/load-options.ts',
     'security/tls/settings.ts',
+    // The doctor opens the bucket as the broker does.
+    'tiering/open-store.ts',
   ],
   console: [],
 }

@@ -15,6 +15,7 @@ import type { Finding } from '../finding.ts'
 import { reviewBrokers, reviewDisk, reviewTopics, TOPIC_CONFIGS } from './placement.ts'
 import { reviewEtcd, reviewListeners } from './ports.ts'
 import { type ConfiguredBroker, listOf, reviewSettings } from './settings.ts'
+import { reviewTiering } from './tiering.ts'
 import { AS_ADMINISTRATOR, attempt, ok, onEach, problem, someOf, unanswered, unknown, warning } from './verdicts.ts'
 
 /** The least quorum that survives the loss of one. */
@@ -48,6 +49,7 @@ async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<F
     attempt('topics and disks', () => reviewData(client, brokers)),
     onEach(configured, (broker) => reviewSettings(broker, brokers.length)),
     onEach(configured, (broker) => reviewListeners(broker, examiner)),
+    onEach(configured, (broker) => reviewTiering(client, broker)),
     reviewEtcd(configured, examiner),
   ])
   return parts.flat()

@@ -15,6 +15,7 @@ import { STORE_CONTRACT } from '../../storage/remote/store-contract.ts'
 import { type Broker, startBroker } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { expect, Report, run, sameLines, sleep } from '../harness.ts'
+import { checkDoctor } from './doctor.ts'
 import { ADDRESS, enterNamespace, KEYS, startSeaweed } from './seaweed.ts'
 
 const PATIENCE_MS = 120_000
@@ -45,6 +46,8 @@ await report.check('a wrong secret is named', async () => {
   const store = storeAt('contract', { ...KEYS, 'milena.remote.secret.key': 'wrong' })
   await assert.rejects(store.list('', ''), /403 SignatureDoesNotMatch/)
 })
+
+await checkDoctor(report, directory)
 
 writeFileSync(join(directory, 'key'), Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
 const settings = Object.entries({
@@ -95,6 +98,13 @@ await report.check('records leave the disk, and are read from the bucket', async
   sameLines(await consume('events'), lines(0, 40_000))
   sameLines(await consume('events', '-o', '25000', '-c', '2'), lines(25_000, 2))
   expect(await kcat(['-Q', '-t', 'events:0:1']), /offset 0/)
+  expect(
+    await milena('topics', 'describe', 'events'),
+    /On disk:? +0 B/,
+    /In bucket:? +3\d\.\d MiB/,
+    /ON-DISK +IN-BUCKET/,
+  )
+  expect(await milena('topics', 'list', '--sizes'), /events .* 40000 +0 B +3\d\.\d MiB +\w+ +ok/)
 })
 
 await report.check('while the store hangs, clients go on and an alarm is raised', async () => {
@@ -102,6 +112,9 @@ await report.check('while the store hangs, clients go on and an alarm is raised'
   try {
     await produce('events', lines(40_000, 100))
     await eventually('the alarm', async () => (await metric('milena_remote_failing')) > 0)
+    await eventually('the error', async () =>
+      /UPLOAD-ERROR\n +0 +\S/.test(await milena('topics', 'describe', 'events')),
+    )
     sameLines(await consume('events', '-o', '40000'), lines(40_000, 100))
   } finally {
     seaweed.kill('SIGCONT')
