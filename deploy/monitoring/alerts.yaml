@@ -144,6 +144,22 @@ groups:
           summary: "{{ $labels.instance }} does not check all its logs within the period of the scrub."
           runbook_url: docs/guides/alerts.md#a-log-is-damaged
 
+      - alert: MilenaTieringFailing
+        expr: milena_remote_failing{job=~".*milena.*"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload to the bucket, or cannot maintain it."
+          runbook_url: docs/guides/alerts.md#tiered-storage-fails
+
+      - alert: MilenaSnapshotOld
+        expr: max by (namespace, job) (milena_remote_snapshot_age_seconds{job=~".*milena.*"}) > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A restore of {{ $labels.job }} would bring back a state that is more than 15 minutes old."
+          runbook_url: docs/guides/alerts.md#the-snapshot-is-old
+
   - name: milena-nodes
     rules:
       - alert: MilenaCertificateExpiresSoon

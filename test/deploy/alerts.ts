@@ -74,6 +74,7 @@ const committed = (offsets: string) => ({
 const certificate = one(`milena_certificate_expiry_timestamp_seconds{${NODE},listener="CLIENTS"}`)
 const shrinks = one(`kafka_server_replicamanager_isrshrinks_total{${NODE}}`)
 const logins = one(`kafka_server_socket_server_metrics_failed_authentication_total{${NODE},listener="CLIENTS"}`)
+const snapshotAge = one(`milena_remote_snapshot_age_seconds{${NODE}}`)
 const busy = one(`milena_event_loop_busy_seconds_total{${NODE}}`)
 
 const CASES: Readonly<Record<string, Case>> = {
@@ -95,6 +96,8 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaLogDamaged: lasting('milena_log_damage_outstanding', 15),
   MilenaCompactionFailed: lasting('kafka_log_logcleanermanager_uncleanable_partitions_count', 15),
   MilenaScrubBehind: lasting('milena_scrub_behind', 60),
+  MilenaTieringFailing: lasting('milena_remote_failing', 10),
+  MilenaSnapshotOld: { ...between(22, snapshotAge, '0+60x22', '0+60x17 30x5'), labels: CLUSTER },
   MilenaCertificateExpiresSoon: between(20, certificate, `${29 * DAY}x20`, `${31 * DAY}x20`),
   MilenaCertificateAboutToExpire: between(20, certificate, `${6 * DAY}x20`, `${8 * DAY}x20`),
   MilenaLoginsFailing: between(25, logins, '0+120x25', '0+30x25'),
