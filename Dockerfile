@@ -24,6 +24,14 @@ RUN echo 'milena:x:1000:1000::/var/lib/milena:/bin/sh' >>/etc/passwd \
   && install -d -o 1000 -g 0 -m 770 /var/lib/milena /var/lib/milena/data /var/lib/milena/data-instances \
     /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
     /tmp/kraft-combined-logs /tmp/kafka-logs /kafka /data
+# The programs that health checks call in Kafka's images, at the paths of Confluent's, Apache's and Bitnami's.
+RUN mkdir -p /opt/kafka/bin /opt/bitnami/kafka/bin \
+  && ln -s /usr/local/bin/milena-stand-in /usr/bin/nc \
+  && for tool in kafka-topics kafka-broker-api-versions kafka-cluster; do \
+    for path in /usr/bin/$tool /usr/bin/$tool.sh /opt/kafka/bin/$tool.sh /opt/bitnami/kafka/bin/$tool.sh; do \
+      ln -s /usr/local/bin/milena-stand-in $path || exit; \
+    done; \
+  done
 COPY --from=build /image/bin /usr/local/bin
 COPY --from=build /image/milena /opt/milena
 ENV HOME=/var/lib/milena

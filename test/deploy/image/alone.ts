@@ -42,6 +42,20 @@ export async function alone({ report, image, createProject }: Context): Promise<
     assert.equal(await other.ended, 0, other.output)
     expect(other.output, /^first$/m)
   })
+  await report.check("the health checks for Kafka's images ask the broker, and other uses are refused", async () => {
+    const exec = (command: string) => project.container('milena').exec(['sh', '-c', command])
+    expect(await inside(`kafka-topics --bootstrap-server ${HOST} --list`), /^letters\b/m)
+    await inside(`/opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server=${HOST}`)
+    await inside(`/opt/bitnami/kafka/bin/kafka-cluster.sh cluster-id -b ${HOST}`)
+    await inside('nc -zv -w 2 localhost 9092')
+    assert.equal((await exec('nc -z localhost 9091')).code, 1)
+    expect((await exec('kafka-topics.sh --list --bootstrap-server localhost:9091')).stderr, /localhost:9091/)
+    for (const command of [`kafka-topics.sh --bootstrap-server ${HOST} --create --topic a`, 'nc localhost 9092']) {
+      const { code, stderr } = await exec(command)
+      expect(stderr, /Use milena-health/)
+      assert.equal(code, 2)
+    }
+  })
   await report.check('it has the packages for every codec', async () => {
     for (const codec of CODECS) {
       // librdkafka sends a batch uncompressed unless compression makes it smaller.
