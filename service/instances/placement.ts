@@ -15,6 +15,8 @@ export interface PlacementServices extends Pick<ServicePort, 'config' | 'metadat
 const ProbeNode = privateCall('ProbeNode', versions(0, 0, { flexible: 0 }), {}, {})
 /** About a broker's session, so that a node that is only slow is not passed over. */
 const PROBE_TIMEOUT_MS = 9000
+/** The usual port of a node's metrics. An instance that had it would be locked out once an operator turns them on. */
+const METRICS_PORT = 9644
 
 export interface Demand {
   readonly zones: readonly string[]
@@ -127,7 +129,7 @@ export function freePorts(
 ): Pick<InstanceBroker, 'port' | 'internalPort'> {
   const range = config.get('milena.instances.ports')
   const { first, last } = parsePortRange(range)!
-  const used = new Set([...taken, ...brokers.flatMap(({ port, internalPort }) => [port, internalPort])])
+  const used = new Set([METRICS_PORT, ...taken, ...brokers.flatMap(({ port, internalPort }) => [port, internalPort])])
   const free = Array.from({ length: last - first + 1 }, (_, index) => first + index).filter((port) => !used.has(port))
   if (free.length < 2) throw new InstanceError('no-capacity', `All ports for instances (${range}) are taken.`)
   const take = () => free.splice(host.random.below(free.length), 1)[0]!

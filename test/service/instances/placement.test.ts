@@ -2,7 +2,13 @@ import t from 'tap'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import type { Instance } from '../../../service/instances/definition.ts'
 import { storagePerBroker } from '../../../service/instances/limits.ts'
-import { availableBrokerCount, place, placeOneMore, withoutSilentNodes } from '../../../service/instances/placement.ts'
+import {
+  availableBrokerCount,
+  freePorts,
+  place,
+  placeOneMore,
+  withoutSilentNodes,
+} from '../../../service/instances/placement.ts'
 import { evacuationMoves, problemWithout } from '../../../service/instances/runtime/evacuation.ts'
 import { Relocation } from '../../../service/instances/runtime/relocation.ts'
 import { statusOf } from '../../../service/instances/status.ts'
@@ -33,6 +39,14 @@ t.test('brokers go only to nodes that are up and have no directory of the instan
   t.equal(placeOneMore(services, [], { zones, brokers: staying, leaving }, staying, 101), null)
   const short = { storageGb: 4, brokers, plannedBrokerCount: 4 } as unknown as Instance
   t.equal(storagePerBroker(config, short), 2 ** 30, 'the missing broker takes nothing from the others later')
+})
+
+t.test('no broker gets the port of the metrics', async (t) => {
+  const services = (await Nodes.start(1, {})).services(1)
+  const portsIn = (range: string) =>
+    Object.values(freePorts({ ...services, config: new BrokerConfig({ 'milena.instances.ports': range }) }, []))
+  t.strictSame(portsIn('9643-9645').sort(), [9643, 9645])
+  t.throws(() => portsIn('9644-9645'), /are taken/)
 })
 
 t.test('an order passes over a node that has died and is not fenced yet', async (t) => {
