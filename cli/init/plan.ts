@@ -102,7 +102,11 @@ export function portsOf({ nodes }: Plan, node: PlannedNode): typeof PORTS {
 }
 
 /** A name may resolve to loopback on its own machine, or to an address that a cloud translates. */
-export const boundHost = ({ host }: Place): string => (isLoopback(host) ? host : '0.0.0.0')
+export function boundHost({ host }: Place): string {
+  if (isLoopback(host)) return host
+  // For an HTTP listener, 0.0.0.0 means IPv4 only.
+  return host.includes(':') ? '::' : '0.0.0.0'
+}
 
 export type Program = 'node' | 'etcd'
 

@@ -54,6 +54,7 @@ t.test('a directory is created, grown and renewed, and loses nothing on the way'
   const third = parseProperties(read('node-3/server.properties'))
   t.strictSame(Object.keys(grown), Object.keys(third))
   t.equal(third['advertised.listeners'], 'CLIENTS://[fd00::3]:9092,NODES://[fd00::3]:9093')
+  t.equal(third['milena.service.listeners'], 'https://[::]:9292')
   t.match(
     checkProperties(third, () => false),
     { errors: { length: 0 } },
