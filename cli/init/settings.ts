@@ -34,7 +34,9 @@ inter.broker.listener.name=NODES
 sasl.enabled.mechanisms=${MECHANISM}
 listener.name.nodes.ssl.client.auth=required
 
-# A replaced file is in use within five seconds.
+# A replaced file is in use within five seconds. Every certificate from the CA in ca.pem has full access to a cluster's
+# etcd, so never sign a client's with it, and never add a shared CA to it. To use another CA for clients, repeat these
+# lines with the prefixes listener.name.clients. and listener.name.service.
 ssl.keystore.type=PEM
 ssl.keystore.location=${escapeValue(file('node.pem'))}
 ssl.truststore.type=PEM
@@ -102,6 +104,7 @@ enable-grpc-gateway: true
 auto-compaction-mode: periodic
 auto-compaction-retention: 1h
 
+# Every certificate from the CA in ca.pem has full access, so that CA must sign only those of nodes and members.
 client-transport-security:${security}
 peer-transport-security:${security}
 `
