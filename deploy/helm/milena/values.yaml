@@ -54,7 +54,8 @@ credentials:
 
 # Brokers and the bundled etcd always use TLS among themselves, and accept only this certificate's CA.
 internalTls:
-  # A Secret with the keys ca.crt, tls.crt and tls.key. By default the chart generates one.
+  # A Secret with the keys ca.crt, tls.crt and tls.key. By default the chart generates one. Every certificate from its
+  # CA controls the cluster, so it must not come from a shared CA, such as a ClusterIssuer of cert-manager.
   existingSecret: ""
 
 # TLS for clients and the console. The certificate comes from one of the two sources, or else from a generated CA.

@@ -170,6 +170,18 @@ await variant('with existing Secrets, each rendering is the same', OWN_SECRETS, 
   assert.equal(await render(), await render())
 })
 
+await report.check('an internal certificate from the CA or the issuer of the one for clients is refused', async () => {
+  await plane.createNamespace('shared')
+  const annotations = { 'cert-manager.io/issuer-name': 'company' }
+  for (const name of ['b', 'c']) {
+    const secret = { metadata: { name, annotations }, stringData: { 'ca.crt': chain } }
+    await plane.call('POST', pathOf('shared', 'secrets'), secret)
+  }
+  const issuedBy = (name: string) => ({ ...OWN_SECRETS, tls: { enabled: true, certManager: { issuerRef: { name } } } })
+  for (const values of [OWN_SECRETS, issuedBy('company')]) expect(await apply('shared', values, [], 1), /CA of its own/)
+  await apply('shared', issuedBy('another'))
+})
+
 const SECURED = {
   tls: { enabled: true, certManager: { issuerRef: { name: 'company', kind: 'ClusterIssuer' } } },
   sasl: { enabled: true, mechanisms: ['SCRAM-SHA-512', 'PLAIN'], superUsers: ['User:operator'] },
@@ -265,6 +277,7 @@ for (const [values, message] of [
   ['outside.type=NodePort,outside.loadBalancerSourceRanges={10.0.0.0/8}', /only the type LoadBalancer/],
   ['tls.existingSecret=a', /TLS is off/],
   ['tls.enabled=true,tls.existingSecret=a,tls.certManager.issuerRef.name=b', /remove one/],
+  ['tls.enabled=true,tls.existingSecret=a,internalTls.existingSecret=a', /CA of its own/],
   ['etcd.external.caSecret=a', /no endpoints/],
   ['monitoring.rules=alerts.yaml', /use --set-file/],
 ] as const) {

@@ -18,6 +18,18 @@
 {{- fail "outside.loadBalancerSourceRanges restricts only the type LoadBalancer" }}
 {{- end }}
 
+{{- /* The internal ports and etcd give full access to every certificate from the internal CA. */}}
+{{- with .Values.internalTls.existingSecret }}
+{{- $internal := lookup "v1" "Secret" $.Release.Namespace . }}
+{{- $clients := lookup "v1" "Secret" $.Release.Namespace (include "milena.tlsSecret" $) }}
+{{- $authority := dig "data" "ca.crt" "" $internal }}
+{{- $isSameAuthority := and $authority (eq $authority (dig "data" "ca.crt" "" $clients)) }}
+{{- $isSameIssuer := and $issuer (eq (dig "metadata" "annotations" "cert-manager.io/issuer-name" "" $internal) (toString $issuer.name)) }}
+{{- if and $tls.enabled (or (eq . (include "milena.tlsSecret" $)) $isSameAuthority $isSameIssuer) }}
+{{- fail "internalTls.existingSecret shares its CA or issuer with the certificate for clients, and every certificate from there would control the cluster: give it a CA of its own" }}
+{{- end }}
+{{- end }}
+
 {{- $external := .Values.etcd.external }}
 {{- if and (not $external.endpoints) (omit $external "endpoints" | values | compact) }}
 {{- fail "etcd.external has settings, but no endpoints" }}
