@@ -1,7 +1,8 @@
 // Runs the commands of docs/guides/deploy.md as they are printed, on three servers in a private network. Needs root,
-// iproute2, Debian's etcd, promtool and kcat. With --java, one of Kafka's own tools logs in too.
+// iproute2, Debian's etcd, promtool and kcat. With --long, one of Kafka's own tools logs in too, and the sections on
+// renewing certificates and adding a node are run.
 //
-//   node --conditions=milena-source test/clients/secured-cluster.ts [--java]
+//   node --conditions=milena-source test/clients/secured-cluster.ts [--long]
 //
 // The page's marks are those of manual.ts, and `retry` for a block that may fail while the cluster is not yet ready.
 
@@ -22,8 +23,9 @@ const LIMIT_MS = 180_000
 const HOSTS = [1, 2, 3].map((number) => `mq${number}.example.com`)
 const checkout = join(import.meta.dirname, '..', '..')
 
+const isLong = process.argv.includes('--long')
 // This may download Kafka's jars, which the private network could not.
-const tools = process.argv.includes('--java') ? await KafkaTools.resolve() : null
+const tools = isLong ? await KafkaTools.resolve() : null
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 
 process.umask(0o022)
@@ -140,9 +142,9 @@ async function checkRenewal(): Promise<void> {
 if (await followAll(steps.slice(0, 2))) {
   // The JVM is slow to start, and the nodes take seconds to see new certificates, so other checks run meanwhile.
   const tool = tools && report.check("Kafka's own tool logs in with the administrator's file", checkKafkaTool)
-  if (await followAll(steps.slice(2))) {
+  if (await followAll(steps.slice(2, isLong ? undefined : -2))) {
     await report.check('a denial is recorded in the audit log, and a changed record is found', checkAudit)
-    await report.check('the renewed certificates are in use', checkRenewal)
+    if (isLong) await report.check('the renewed certificates are in use', checkRenewal)
   }
   await tool
 }
