@@ -109,7 +109,7 @@ export class LocalQuorum implements Quorum {
     const { cleanShutdown } = options
     checkMetadataLog(disk, directory, { cleanShutdown, logStartOffset, committedOffset })
     this.#log = Log.open({
-      spendsReserve: true,
+      spendsReserve: 'metadata',
       environment,
       directory,
       topic: METADATA_TOPIC,

@@ -3,6 +3,7 @@
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { partitionDirectoryName } from '../file-names.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
@@ -77,6 +78,7 @@ export class LogOpener {
       isTopicIdSound,
       cleanShutdown: isOnDisk && state.wasCleanShutdown,
       journal,
+      ...(topic === CATALOG_TOPIC && environment.space.hasCatalogPart && { spendsReserve: 'catalog' }),
       removeOnceRecovered: (path) => this.#leftovers.set(path, name),
       directoryListener: this.#listener,
       ...known,

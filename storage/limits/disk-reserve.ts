@@ -7,6 +7,9 @@
 //
 // The pieces are small because any other writer on the file system may take the freed space. The file is filled with
 // zeros, since a sparse file would reserve nothing. An in-memory disk is never full, and has no reserve.
+//
+// With tiered storage the file has a further part for the catalog. Records leave a full disk only once the catalog has
+// recorded their upload.
 
 import { DiskError, type DiskFile, type Space } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
@@ -15,6 +18,9 @@ import { join } from '../file-names.ts'
 const NAME = '.milena-reserve'
 /** A metadata record takes some hundred bytes, a checkpoint of 10,000 partitions 300 KB. */
 const SIZE = 1024 * 1024
+/** The catalog's part, and the most that it takes of a disk. Recording the upload of 1 GiB takes up to 1 MiB. */
+const CATALOG_SIZE = 32 * 1024 * 1024
+const MAX_CATALOG_FRACTION = 0.01
 /** The first piece that a write gets. Each further attempt of the same write gets twice as much. */
 const PIECE_SIZE = 16 * 1024
 /** Room for a batch of the default maximum size. A full disk counts as full until this much is free. */
@@ -31,7 +37,7 @@ const CHECK_MS = 1000
 const FULL_AFTER_FAILURE_MS = 3000
 
 /** How much of the reserve each use has to leave for the more important ones. */
-const KEPT_SIZES = { metadata: 0, checkpoint: SIZE / 4, segment: SIZE / 2 } as const
+const KEPT_SIZES = { metadata: 0, checkpoint: SIZE / 4, segment: SIZE / 2, catalog: SIZE } as const
 
 export type ReserveUse = keyof typeof KEPT_SIZES
 
@@ -41,23 +47,25 @@ export class DiskReserve {
   isSpent = false
   readonly #host: Host
   readonly #path: string
+  readonly #wholeSize: number
   #size = 0
   #isRefilling = false
   #isStopped = false
   #timer: Timer | null = null
   #lastFailureMs: number | null = null
 
-  constructor(host: Host, directory: string) {
+  constructor(host: Host, directory: string, hasCatalogPart: boolean) {
     this.#host = host
     this.directory = directory
     this.#path = join(directory, NAME)
-    const { freeSize } = this.#space()
+    const { freeSize, totalSize } = this.#space()
+    this.#wholeSize = SIZE + (hasCatalogPart ? Math.min(CATALOG_SIZE, Math.floor(totalSize * MAX_CATALOG_FRACTION)) : 0)
     if (freeSize > LARGEST_DISK) return
     this.#attempt(() => {
       if (host.disk.exists(this.#path)) this.#size = this.#withFile((file) => file.size())
     })
-    if (this.#size >= SIZE) return
-    if (freeSize < SIZE + USABLE_SIZE) this.#markSpent()
+    if (this.#size >= this.#wholeSize) return
+    if (!this.#hasRoomToRefill) this.#markSpent()
     this.#refill()
   }
 
@@ -144,8 +152,12 @@ export class DiskReserve {
     this.#timer = this.#host.timers.after(CHECK_MS, () => this.#refill())
   }
 
+  get #hasRoomToRefill(): boolean {
+    return this.#space().freeSize >= Math.max(SIZE, this.#wholeSize - this.#size) + USABLE_SIZE
+  }
+
   #refill(): void {
-    if (this.#space().freeSize < SIZE + USABLE_SIZE) {
+    if (!this.#hasRoomToRefill) {
       this.#refillLater()
       return
     }
@@ -153,7 +165,7 @@ export class DiskReserve {
       const file = this.#host.disk.open(this.#path, 'write')
       this.#isRefilling = true
       // The write runs in the thread pool, so that startup does not wait for it.
-      file.write([new Uint8Array(SIZE - this.#size)], this.#size, (error) => {
+      file.write([new Uint8Array(Math.max(0, this.#wholeSize - this.#size))], this.#size, (error) => {
         if (error === null) file.sync((failure) => this.#refilled(file, failure))
         else this.#refilled(file, error)
       })
@@ -164,7 +176,7 @@ export class DiskReserve {
   }
 
   #refilled(file: DiskFile, error: DiskError | null): void {
-    this.#size = Math.min(file.size(), SIZE)
+    this.#size = file.size()
     file.close()
     this.#isRefilling = false
     if (this.#isStopped) return

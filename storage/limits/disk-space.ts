@@ -14,6 +14,8 @@ export class DiskSpace {
   readonly offlineLogs = new Set<string>()
   /** null while the broker has no limit for its storage. */
   limit: AppendLimit | null = null
+  /** Whether the catalog's log may spend the reserves. It is set before `protect` is called. */
+  hasCatalogPart = false
   readonly #host: Host
   readonly #reserves = new Map<string, DiskReserve>()
 
@@ -23,7 +25,8 @@ export class DiskSpace {
 
   /** Keeps a reserve in this log directory. Call it before any log there is opened. */
   protect(directory: string): void {
-    if (!this.#reserves.has(directory)) this.#reserves.set(directory, new DiskReserve(this.#host, directory))
+    if (this.#reserves.has(directory)) return
+    this.#reserves.set(directory, new DiskReserve(this.#host, directory, this.hasCatalogPart))
   }
 
   reserveOf(directory: string): DiskReserve | null {

@@ -17,6 +17,7 @@ import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import { LogSync, type SyncedLog } from '../durability/log-sync.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
+import type { ReserveUse } from '../limits/disk-reserve.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import { Tail } from '../read/tail-cache.ts'
 import { Segment } from '../segment/segment.ts'
@@ -73,7 +74,7 @@ export class LocalLog implements SyncedLog {
   /**
    * The log may use the disk reserve. It is small, and is always written on the event loop, which handles a full disk.
    */
-  readonly spendsReserve: boolean
+  readonly spendsReserve: ReserveUse | null
   #hasDirectory: boolean
   #hasTopicId: boolean
   #rollJitterMs = 0
@@ -91,7 +92,7 @@ export class LocalLog implements SyncedLog {
     this.#owner = owner
     this.epochs = loaded.epochs
     this.snapshots = loaded.snapshots
-    this.spendsReserve = spendsReserve ?? false
+    this.spendsReserve = spendsReserve ?? null
     this.topicId = topicId ?? null
     this.partition = partition
     this.#hasDirectory = loaded.hasDirectory
@@ -244,8 +245,8 @@ export class LocalLog implements SyncedLog {
    * then call `rollBackUnwritten`.
    */
   write(): void {
-    if (!this.spendsReserve) this.#writeAll()
-    else this.#environment.space.spendOn(parentOf(this.directory), 'metadata', () => this.#writeAll())
+    if (this.spendsReserve === null) this.#writeAll()
+    else this.#environment.space.spendOn(parentOf(this.directory), this.spendsReserve, () => this.#writeAll())
   }
 
   #writeAll(): void {

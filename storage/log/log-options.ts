@@ -4,6 +4,7 @@ import type { DiskError } from '../../host/disk.ts'
 import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
+import type { ReserveUse } from '../limits/disk-reserve.ts'
 import type { LogConfig } from './log-config.ts'
 import type { RemoteTier } from './remote-tier.ts'
 
@@ -15,8 +16,8 @@ export interface LogOptions {
   readonly partition: number
   readonly topicId?: string
   readonly config: LogConfig
-  /** Set for the metadata log, which may use the reserved space of a full disk. */
-  readonly spendsReserve?: boolean
+  /** Set for a log that may use the reserved space of a full disk. */
+  readonly spendsReserve?: ReserveUse
   /** Everything below this offset is known to be on disk; 0 when unknown. */
   readonly recoveryPoint?: number
   /** False if the recovery-point checkpoint could not be read. */

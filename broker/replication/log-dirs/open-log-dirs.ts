@@ -72,6 +72,7 @@ export function openLogDirs(
   if (first === undefined) throw new DiskError('failed', paths.join(','), 'no log directory can be opened')
   if (metadataPath !== null) refuseWithoutMetadata(disk, online, metadataPath)
   const metadata = metadataPath === null ? null : metadataDirectory(environment, config, first, metadataPath)
+  environment.space.hasCatalogPart = config.get('remote.log.storage.system.enable')
   for (const { path } of metadata === null ? online : [...online, metadata]) environment.space.protect(path)
   return { online, offlinePaths, first, metadata }
 }
