@@ -295,7 +295,6 @@ export class ReplicaManager {
     const isAdmitted = mayLead ? this.tiers.admits(partition, state) : isRecovered
     if (mayLead && !isAdmitted) this.#heldBack.set(partition, state)
     else this.#heldBack.delete(partition)
-    if (!mayLead) this.tiers.forget(partition)
     const isNewEpoch = partition.apply(isAdmitted ? state : { ...state, leader: -1 })
     const { leader, follower } = partition
     if (formerLeader !== null) this.#replicatingLeaders.delete(formerLeader)
@@ -305,6 +304,8 @@ export class ReplicaManager {
       if (follower !== null) this.fetchers.add(follower)
     }
     if (isAdmitted && (isNewEpoch || leader !== formerLeader)) this.#notify(partition)
+    // This comes last, because readers that have not been told yet would take the records in the bucket for deleted.
+    if (!mayLead) this.tiers.forget(partition)
   }
 
   #watchLag(leader: Leader): void {
@@ -381,10 +382,10 @@ export class ReplicaManager {
     if (leader !== null) this.#replicatingLeaders.delete(leader)
     if (follower !== null) this.fetchers.remove(follower)
     this.recovery.forget(partition)
-    this.tiers.forget(partition)
     this.#heldBack.delete(partition)
     partition.close(errorCode)
     this.#notify(partition)
+    this.tiers.forget(partition)
   }
 
   #notify({ topic, index, isLeader, leaderEpoch }: Partition): void {

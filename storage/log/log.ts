@@ -13,6 +13,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { type Coroutine, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { parentOf } from '../file-names.ts'
 import type { AppendLimit } from '../limits/append-limit.ts'
 import type { LogCipher } from '../log-cipher.ts'
@@ -70,7 +71,10 @@ export class Log {
   static *opening(options: LogOptions): Coroutine<Log> {
     const { environment, directory, spendsReserve } = options
     environment.unclosed.add(directory)
-    const freeSpaceFor = environment.space.spender(parentOf(directory), spendsReserve ? 'metadata' : 'segment')
+    const freeSpaceFor = environment.space.spender(
+      parentOf(directory),
+      spendsReserve === 'metadata' ? 'metadata' : 'segment',
+    )
     for (;;) {
       try {
         return new Log(new LogState(options, yield* loadLog(options)))
@@ -282,6 +286,8 @@ export class Log {
     const read = (opensSealed: boolean, onRead: ReadDone): void => {
       const { remote, logStartOffset } = this
       if (remote !== null && offset < logStartOffset) remote.read(offset, maxSize, endOffset, minOneBatch, onRead)
+      // The leadership has ended during a wait for keys. OFFSET_OUT_OF_RANGE would make a consumer skip records.
+      else if (this.config.isTiered && offset < logStartOffset) onRead(ErrorCode.NOT_LEADER_OR_FOLLOWER, [], 0, offset)
       else
         readLog(environment, this.#local, logStartOffset, offset, maxSize, endOffset, minOneBatch, onRead, opensSealed)
     }
@@ -317,19 +323,22 @@ export class Log {
     const { remote } = this
     const uploaded = offset < this.logStartOffset ? remote?.abortedTransactions(offset, upperBound) : null
     if (uploaded) return uploaded
-    if (offset < segments[0]!.baseOffset && this.config.isTiered) {
+    if (offset < segments[0]!.baseOffset && (this.config.isTiered || remote !== null)) {
       throw new DiskError('missing', this.directory, `the aborted transactions at offset ${offset} have left the disk`)
     }
     return abortedTransactions(segments, offset, upperBound)
   }
 
-  /** The first written record with this timestamp or a later one, or null. Writes buffered appends first if it can. */
-  async offsetForTimestamp(timestamp: number): Promise<OffsetAndTimestamp | null> {
+  /**
+   * The first written record with this timestamp or a later one, or null. Writes buffered appends first if it can. The
+   * bucket is left out if all that it alone has lies below `neededOffset`.
+   */
+  async offsetForTimestamp(timestamp: number, neededOffset = 0): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#state.writeNow()
     const { timeSearches } = this.#state.environment
     const local = () => timeSearches.run(findByTimestamp(this, this.#local, timestamp))
     const both = async (remote: RemoteTier, localStart: number) =>
-      (await remote.offsetForTimestamp(timestamp, localStart)) ?? (await local())
+      (neededOffset < localStart ? await remote.offsetForTimestamp(timestamp, localStart) : null) ?? (await local())
     return await withKeys(this, () => searchBothTiers(this, local, both))
   }
 

@@ -22,15 +22,18 @@ export class Expiry {
   endOffset = 0
   readonly #host: Host
   readonly #partition: Partition
+  readonly #neededOffset: number
   readonly #listener: ExpiryListener
   /** No record from `endOffset` on is older. A queue's timestamps are append times, so they ascend. */
   #oldestMs = Number.NEGATIVE_INFINITY
   #timer: Timer | null = null
   #isStopped = false
 
-  constructor(host: Host, partition: Partition, listener: ExpiryListener) {
+  /** The group needs no record below `neededOffset`, so one that is past the bucket does not wait for it. */
+  constructor(host: Host, partition: Partition, neededOffset: number, listener: ExpiryListener) {
     this.#host = host
     this.#partition = partition
+    this.#neededOffset = neededOffset
     this.#listener = listener
   }
 
@@ -61,7 +64,7 @@ export class Expiry {
     const { log, committedOffset } = this.#partition
     const nowMs = earliestTime(this.#host.clock)
     const isEmpty = Math.max(log.earliestOffset, this.endOffset) >= log.logEndOffset
-    const found = isEmpty ? null : await log.offsetForTimestamp(limitMs)
+    const found = isEmpty ? null : await log.offsetForTimestamp(limitMs, this.#neededOffset)
     if (this.#isStopped) return
     this.#oldestMs = found?.timestamp ?? nowMs
     const endOffset = Math.min(found?.offset ?? committedOffset, committedOffset)

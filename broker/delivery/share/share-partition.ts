@@ -10,7 +10,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { ARCHIVING, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { ACKNOWLEDGED, ARCHIVED, ARCHIVING, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
@@ -212,7 +212,7 @@ export class SharePartition {
     }
     this.#stateEpoch = stateEpoch
     if (this.leaderEpoch > 0 && this.settings.isQueue) this.#lease.onTakeover()
-    if (this.settings.isQueue && isQueueTopic(this.partition.topic)) await this.#followExpiry()
+    if (this.settings.isQueue && isQueueTopic(this.partition.topic)) await this.#followExpiry(startOffset, batches)
     const start = startOffset >= 0 ? startOffset : await this.#initialOffset()
     if (this.#errorCode !== ErrorCode.NONE) return
     if (start === UNREADABLE) {
@@ -227,8 +227,14 @@ export class SharePartition {
     this.expireLocks()
   }
 
-  #followExpiry(): Promise<void> {
-    this.#expiry = new Expiry(this.#options.host, this.partition, {
+  #followExpiry(startOffset: number, batches: readonly StateBatch[]): Promise<void> {
+    // The stored start offset lags behind the last acknowledgements.
+    let neededOffset = Math.max(0, startOffset)
+    for (const { firstOffset, lastOffset, deliveryState } of batches) {
+      const isDone = deliveryState === ACKNOWLEDGED || deliveryState === ARCHIVED
+      if (isDone && firstOffset === neededOffset) neededOffset = lastOffset + 1
+    }
+    this.#expiry = new Expiry(this.#options.host, this.partition, neededOffset, {
       onMoved: () => {
         this.followLogStart()
         this.wake()

@@ -52,6 +52,9 @@ export class SourceRecords {
     this.#end = this.#from
     const { log } = this.#partition
     const from = Math.max(offset, log.earliestOffset)
+    if (offset < from && log.config.isTiered && log.remote === null) {
+      throw new Error(`the offset ${offset} may be in tiered storage, which only the leader reads`)
+    }
     // A new leader's high watermark lags. The read would return nothing, and the record would count as deleted.
     if (offset === from && from >= log.highWatermark && from < log.logEndOffset) {
       throw new Error(`the offset ${offset} is above the high watermark`)
@@ -61,7 +64,7 @@ export class SourceRecords {
       log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
         isOvertaken = nextOffset === STALE_READ
         try {
-          if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR || errorCode === ErrorCode.CORRUPT_MESSAGE) {
+          if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {
             throw new Error('the source records cannot be read')
           }
           resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)
