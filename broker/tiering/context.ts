@@ -20,6 +20,8 @@ export interface TieringContext {
   readonly config: BrokerConfig
   readonly metadata: Pick<MetadataLoader, 'image'>
   readonly catalog: Catalog
+  /** As `catalog.sync`, for thousands of callers at once. */
+  readonly syncCatalog: () => Promise<void>
   readonly store: ObjectStore
   readonly reader: BucketReader
   readonly ownership: Ownership

@@ -39,7 +39,6 @@ export class PartitionTier implements RemoteTier {
   readonly #onReadFailed: (error: Error) => void
   /** This node has followed the catalog beyond all uploads that have let records leave this replica's disk. */
   #isCurrent: boolean
-  #syncing: Promise<void> | null = null
   /** By offset. A number is the error code of a load that has just failed. */
   readonly #loads = new Map<number, 'loading' | number>()
   #lastRead: Place | null = null
@@ -69,10 +68,7 @@ export class PartitionTier implements RemoteTier {
 
   async whenCurrent(): Promise<void> {
     if (this.#isCurrent) return
-    this.#syncing ??= this.#context.catalog.sync().finally(() => {
-      this.#syncing = null
-    })
-    await this.#orDiskError(this.#syncing)
+    await this.#orDiskError(this.#context.syncCatalog())
     this.#isCurrent = true
   }
 

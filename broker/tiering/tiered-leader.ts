@@ -7,6 +7,7 @@
 //
 // None of this is on the path of a produce or of a fetch from the disk. Leading needs the catalog, never the store.
 
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
@@ -21,6 +22,8 @@ import type { PartitionStatus, WorkKind } from './status.ts'
 import { dueOffset, settledOffset, uploadSegment } from './upload.ts'
 
 const ADMISSION_RETRY = { firstMs: 50, maxMs: 1000 }
+/** A replica that can do without its claim waits so long for it. The claims of a broker take turns. */
+const CLAIM_WAIT_MS = 3000
 
 /** `complete`: the replica has every committed record. `unclean`: an earlier leader may still be uploading others. */
 export type Election = 'complete' | 'restarted' | 'unclean'
@@ -41,6 +44,7 @@ export class TieredLeader {
   #task: Task
   #tier: PartitionTier | null = null
   #claimedEpoch = -1
+  #claiming: Promise<void> | null = null
   #problem: string | null = null
   /** The records below `offset` were settled at the monotonic time `sinceMs`, and are not all uploaded. */
   #waiting: { readonly offset: number; readonly sinceMs: number } | null = null
@@ -99,16 +103,16 @@ export class TieredLeader {
 
   async #admit(election: Election): Promise<null> {
     const { partition } = this
-    const { catalog, host } = this.#context
+    const { syncCatalog, host } = this.#context
     const task = this.#task
-    await catalog.sync()
-    try {
-      await this.#claim()
-    } catch (error) {
-      // A full disk refuses the claim, and only a leader can free that disk.
-      const isHarmless = election === 'restarted' && alignmentOf(partition.log, this.manifest) === 'continues'
-      if (!(error instanceof CatalogUnavailable && isHarmless)) throw error
-    }
+    await syncCatalog()
+    // The catalog may take no writes, as on a full disk, which only a leader can free.
+    const isOptional = () => election === 'restarted' && alignmentOf(partition.log, this.manifest) === 'continues'
+    const claimed = this.#claim().catch((error: unknown) => {
+      if (!(error instanceof CatalogUnavailable && isOptional())) throw error
+    })
+    await Promise.race([claimed, sleep(host.timers, CLAIM_WAIT_MS)])
+    if (!isOptional()) await claimed
     if (task.isStopped) return null
     const alignment = alignmentOf(partition.log, this.manifest)
     if (alignment !== 'continues') {
@@ -150,9 +154,15 @@ export class TieredLeader {
   }
 
   async #claim(): Promise<void> {
-    const { leaderEpoch } = this.partition
-    await this.#writer.claim()
-    this.#claimedEpoch = leaderEpoch
+    const claim = async (): Promise<void> => {
+      const { leaderEpoch } = this.partition
+      await this.#writer.claim()
+      this.#claimedEpoch = leaderEpoch
+    }
+    this.#claiming ??= claim().finally(() => {
+      this.#claiming = null
+    })
+    await this.#claiming
   }
 
   async #round(tier: PartitionTier): Promise<number | null> {
@@ -192,7 +202,7 @@ export class TieredLeader {
   }
 
   async #upload(values: TopicConfigValues): Promise<boolean> {
-    const { host, ownership, uploads } = this.#context
+    const { host, uploads } = this.#context
     const { partition } = this
     const endOffset = this.manifest?.endOffset ?? 0
     const settled = settledOffset(partition)
@@ -205,7 +215,22 @@ export class TieredLeader {
     const limitOffset = isOverdue ? settled : Math.min(settled, dueOffset(partition.log, values, host.clock.now()))
     if (limitOffset <= endOffset) return false
     if (alignmentOf(partition.log, this.manifest) !== 'continues') throw new Error('the log differs from the bucket')
-    await ownership.verify()
-    return await uploads.run(() => uploadSegment(this.#context, partition, this.#writer, limitOffset))
+    return await uploads.run(() => this.#uploadLocalSegment(limitOffset))
+  }
+
+  /**
+   * One turn lasts to the end of a segment on disk. A full disk has room for only so many writes to the catalog, and
+   * partitions that each got a part of a segment uploaded would free nothing.
+   */
+  async #uploadLocalSegment(limitOffset: number): Promise<boolean> {
+    const { partition } = this
+    const { config, segments } = partition.log
+    const endOffset = () => this.manifest?.endOffset ?? limitOffset
+    const turnEnd = Math.min(limitOffset, segments.find(({ baseOffset }) => baseOffset > endOffset())?.baseOffset ?? 0)
+    do {
+      await this.#context.ownership.verify()
+      if (!(await uploadSegment(this.#context, partition, this.#writer, limitOffset))) return false
+    } while (endOffset() < turnEnd && partition.log.config === config && !this.#task.isStopped)
+    return true
   }
 }

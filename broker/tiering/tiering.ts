@@ -65,6 +65,7 @@ export class Tiering implements TierGate, TieringStatus {
     })
     this.#context = {
       ...{ host, config, metadata, catalog, store, reader },
+      syncCatalog: sharedRuns(() => catalog.sync()),
       ownership: new Ownership({ host, config, catalog, store, clusterId, adopted: config.get('milena.remote.adopt') }),
       uploads: new Semaphore(PARALLEL_UPLOADS),
       uploadQuota: new TokenBucket(1),
@@ -153,6 +154,19 @@ export class Tiering implements TierGate, TieringStatus {
     this.#leaders.set(partition, leader)
     queueMicrotask(() => leader.wake())
     return leader.isAdmitted
+  }
+}
+
+/** Calls that arrive during a run share the next one, because the current one has begun too early for them. */
+function sharedRuns(work: () => Promise<void>): () => Promise<void> {
+  const runs = new Semaphore(1)
+  let next: Promise<void> | null = null
+  return () => {
+    next ??= runs.run(() => {
+      next = null
+      return work()
+    })
+    return next
   }
 }
 

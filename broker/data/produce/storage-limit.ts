@@ -141,6 +141,7 @@ export class StorageLimit {
     const pieces = logs.filter(isDeletable).flatMap(piecesOf)
     const endOffsets = new Map<Log, number>()
     let size = 0
+    let keptSize = 0
     for (const { log, endOffset, size: pieceSize } of pieces.sort((a, b) => a.timeMs - b.timeMs)) {
       if (size >= wantedSize) break
       const partition = this.#options.replicas.partition(log.topic, log.partition)
@@ -150,7 +151,10 @@ export class StorageLimit {
       if (partition.isLeader) partition.deleteRecordsBefore(endOffset)
       else endOffsets.set(log, endOffset)
       size += pieceSize
+      // A tiered log keeps what is not uploaded, which only its leader knows. Newer records do not go in its place.
+      if (log.config.isTiered && endOffset > log.logStartOffset) keptSize += pieceSize
     }
+    size -= keptSize
     for (const [log, endOffset] of endOffsets) void this.#askLeader(log, endOffset)
     if (size > 0) this.#warn('the oldest records are deleted, because the storage limit is near', { size })
     return size
