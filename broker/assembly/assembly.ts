@@ -36,7 +36,7 @@ import {
 } from './serving.ts'
 import { type NodeSetup, setUpNode } from './setup.ts'
 import { type LogStorage, openAudit, openStorage, resumeClock, startCleaner, startScrubber } from './storage.ts'
-import { restoreGroups, restoreState, restoresState, startTiering } from './tiering.ts'
+import { refuseDuringRestore, restoreGroups, restoreState, restoresState, startTiering } from './tiering.ts'
 
 /** Stops one part of the broker. */
 export type ShutdownHook = () => void | Promise<void>
@@ -82,6 +82,7 @@ export async function assemble(
   await node.sasl?.applyDynamicSettings()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
   if (isControllerOnly(node)) return asController(node, storage, ports, control)
+  refuseDuringRestore(node, control)
   await register(storage, control, replication)
   if (restoresState(node, control)) {
     await restoreState(node, storage, control, replication)

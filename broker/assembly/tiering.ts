@@ -37,6 +37,15 @@ export async function startTiering(
   return tiering
 }
 
+/** Runs before the registration, because a restore cannot go on once a second node has registered. */
+export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, activeController }: ControlPlane): void {
+  const { image } = metadata
+  if (restoreProgress(image) === null && !(config.get('milena.remote.restore') && image.topics.size === 0)) return
+  const isAlone = [...image.brokers.values()].every(({ id }) => id === nodeId)
+  if (isAlone && (image.brokers.size > 0 || activeController() !== null)) return
+  throw new RestoreError('another node has started first; if it restores the cluster, start this one when it is ready')
+}
+
 /** Whether this start is to restore the metadata and the catalog. A cluster that has topics is never overwritten. */
 export function restoresState({ host, config }: NodeSetup, { metadata: { image } }: ControlPlane): boolean {
   const progress = restoreProgress(image)

@@ -20,12 +20,12 @@ export class BucketKeeper {
   savedAtMs: number | null = null
   readonly #context: TieringContext
   readonly #client: KafkaClient
-  readonly #isSealed: boolean
+  readonly #master: KeyWrapper
   readonly #snapshots: SnapshotStore
   readonly #collector: Collector
   readonly #task: LeaderTask
   /** The last snapshot that this node has written, and the marker that it has confirmed last. */
-  #saved: string | null = null
+  #saved: { readonly json: string; readonly keyVersion: string } | null = null
   #marker: string | null = null
   #isDue = true
   #isIdle = true
@@ -35,7 +35,7 @@ export class BucketKeeper {
     const { host, config, catalog, store } = context
     this.#context = context
     this.#client = client
-    this.#isSealed = master.isConfigured
+    this.#master = master
     this.#snapshots = new SnapshotStore(host, store, master)
     this.#collector = new Collector(context)
     this.#task = new LeaderTask(context, {
@@ -75,14 +75,16 @@ export class BucketKeeper {
     }
     const { image } = metadata
     const manifests = new Map(catalog.list(MANIFESTS).map((entry) => [entry.key, entry]))
-    const state = snapshotOf(image, catalog, this.#isSealed)
+    const state = snapshotOf(image, catalog, this.#master.isConfigured)
     const marker = await this.#renew()
     const json = JSON.stringify({ ...state, groups: await savedGroups(this.#client, image) } satisfies Snapshot)
-    if (json !== this.#saved) {
+    // After a rotation the old master key is given up, so an unchanged state is written again too.
+    const keyVersion = this.#master.isConfigured ? await this.#master.currentVersion() : ''
+    if (json !== this.#saved?.json || keyVersion !== this.#saved.keyVersion) {
       // A write that fails may still take effect.
       this.#saved = null
       await this.#snapshots.write(marker, json)
-      this.#saved = json
+      this.#saved = { json, keyVersion }
     }
     this.savedAtMs = startMs
     this.#isDue = await this.#collector.collect({ image, manifests })

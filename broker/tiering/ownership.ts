@@ -167,7 +167,9 @@ const sequenceOf = (marker: string | null): number => (marker === null ? 0 : Num
 function problemOf({ confirmed, next }: Claim, markers: readonly string[]): string | null {
   const foreign = markers.findLast((name) => sequenceOf(name) > sequenceOf(confirmed) && name !== next)
   if (foreign !== undefined) {
-    const cure = `use another prefix, or if that cluster is gone for good, set milena.remote.adopt=${markers.at(-1)}`
+    const cure =
+      'use another prefix, or if that cluster is gone for good, restore it from the bucket, or set ' +
+      `milena.remote.adopt=${markers.at(-1)}, which deletes the records that this cluster does not know`
     return `another cluster uses the bucket, and has written ${OWNER_PREFIX}${foreign}; ${cure}`
   }
   if (confirmed === null || markers.includes(confirmed) || (next !== null && markers.includes(next))) return null

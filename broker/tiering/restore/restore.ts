@@ -75,8 +75,11 @@ export class Restore {
     if (metadata.image.topics.byName(CATALOG_TOPIC)?.partitions.length === 1) await catalog.sync()
     const hasClaimed = catalog.get(CLAIMS, CLAIM_KEY) !== undefined
     const marker = hasClaimed ? null : await this.#ownership(null).newest()
-    const { key, snapshot } = await this.#read(begun?.key)
+    const first = await this.#read(begun?.key)
     if (marker !== null) await this.#awaitSilence(marker)
+    // The old cluster may have written a last snapshot meanwhile, and deleted objects that the first one refers to.
+    const { key, snapshot } = begun === null ? await this.#read(undefined) : first
+    if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
     await this.#note('state', key)
     await this.#writeMetadata(snapshot)
     await this.#ownership(marker?.name ?? null).renew()

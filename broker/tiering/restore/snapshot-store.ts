@@ -20,6 +20,7 @@ export interface KeyWrapper {
   readonly isConfigured: boolean
   wrap(key: Uint8Array, name: string): Promise<string>
   unwrap(wrapped: string, name: string): Promise<Uint8Array>
+  currentVersion(): Promise<string>
 }
 
 interface Header {
