@@ -9,6 +9,9 @@ const SOURCE = '/dev/urandom'
 /** On Windows the path names an ordinary file, which any user could create. */
 const fill = process.platform !== 'win32' && existsSync(SOURCE) ? fillFromSource : fillFromCrypto
 
+/** That of a UUID, which the service makes for each message of SQS. */
+const MAX_BLOCK_FILL_SIZE = 16
+
 const block = new Uint32Array(1024)
 const blockBytes = new Uint8Array(block.buffer)
 let used = block.length
@@ -35,7 +38,21 @@ function next32(): number {
   return block[used++]!
 }
 
+/** The bytes leave the block, because they may become a secret. */
+function fillFromBlock(target: Uint8Array): Uint8Array {
+  if (target.length > MAX_BLOCK_FILL_SIZE) return fill(target)
+  const wordCount = Math.ceil(target.length / 4)
+  if (used + wordCount > block.length) {
+    fill(blockBytes)
+    used = 0
+  }
+  for (let at = 0; at < target.length; at++) target[at] = blockBytes[used * 4 + at]!
+  block.fill(0, used, used + wordCount)
+  used += wordCount
+  return target
+}
+
 export const realRandom: Random = {
   below: (below) => uniformBelow(below, next32),
-  fill,
+  fill: fillFromBlock,
 }

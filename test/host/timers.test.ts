@@ -73,6 +73,15 @@ for (const subject of subjects(t)) {
       t.throws(() => host.random.below(0))
       t.ok(host.random.fill(new Uint8Array(64)).some((byte) => byte !== 0))
     })
+
+    t.test('short runs of random bytes do not repeat, also between numbers', async (t) => {
+      const runs = Array.from({ length: 2000 }, (_, index) => {
+        host.random.below(7)
+        return Buffer.from(host.random.fill(new Uint8Array(13 + (index % 4))))
+      })
+      t.equal(new Set(runs.map((run) => run.toString('hex', 0, 12))).size, runs.length)
+      t.ok(runs.filter((run) => run.at(-1) === 0).length < 100, 'about one in 256 ends in a zero')
+    })
   })
 }
 
