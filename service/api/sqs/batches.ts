@@ -1,5 +1,6 @@
 // What the three batch operations share: the rules for their entries, and a result for each entry.
 
+import { RawJson } from '../../http/json-response.ts'
 import { SqsFailure } from './errors.ts'
 
 export const MAX_BATCH_LENGTH = 10
@@ -52,7 +53,8 @@ export async function applyEach<One extends Entry, Prepared>(
     if (!(result instanceof SqsFailure)) Successful.push({ Id, ...result })
     else Failed.push({ Id, SenderFault: result.isSendersFault, Code: result.queryCode, Message: result.message })
   }
-  return { Successful, Failed }
+  // JSON.stringify is several times as fast as the writer of responses, and these results hold only small values.
+  return new RawJson(JSON.stringify({ Successful, Failed }))
 }
 
 /** The result of an operation on one message, which is applied like a batch of one. */

@@ -58,12 +58,19 @@ export interface Message {
   /** Text that SQS allows, in UTF-8. */
   readonly body: Uint8Array
   readonly attributes: readonly Attribute[]
+}
+
+export interface Sending {
   readonly sender: string
   readonly sentAtMs: number
   readonly trace: string | undefined
 }
 
-export function recordOf(message: Omit<Message, 'body'>, body: string, group: string | undefined): MessageRecord {
+export function recordOf(
+  message: Omit<Message, 'body'> & Sending,
+  body: string,
+  group: string | undefined,
+): MessageRecord {
   const { id, attributes, sender, sentAtMs, trace } = message
   const headers = [textHeader(ID_HEADER, id)]
   if (group !== undefined) headers.push(textHeader(KEY_HEADER, group))
@@ -82,10 +89,9 @@ export function messageOf(queueId: string, record: LockedRecord): Message & { re
   const whole = record.value ?? new Uint8Array(0)
   const value = isTooLarge ? beginningOf(whole, TRUNCATED_SIZE) : whole
   const isText = isSqsBytes(value)
-  const details = detailsOf(headers)
   // Reading the JSON of REST's attributes takes time and heap, and only a Kafka producer can make it this large.
   const lacksAttributes = isTooLarge || (lastValue(headers, ATTRIBUTES_HEADER)?.length ?? 0) > MAX_MESSAGE_SIZE
-  const all = lacksAttributes ? [] : attributesOf(headers, details?.types ?? {})
+  const all = lacksAttributes || !headers.some(holdsAttribute) ? [] : attributesOf(headers)
   const attributes = all.slice(0, MAX_READ_ATTRIBUTES)
   const notices = isText ? [] : [textAttribute('milena.body.encoding', 'base64')]
   if (lacksAttributes || all.length > attributes.length || headerCountOf(record) > headers.length) {
@@ -97,11 +103,16 @@ export function messageOf(queueId: string, record: LockedRecord): Message & { re
     body: isText ? value : Buffer.from(bufferOf(value).toString('base64')),
     attributes,
     notices,
-    sender: details?.sender ?? 'unknown',
-    sentAtMs: details?.sentAtMs ?? sentAtMsOf(record),
-    trace: details?.trace,
   }
 }
+
+export function sendingOf(record: LockedRecord): Sending {
+  const { sender = 'unknown', sentAtMs = sentAtMsOf(record), trace } = detailsOf(record.headers) ?? {}
+  return { sender, sentAtMs, trace }
+}
+
+const holdsAttribute = ({ key }: Header): boolean =>
+  !RESERVED.test(key) || key.startsWith(ESCAPE_PREFIX) || key === ATTRIBUTES_HEADER
 
 const isSqsBytes = (bytes: Uint8Array): boolean => isUtf8(bytes) && isSqsText(bufferOf(bytes).toString())
 
@@ -119,7 +130,8 @@ function detailsOf(headers: readonly Header[]) {
 }
 
 /** Leaves out what SQS has no name or no value for. Stops at one more than are returned. */
-function attributesOf(headers: readonly Header[], types: Readonly<Record<string, string>>): Attribute[] {
+function attributesOf(headers: readonly Header[]): Attribute[] {
+  const types = detailsOf(headers)?.types ?? {}
   const attributes = new Map<string, Attribute>()
   for (const [name, value, claimedType] of namedValues(headers, types)) {
     if (value.length === 0 || !isName(name)) continue

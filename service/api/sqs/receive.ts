@@ -12,7 +12,7 @@ import { arnOf, groupOf, isFifo, queueOfUrl } from './addresses.ts'
 import { MAX_BATCH_LENGTH } from './batches.ts'
 import { checkRange, invalidValue } from './errors.ts'
 import { type Attribute, digestOf, isBinary } from './message-attributes.ts'
-import { type Message, messageOf, sequenceNumberOf } from './message-format.ts'
+import { messageOf, sendingOf, sequenceNumberOf } from './message-format.ts'
 import { type Input, Integer, type Operation, operation, type SqsCall, Text, Texts } from './operation.ts'
 import { ReceiveAttempts } from './receive-attempts.ts'
 import { checkToken } from './send.ts'
@@ -97,23 +97,35 @@ function checkBetween(name: string, value: number | undefined, minimum: number, 
 
 function present(call: SqsCall, queue: Queue, asked: Asked, { record, handle }: Received) {
   const message = messageOf(queue.id, record)
-  const isAsked = ({ name }: Attribute) => asked.MessageAttributeNames?.some((pattern) => matches(pattern, name))
-  const chosen = [...message.attributes.filter(isAsked), ...message.notices]
-  // A notice replaces an attribute of the same name.
-  const attributes = [...new Map(chosen.map((one) => [one.name, one])).values()]
-  const names = [...(asked.AttributeNames ?? []), ...(asked.MessageSystemAttributeNames ?? [])]
-  const system = Object.entries(names.length === 0 ? {} : systemAttributes(call, queue, record, message)).filter(
-    ([name, value]) => value !== undefined && (names.includes('All') || names.includes(name)),
-  )
+  const attributes = chosenAttributes(asked, message)
   return {
     MessageId: message.id,
     ReceiptHandle: handle,
     MD5OfBody: hash('md5', message.body),
     Body: jsonString(message.body, 'utf8'),
-    Attributes: system.length === 0 ? undefined : Object.fromEntries(system),
+    Attributes: chosenSystemAttributes(call, queue, asked, record),
     MD5OfMessageAttributes: digestOf(attributes),
     MessageAttributes: attributes.length === 0 ? undefined : Object.fromEntries(attributes.map(presentAttribute)),
   }
+}
+
+function chosenAttributes(
+  { MessageAttributeNames = [] }: Asked,
+  { attributes, notices }: ReturnType<typeof messageOf>,
+) {
+  const chosen = attributes.filter(({ name }) => MessageAttributeNames.some((pattern) => matches(pattern, name)))
+  // A notice replaces an attribute of the same name.
+  return notices.length === 0 ? chosen : [...new Map([...chosen, ...notices].map((one) => [one.name, one])).values()]
+}
+
+function chosenSystemAttributes(call: SqsCall, queue: Queue, asked: Asked, record: Received['record']) {
+  const { AttributeNames = [], MessageSystemAttributeNames = [] } = asked
+  const names = AttributeNames.concat(MessageSystemAttributeNames)
+  if (names.length === 0) return undefined
+  const chosen = Object.entries(systemAttributes(call, queue, record)).filter(
+    ([name, value]) => value !== undefined && (names.includes('All') || names.includes(name)),
+  )
+  return chosen.length === 0 ? undefined : Object.fromEntries(chosen)
 }
 
 /** `order.*` stands for the names that begin with `order`. */
@@ -129,7 +141,8 @@ function presentAttribute({ name, type, value }: Attribute): [string, object] {
   return [name, { ...shown, DataType: type }]
 }
 
-function systemAttributes(call: SqsCall, queue: Queue, record: Received['record'], message: Message) {
+function systemAttributes(call: SqsCall, queue: Queue, record: Received['record']) {
+  const { sender, sentAtMs, trace } = sendingOf(record)
   const { store, access, services } = call.context
   const source = store.get(sourceOf(record)?.queueId ?? '')
   const isSourceShown = source !== undefined && access.allows(call.caller, 'GetQueue', source)
@@ -137,14 +150,14 @@ function systemAttributes(call: SqsCall, queue: Queue, record: Received['record'
   const earlierCount = source === undefined ? 0 : originOf(record).delivery_count
   const receiveCount = record.deliveryCount + (Number.isSafeInteger(earlierCount) ? Math.max(0, earlierCount) : 0)
   return {
-    SenderId: message.sender,
-    SentTimestamp: String(message.sentAtMs),
+    SenderId: sender,
+    SentTimestamp: String(sentAtMs),
     ApproximateReceiveCount: String(receiveCount),
     ApproximateFirstReceiveTimestamp: String(Math.floor(record.firstDeliveredAtMs || services.host.clock.now())),
     MessageGroupId: keyOf(record),
     MessageDeduplicationId: headerText(record.headers, DEDUPLICATION_ID_HEADER),
     SequenceNumber: isFifo(queue) ? sequenceNumberOf(record.offset) : undefined,
-    AWSTraceHeader: message.trace,
+    AWSTraceHeader: trace,
     DeadLetterQueueSourceArn: isSourceShown ? arnOf(call, source) : undefined,
   }
 }
