@@ -28,6 +28,8 @@ const CONSUMERS_PER_PARTITION = 2
 const KEYS = 1000
 const WORKERS = 100
 const KEYS_ROUNDS = 3
+/** Well below the lock duration, so that a key which is freed only by an expired lock counts as a stall. */
+const STALL_MS = 15_000
 const WAITING_RETRIES = 100_000
 const HOUR_MS = 3_600_000
 
@@ -206,7 +208,9 @@ async function keys(service: Service, scale: number): Promise<Figures> {
       return connection.send(service.request('POST', `${queue.path}/messages`, { messages }))
     })
     const load = async () => ({ records, figures: { 'messages/s': await drain(service, connections, queue, records) } })
-    return measured(service.broker.pid, load)
+    const figures = await measured(service.broker.pid, load)
+    process.stderr.write(`  ${queue === fifo ? 'FIFO' : 'NORMAL'}: ${figures['messages/s']!.toFixed(0)} messages/s\n`)
+    return figures
   }
   // The modes take turns, and the first round warms up.
   const all: Figures[][] = []
@@ -231,7 +235,10 @@ async function drain(service: Service, connections: readonly HttpConnection[], q
   const working = connections.map(async (connection) => {
     while (left > 0) {
       const response = await connection.send(request)
-      if (response === '[]') continue
+      if (response === '[]') {
+        if (performance.now() > endedAt + STALL_MS) throw new Error(`the queue has stalled with ${left} messages left`)
+        continue
+      }
       const confirmed = await acknowledge(service, connection, queue, response)
       left -= confirmed
       endedAt = performance.now()

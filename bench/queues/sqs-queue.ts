@@ -19,6 +19,8 @@ export class SqsQueue {
   readonly #address: string
   readonly #key: AccessKey
   #url: string | undefined
+  /** By operation. The client shares the cores with the server, so it signs a repeated request only once a second. */
+  readonly #lastRequests = new Map<string, { body: string; second: number; bytes: Buffer }>()
 
   private constructor(address: string, key: AccessKey) {
     this.#address = address
@@ -35,7 +37,13 @@ export class SqsQueue {
 
   async call(connection: HttpConnection, operation: string, input: object) {
     const body = JSON.stringify({ QueueUrl: this.#url, ...input })
-    return JSON.parse(await connection.send(this.#signedRequest(operation, body)))
+    const second = Math.floor(Date.now() / 1000)
+    let request = this.#lastRequests.get(operation)
+    if (request?.second !== second || request.body !== body) {
+      request = { body, second, bytes: this.#signedRequest(operation, body) }
+      this.#lastRequests.set(operation, request)
+    }
+    return JSON.parse(await connection.send(request.bytes))
   }
 
   send(connection: HttpConnection, bodies: readonly string[]): Promise<void> {

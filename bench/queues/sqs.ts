@@ -19,7 +19,7 @@ import { type AccessKey, BATCH_LENGTH, SqsQueue } from './sqs-queue.ts'
 const BODY = 'x'.repeat(100)
 /** The JVM needs about this many rounds to compile ElasticMQ's hot code. */
 const WARM_UP_ROUNDS = 4
-const COLUMNS = ['messages/s', 'CPU µs/record', 'CPU cores', 'others cores']
+const COLUMNS = ['messages/s', 'CPU µs/record', 'client CPU µs/record', 'CPU cores', 'others cores']
 
 interface Subject {
   readonly address: string
@@ -36,7 +36,8 @@ export async function sqs(args: readonly string[]): Promise<void> {
   if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
   await run('ip', ['link', 'set', 'lo', 'up'])
 
-  const service = await Service.start()
+  // By default a queue of REST has three partitions, and one of SQS has one.
+  const service = await Service.start(['milena.queues.partitions=1'])
   const [port] = await freePorts(1)
   const settings = [`rest-sqs.bind-port=${port}`, 'rest-sqs.bind-hostname=127.0.0.1', 'rest-stats.enabled=false']
   const properties = settings.map((setting) => `-D${setting}`)
@@ -64,7 +65,7 @@ export async function sqs(args: readonly string[]): Promise<void> {
 }
 
 async function load({ address, cycle }: Subject, workers: number, seconds: number): Promise<Load> {
-  const startedAt = performance.now()
+  const [startedAt, cpuBefore] = [performance.now(), process.cpuUsage()]
   let records = 0
   const lanes = Array.from({ length: workers }, async () => {
     const connection = await HttpConnection.open(address)
@@ -75,7 +76,9 @@ async function load({ address, cycle }: Subject, workers: number, seconds: numbe
     connection.close()
   })
   await Promise.all(lanes)
-  return { records, figures: { 'messages/s': (records * 1000) / (performance.now() - startedAt) } }
+  const rate = (records * 1000) / (performance.now() - startedAt)
+  const { user, system } = process.cpuUsage(cpuBefore)
+  return { records, figures: { 'messages/s': rate, 'client CPU µs/record': (user + system) / records } }
 }
 
 /** A ratio is taken within each round, because the machine's speed drifts. */
