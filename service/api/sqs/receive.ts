@@ -1,7 +1,7 @@
 // ReceiveMessage.
 
 import { hash } from 'node:crypto'
-import { encodedJson, type RawJson } from '../../http/json-response.ts'
+import { encodedJson, RawJson } from '../../http/json-response.ts'
 import { jsonString } from '../../http/record-text.ts'
 import { labelRuleOf, type Queue } from '../../queues/definition.ts'
 import { acknowledgeEach, type Received, receive } from '../../queues/delivery.ts'
@@ -66,7 +66,7 @@ async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAtt
   if (received.length === 0) return {}
   // AWS lists the messages of a group together.
   const listed = isFifo(queue) ? [...Map.groupBy(received, ({ record }) => keyOf(record)).values()].flat() : received
-  const messages: RawJson = encodedJson(listed.map((one) => present(call, queue, asked, one)))
+  const messages = encoded(listed.map((one) => present(call, queue, asked, one)))
   if (attemptKey !== null) {
     const handles = received.map(({ handle }) => handle)
     attempts.set(caller.user.id, attemptKey, { handles, messages }, clock.monotonic())
@@ -107,6 +107,12 @@ function present(call: SqsCall, queue: Queue, asked: Asked, { record, handle }: 
     MD5OfMessageAttributes: digestOf(attributes),
     MessageAttributes: attributes.length === 0 ? undefined : Object.fromEntries(attributes.map(presentAttribute)),
   }
+}
+
+/** JSON.stringify is several times as fast as the writer of responses, which only a long body needs. */
+function encoded(messages: readonly ReturnType<typeof present>[]): RawJson {
+  if (messages.some(({ Body }) => Body instanceof RawJson)) return encodedJson(messages)
+  return new RawJson(Buffer.from(JSON.stringify(messages)))
 }
 
 function chosenAttributes(
