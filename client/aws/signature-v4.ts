@@ -53,9 +53,16 @@ export const sha256Hex = (data: string | Uint8Array): string => hash('sha256', d
 
 export const formatTime = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')
 
+/** Most requests of one second have the same time. */
+let lastTime = { text: '', ms: Number.NaN }
+
 /** Epoch milliseconds; NaN if the text is no time. */
-export const parseTime = (text: string): number =>
-  TIME.test(text) ? Date.parse(text.replace(TIME, '$1-$2-$3T$4:$5:$6Z')) : Number.NaN
+export function parseTime(text: string): number {
+  if (text !== lastTime.text) {
+    lastTime = { text, ms: TIME.test(text) ? Date.parse(text.replace(TIME, '$1-$2-$3T$4:$5:$6Z')) : Number.NaN }
+  }
+  return lastTime.ms
+}
 
 /** The value of the Authorization header. */
 export function authorizationOf(accessKey: string, secret: string, scope: Scope, parts: SignedParts): string {
@@ -80,15 +87,15 @@ export function signatureOf(secret: string, scope: Scope, parts: SignedParts): s
   const canonical = [
     parts.method,
     // Every service but S3 encodes the path a second time.
-    scope.service === 's3' ? parts.path : parts.path.split('/').map(percentEncode).join('/'),
+    scope.service === 's3' ? parts.path : parts.path.replace(/[^/]+/g, percentEncode),
     query.map((pair) => pair.join('=')).join('&'),
-    headers.map(([name, value]) => `${name}:${value.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '')}\n`).join(''),
+    headers.map(([name, value]) => `${name}:${collapseSpaces(value)}\n`).join(''),
     headers.map(([name]) => name).join(';'),
     parts.bodyHash,
   ].join('\n')
   const names = scopeParts(scope)
   const toSign = [ALGORITHM, scope.time, names.join('/'), sha256Hex(Buffer.from(canonical, 'latin1'))].join('\n')
-  return hmac(signingKey(secret, names), toSign).toString('hex')
+  return createHmac('sha256', signingKey(secret, names)).update(toSign).digest('hex')
 }
 
 /** A key serves for a day, and deriving it takes longer than all the rest of a signature. */
@@ -110,6 +117,8 @@ export function percentEncode(text: string): string {
 }
 
 const scopeParts = ({ time, region, service }: Scope): string[] => [time.slice(0, 8), region, service, 'aws4_request']
-const hmac = (key: KeyObject | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
+const collapseSpaces = (value: string): string =>
+  /[ \t]/.test(value) ? value.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '') : value
+const hmac = (key: Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
 const sorted = (pairs: Iterable<Pair>): Pair[] =>
   [...pairs].sort(([a, x], [b, y]) => compareText(a, b) || compareText(x, y))
