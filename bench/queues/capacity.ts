@@ -22,12 +22,14 @@ export async function locks(service: Service, scale: number): Promise<Figures> {
   const batchCount = Math.ceil((LOCKED_COUNT * Math.min(1, scale)) / BATCH_LENGTH)
   const count = batchCount * BATCH_LENGTH
   const bodies = Array<string>(BATCH_LENGTH).fill('x'.repeat(100))
+  const startedAt = performance.now()
   const expectLocked = (expected: number) =>
     service.inParallel(1, 1, async (connection) => {
       const received = await queue.receive(connection)
       const { Attributes } = await queue.call(connection, 'GetQueueAttributes', { AttributeNames: ['All'] })
       const locked = Number(Attributes.ApproximateNumberOfMessagesNotVisible)
       if (received.length > 0 || locked !== expected) throw new Error(`${locked} of ${expected} messages are locked`)
+      process.stderr.write(`  ${locked} are locked after ${((performance.now() - startedAt) / 1000).toFixed(0)} s\n`)
     })
   await service.inParallel(32, batchCount, (connection) => queue.send(connection, bodies))
   const sizeBefore = residentSize(service.broker.pid)
