@@ -120,7 +120,7 @@ function sizeColumns<Row extends Pick<Summary, 'sizeBytes' | 'tier'>>(rows: read
   if (rows.every(({ tier }) => tier === undefined)) return [['SIZE', onDisk, 'right']]
   return [
     ['ON-DISK', onDisk, 'right'],
-    ['IN-BUCKET', ({ tier }) => (tier ? sizeCell(tier.bucketBytes) : 'not tiered'), 'right'],
+    ['IN-BUCKET', ({ tier }) => sizeCell(tier?.bucketBytes), 'right'],
     ['UPLOAD-LAG', ({ tier }) => lagCell(tier?.uploadLagMs), 'right'],
   ]
 }
