@@ -17,6 +17,7 @@ t.test('tools get the figures and errors of tiered topics from their leaders', a
     ...SERVICE,
     ...AUTHORIZER,
     'super.users': 'User:admin;User:ANONYMOUS',
+    'remote.log.manager.task.retry.backoff.max.ms': '500',
   })
   const { nodes } = cluster
   const complete = <T>(promise: Promise<T>) => nodes.simulation.complete(promise)
@@ -78,9 +79,9 @@ t.test('tools get the figures and errors of tiered topics from their leaders', a
   await t.test('a failing store shows in the topic, the overview and the review, until it works again', async (t) => {
     cluster.bucket.faults.refused = 1
     await cluster.produce(1)
-    await cluster.run(15_000)
+    await cluster.run(5000)
     const { tier } = await get(`topics/${TOPIC}`)
-    t.ok(tier.upload_lag_ms > 10_000 && tier.error)
+    t.ok(tier.upload_lag_ms > 3000 && tier.error)
     const { problems } = await get('overview')
     t.strictSame(
       problems.map(({ kind, findings: [{ subject, value, error }] }) => [kind, subject.type, value, error !== '']),
@@ -91,7 +92,7 @@ t.test('tools get the figures and errors of tiered topics from their leaders', a
     )
     t.match((await review(TIERING))[0], /^problem tiered storage: the uploads of events-0 fail: ./)
     cluster.bucket.faults.refused = 0
-    await cluster.run(40_000)
+    await cluster.run(7000)
     t.strictSame([(await get(`topics/${TOPIC}`)).tier.error, (await get('overview')).problems], [null, []])
   })
 })

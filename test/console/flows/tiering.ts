@@ -1,7 +1,7 @@
 // A tiered topic's figures, and failing uploads. The broker is the flow's own, because it logs errors.
 
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -12,8 +12,10 @@ import type { Flow } from '../flow.ts'
 
 export const flow: Flow = async ({ visit, step }) => {
   const directory = mkdtempSync(join(tmpdir(), 'milena-console-bucket-'))
-  const bucket = join(directory, 'bucket')
-  mkdirSync(bucket)
+  const [bucket, volume] = [join(directory, 'bucket'), join(directory, 'volume')]
+  mkdirSync(volume)
+  // A write in flight would create a missing directory again, but cannot replace a dangling link.
+  symlinkSync(volume, bucket)
   const broker = await startBroker([
     'remote.log.storage.system.enable=true',
     `milena.remote.url=file://${bucket}`,
@@ -52,7 +54,7 @@ export const flow: Flow = async ({ visit, step }) => {
     })
 
     await step('the overview and the topic name the cause of failing uploads', async () => {
-      renameSync(bucket, `${bucket}-away`)
+      renameSync(volume, `${volume}-away`)
       await produce()
       await until((tier) => tier.error)
       await admin.open('/')
