@@ -17,10 +17,13 @@ import {
 import { type Entry, remove } from '../coordinator/catalog/entries.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { MANIFESTS, type TieringContext } from './context.ts'
+import { renewalMs } from './ownership.ts'
 
 const PARALLEL_DELETIONS = 16
 /** A round ends after so many requests, so that the claim to the bucket is renewed in between. */
-const MAX_STEPS_PER_ROUND = 5000
+const MAX_STEPS_PER_ROUND = 2000
+/** A round also ends after half the period of that renewal, but has at least this long. */
+const MIN_ROUND_MS = 1000
 /** The search for orphans lists the whole bucket. It begins after so many rounds: at the defaults, about every hour. */
 const ROUNDS_PER_SEARCH = 120
 /** Listing an object costs about so much of a request. */
@@ -42,6 +45,8 @@ export class Collector {
   #searchedTo: string | null = null
   #roundCount = 0
   #steps = 0
+  /** On the monotonic clock. */
+  #roundEndMs = 0
 
   constructor(context: TieringContext) {
     this.#context = context
@@ -49,16 +54,24 @@ export class Collector {
 
   /** Resolves to whether work is left. Rejects with StoreError or CatalogUnavailable. */
   async collect(census: Census): Promise<boolean> {
+    const { host, config } = this.#context
     this.#steps = 0
+    this.#roundEndMs = host.clock.monotonic() + Math.max(MIN_ROUND_MS, renewalMs(config) / 2)
     if (++this.#roundCount % ROUNDS_PER_SEARCH === 0) this.#searchedTo ??= ''
     for (const key of this.#unknown) {
+      if (this.#isTimeUp) return true
       if (this.#isAbandoned(key, census) && !(await this.#deleteWhile(key, () => true))) return true
       this.#unknown.delete(key)
     }
     for (const entry of census.manifests.values()) {
+      if (this.#isTimeUp) return true
       if (entry.value.format === FORMAT && !(await this.#collectExpired(entry, census.image))) return true
     }
     return this.#searchedTo !== null && !(await this.#searchOrphans(census, this.#searchedTo))
+  }
+
+  get #isTimeUp(): boolean {
+    return this.#context.host.clock.monotonic() >= this.#roundEndMs
   }
 
   /** A manifest is written before the first upload, and the catalog has been read since the objects were listed. */
@@ -113,7 +126,7 @@ export class Collector {
       else if (await this.#isOrphan(partition, name, manifest)) await this.#delete([key])
       this.#searchedTo = key
       this.#steps += STEPS_PER_LISTED
-      if (this.#steps >= MAX_STEPS_PER_ROUND) return false
+      if (this.#steps >= MAX_STEPS_PER_ROUND || this.#isTimeUp) return false
     }
     this.#searchedTo = null
     return true

@@ -74,3 +74,15 @@ t.test('restarted partitions share their reads of the catalog, and lead although
   await t.resolves(cluster.until(isLed, 10_000))
   t.ok(syncs().length < 30)
 })
+
+t.test('the marker is renewed while the collector goes through many partitions of a slow store', async (t) => {
+  const cluster = await TieredCluster.start()
+  cluster.bucket.faults.latencyMs = [100, 100]
+  await (await cluster.client()).createTopic('wide', 60, { 'remote.storage.enable': 'true' })
+  const newest = () => [...cluster.bucket.objects.keys()].findLast((key) => key.startsWith('v1/owner/'))
+  for (let count = 0; count < 4; count++) {
+    const before = newest()
+    await cluster.run(4000)
+    t.not(newest(), before, 'a restore would take a cluster that is silent for so long for dead')
+  }
+})
