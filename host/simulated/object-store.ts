@@ -7,7 +7,6 @@ import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
 
 const TIMEOUT_MS = 10_000
-const MAX_LATENESS_MS = 60_000
 
 export type StoreOperation = keyof ObjectStore
 
@@ -32,6 +31,8 @@ export class SimulatedBucket {
   /** The requests that were sent. */
   readonly counts: Record<StoreOperation, number> = { put: 0, get: 0, list: 0, delete: 0 }
   pageSize = 1000
+  /** How long after its timeout a late request may take effect, and a repeated one after it was sent. */
+  maxLatenessMs = 60_000
   readonly #time: VirtualTime
   readonly #random: SeededRandom
 
@@ -76,7 +77,7 @@ export class SimulatedBucket {
     const fail = (delayMs: number, why: string) => timers.after(delayMs, () => reject(new StoreError('failed', why)))
     const applyLater = (afterMs: number): void => {
       const isChange = operation === 'put' || operation === 'delete'
-      if (isChange) this.#time.schedule(afterMs + MAX_LATENESS_MS * random.fraction(), apply)
+      if (isChange) this.#time.schedule(afterMs + this.maxLatenessMs * random.fraction(), apply)
     }
     if (happens(refused)) {
       fail(latency(), 'the store responds with 503')

@@ -3,8 +3,8 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 1000             seeds 1 to 1000, of logs and of brokers
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
-//   … --kind log | compaction | broker | txn | …                               only one of `kinds`
-//   … --only share,rot,blackout                  only these workloads and faults of the cluster campaign
+//   … --kind log | compaction | broker | txn | cluster | tiered                only this; without it, all but tiered
+//   … --only share,rot,blackout                  only these workloads and faults of the kinds cluster and tiered
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
@@ -13,6 +13,7 @@ import { runBrokerCrash } from './broker-crash.ts'
 import { onlyRows, runCampaign } from './cluster/campaign.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
+import { runTiered } from './tiered/campaign.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
 
 const { values } = parseArgs({
@@ -33,13 +34,14 @@ const maxShown = 5
 const print = (line: string) => process.stdout.write(`${line}\n`)
 type Run = (seed: number, onLog?: (line: string) => void) => Promise<object>
 const faults = values.faults === 'all' ? 'all' : 'logs'
-const clusterRows = onlyRows(values.only?.split(',') ?? [])
+const only = values.only?.split(',') ?? []
 const kinds: Record<string, Run> = {
   log: runLogCrash,
   compaction: runCompactionCrash,
   broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
   txn: runTransactionCrash,
-  cluster: (seed, onLog) => runCampaign(seed, { onLog, ...clusterRows }),
+  cluster: (seed, onLog) => runCampaign(seed, { onLog, ...onlyRows(only) }),
+  tiered: (seed, onLog) => runTiered(seed, only, onLog),
 }
 const first = Number(values.seed ?? values.from)
 const seedCount = values.seed === undefined ? Number(values.seeds) : 1
@@ -62,7 +64,7 @@ function orUnhandled<T>(run: Promise<T>): Promise<T> {
 }
 
 for (const [kind, run] of Object.entries(kinds)) {
-  if (values.kind !== undefined && values.kind !== kind) continue
+  if (values.kind === undefined ? kind === 'tiered' : values.kind !== kind) continue
   const start = performance.now()
   const sums: Record<string, number> = {}
   let failedOfKind = 0

@@ -47,6 +47,7 @@ const coordinator = (keyType: number, key?: string | null): Destination => {
 const DESTINATIONS: { readonly [Name in ApiName]?: (request: RequestInputOf<Name>) => Destination } = {
   Produce: ({ topicData }) => leader(topicData?.[0]?.name, topicData?.[0]?.partitionData?.[0]?.index),
   Fetch: ({ topics }) => leader(topics?.[0]?.topic, topics?.[0]?.partitions?.[0]?.partition, true),
+  ListOffsets: ({ topics }) => leader(topics?.[0]?.name, topics?.[0]?.partitions?.[0]?.partitionIndex, true),
   DeleteRecords: ({ topics }) => leader(topics?.[0]?.name, topics?.[0]?.partitions?.[0]?.partitionIndex),
   ShareFetch: ({ topics }) => leader(topics?.[0]?.topicId),
   ShareAcknowledge: ({ topics }) => leader(topics?.[0]?.topicId),

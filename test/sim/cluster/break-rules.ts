@@ -36,10 +36,11 @@ function breakOnLoad(mutation: Mutation): void {
 async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search): Promise<Failure> {
   if (isBroken) breakOnLoad(mutation)
   const { onlyRows, runCampaign } = await import('./campaign.ts')
-  const rows = onlyRows([...mutation.workloads, ...mutation.faults, ...(mutation.isBalanced ? ['balanced'] : [])])
+  const { runTiered } = await import('../tiered/campaign.ts')
+  const names = [...mutation.workloads, ...mutation.faults, ...(mutation.isBalanced ? ['balanced'] : [])]
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
-      await runCampaign(seed, rows)
+      await (mutation.isTiered ? runTiered(seed, names) : runCampaign(seed, onlyRows(names)))
     } catch (error) {
       return { seed, message: String(error).split('\n')[0]! }
     }

@@ -47,7 +47,7 @@ export type Choices<T> = Readonly<Record<string, readonly [weight: number, value
 export const BACKENDS: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1], threeEtcds: [2, 3] }
 
 /** Whether the controller moves replicas by itself. */
-const BALANCING: Choices<boolean> = { unbalanced: [7, false], balanced: [1, true] }
+export const BALANCING: Choices<boolean> = { unbalanced: [7, false], balanced: [1, true] }
 
 export const WORKLOADS: Choices<StartWorkload> = {
   records: [9, startRecords],
@@ -88,7 +88,7 @@ export const FAULTS: Choices<faults.Fault> = {
   preferredElection: [1, faults.preferredElection],
 }
 
-const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
+export const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
   ...FAULTS,
   etcdOutage: [2, etcdOutage],
   etcdTimeouts: [3, etcdTimeouts],
@@ -191,7 +191,8 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         compactions,
         newCopies,
       }
-      return { [backend]: 1, ...injected, ...counts, ...workload.verify(logs), events: simulation.eventCount }
+      const verified = { ...workload.verify(logs), ...(await workload.conclude?.()) }
+      return { [backend]: 1, ...injected, ...counts, ...verified, events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()
@@ -270,7 +271,7 @@ async function injectFaults(
   return counts
 }
 
-async function whyNotInSync(cluster: FaultyCluster): Promise<string | undefined> {
+export async function whyNotInSync(cluster: FaultyCluster): Promise<string | undefined> {
   const partitions = await cluster.partitions()
   const lagging = partitions.filter(({ leaderId, replicas, isr }) => leaderId < 0 || isr.length < replicas.length)
   return lagging.length > 0 ? `not in sync: ${JSON.stringify(lagging)}` : undefined
@@ -281,7 +282,7 @@ async function readAll(cluster: FaultyCluster, audit: ReplicaAudit): Promise<Com
 }
 
 /** Repeats an attempt for as long as it returns a reason. */
-async function retry<T>(cluster: FaultyCluster, attempt: () => Promise<T | string>): Promise<T> {
+export async function retry<T>(cluster: FaultyCluster, attempt: () => Promise<T | string>): Promise<T> {
   const { simulation } = cluster
   const endMs = simulation.nowMs + RECOVERY_LIMIT_MS
   for (let pauseMs = 100; ; pauseMs *= 1.5) {
@@ -293,7 +294,7 @@ async function retry<T>(cluster: FaultyCluster, attempt: () => Promise<T | strin
   }
 }
 
-function draw<T>(choices: Choices<T>, random: SeededRandom): readonly [name: string, value: T] {
+export function draw<T>(choices: Choices<T>, random: SeededRandom): readonly [name: string, value: T] {
   return random.pick(
     Object.entries(choices).flatMap(([name, [weight, value]]) => Array(weight).fill([name, value] as const)),
   )

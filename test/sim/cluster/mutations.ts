@@ -5,6 +5,7 @@ import { FENCING_MUTATIONS } from './fencing-mutations.ts'
 import { QUEUE_MUTATIONS } from './queue-mutations.ts'
 import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
 import { SCRUB_MUTATIONS } from './scrub-mutations.ts'
+import { TIERING_MUTATIONS } from './tiering-mutations.ts'
 
 export interface Mutation {
   /** From the root of the repository. */
@@ -17,6 +18,8 @@ export interface Mutation {
   readonly faults: readonly string[]
   /** The break shows only in runs with automatic balancing. */
   readonly isBalanced?: true
+  /** The rows are those of the tiered campaign. */
+  readonly isTiered?: true
   /** A test file that detects the break in place of the campaign. */
   readonly test?: string
 }
@@ -190,6 +193,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...CLOCK_MUTATIONS,
   ...RECOVERY_MUTATIONS,
   ...SCRUB_MUTATIONS,
+  ...TIERING_MUTATIONS,
   ...QUEUE_MUTATIONS,
   'the replicas of a node that stays down are rebuilt': {
     file: 'broker/controller/balance/balancer.ts',

@@ -1,0 +1,36 @@
+// The safety rules of tiered storage, for mutations.ts.
+
+const tiered = (workloads: string[], faults: string[]) => ({ workloads, faults, isTiered: true as const })
+
+export const TIERING_MUTATIONS = {
+  'tiering: an object stays while it has a record that is not deleted': {
+    file: 'broker/tiering/collector.ts',
+    original: 'isDisabled || endOffset <= startOffset,',
+    broken: 'isDisabled || endOffset <= startOffset + 1,',
+    ...tiered(['trimmed', 'surviving'], ['outage']),
+  },
+  'tiering: deletion goes by the manifests of the newest snapshot': {
+    file: 'broker/tiering/bucket-keeper.ts',
+    original: 'collect({ image, manifests })',
+    broken: 'collect({ image, manifests: new Map(catalog.list(MANIFESTS).map((one) => [one.key, one])) })',
+    ...tiered(['trimmed', 'surviving'], ['slowBucket']),
+  },
+  'tiering: orphans are deleted': {
+    file: 'broker/tiering/collector.ts',
+    original: 'await this.#delete([key])',
+    broken: 'await this.#delete([])',
+    ...tiered(['plain'], ['flakyBucket']),
+  },
+  'tiering: a read from the bucket names the aborted transactions': {
+    file: 'broker/tiering/partition-tier.ts',
+    original: 'lastOffset >= offset && firstOffset < upperBound',
+    broken: 'false',
+    ...tiered(['transactions'], ['outage']),
+  },
+  'tiering: a replica that lacks uploaded records goes on after them': {
+    file: 'broker/tiering/alignment.ts',
+    original: "if (log.logEndOffset < endOffset) return 'restarts'",
+    broken: "if (log.logEndOffset < endOffset) return 'continues'",
+    ...tiered(['plain', 'restored'], ['outage']),
+  },
+}
