@@ -9,7 +9,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { Collector } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
-import { CLAIM_KEY, CLAIMS, renewalMs } from './ownership.ts'
+import { CLAIM_KEY, CLAIMS, type Ownership, renewalMs } from './ownership.ts'
 import { type Snapshot, savedGroups, snapshotOf } from './restore/snapshot.ts'
 import { type KeyWrapper, SnapshotStore } from './restore/snapshot-store.ts'
 
@@ -76,7 +76,10 @@ export class BucketKeeper {
     const { image } = metadata
     const manifests = new Map(catalog.list(MANIFESTS).map((entry) => [entry.key, entry]))
     const state = snapshotOf(image, catalog, this.#master.isConfigured)
-    const marker = await this.#renew()
+    const noted = catalog.get(CLAIMS, CLAIM_KEY)?.value.confirmed ?? null
+    const { previous, marker } = await this.#renew()
+    // Another keeper has had a round since the state was noted, and may have deleted objects that it refers to.
+    if (previous !== noted) return 0
     const json = JSON.stringify({ ...state, groups: await savedGroups(this.#client, image) } satisfies Snapshot)
     // After a rotation the old master key is given up, so an unchanged state is written again too.
     const keyVersion = this.#master.isConfigured ? await this.#master.currentVersion() : ''
@@ -92,11 +95,11 @@ export class BucketKeeper {
     return this.#isDue ? 0 : renewalMs(config)
   }
 
-  async #renew(): Promise<string> {
+  async #renew(): ReturnType<Ownership['renew']> {
     const { previous, marker } = await this.#context.ownership.renew()
     // Another node has been the keeper meanwhile, and may have written another snapshot.
     if (previous !== this.#marker) this.#saved = null
     this.#marker = marker
-    return marker
+    return { previous, marker }
   }
 }

@@ -73,10 +73,12 @@ export class Restore {
     const { metadata, catalog } = this.#options
     const begun = restoreProgress(metadata.image)
     if (metadata.image.topics.byName(CATALOG_TOPIC)?.partitions.length === 1) await catalog.sync()
-    const hasClaimed = catalog.get(CLAIMS, CLAIM_KEY) !== undefined
-    const marker = hasClaimed ? null : await this.#ownership(null).newest()
+    const claim = catalog.get(CLAIMS, CLAIM_KEY)?.value
+    // Also after an interruption, because a marker of the old cluster may have arrived late.
+    const marker = await this.#ownership(null).newest()
     const first = await this.#read(begun?.key)
-    if (marker !== null) await this.#awaitSilence(marker)
+    if (marker !== null && marker.name !== claim?.confirmed && marker.name !== claim?.next)
+      await this.#awaitSilence(marker)
     // The old cluster may have written a last snapshot meanwhile, and deleted objects that the first one refers to.
     const { key, snapshot } = begun === null ? await this.#read(undefined) : first
     if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
