@@ -19,6 +19,7 @@ npm run bench -- cluster …           three nodes beside three of Kafka: --case
 npm run bench -- starved …           false fencings of both clusters beside busy loops: --minutes N --loops N
 npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
+npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
 npm run bench -- limits              what the machine itself can do
@@ -107,6 +108,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   if (command === '--help' || args.includes('--help')) print(usage)
   else if (command === 'compare') await (await import('./compare/run.ts')).compare(args)
   else if (command === 'detail') await detail(args)
+  else if (command === 'tiering') await (await import('./tiering/run.ts')).tiering(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)

@@ -1,0 +1,119 @@
+// A broker process with tiered storage, and the requests with which the benchmarks drive it.
+
+import { realHost } from '../../host/real/host.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
+import { buildBatch } from '../../protocol/records/builder.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { type Broker, freePorts, startBroker } from '../../test/clients/brokers.ts'
+import { sleep } from '../../test/clients/harness.ts'
+import { KEYS } from '../../test/clients/tiering/seaweed.ts'
+import { WireClient } from '../../test/harness/wire-client.ts'
+import { SLOW_ADDRESS } from './slow-store.ts'
+
+export const RECORDS_PER_BATCH = 1000
+export const BATCH_SIZE = RECORDS_PER_BATCH * 1024
+const IN_FLIGHT = 5
+const TIMEOUT_MS = 120_000
+const FETCH_SIZE = 1024 * 1024
+const EARLIEST_LOCAL = -4n
+
+export const storeProperties = (prefix: string): Record<string, string> => ({
+  ...KEYS,
+  'milena.remote.url': `http://${SLOW_ADDRESS}/bucket/${prefix}`,
+})
+
+export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  for (const end = performance.now() + TIMEOUT_MS; !(await holds()); await sleep(20)) {
+    if (performance.now() > end) throw new Error(`${what}: not within ${TIMEOUT_MS / 1000} s`)
+  }
+}
+
+export class TieredNode {
+  readonly broker: Broker
+  readonly client: WireClient
+  readonly #metricsUrl: string
+
+  private constructor(broker: Broker, client: WireClient, metricsUrl: string) {
+    this.broker = broker
+    this.client = client
+    this.#metricsUrl = metricsUrl
+  }
+
+  static async start(prefix: string, more: readonly string[] = []): Promise<TieredNode> {
+    const metricsUrl = `http://127.0.0.1:${await freePorts(1)}`
+    const settings = Object.entries({
+      ...storeProperties(prefix),
+      'remote.log.storage.system.enable': true,
+      'milena.http.listeners': metricsUrl,
+      'remote.log.manager.task.interval.ms': 500,
+      'log.retention.check.interval.ms': 500,
+      'log.initial.task.delay.ms': 0,
+      'log.segment.delete.delay.ms': 0,
+    }).map((pair) => pair.join('='))
+    const broker = await startBroker('milena', [...settings, ...more])
+    return new TieredNode(broker, await connect(broker), metricsUrl)
+  }
+
+  async metric(name: string): Promise<number> {
+    const text = await (await fetch(`${this.#metricsUrl}/metrics`)).text()
+    return Number(new RegExp(`^${name} (.*)`, 'm').exec(text)?.[1])
+  }
+
+  /** The records of either kind of topic leave the disk as soon as they may. */
+  async createTopic(name: string, isTiered: boolean): Promise<void> {
+    const tiered = { 'remote.storage.enable': 'true', 'local.retention.ms': '2000' }
+    const values = { 'segment.bytes': '67108864', ...(isTiered ? tiered : { 'retention.ms': '2000' }) }
+    const configs = Object.entries(values).map(([key, value]) => ({ name: key, value }))
+    const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
+    await this.client.send('CreateTopics', 7, { topics, timeoutMs: TIMEOUT_MS, validateOnly: false })
+    await this.untilLocalStart(name, 0)
+  }
+
+  /** With acks=all. Resolves when all records have left the disk. */
+  async produce(name: string, batchCount: number): Promise<void> {
+    const value = realHost().random.fill(new Uint8Array(1024))
+    const records = Array.from({ length: RECORDS_PER_BATCH }, () => ({ key: null, value, headers: [] }))
+    const partitionData = [{ index: 0, records: buildBatch({ timestamp: Date.now(), records }) }]
+    let [left, endOffset] = [batchCount, 0]
+    const send = async (): Promise<void> => {
+      while (left-- > 0) {
+        const request = { acks: -1, timeoutMs: TIMEOUT_MS, topicData: [{ name, partitionData }] }
+        const result = (await this.client.send('Produce', 9, request))?.responses[0]?.partitionResponses[0]
+        if (result?.errorCode !== ErrorCode.NONE) throw new Error(`Produce: error ${result?.errorCode}`)
+        endOffset = Math.max(endOffset, Number(result.baseOffset) + RECORDS_PER_BATCH)
+      }
+    }
+    await Promise.all(Array.from({ length: IN_FLIGHT }, send))
+    await this.untilLocalStart(name, endOffset)
+  }
+
+  untilLocalStart(name: string, offset: number): Promise<void> {
+    const topics = [{ name, partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: EARLIEST_LOCAL }] }]
+    return until(`the local start of ${name}`, async () => {
+      const response = await this.client.send('ListOffsets', 8, { replicaId: -1, isolationLevel: 0, topics })
+      return Number(response?.topics[0]?.partitions[0]?.offset) >= offset
+    })
+  }
+
+  /** Reads one partition as a consumer with Java's default sizes does. */
+  async consume(topic: string, fromOffset: number, toOffset: number): Promise<void> {
+    const client = await connect(this.broker)
+    const cursor = new BatchCursor()
+    for (let offset = fromOffset; offset < toOffset; ) {
+      const partitions = [{ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: FETCH_SIZE }]
+      const request = { maxWaitMs: 500, minBytes: 1, isolationLevel: 0, topics: [{ topic, partitions }] }
+      const result = (await client.send('Fetch', 4, request))?.responses[0]?.partitions[0]
+      if (result?.errorCode !== ErrorCode.NONE) throw new Error(`Fetch: error ${result?.errorCode}`)
+      const bytes = result.records ?? new Uint8Array(0)
+      cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+      while (cursor.next()) offset = cursor.lastOffset + 1
+    }
+    client.close()
+  }
+}
+
+async function connect({ bootstrap }: Broker): Promise<WireClient> {
+  const port = Number(bootstrap.split(':')[1])
+  return new WireClient(await realHost().network.connect({ host: '127.0.0.1', port }), 'bench')
+}
