@@ -67,6 +67,7 @@ export const TIERED_ROWS = {
 
 /** An unavailable bucket, catalog or coordinator explains the errors of tiering, but no damage and no bug. */
 const EXPLAINED = /tiered storage: \w+ has failed(?!.*(damaged|assertion|Cannot read|is not a function))/
+const NO_KEYS = /encryption: a topic cannot be served.*the catalog is unavailable/
 /** An unclean election may truncate a log below its high watermark. */
 const UNCLEAN = /unclean/
 const QUICK_PACE_MS = 60
@@ -89,7 +90,8 @@ export function runTiered(seed: number, only: readonly string[] = [], onLog?: (l
     ...BUCKET_FAULTS,
     ...(name === 'unclean' && { uncleanElection: [30, uncleanElection] as const }),
   })
-  const explained = name === 'unclean' ? new RegExp(`${EXPLAINED.source}|${UNCLEAN.source}`) : EXPLAINED
+  const patterns = [EXPLAINED, NO_KEYS, ...(name === 'unclean' ? [UNCLEAN] : [])]
+  const explained = new RegExp(patterns.map(({ source }) => source).join('|'))
   return runCampaign(seed, {
     backends: { [backend]: [1, etcdMembers] },
     balancing: rowsOf(BALANCING, (row) => row === 'unbalanced'),
