@@ -1,4 +1,4 @@
-// A child process of file-limit.test.ts: a broker on the directory in its argument. It prints its ports.
+// A child process of file-limit.slow.ts: a broker on the directory in its argument. It prints its ports.
 
 import { Broker } from '../../broker/assembly/broker.ts'
 

@@ -1,8 +1,8 @@
 // The rules for wrong clocks and retention. They back each other up, so the campaign rarely notices that a single one
 // is broken. Simulated tests detect those breaks.
 
-const CLOCKS = 'test/broker/network/peers/clock/wrong-clock.test.ts'
-const RETENTION = 'test/broker/replication/retention.test.ts'
+const CLOCKS = 'test/broker/network/peers/clock/wrong-clock.slow.ts'
+const RETENTION = 'test/broker/replication/retention.slow.ts'
 
 const by = (test: string) => ({ test, workloads: [], faults: [] })
 

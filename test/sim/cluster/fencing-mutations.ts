@@ -1,9 +1,9 @@
 // The rules for stored positions, late requests and a controller that has lost its log. Their faults lose records or
 // need an operator, which the campaign's checkers rightly do not allow, so simulated tests detect these breaks.
 
-const POSITIONS = 'test/service/queues/lost-records.test.ts'
-const REQUESTS = 'test/service/queues/late-requests.test.ts'
-const CONTROLLER = 'test/broker/controller/backends/lost-metadata.test.ts'
+const POSITIONS = 'test/service/queues/lost-records.slow.ts'
+const REQUESTS = 'test/service/queues/late-requests.slow.ts'
+const CONTROLLER = 'test/broker/controller/backends/lost-metadata.slow.ts'
 
 function tested(test: string, file: string, original: string, broken: string) {
   return { file, original, broken, test, workloads: [], faults: [] }

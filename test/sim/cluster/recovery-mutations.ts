@@ -21,7 +21,7 @@ export const RECOVERY_MUTATIONS = {
     broken: 'const copy = false ?',
     workloads: [],
     faults: [],
-    test: 'test/broker/replication/interrupted-copy.test.ts',
+    test: 'test/broker/replication/interrupted-copy.slow.ts',
   },
   'a replicated log checks its leader epochs when it is opened': {
     file: 'storage/log/recovery.ts',

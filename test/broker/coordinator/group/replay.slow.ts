@@ -1,4 +1,4 @@
-// Random lives of groups, from a seed: SEED=n node test/broker/coordinator/group/replay.test.ts
+// Random lives of groups, from a seed: SEED=n node test/broker/coordinator/group/replay.slow.ts
 
 import t from 'tap'
 import { type ClassicGroup, classicGroup } from '../../../../broker/coordinator/group/classic/classic-group.ts'

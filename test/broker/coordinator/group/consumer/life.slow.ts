@@ -1,4 +1,4 @@
-// Random lives of consumer groups, from a seed: SEED=n node test/broker/coordinator/group/consumer/life.test.ts
+// Random lives of consumer groups, from a seed: SEED=n node test/broker/coordinator/group/consumer/life.slow.ts
 //
 // Members of both protocols come, heartbeat, change their minds, go away and crash; topics grow; the broker crashes.
 // At every moment no partition belongs to two members, and no client owns what the coordinator could give to another.

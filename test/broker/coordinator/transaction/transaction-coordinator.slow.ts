@@ -1,5 +1,5 @@
 // The transaction coordinator's state machine on a log in memory: what is written, what is fenced, what is carried out
-// again. Whole brokers are in test/broker/api/handlers/transactions.test.ts.
+// again. Whole brokers are in test/broker/api/handlers/transactions.slow.ts.
 
 import t from 'tap'
 import { BrokerConfig } from '../../../../broker/config/broker-config.ts'
