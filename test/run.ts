@@ -1,8 +1,8 @@
 // `npm test`: types, lint, then the test files. The last line is `N passed, N failed`; the exit code is 1
 // when something failed, types and lint included, or when no test ran.
 //
-//   npm test                            everything
-//   npm test -- test/host               only these files or folders, without types and lint
+//   npm test                            every *.test.ts
+//   npm test -- test/host               only these files or folders, *.slow.ts included, without types and lint
 //   SEED=7 npm test -- test/host/…      replays a random test
 //
 // Tools are started by the Node that runs this file, from their JavaScript: no shell, no npm, the same on every system.
@@ -66,10 +66,10 @@ function buildTapPlugins(): void {
   writeFileSync(stamp, hash)
 }
 
-function testFiles(names: readonly string[]): string[] {
+function testFiles(names: readonly string[], kinds: string): string[] {
   const found = names.flatMap((name) => {
     const isFolder = existsSync(name) && statSync(name).isDirectory()
-    return globSync(isFolder ? `${name}/**/*.test.ts` : name)
+    return globSync(isFolder ? `${name}/**/*.${kinds}.ts` : name)
   })
   return [...new Set(found)].sort()
 }
@@ -125,7 +125,8 @@ if (names.length === 0) {
 }
 const isPartial = names.length === 0 && process.platform === 'win32'
 if (isPartial) print('Windows runs only a part of the tests; use WSL 2 for all of them')
-const files = testFiles(isPartial ? TESTS_ON_WINDOWS : names.length === 0 ? ['test'] : names)
+const files =
+  names.length === 0 ? testFiles(isPartial ? TESTS_ON_WINDOWS : ['test'], 'test') : testFiles(names, '{test,slow}')
 let passed = 0
 if (files.length > 0) {
   buildTapPlugins()

@@ -13,7 +13,8 @@ t.test('the generated sections are up to date: node scripts/generate-docs.ts', a
 
 t.test('every trap in test/known-traps.md has a test of that name, in that file', async (t) => {
   const root = new URL('../', import.meta.url)
-  const tests = globSync('**/*.test.ts', { cwd: root })
+  const names = globSync('**/*.{test,slow}.ts', { cwd: root })
+  const tests = new Map(names.map((name) => [name.replace(/\.\w+\.ts$/, ''), name]))
   const rows = read('test/known-traps.md')
     .split('\n')
     .filter((line) => line.startsWith('| ') && !line.startsWith('| Trap'))
@@ -21,10 +22,10 @@ t.test('every trap in test/known-traps.md has a test of that name, in that file'
   for (const row of rows) {
     let file = ''
     for (const [, piece, path] of row.split('|')[2]!.matchAll(/\*([^*]+)\*|([a-z][a-z0-9/-]+)/g)) {
-      if (path !== undefined && tests.includes(`${path}.test.ts`)) file = path
+      if (path !== undefined && tests.has(path)) file = tests.get(path)!
       else if (path?.includes('/')) t.ok(existsSync(new URL(`${path}.ts`, root)), `no test ${path}`)
       if (path !== undefined || piece === undefined) continue
-      const url = new URL(`${file}.test.ts`, root)
+      const url = new URL(file || 'none', root)
       t.ok(existsSync(url) && readFileSync(url, 'utf8').includes(piece), `${file} ${piece}`)
     }
   }

@@ -222,7 +222,7 @@ export const lineLengths: Rule = (file) =>
 
 /** A test file may let the names of its tests speak. */
 export const headComment: Rule = (file) =>
-  file.path.endsWith('.test.ts') || /^(#![^\n]*\n)?(\/\/ |\/\*)/.test(file.text)
+  /\.(test|slow)\.ts$/.test(file.path) || /^(#![^\n]*\n)?(\/\/ |\/\*)/.test(file.text)
     ? []
     : [`${file.path}:1: opens without saying what it is`]
 

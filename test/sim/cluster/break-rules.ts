@@ -64,7 +64,7 @@ async function verdictOn(mutation: Mutation, lastSeed: number): Promise<{ isCaug
   return { isCaught: true, text: `caught by seed ${seed}: ${message}` }
 }
 
-/** `npm test` shows that the test passes with the rule intact. */
+/** CI shows that the test passes with the rule intact. */
 function verdictOfTest(rule: string): { isCaught: boolean; text: string } {
   const env = { ...process.env, [BROKEN_RULE]: rule }
   const { stdout } = spawnSync(process.execPath, [...process.execArgv, import.meta.filename], { env, encoding: 'utf8' })
