@@ -1,4 +1,4 @@
-// The scenarios that `--sample` runs: every scripted one, the first seed of each random walk, and the generated
+// The scenarios that `--sample` runs: nearly every scripted one, the first seed of each random walk, and the generated
 // requests of the most used APIs. The choice is fixed, so that a commit always gets the same result.
 
 import type { ApiName } from '../../protocol/apis.ts'
@@ -17,7 +17,11 @@ const SAMPLED_APIS: readonly ApiName[] = [
   'ShareFetch',
 ]
 
+/** Each waits for Kafka for over a minute. */
+const TOO_LONG: readonly string[] = ['shareAcknowledging', 'shareAcknowledgingFetches']
+
 export function isInSample(scenario: string): boolean {
+  if (TOO_LONG.includes(scenario)) return false
   if (scenario.startsWith(WALK)) return scenario.endsWith(` ${FIRST_SEED}`)
   // These create the internal topics, on which later scenarios depend.
   if (scenario in firstScenarios) return true
