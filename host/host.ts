@@ -27,6 +27,8 @@ export interface Host {
   readonly http: Http
   /** Stands in for the bucket that milena.remote.url names. Absent on a real host. */
   readonly bucket?: ObjectStore
+  /** An object store in this directory. Absent on a simulated host. */
+  readonly openDirectoryStore?: (path: string) => Promise<ObjectStore>
   /** Memory for batches, from a socket to the disk and on to consumers. */
   readonly slabs: SlabPool
   /**

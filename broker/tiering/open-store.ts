@@ -6,7 +6,6 @@ import { readConfigFile } from '../../host/config-file.ts'
 import type { Host } from '../../host/host.ts'
 import type { ObjectStore } from '../../host/object-store.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
-import { FileStore } from '../../storage/remote/file-store.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 
 const MAX_CA_FILE_SIZE = 1024 * 1024
@@ -17,13 +16,13 @@ const REGION_IN_HOST = /^(?:s3(?:\.dualstack)?|obs)[.-]([a-z]{2}-[a-z0-9-]+)\./
 
 /** Sends no request. `signal` ends those in flight. Throws DiskError if milena.remote.ca.file cannot be read. */
 export function openStore(host: Host, config: BrokerConfig, signal?: AbortSignal): ObjectStore {
+  if (host.bucket !== undefined) return host.bucket
   const url = new URL(config.get('milena.remote.url')!)
   const names = url.pathname.split('/').filter(Boolean).map(decodeURIComponent)
   if (url.protocol === 'file:') {
     const root = /^[a-z]:$/i.test(names[0] ?? '') ? names.join('/') : `/${names.join('/')}`
-    return new FileStore(host.configDisk ?? host.disk, host.random, root)
+    return whenOpen(host.openDirectoryStore!(root))
   }
-  if (host.bucket !== undefined) return host.bucket
   const [bucket = '', ...prefix] = names
   const { AWS_REGION, AWS_DEFAULT_REGION } = host.environment ?? {}
   const region =
@@ -44,6 +43,15 @@ export function openStore(host: Host, config: BrokerConfig, signal?: AbortSignal
     tls: caFile === null || url.protocol === 'http:' ? undefined : trusting(host, caFile),
     signal,
   })
+}
+
+function whenOpen(store: Promise<ObjectStore>): ObjectStore {
+  return {
+    put: async (key, parts) => (await store).put(key, parts),
+    get: async (key, position, size) => (await store).get(key, position, size),
+    list: async (prefix, after) => (await store).list(prefix, after),
+    delete: async (key) => (await store).delete(key),
+  }
 }
 
 function trusting(host: Host, caFile: string): TlsClientOptions {

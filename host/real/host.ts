@@ -41,6 +41,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     disk: realDisk(logger),
     network: new RealNetwork(logger),
     http: realHttp,
+    openDirectoryStore: async (path) => new (await import('./directory-store.ts')).DirectoryStore(path),
     environment: process.env,
     slabs,
     offload: (inPool) => inPool(nextTurn),

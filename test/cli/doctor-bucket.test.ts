@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import t from 'tap'
 import { BrokerConfig } from '../../broker/config/broker-config.ts'
 import { examineBucket } from '../../cli/doctor/bucket.ts'
+import { DirectoryStore } from '../../host/real/directory-store.ts'
 import { realHost } from '../../host/real/host.ts'
-import { FileStore } from '../../storage/remote/file-store.ts'
 
 const host = { ...realHost(), environment: {} }
 const S3 = { 'milena.remote.url': 'https://store.invalid/bucket/prefix' }
@@ -68,7 +68,7 @@ t.test('a key that may only write learns each right that it lacks, and what is l
 })
 
 t.test('a store that ignores a range or a deletion is inconsistent', async (t) => {
-  const files = new FileStore(host.disk, host.random, directory)
+  const files = new DirectoryStore(directory)
   const bucket = {
     put: (key, parts) => files.put(key, parts),
     get: (key, _position, size) => files.get(key, 0, size),

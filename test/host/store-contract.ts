@@ -1,7 +1,7 @@
 // What every object store must do. It runs on the directory, on the simulated bucket, and on a real S3 server.
 
 import { strict as assert } from 'node:assert'
-import { listAll, type ObjectStore } from '../../../host/object-store.ts'
+import { listAll, type ObjectStore } from '../../host/object-store.ts'
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString()
 const keysOf = async (store: ObjectStore, prefix: string, after = '') =>
