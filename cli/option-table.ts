@@ -3,6 +3,7 @@
 
 export const DEFAULT_BOOTSTRAP = '127.0.0.1:9092'
 export const DEFAULT_SERVICE = 'http://127.0.0.1:9292'
+export const DEFAULT_REGISTRY = 'http://127.0.0.1:8081'
 
 /** The options of the commands that run brokers, in the form of Node's `parseArgs`. help.ts describes them. */
 export const BROKER_OPTIONS = {
@@ -35,6 +36,7 @@ export const CLIENT_OPTIONS: readonly ClientOption[] = [
   },
   { names: ['--bootstrap-server'], value: 'host:port' },
   { names: ['--service'], value: 'url', summary: `URL of the REST API (default: ${DEFAULT_SERVICE})` },
+  { names: ['--registry'], value: 'url', summary: `URL of the schema registry (default: ${DEFAULT_REGISTRY})` },
   { names: ['--profile'], value: 'profile', summary: 'Take addresses and credentials from this profile' },
   { names: ['--command-config'], value: 'file', summary: "A Kafka client's .properties file, for TLS and SASL" },
   {

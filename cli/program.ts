@@ -49,5 +49,6 @@ async function report(error: unknown, { output }: Context): Promise<ExitCode> {
 async function failureOf(error: unknown): Promise<CommandFailure> {
   if (error instanceof CommandFailure) return error
   if (error instanceof UsageError) return new CommandFailure(error.message, ExitCode.USAGE)
-  return (await import('./kafka-failure.ts')).kafkaFailure(error)
+  const { registryFailure } = await import('./connection/registry.ts')
+  return registryFailure(error) ?? (await import('./kafka-failure.ts')).kafkaFailure(error)
 }

@@ -3,7 +3,8 @@
 //   options  >  the profile of --profile  >  MILENA_* variables  >  the profile of MILENA_PROFILE, or the current one
 //
 // Credentials go to their own cluster only. So the variables are left out if they name another address than the profile
-// of --profile, and the last source is left out if an earlier one names another address.
+// of --profile, and the last source is left out if an earlier one names another address. Likewise, a source that
+// is overridden by one with another schema registry loses its login for the registry.
 
 import { UsageError } from '../arguments.ts'
 import { profileNamed, readProfiles } from './profile-file.ts'
@@ -13,6 +14,7 @@ import { checkSetting, isSettingName, type Settings, settingNames, settingRows, 
 export interface CommonOptions {
   readonly bootstrap?: string
   readonly service?: string
+  readonly registry?: string
   readonly commandConfig?: string
   readonly profile?: string
   readonly X?: readonly string[]
@@ -27,15 +29,21 @@ export async function resolveSettings(options: CommonOptions, warn: (text: strin
   if (options.profile !== undefined) {
     const chosen = profileNamed(profiles, options.profile)
     const isMixUp = hasAddress(chosen) && isElsewhere(variables, chosen)
-    return { ...(isMixUp ? {} : variables), ...chosen, ...given }
+    return merged(merged(isMixUp ? {} : variables, chosen), given)
   }
-  const overrides = { ...variables, ...given }
+  const overrides = merged(variables, given)
   const named = process.env['MILENA_PROFILE']
   const name = named || profiles.current
   const profile = name === null ? {} : profileNamed(profiles, name)
   // A profile of credentials alone is for any address, provided that it was asked for.
   const isPortable = Boolean(named) && !hasAddress(profile)
-  return isElsewhere(overrides, profile) && !isPortable ? overrides : { ...profile, ...overrides }
+  return isElsewhere(overrides, profile) && !isPortable ? overrides : merged(profile, overrides)
+}
+
+function merged(base: Settings, overrides: Settings): Settings {
+  const { 'registry-user': _user, 'registry-password': _password, 'registry-token': _token, ...withoutLogin } = base
+  const isOtherRegistry = base.registry !== undefined && (overrides.registry ?? base.registry) !== base.registry
+  return { ...(isOtherRegistry ? withoutLogin : base), ...overrides }
 }
 
 const ADDRESSES = ['bootstrap', 'service', 'command-config'] as const
@@ -47,7 +55,7 @@ const isElsewhere = (settings: Settings, profile: Settings): boolean =>
   ADDRESSES.some((name) => settings[name] !== undefined && settings[name] !== profile[name])
 
 /** Throws UsageError. */
-export function settingsOfOptions({ bootstrap, service, commandConfig, X = [] }: CommonOptions): Settings {
+export function settingsOfOptions({ bootstrap, service, registry, commandConfig, X = [] }: CommonOptions): Settings {
   const settings: Settings = {}
   for (const pair of X) {
     const [, name = '', value = ''] = /^([^=]*)=(.*)$/s.exec(pair) ?? []
@@ -65,6 +73,7 @@ export function settingsOfOptions({ bootstrap, service, commandConfig, X = [] }:
   const own = [
     ['bootstrap', bootstrap],
     ['service', service],
+    ['registry', registry],
     ['command-config', commandConfig],
   ] as const
   for (const [name, value] of own) if (value !== undefined) settings[name] = checkSetting(name, value, `--${name}`)

@@ -2,7 +2,7 @@
 
 import type { Address } from '../../host/network.ts'
 import { UsageError } from '../arguments.ts'
-import { DEFAULT_BOOTSTRAP, DEFAULT_SERVICE } from '../option-table.ts'
+import { DEFAULT_BOOTSTRAP, DEFAULT_REGISTRY, DEFAULT_SERVICE } from '../option-table.ts'
 
 export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
 
@@ -25,6 +25,14 @@ export const settingRows = {
   token: { kind: 'secret', summary: 'Token for the REST API, instead of a password' },
   'access-key': { kind: 'text', summary: 'Access key for the REST API, instead of a password' },
   'secret-key': { kind: 'secret', summary: "The access key's secret" },
+  registry: { kind: 'text', summary: 'URL of the schema registry' },
+  'registry-user': { kind: 'text', summary: 'User name for the schema registry' },
+  'registry-password': { kind: 'secret', summary: "That user's password" },
+  'registry-token': { kind: 'secret', summary: 'Bearer token for the schema registry, instead of a password' },
+  'registry-ca': {
+    kind: 'file',
+    summary: 'PEM file of the authorities to trust for the schema registry, instead of ca',
+  },
 } as const satisfies Record<string, { kind: Kind; summary: string }>
 
 export type SettingName = keyof typeof settingRows
@@ -49,12 +57,19 @@ export function checkSetting(name: SettingName, value: string, source: string): 
     if (!MECHANISMS.includes(value.toUpperCase())) throw refuse(`write one of ${MECHANISMS.join(', ')}`)
     return value.toUpperCase()
   }
-  if (name !== 'service') return value
+  if (name !== 'service' && name !== 'registry') return value
   const url = URL.parse(value.includes('://') ? value : `http://${value.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`)
   if (url?.username || url?.password) throw new UsageError(`${source}: the URL must not hold a user or a password`)
-  if (url === null || !/^https?:$/.test(url.protocol)) throw refuse(`write a URL, for example ${DEFAULT_SERVICE}`)
+  const example = name === 'service' ? DEFAULT_SERVICE : DEFAULT_REGISTRY
+  if (url === null || !/^https?:$/.test(url.protocol)) throw refuse(`write a URL, for example ${example}`)
   return url.origin + url.pathname.replace(/\/+$/, '')
 }
+
+/** Whether the addresses are those of the broker that `npm start` runs. */
+export const isLocalBootstrap = (bootstrap: string): boolean =>
+  (parseBootstrap(bootstrap) ?? []).every(
+    ({ host, port }) => port === 9092 && ['127.0.0.1', 'localhost'].includes(host),
+  )
 
 /** Takes `HOST:PORT`, `[v6]:PORT`, `PORT` and `HOST`, and ignores a listener's name in front, as Kafka does. */
 export function parseBootstrap(text: string): Address[] | null {

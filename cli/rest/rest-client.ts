@@ -4,7 +4,7 @@
 //   const { queues } = await rest.call<QueueList>('GET', `${await rest.projectPath()}/queues`, { query: { name } })
 
 import { UsageError } from '../arguments.ts'
-import { parseBootstrap, type Settings } from '../connection/settings.ts'
+import { isLocalBootstrap, type Settings } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { DEFAULT_SERVICE } from '../option-table.ts'
@@ -35,9 +35,7 @@ export async function restClient(context: Context): Promise<RestClient> {
 /** Throws UsageError if only a Kafka address of another cluster is given: the default URL is not its service. */
 export function httpService(settings: Settings): HttpService {
   const { service, bootstrap, 'command-config': file } = settings
-  const addresses = bootstrap === undefined ? [] : (parseBootstrap(bootstrap) ?? [])
-  const isLocal = addresses.every(({ host, port }) => port === 9092 && ['127.0.0.1', 'localhost'].includes(host))
-  if (service === undefined && (bootstrap === undefined ? file !== undefined : !isLocal)) {
+  if (service === undefined && (bootstrap === undefined ? file !== undefined : !isLocalBootstrap(bootstrap))) {
     const cluster = bootstrap === undefined ? `of ${file}` : `at ${bootstrap}`
     throw new UsageError(`this command uses the REST API; give that of the cluster ${cluster} with --service URL`)
   }

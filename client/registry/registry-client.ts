@@ -1,0 +1,120 @@
+// Calls a schema registry that speaks Confluent's REST API. Redirects are not followed, so credentials go to the given
+// address only.
+//
+//   const subjects = await registry.call<string[]>('GET', '/subjects', { query: { deleted: true } })
+
+import type { Http, HttpReply, OutgoingRequest } from '../../host/http.ts'
+import { NetworkError } from '../../host/network.ts'
+import type { TlsClientOptions } from '../../host/tls.ts'
+
+const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
+const DEFAULT_TIMEOUT_MS = 30_000
+const DEFAULT_MAX_SIZE = 64 * 1024 * 1024
+/** A registry's message is shown to users, and may quote a whole schema. */
+const MAX_MESSAGE_LENGTH = 4000
+
+export interface RegistryTarget {
+  /** Without a final slash; may have a path prefix. */
+  readonly url: string
+  readonly login?: { readonly user: string; readonly password: string } | { readonly token: string } | undefined
+  readonly tls?: TlsClientOptions | undefined
+  /** For one call. */
+  readonly timeoutMs?: number
+  /** Bytes of one response. */
+  readonly maxSize?: number
+}
+
+export interface RegistryCall {
+  /** Undefined values are left out. */
+  readonly query?: Readonly<Record<string, string | number | boolean | undefined>>
+  readonly body?: object
+  readonly signal?: AbortSignal | undefined
+}
+
+/** `unreachable` includes a response that is not a registry's. */
+export type RegistryFault = 'unreachable' | 'denied' | 'not-found' | 'refused'
+
+export class RegistryError extends Error {
+  override readonly name = 'RegistryError'
+  readonly reason: RegistryFault
+  /** The registry's `error_code`, such as 40401 for an unknown subject. */
+  readonly errorCode: number | null
+
+  constructor(reason: RegistryFault, message: string, errorCode: number | null = null) {
+    super(message)
+    this.reason = reason
+    this.errorCode = errorCode
+  }
+}
+
+export class RegistryClient {
+  readonly url: string
+  readonly #http: Http
+  readonly #target: RegistryTarget
+
+  constructor(http: Http, target: RegistryTarget) {
+    this.url = target.url
+    this.#http = http
+    this.#target = target
+  }
+
+  /** The caller encodes the parameters in `path`. Rejects with RegistryError, or with the reason of the signal. */
+  async call<Body>(method: OutgoingRequest['method'], path: string, call: RegistryCall = {}): Promise<Body> {
+    const { status, body: bytes } = await this.#send(method, path, call)
+    const body = jsonOf(bytes)
+    if (status >= 200 && status < 300 && body !== undefined) return body
+    const errorCode = typeof body?.error_code === 'number' ? body.error_code : null
+    const message = typeof body?.message === 'string' ? body.message.slice(0, MAX_MESSAGE_LENGTH) : null
+    if (status === 401 || status === 403) {
+      throw new RegistryError(
+        'denied',
+        `the schema registry denies access: ${message ?? `status ${status}`}`,
+        errorCode,
+      )
+    }
+    if (message !== null && errorCode !== null) {
+      throw new RegistryError(status === 404 ? 'not-found' : 'refused', message, errorCode)
+    }
+    throw new RegistryError(
+      'unreachable',
+      `${this.url} responded with the status ${status}, but not as a registry does`,
+    )
+  }
+
+  async #send(method: OutgoingRequest['method'], path: string, call: RegistryCall): Promise<HttpReply> {
+    const { login, tls, timeoutMs = DEFAULT_TIMEOUT_MS, maxSize = DEFAULT_MAX_SIZE } = this.#target
+    const { query = {}, signal } = call
+    const pairs = new URLSearchParams()
+    for (const [name, value] of Object.entries(query)) if (value !== undefined) pairs.set(name, String(value))
+    const body = call.body && JSON.stringify(call.body)
+    const headers = {
+      Accept: `${MEDIA_TYPE}, application/json`,
+      ...(body !== undefined && { 'Content-Type': MEDIA_TYPE, 'Content-Length': String(Buffer.byteLength(body)) }),
+      ...(login && { Authorization: authorizationOf(login) }),
+    }
+    const url = this.url + path + (pairs.size === 0 ? '' : `?${pairs}`)
+    try {
+      return await this.#http.send({ url, method, headers, body, signal, timeoutMs, maxSize, ...(tls && { tls }) })
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (!(error instanceof NetworkError)) throw error
+      const cause = error.code === 'ECONNREFUSED' ? 'nothing listens there' : error.message
+      throw new RegistryError('unreachable', `the schema registry at ${this.url} cannot be reached: ${cause}`)
+    }
+  }
+}
+
+function authorizationOf(login: NonNullable<RegistryTarget['login']>): string {
+  if ('token' in login) return `Bearer ${login.token}`
+  return `Basic ${Buffer.from(`${login.user}:${login.password}`).toString('base64')}`
+}
+
+/** null without content, and undefined if the bytes are not JSON. */
+function jsonOf(bytes: Uint8Array) {
+  try {
+    return bytes.length === 0 ? null : JSON.parse(Buffer.from(bytes).toString())
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
+  }
+}
