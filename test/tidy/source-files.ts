@@ -18,11 +18,14 @@ export interface Import {
   readonly line: number
 }
 
-const folders = 'host protocol storage client broker service console cli deploy scripts bench test docs'.split(' ')
+const folders = 'host protocol schemas storage client broker service console cli deploy scripts bench test docs'
 
 /** Files of the given endings in the source folders and the root, in order. */
 export function files(endings: readonly string[]): SourceFile[] {
-  const patterns = endings.flatMap((ending) => [`*.${ending}`, ...folders.map((folder) => `${folder}/**/*.${ending}`)])
+  const patterns = endings.flatMap((ending) => [
+    `*.${ending}`,
+    ...folders.split(' ').map((folder) => `${folder}/**/*.${ending}`),
+  ])
   const paths = globSync(patterns, { cwd: root, exclude: ['**/node_modules/**', 'bench/results/**'] })
   return paths
     .map((path) => path.replaceAll('\\', '/'))

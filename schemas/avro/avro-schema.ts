@@ -1,0 +1,45 @@
+// An Avro schema behind the interface that all formats share.
+
+import { checkJsonSize, parseJson, printJson } from '../json.ts'
+import { Place } from '../place.ts'
+import { differentTypes, type Schema } from '../schema.ts'
+import { avroProblems } from './compatibility.ts'
+import { decodeAvro } from './decoder.ts'
+import { encodeAvro } from './encoder.ts'
+import { parseAvro } from './parser.ts'
+import { printAvro } from './printer.ts'
+import type { AvroType } from './types.ts'
+
+export class AvroSchema implements Schema {
+  readonly type = 'AVRO'
+  readonly text: string
+  readonly messages = []
+  readonly #root: AvroType
+
+  constructor(text: string, references: ReadonlyMap<string, string>, stored: boolean) {
+    this.#root = parseAvro(text, references, stored)
+    this.text = printAvro(this.#root, false)
+  }
+
+  normalized(): string {
+    return printAvro(this.#root, true)
+  }
+
+  serialized(): string {
+    return this.text
+  }
+
+  problemsReading(writer: Schema): string[] {
+    return writer instanceof AvroSchema ? avroProblems(this.#root, writer.#root) : differentTypes(this, writer)
+  }
+
+  decode(body: Uint8Array): string {
+    checkJsonSize(body.length)
+    return printJson(decodeAvro(this.#root, body))
+  }
+
+  encode(json: string): Uint8Array {
+    const root = Place.start('invalid-data')
+    return encodeAvro(this.#root, parseJson(json, root), root)
+  }
+}

@@ -1,0 +1,156 @@
+// JSON without the losses of JSON.parse: a number keeps its digits, and an object is a Map, which keeps the order of
+// its members and gives `__proto__` no meaning. Reading and writing count against the budget.
+
+import { MAX_JSON_SIZE } from './limits.ts'
+import { type Place, quote, shorten } from './place.ts'
+import { SchemaError } from './schema.ts'
+
+export class JsonNumber {
+  readonly text: string
+  readonly value: number
+
+  constructor(text: string | number) {
+    this.text = Object.is(text, -0) ? '-0.0' : String(text)
+    this.value = Number(text)
+  }
+}
+
+export type JsonObject = Map<string, Json>
+export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject
+export type JsonKind = 'null' | 'boolean' | 'string' | 'number' | 'array' | 'object'
+
+/** An empty Map takes about as much memory as this many other values. */
+export const STEPS_PER_OBJECT = 4
+
+export function kindOf(json: Json): JsonKind {
+  if (json === null) return 'null'
+  if (typeof json === 'string') return 'string'
+  if (typeof json === 'boolean') return 'boolean'
+  if (json instanceof JsonNumber) return 'number'
+  return Array.isArray(json) ? 'array' : 'object'
+}
+
+/** A value as an error message names it. */
+export function describe(json: Json | undefined): string {
+  if (json === undefined) return 'nothing'
+  if (typeof json === 'string') return quote(json)
+  if (json instanceof JsonNumber) return shorten(json.text)
+  return json === null || typeof json === 'boolean' ? String(json) : `an ${kindOf(json)}`
+}
+
+const SPACE = /[ \t\r\n]*/y
+const SCALAR = /null|true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+
+export function parseJson(text: string, root: Place): Json {
+  checkJsonSize(text.length)
+  let position = 0
+
+  const expected = (what: string, place: Place) => place.error(`not JSON: expected ${what} at position ${position}`)
+
+  function peek(): string | undefined {
+    if (text.charCodeAt(position) <= 32) {
+      SPACE.lastIndex = position
+      SPACE.test(text)
+      position = SPACE.lastIndex
+    }
+    return text[position]
+  }
+
+  function take(character: string): boolean {
+    const found = peek() === character
+    if (found) position++
+    return found
+  }
+
+  function string(place: Place): string {
+    if (peek() !== '"') throw expected('a string', place)
+    let end = position + 1
+    while (end < text.length && text[end] !== '"') end += text[end] === '\\' ? 2 : 1
+    let result: string
+    try {
+      result = JSON.parse(text.slice(position, end + 1))
+    } catch {
+      throw expected('a complete string with valid escapes', place)
+    }
+    position = end + 1
+    return result
+  }
+
+  function array(place: Place): Json[] {
+    const items: Json[] = []
+    if (take(']')) return items
+    do items.push(value(place.at(items.length)))
+    while (take(','))
+    if (!take(']')) throw expected('"," or "]"', place)
+    return items
+  }
+
+  function object(place: Place): JsonObject {
+    place.spend(STEPS_PER_OBJECT)
+    const members: JsonObject = new Map()
+    if (take('}')) return members
+    do {
+      const key = string(place)
+      if (!take(':')) throw expected('":"', place)
+      members.set(key, value(place.at(key)))
+    } while (take(','))
+    if (!take('}')) throw expected('"," or "}"', place)
+    return members
+  }
+
+  function value(place: Place): Json {
+    if (peek() === '"') return string(place)
+    if (take('[')) return array(place)
+    if (take('{')) return object(place)
+    SCALAR.lastIndex = position
+    const token = SCALAR.exec(text)?.[0]
+    if (token === undefined) throw expected('a value', place)
+    position += token.length
+    if (token === 'null') return null
+    return token === 'true' || token === 'false' ? token === 'true' : new JsonNumber(token)
+  }
+
+  const result = value(root)
+  if (peek() !== undefined) throw expected('the end of the text', root)
+  return result
+}
+
+/** Compact text. */
+export function printJson(root: Json): string {
+  let text = ''
+  function print(json: Json): void {
+    if (json instanceof Map) {
+      let separator = ''
+      text += '{'
+      for (const [key, member] of json) {
+        text += `${separator}${JSON.stringify(key)}:`
+        print(member)
+        separator = ','
+      }
+      text += '}'
+    } else if (Array.isArray(json)) {
+      text += '['
+      json.forEach((item, index) => {
+        if (index > 0) text += ','
+        print(item)
+      })
+      text += ']'
+    } else {
+      text += json instanceof JsonNumber ? json.text : JSON.stringify(json)
+    }
+    checkJsonSize(text.length)
+  }
+  print(root)
+  return text
+}
+
+/** A copy in which the members of every object are in order of name. */
+export function sortedJson(json: Json): Json {
+  if (Array.isArray(json)) return json.map(sortedJson)
+  if (!(json instanceof Map)) return json
+  return new Map([...json.keys()].sort().map((key) => [key, sortedJson(json.get(key)!)]))
+}
+
+export function checkJsonSize(size: number): void {
+  if (size > MAX_JSON_SIZE) throw new SchemaError('limit', `The value is larger than ${MAX_JSON_SIZE} characters.`)
+}

@@ -1,0 +1,16 @@
+// The limits on schemas and records. Both are untrusted, and both are handled on the main thread.
+
+/** In characters. A registry stores a schema as one record, and records are at most 1 MiB by default. */
+export const MAX_SCHEMA_SIZE = 1 << 20
+/** In characters, of a schema and all its references, which are parsed in one go. */
+export const MAX_TOTAL_SCHEMA_SIZE = 2 << 20
+/** Including the references of references. */
+export const MAX_REFERENCES = 100
+/** In characters, of a decoded record or of one to encode. It also limits the bytes of a record to decode. */
+export const MAX_JSON_SIZE = 8 << 20
+/** Of nested values and schemas. Every level takes a few stack frames. */
+export const MAX_DEPTH = 200
+/** For one operation. A step is about the work of visiting one value, and allocates at most about 100 bytes. */
+export const MAX_STEPS = 2_000_000
+/** That one comparison reports. */
+export const MAX_PROBLEMS = 20
