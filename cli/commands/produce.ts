@@ -42,6 +42,7 @@ export function register(command: Command, context: Context): void {
     'milena produce orders order.bin --whole --key 7',
     'echo \'{"key":"a","value":null}\' | milena produce orders --json',
     'milena consume orders --until end --json | milena produce copy --json',
+    'kcat -C -b old:9092 -t orders -e -J | milena produce orders --json',
   )
     .argument('<topic>')
     .argument('[file]', 'One record a line (default: the standard input); with --json, a JSON record a line')
@@ -75,7 +76,8 @@ function separator(text: string): Buffer {
 async function produce(topic: string, options: Options, context: Context): Promise<void> {
   const { output } = context
   const { raw: isRaw = false, whole: isWhole = false, keySeparator } = options
-  const input = await openInput(options.file, { isRaw, isWhole, keySeparator, onWarning: (text) => output.warn(text) })
+  const onWarning = (text: string) => output.warn(text)
+  const input = await openInput(options.file, { isRaw, isWhole, keySeparator, isAnyEncoding: output.isJson, onWarning })
   const producer = await openProducer(await context.kafka(), topic, options, output)
   if (options.partition !== undefined) checkPartition(topic, options.partition, producer.partitionCount)
   const complete = withOptions(topic, options, producer.partitionCount, output)

@@ -10,6 +10,8 @@ export interface TextRules {
   readonly isAnyText?: boolean | undefined
   /** Otherwise text in another encoding passes, with a warning. */
   readonly needsUtf8?: boolean | undefined
+  /** The caller judges a line that is not UTF-8, so there is no warning. */
+  readonly isAnyEncoding?: boolean | undefined
   readonly onWarning?: ((text: string) => void) | undefined
 }
 
@@ -67,7 +69,7 @@ export function lineCheck(rules: TextRules): (number: number, line: Buffer) => v
       firstLines.push(line.toString().trimEnd())
       checkNoDocument(firstLines.join('\n').trimStart())
     }
-    if (isUnicode || hasWarned) return
+    if (isUnicode || hasWarned || rules.isAnyEncoding) return
     if (needsUtf8) throw notUtf8(`line ${number}`)
     onWarning?.(`line ${number} is not UTF-8, and its bytes are kept; if the input is binary, it needs --whole`)
     hasWarned = true

@@ -3,6 +3,7 @@
 import { invalidArgument } from '../../client/errors.ts'
 import { isRecordLine, parseRecord } from '../../client/records/json-lines.ts'
 import { type OutgoingRecord, textOf } from '../../client/records/record.ts'
+import { kcatRecord } from './kcat-line.ts'
 
 export interface LineForm {
   /** Every line is a record in JSON. */
@@ -15,6 +16,8 @@ export interface LineForm {
 /** Throws ClientError of the kind `invalid`. */
 export function lineToRecord(line: Buffer, { isJson, isRaw, keySeparator }: LineForm): OutgoingRecord {
   if (isJson || (!isRaw && isRecordLine(line))) {
+    const ofKcat = isRecordLine(line) ? null : kcatRecord(line)
+    if (ofKcat !== null) return ofKcat
     const text = textOf(line)
     if (text === null) throw invalidArgument('not valid UTF-8; save the input as UTF-8')
     return parseRecord(text)
