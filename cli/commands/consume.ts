@@ -1,10 +1,10 @@
-// milena consume: prints the records of a topic.
+// milena consume: prints the records of topics.
 
 import { fstatSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { encodeRecords, formatRecord } from '../../client/records/json-lines.ts'
-import { type Position, type ResolvedRange, resolveRanges } from '../../client/records/ranges.ts'
-import { type ReadOptions, readChunks } from '../../client/records/reader.ts'
+import type { Position } from '../../client/records/ranges.ts'
+import { type ReadOptions, readTopics } from '../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../client/records/record.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
@@ -15,8 +15,10 @@ import { countOf } from '../output/units.ts'
 import { applyFormat, FORMAT_HELP, type Format, parseFormat } from '../records/format-string.ts'
 import { pipeReader } from '../records/pipe-reader.ts'
 import { plainLines } from '../records/plain-lines.ts'
+import { selectTopics, topicPattern } from '../records/topic-selection.ts'
 
 interface Options {
+  readonly pattern?: RegExp
   readonly from?: Position
   readonly until?: Position
   readonly partition?: number[]
@@ -35,9 +37,15 @@ export function register(command: Command, context: Context): void {
     'milena consume orders --from beginning --until end',
     'milena consume orders --from end                             # follows new records until Ctrl-C',
     "milena consume orders --from -1h --format '%d %k %s\\n'",
+    "milena consume --pattern 'shop\\..*' --format '%t %s\\n'",
     'milena consume orders --until end --json > orders.jsonl      # milena produce reads it back exactly',
   )
-    .argument('<topic>')
+    .argument('[topics...]')
+    .option(
+      '--pattern <regex>',
+      'Also the topics whose whole name matches, including those created later',
+      topicPattern,
+    )
     .option('--from <position>', `beginning (default), end, an offset, -N for the last N, or ${TIME_FORMS}`, position)
     .option(
       '--until <position>',
@@ -49,7 +57,7 @@ export function register(command: Command, context: Context): void {
     .option('-g, --group <group>', "Continue at the group's offsets, and commit what was printed")
     .option('-f, --format <format>', FORMAT_HELP, parseFormat)
     .option('--uncommitted', 'Also print the records of open and aborted transactions')
-    .action((topic: string, options: Options) => consume(topic, options, context))
+    .action((topics: string[], options: Options) => consume(topics, options, context))
 }
 
 function position(text: string): Position {
@@ -67,40 +75,42 @@ const partitionList = (text: string, earlier: number[] = []): number[] => [
   ...text.split(',').map(integer(0)),
 ]
 
-async function consume(topic: string, options: Options, context: Context): Promise<void> {
+async function consume(names: readonly string[], options: Options, context: Context): Promise<void> {
   const { output } = context
-  const { from, until = 'never', count = Number.POSITIVE_INFINITY } = options
+  const { pattern, from, until = 'never', count = Number.POSITIVE_INFINITY } = options
+  if (names.length === 0 && pattern === undefined) throw new UsageError('give a topic, or --pattern')
   if (options.format !== undefined && output.isJson) throw new UsageError('give --json or --format, not both')
   const client = await context.kafka()
   const group =
     options.group === undefined
       ? undefined
-      : await (await import('../records/group-position.ts')).groupPosition(client, options.group, topic)
+      : await (await import('../records/group-position.ts')).groupPosition(client, options.group)
   const read: ReadOptions = {
     from,
     until,
     partitions: options.partition,
-    offsets: group?.offsets,
     isolation: options.uncommitted ? 'read_uncommitted' : 'read_committed',
     retryForMs: until === 'never' ? Number.POSITIVE_INFINITY : RETRY_FOR_MS,
     onWarning: (text) => output.warn(text),
   }
-  const ranges = await resolveRanges(client, topic, read)
-  warnOfOffsets(ranges, read, output)
-  // Without this, records that arrive before the next run would be skipped by its `--from end`.
-  for (const { partition, offset } of ranges) if (!group?.offsets.has(partition)) await group?.commit(partition, offset)
+  const { topics, discover } = await selectTopics({ client, read, group, output }, names, pattern)
   const format = formatter(options, output)
   const signal = context.interruption()
-  if (until === 'never' && output.isTerminal) output.note(`Following ${topic}. Press Ctrl-C to stop.`)
+  const followed = topics.length === 1 ? topics[0]!.topic : countOf(topics.length, 'topic')
+  if (until === 'never' && output.isTerminal) output.note(`Following ${followed}. Press Ctrl-C to stop.`)
   // The reader of a pipe may be writing to the same terminal.
   const showsProgress = until !== 'never' && fstatSync(1).isFile()
   let printedCount = 0
   try {
-    for await (const { partition, records, nextOffset } of readChunks(client, topic, ranges, { ...read, signal })) {
+    for await (const { topic, partition, records, nextOffset } of readTopics(client, topics, {
+      ...read,
+      discover,
+      signal,
+    })) {
       const wanted = records.slice(0, count - printedCount)
       if (!(await output.write(format(wanted)))) return
       printedCount += wanted.length
-      await group?.commit(partition, records[wanted.length]?.offset ?? nextOffset)
+      await group?.commit(topic, partition, records[wanted.length]?.offset ?? nextOffset)
       if (printedCount === count) return
       if (showsProgress) output.progress(`Read ${countOf(printedCount, 'record')}`)
     }
@@ -118,19 +128,4 @@ function formatter({ format }: Options, output: Output): (records: readonly Cons
   if (reader === 'unknown' || reader === 'other') return plainLines(output)
   if (!output.isTerminal) return encodeRecords
   return (records) => escapeControlsInLines(records.map((record) => `${formatRecord(record)}\n`).join(''))
-}
-
-/** A start outside the log is moved to its nearest end, which the user may not expect. */
-function warnOfOffsets(ranges: readonly ResolvedRange[], { from, offsets }: ReadOptions, output: Output): void {
-  const given = typeof from === 'object' && 'offset' in from ? from.offset : undefined
-  for (const { partition, offset, logStartOffset } of ranges) {
-    const wanted = offsets?.get(partition) ?? given ?? offset
-    if (wanted < logStartOffset) output.warn(`partition ${partition} begins at offset ${offset}, not at ${wanted}`)
-  }
-  if (given !== undefined && ranges.every(({ logEndOffset }) => given > logEndOffset)) {
-    output.warn(`offset ${given} is beyond the end of every partition; a time in milliseconds is written @${given}`)
-  }
-  if (from !== undefined && ranges.some(({ partition }) => offsets?.has(partition))) {
-    output.note('milena: the group continues at its offsets; --from applies only to partitions in which it has none')
-  }
 }

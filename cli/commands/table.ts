@@ -32,7 +32,7 @@ export interface CommandRow {
 export const commands: readonly CommandRow[] = [
   { name: 'topics', summary: 'List, create, change and delete topics', load: () => import('./topics.ts') },
   { name: 'produce', summary: 'Write lines to a topic', load: () => import('./produce.ts') },
-  { name: 'consume', summary: 'Print the records of a topic', load: () => import('./consume.ts') },
+  { name: 'consume', summary: 'Print the records of topics', load: () => import('./consume.ts') },
   { name: 'groups', summary: 'Show the lag of groups, and reset their offsets', load: () => import('./groups.ts') },
   { name: 'queues', summary: 'Send to queues, receive, and redrive dead letters', load: () => import('./queues.ts') },
   { name: 'sqs-env', summary: 'Print the variables for an AWS SDK', load: () => import('./sqs-env.ts') },

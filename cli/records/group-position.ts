@@ -1,4 +1,4 @@
-// The position of `milena consume --group` in a topic. It commits offsets in the group's name without joining it.
+// The position of `milena consume --group` in its topics. It commits offsets in the group's name without joining it.
 
 import { groupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { findGroup } from '../../client/admin/groups.ts'
@@ -9,22 +9,22 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 
 export interface GroupPosition {
   /** By partition, as committed at the start. */
-  readonly offsets: ReadonlyMap<number, bigint>
-  commit(partition: number, offset: bigint): Promise<void>
+  offsetsIn(topic: string): ReadonlyMap<number, bigint>
+  commit(topic: string, partition: number, offset: bigint): Promise<void>
 }
 
 /** A cluster's first group has to wait until all partitions of the offsets topic are created. */
 const COORDINATOR_WAIT_MS = 60_000
 
-export async function groupPosition(client: KafkaClient, id: string, topic: string): Promise<GroupPosition> {
+export async function groupPosition(client: KafkaClient, id: string): Promise<GroupPosition> {
   const { type = 'classic', members = [] } = (await findGroupPatiently(client, id)) ?? {}
   const hint = 'Without --group, consume reads the topic and changes no group.'
   if (type === 'share') throw new CommandFailure(`group ${id} is a share group`, ExitCode.FAILED, hint)
   if (members.length > 0) throw new CommandFailure(`group ${id} has active members`, ExitCode.FAILED, hint)
-  const committed = (await groupOffsets(client, { id, type })).filter((one) => one.topic === topic)
+  const committed = Map.groupBy(await groupOffsets(client, { id, type }), ({ topic }) => topic)
   return {
-    offsets: new Map(committed.map(({ partition, offset }) => [partition, offset])),
-    commit: (partition, offset) => setGroupOffsets(client, { id, type }, [{ topic, partition, offset }]),
+    offsetsIn: (topic) => new Map(committed.get(topic)?.map(({ partition, offset }) => [partition, offset])),
+    commit: (topic, partition, offset) => setGroupOffsets(client, { id, type }, [{ topic, partition, offset }]),
   }
 }
 

@@ -1,4 +1,4 @@
-// Reads a topic without joining a group or committing anything. Each partition is read in order; partitions interleave.
+// Reads topics without joining a group or committing anything. Each partition is read in order; partitions interleave.
 //
 //   for await (const record of readRecords(client, 'orders', { from: { timeMs }, until: 'never', signal })) …
 //
@@ -9,7 +9,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CodecUnavailable, CorruptBatch } from '../../protocol/records/errors.ts'
-import { ClientError, type Coded, checked, responseError } from '../errors.ts'
+import { ClientError, type Coded, checked, hasCode, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
 import { RETRY_FOR_MS } from '../retries.ts'
@@ -25,6 +25,20 @@ export interface ReadOptions extends RangeOptions {
   readonly maxBytes?: number | undefined
   /** Told when a partition becomes unreadable, and when records are deleted before they were read. */
   readonly onWarning?: ((text: string) => void) | undefined
+}
+
+export interface TopicRanges {
+  readonly topic: string
+  readonly ranges: readonly PartitionRange[]
+}
+
+export interface TopicsReadOptions extends ReadOptions {
+  /** Asked every few seconds for more topics to follow. With it, the deletion of a topic does not end the read. */
+  readonly discover?: ((known: ReadonlySet<string>) => Promise<readonly TopicRanges[]>) | undefined
+}
+
+export interface TopicChunk extends RecordChunk {
+  readonly topic: string
 }
 
 const MAX_BYTES = 4 * 1024 * 1024
@@ -45,18 +59,33 @@ export async function* readRecords(
 }
 
 /** With `until: 'never'` and no `partitions`, partitions that are added later are read too. */
-export async function* readChunks(
+export function readChunks(
   client: KafkaClient,
   topic: string,
   ranges: readonly PartitionRange[],
   options: ReadOptions = {},
 ): AsyncGenerator<RecordChunk> {
-  const leaders = await topicLeaders(client, topic, { signal: options.signal })
-  for (const { partition } of ranges) checkPartition(topic, partition, leaders.leaders.length)
-  yield* new TopicRead(client, topic, leaders, ranges, options).chunks()
+  return readTopics(client, [{ topic, ranges }], options)
+}
+
+/** As `readChunks`. The topics share their Fetch requests, so one that is idle does not delay the others. */
+export function readTopics(
+  client: KafkaClient,
+  topics: readonly TopicRanges[],
+  options: TopicsReadOptions = {},
+): AsyncGenerator<TopicChunk> {
+  return new Read(client, options).chunks(topics)
+}
+
+interface Topic {
+  readonly name: string
+  metadata: TopicLeaders
+  /** Later partitions have been added since the read began. */
+  partitionCount: number
 }
 
 interface Cursor {
+  readonly topic: Topic
   readonly partition: number
   offset: bigint
   readonly endOffset: bigint | null
@@ -65,48 +94,44 @@ interface Cursor {
   failingSinceMs: number | null
 }
 
-/** A finished Fetch: the data by partition, or what it was rejected with. */
+/** A finished Fetch: the data by cursor, or what it was rejected with. */
 interface Arrival {
   readonly leaderId: number
   readonly cursors: readonly Cursor[]
-  readonly data: ReadonlyMap<number, FetchedPartition & Coded> | null
+  readonly data: ReadonlyMap<Cursor, FetchedPartition & Coded> | null
   readonly error: unknown
 }
 
-class TopicRead {
+const placeOf = ({ topic, partition }: Cursor) => ({ topic: topic.name, partition })
+
+class Read {
   readonly #client: KafkaClient
-  readonly #topic: string
-  readonly #options: ReadOptions
+  readonly #options: TopicsReadOptions
+  readonly #topics = new Map<string, Topic>()
   /** The partitions that have not reached their end. Those that were served last come last in the next Fetch. */
   readonly #cursors = new Set<Cursor>()
   readonly #busyLeaders = new Set<number>()
   readonly #arrivals: Arrival[] = []
   readonly #nextTurn = () => new Promise<void>((resolve) => this.#client.host.timers.endOfTurn(resolve))
   #onArrival = () => {}
-  #metadata: TopicLeaders
-  #partitionCount: number
   #refreshAtMs: number
 
-  constructor(
-    client: KafkaClient,
-    topic: string,
-    metadata: TopicLeaders,
-    ranges: readonly PartitionRange[],
-    options: ReadOptions,
-  ) {
+  constructor(client: KafkaClient, options: TopicsReadOptions) {
     this.#client = client
-    this.#topic = topic
     this.#options = options
-    this.#metadata = metadata
-    this.#partitionCount = ranges.reduce((count, { partition }) => Math.max(count, partition + 1), 0)
     this.#refreshAtMs = client.host.clock.monotonic() + METADATA_MAX_AGE_MS
-    for (const range of ranges) if (range.endOffset === null || range.offset < range.endOffset) this.#add(range)
   }
 
-  async *chunks(): AsyncGenerator<RecordChunk> {
-    while (this.#cursors.size > 0) {
-      this.#options.signal?.throwIfAborted()
+  async *chunks(topics: readonly TopicRanges[]): AsyncGenerator<TopicChunk> {
+    const { signal, discover } = this.#options
+    for (const topic of topics) await this.#addTopic(topic)
+    while (this.#cursors.size > 0 || discover !== undefined) {
+      signal?.throwIfAborted()
       if (this.#client.host.clock.monotonic() >= this.#refreshAtMs) await this.#refresh()
+      if (this.#cursors.size === 0) {
+        await this.#client.sleep(RETRY_DELAY_MS, signal)
+        continue
+      }
       this.#startFetches()
       if (this.#arrivals.length === 0) {
         await new Promise<void>((resolve) => {
@@ -114,28 +139,57 @@ class TopicRead {
         })
       }
       const arrival = this.#arrivals.shift()!
-      for (const cursor of arrival.cursors) yield* this.#take(cursor, arrival)
+      for (const cursor of arrival.cursors) if (this.#cursors.has(cursor)) yield* this.#take(cursor, arrival)
       this.#busyLeaders.delete(arrival.leaderId)
     }
   }
 
-  #add({ partition, offset, endOffset }: PartitionRange): void {
-    this.#cursors.add({ partition, offset, endOffset, isFetching: false, failingSinceMs: null })
+  async #addTopic({ topic: name, ranges }: TopicRanges): Promise<void> {
+    const metadata = await topicLeaders(this.#client, name, { signal: this.#options.signal })
+    for (const { partition } of ranges) checkPartition(name, partition, metadata.leaders.length)
+    const partitionCount = ranges.reduce((count, { partition }) => Math.max(count, partition + 1), 0)
+    const topic = { name, metadata, partitionCount }
+    this.#topics.set(name, topic)
+    for (const range of ranges) if (range.endOffset === null || range.offset < range.endOffset) this.#add(topic, range)
+  }
+
+  #add(topic: Topic, { partition, offset, endOffset }: PartitionRange): void {
+    this.#cursors.add({ topic, partition, offset, endOffset, isFetching: false, failingSinceMs: null })
   }
 
   async #refresh(): Promise<void> {
-    const { signal, until, partitions } = this.#options
-    this.#metadata = await refreshedLeaders(this.#client, this.#topic, this.#metadata, signal)
+    await Promise.all([...this.#topics.values()].map((topic) => this.#refreshTopic(topic)))
+    try {
+      for (const topic of (await this.#options.discover?.(new Set(this.#topics.keys()))) ?? [])
+        await this.#addTopic(topic)
+    } catch (error) {
+      // The next refresh finds the topics that are still missing.
+      if (!isRetriable(error)) throw error
+    }
     this.#refreshAtMs = this.#client.host.clock.monotonic() + METADATA_MAX_AGE_MS
+  }
+
+  async #refreshTopic(topic: Topic): Promise<void> {
+    const { signal, until, partitions, discover, onWarning } = this.#options
+    try {
+      topic.metadata = await refreshedLeaders(this.#client, topic.name, topic.metadata, signal)
+    } catch (error) {
+      if (discover === undefined || !hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)) throw error
+      onWarning?.(error.message)
+      this.#topics.delete(topic.name)
+      for (const cursor of this.#cursors) if (cursor.topic === topic) this.#cursors.delete(cursor)
+      return
+    }
     if (until !== 'never' || partitions !== undefined) return
-    while (this.#partitionCount < this.#metadata.leaders.length) {
-      this.#add({ partition: this.#partitionCount++, offset: 0n, endOffset: null })
+    while (topic.partitionCount < topic.metadata.leaders.length) {
+      this.#add(topic, { partition: topic.partitionCount++, offset: 0n, endOffset: null })
     }
   }
 
   #startFetches(): void {
     const idle = [...this.#cursors].filter(({ isFetching }) => !isFetching)
-    for (const [leaderId, cursors] of Map.groupBy(idle, ({ partition }) => this.#metadata.leaders[partition] ?? -1)) {
+    const leaderOf = ({ topic, partition }: Cursor) => topic.metadata.leaders[partition] ?? -1
+    for (const [leaderId, cursors] of Map.groupBy(idle, leaderOf)) {
       if (this.#busyLeaders.has(leaderId)) continue
       this.#busyLeaders.add(leaderId)
       for (const cursor of cursors) cursor.isFetching = true
@@ -152,31 +206,43 @@ class TopicRead {
 
   async #fetch(leaderId: number, cursors: readonly Cursor[]): Promise<Arrival['data']> {
     const { signal, maxBytes = MAX_BYTES } = this.#options
-    const topic = this.#topic
     if (cursors.some(({ failingSinceMs }) => failingSinceMs !== null)) await this.#client.sleep(RETRY_DELAY_MS, signal)
-    if (leaderId < 0) {
-      const { partition } = cursors[0]!
-      throw responseError({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, subjectOf({ topic, partition }))
-    }
+    const first = placeOf(cursors[0]!)
+    if (leaderId < 0) throw responseError({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, subjectOf(first))
     const partitionMaxBytes = Math.min(maxBytes, MAX_PARTITION_BYTES)
-    const partitions = cursors.map(({ partition, offset }) => ({ partition, fetchOffset: offset, partitionMaxBytes }))
+    const byTopic = [...Map.groupBy(cursors, ({ topic }) => topic)]
     const request = {
       maxWaitMs: MAX_WAIT_MS,
       minBytes: 1,
       maxBytes,
       isolationLevel: this.#options.isolation === 'read_uncommitted' ? 0 : 1,
-      topics: [{ topic, topicId: this.#metadata.topicId, partitions }],
+      topics: byTopic.map(([{ name, metadata }, own]) => ({
+        topic: name,
+        topicId: metadata.topicId,
+        partitions: own.map(({ partition, offset }) => ({ partition, fetchOffset: offset, partitionMaxBytes })),
+      })),
     }
-    const response = checked(await this.#client.toBroker(leaderId, 'Fetch', request, { signal }), `topic ${topic}`)
-    const data = response.responses.flatMap((one) => one.partitions)
+    const response = checked(
+      await this.#client.toBroker(leaderId, 'Fetch', request, { signal }),
+      `topic ${first.topic}`,
+    )
+    // A response names each topic by its name or, from version 13 on, by its id.
+    const responses = Map.groupBy(response.responses, ({ topic, topicId }) => topic || topicId)
+    const data = byTopic.flatMap(([{ name, metadata }, own]) => {
+      const parts = (responses.get(metadata.topicId) ?? responses.get(name) ?? []).flatMap((one) => one.partitions)
+      const byIndex = new Map(parts.map((part) => [part.partitionIndex, part]))
+      return own.flatMap((cursor) =>
+        byIndex.has(cursor.partition) ? [[cursor, byIndex.get(cursor.partition)!] as const] : [],
+      )
+    })
     // A broker that enforces a quota responds with nothing, and says how long to wait.
     if (data.length === 0) await this.#client.sleep(response.throttleTimeMs || RETRY_DELAY_MS, signal)
-    return new Map(data.map((one) => [one.partitionIndex, one]))
+    return new Map(data)
   }
 
-  async *#take(cursor: Cursor, { data, error }: Arrival): AsyncGenerator<RecordChunk> {
-    const place = { topic: this.#topic, partition: cursor.partition }
-    const fetched = data?.get(cursor.partition)
+  async *#take(cursor: Cursor, { data, error }: Arrival): AsyncGenerator<TopicChunk> {
+    const place = placeOf(cursor)
+    const fetched = data?.get(cursor)
     cursor.isFetching = false
     if (data === null) return this.#fail(cursor, error)
     if (fetched === undefined) return
@@ -191,7 +257,7 @@ class TopicRead {
       for await (const chunk of decodeChunks(place, fetched, cursor.offset, cursor.endOffset, this.#nextTurn)) {
         this.#options.signal?.throwIfAborted()
         this.#advance(cursor, chunk.nextOffset)
-        yield chunk
+        yield { ...chunk, topic: place.topic }
         // The chunks of one response arrive without I/O, and inside a broker other requests must not wait for them all.
         await this.#nextTurn()
       }
@@ -219,13 +285,14 @@ class TopicRead {
     this.#refreshAtMs = 0
   }
 
-  async *#skipDeleted(cursor: Cursor): AsyncGenerator<RecordChunk> {
-    const { partition, offset, endOffset } = cursor
-    const subject = subjectOf({ topic: this.#topic, partition })
-    const [start = 0n] = await offsetsAt(this.#client, this.#topic, [partition], 'earliest', this.#options)
+  async *#skipDeleted(cursor: Cursor): AsyncGenerator<TopicChunk> {
+    const { offset, endOffset } = cursor
+    const { topic, partition } = placeOf(cursor)
+    const subject = subjectOf({ topic, partition })
+    const [start = 0n] = await offsetsAt(this.#client, topic, [partition], 'earliest', this.#options)
     if (start <= offset) throw responseError({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }, `${subject} at ${offset}`)
     this.#options.onWarning?.(`${subject}: offsets ${offset} to ${start - 1n} were deleted before they were read`)
     this.#advance(cursor, endOffset !== null && endOffset < start ? endOffset : start)
-    yield { partition, records: [], nextOffset: cursor.offset }
+    yield { topic, partition, records: [], nextOffset: cursor.offset }
   }
 }

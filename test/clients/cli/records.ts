@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
 import { expect, type Report, sleep, until } from '../harness.ts'
-import type { Cli, CliSuite } from './cli.ts'
+import type { Cli, CliSuite, Printed } from './cli.ts'
 
 const { Kafka, logLevel, Partitioners } = kafkajs
 const T0 = Date.now() - 3_600_000
@@ -27,7 +27,7 @@ export const suite: CliSuite = async (cli, report) => {
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
   await Promise.all([admin.connect(), producer.connect()])
   try {
-    const partitionCounts = { odd: 2, json: 2, pipe: 2, keys: 7, 'keys-js': 7, txn: 1, follow: 1, bulk: 3 }
+    const partitionCounts = { odd: 2, json: 2, kcat: 2, pipe: 2, keys: 7, 'keys-js': 7, txn: 1, follow: 1, bulk: 3 }
     const topics: kafkajs.ITopicConfig[] = [
       ...Object.entries(partitionCounts).map(([name, numPartitions]) => ({ topic: `rec-${name}`, numPartitions })),
       { topic: 'rec-small', configEntries: [{ name: 'max.message.bytes', value: '2000' }] },
@@ -89,6 +89,13 @@ async function checkCopies(cli: Cli, report: Report): Promise<void> {
   await report.check('consume --json | produce --json is exact', async () => {
     await cli.shell('milena consume rec-odd --until end --json | milena produce rec-json --json -z zstd')
     assert.deepEqual(await recordsOf(cli, 'rec-json'), original)
+  })
+  await report.check('kcat -J | produce --json is exact, also for binary data', async () => {
+    const kcat = `kcat -C -b ${cli.target.bootstrap} -t rec-odd -e -q -J`
+    assert.doesNotMatch((await cli.shell(`${kcat} | milena produce rec-kcat --json`)).stderr, /milena: warning/)
+    assert.deepEqual(await recordsOf(cli, 'rec-kcat'), original)
+    const input = '{"key":null,"payload":null,"payload_error":"cannot decode"}'
+    expect((await cli.run('produce rec-kcat --json', { input, exitCode: 1 })).stderr, /line 1: .*"payload_error"/)
   })
   await report.check('the plain pipe is exact on Linux, and elsewhere names --json', async () => {
     const { stderr } = await cli.shell('milena consume rec-odd --from beginning --until end | milena produce rec-pipe')
@@ -175,6 +182,23 @@ async function checkReading(cli: Cli, report: Report, kafka: kafkajs.Kafka): Pro
   await report.check('a group continues after what was printed', async () => {
     assert.deepEqual(await valuesOf(cli, 'rec-small', '--group rec-g --count 2'), ['line 0', 'line 1'])
     assert.deepEqual(await valuesOf(cli, 'rec-small', '--group rec-g --count 1'), ['line 2'])
+  })
+  await report.check('several topics are read by name, and a group has offsets in each', async () => {
+    for (const name of ['a', 'b']) await cli.run(`produce rec-many.${name}`, { input: name })
+    const words = 'consume rec-many.a rec-many.b rec-many.a --until end -g rec-many -f %t=%s\\n'
+    assert.deepEqual((await cli.run(words)).stdout.split('\n').sort(), ['', 'rec-many.a=a', 'rec-many.b=b'])
+    assert.equal((await cli.run(words)).stdout, '')
+    expect((await cli.run('consume --pattern rec-many --until end', { exitCode: 5 })).stderr, /no topic matches/)
+  })
+  await report.check('a pattern finds a new topic, and outlives a deleted one', async () => {
+    const consume = cli.start('consume --pattern rec-many\\..* -f %s')
+    await until('both topics are read', () => consume.printed().stdout.length === 2, 120_000)
+    await cli.run('topics delete rec-many.a')
+    await cli.run('produce rec-many.c', { input: 'c' })
+    const isDone = ({ stdout, stderr }: Printed) => stdout.endsWith('c') && stderr.includes('rec-many.a was deleted')
+    await until('both changes are noticed', () => isDone(consume.printed()), 120_000)
+    consume.child.kill('SIGINT')
+    assert.match((await consume.ended).stdout, /^(ab|ba)c$/)
   })
   await report.check('aborted and open transactions are hidden unless --uncommitted', async () => {
     const producer = kafka.producer({ transactionalId: 'rec-txn', createPartitioner: Partitioners.DefaultPartitioner })
