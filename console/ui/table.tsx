@@ -1,4 +1,5 @@
 // A table with sorting, paging, selection and rows that open. It brings its own frame, and fits in a flush Card too.
+// On a phone each row becomes a block: its first column is the heading, and the others follow with their titles.
 
 import { type ComponentChildren, Fragment } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
@@ -15,7 +16,7 @@ export interface Column<Row> {
   readonly sort?: string
   /**
    * number: right-aligned, and sorted from the largest. actions: at the right, with a hidden title. fill: takes the
-   * remaining width and cuts its text to one line. narrow: as small as its content.
+   * remaining width and cuts its text to one line, or on a phone to three. narrow: as small as its content.
    */
   readonly kind?: 'number' | 'actions' | 'fill' | 'narrow'
 }
@@ -45,6 +46,22 @@ function withKeys(keys: ReadonlySet<string>, changed: readonly string[], isInclu
   return result
 }
 
+/** A name and up to two numbers fit side by side on any screen. */
+const fitsPhone = <Row,>(columns: readonly Column<Row>[]): boolean =>
+  columns.length <= 3 && columns.slice(1).every(({ kind }) => kind === 'number' || kind === 'actions')
+
+function Cell<Row>({ column, row, isFirst }: { column: Column<Row>; row: Row; isFirst: boolean }) {
+  const { title, kind } = column
+  const content = column.cell(row)
+  // A bare number cannot serve as the heading of a block.
+  const needsTitle = isFirst ? kind === 'number' || typeof content === 'number' : kind !== 'actions'
+  return (
+    <td class={isFirst ? `first ${kind ?? ''}` : kind} data-title={needsTitle ? title : undefined}>
+      {content}
+    </td>
+  )
+}
+
 export function Table<Row>(props: TableProps<Row>) {
   const { label, rows, list, total, selection, details, footer } = props
   const columns = props.columns.filter((column) => column !== false)
@@ -71,7 +88,7 @@ export function Table<Row>(props: TableProps<Row>) {
   const table = (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a wide table
     <div class="table-scroll" tabIndex={0}>
-      <table aria-label={label}>
+      <table aria-label={label} class={fitsPhone(columns) ? undefined : 'stacks'}>
         <thead>
           <tr>
             {selection && <td class="control">{checkbox('Select all', keys)}</td>}
@@ -102,10 +119,8 @@ export function Table<Row>(props: TableProps<Row>) {
                       </button>
                     </td>
                   )}
-                  {columns.map((column) => (
-                    <td key={column.title} class={column.kind}>
-                      {column.cell(row)}
-                    </td>
+                  {columns.map((column, position) => (
+                    <Cell key={column.title} column={column} row={row} isFirst={position === 0} />
                   ))}
                 </tr>
                 {isOpen && (

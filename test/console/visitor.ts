@@ -1,5 +1,6 @@
 // A user's browser window. It records whatever no flow may cause: an error in the browser's console, a violation of the
-// Content-Security-Policy, a request to another origin, an unexpected HTTP error, and a fault of accessibility.
+// Content-Security-Policy, a request to another origin, an unexpected HTTP error, a fault of accessibility, and content
+// that is off the screen of a phone.
 
 import axe from 'axe-core'
 import { type Browser, chromium, type Page } from 'playwright-core'
@@ -8,6 +9,11 @@ import { USER_PASSWORD } from './broker.ts'
 
 const WAIT_LIMIT_MS = Number(process.env['WAIT_LIMIT_MS'] ?? 45_000)
 const VIEWPORT = { width: 1360, height: 860 }
+const PHONE = { width: 380, height: 800 }
+/** Names the page, and the tables and cards, whose content is wider than they are. */
+const FIND_OVERFLOWS = `[document.documentElement, ...document.querySelectorAll('.table-scroll, .card-body, .dialog-body')]
+  .filter((box) => box.scrollWidth > box.clientWidth + 1)
+  .map((box) => box.className + ' ' + box.innerText.slice(0, 80))`
 
 export const launchChromium = (): Promise<Browser> =>
   chromium.launch({ executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium', args: ['--disable-gpu'] })
@@ -72,7 +78,7 @@ export class Visitor {
     await this.page.getByText(text).filter({ visible: true }).first().waitFor()
   }
 
-  /** Waits for the view to load, checks its accessibility, and saves it in both themes. */
+  /** Waits for the view to load, checks its accessibility and its width, and saves it in both themes and widths. */
   async inspect(name: string): Promise<void> {
     const { page } = this
     await page.locator('.loading').first().waitFor({ state: 'detached' })
@@ -81,6 +87,19 @@ export class Visitor {
     if (await page.evaluate('document.documentElement.scrollWidth > innerWidth')) {
       this.faults.push(`${name}: the page is wider than the window`)
     }
+    await this.#save(name)
+    const viewport = page.viewportSize()!
+    // A menu belongs to a button that a phone may not show.
+    if (viewport.width <= PHONE.width || (await page.locator('[popover][role=menu]:popover-open').count()) > 0) return
+    await page.setViewportSize(PHONE)
+    for (const box of await page.evaluate<string[]>(FIND_OVERFLOWS))
+      this.faults.push(`${name}: too wide for a phone: ${box}`)
+    await this.#save(`${name}-phone`)
+    await page.setViewportSize(viewport)
+  }
+
+  async #save(name: string): Promise<void> {
+    const { page } = this
     if (this.#screenshots === undefined) return
     await page.evaluate('scrollTo(0, 0)')
     for (const colorScheme of ['dark', 'light'] as const) {
