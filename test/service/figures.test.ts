@@ -5,7 +5,7 @@ import { BROKER } from '../../broker/api/local-client/local-client.ts'
 import { setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { formatSum } from '../../console/core/format.ts'
 import { recordLags, samplesOf } from '../../console/views/groups/trend.ts'
-import { nextSample } from '../../service/api/milena/overview/sample.ts'
+import { nextSample } from '../../service/monitoring/overview/sample.ts'
 import { ofLeaders } from '../../service/monitoring/traffic.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
 

@@ -2,7 +2,7 @@
 
 import { faultTextsOf } from '../../../../broker/api/service-port.ts'
 import type { MetadataImage } from '../../../../broker/metadata/image.ts'
-import { type GroupSample, isDeadLetterName, type Sample } from './sample.ts'
+import { type GroupSample, isDeadLetterName, type Sample } from '../../../monitoring/overview/sample.ts'
 import { type Finding, PROBLEM_KINDS, type Problem, type ProblemKind, type Subject } from './schemas.ts'
 import type { Subjects } from './subjects.ts'
 import { topicIndexOf } from './topic-index.ts'

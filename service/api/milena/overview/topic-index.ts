@@ -2,7 +2,7 @@
 // because a pass over 10,000 topics holds up the broker's thread.
 
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../../broker/metadata/image.ts'
-import { isUserTopic } from './sample.ts'
+import { isUserTopic } from '../../../monitoring/overview/sample.ts'
 
 interface TopicIndex {
   readonly configs: MetadataImage['configs']

@@ -1,10 +1,10 @@
 // The reports of all brokers at one time, added up, with the rates since the previous sample.
 
-import type { NodeReport } from '../../../../broker/api/service-port.ts'
-import { delayTargetOf, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
-import type { MetadataImage } from '../../../../broker/metadata/image.ts'
-import type { Host } from '../../../../host/host.ts'
-import { GROUP_TOPIC, isInternalTopic, SHARE_TOPIC } from '../../../../protocol/internal-topics.ts'
+import type { NodeReport } from '../../../broker/api/service-port.ts'
+import { delayTargetOf, viewSourceOf } from '../../../broker/metadata/derived-topics.ts'
+import type { MetadataImage } from '../../../broker/metadata/image.ts'
+import type { Host } from '../../../host/host.ts'
+import { GROUP_TOPIC, isInternalTopic, SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 
 /** How long dead letters count as growing after the last one has arrived. */
 const GROWTH_WINDOW_MS = 600_000

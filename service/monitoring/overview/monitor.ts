@@ -1,8 +1,8 @@
 // Samples the reports of all brokers while somebody looks at the overview, and keeps a short history in memory. All
 // callers of one node share the samples, so their number does not add to the load on the cluster.
 
-import { DescribeNode, type NodeReport, type ServicePort } from '../../../../broker/api/service-port.ts'
-import type { Timer } from '../../../../host/host.ts'
+import { DescribeNode, type NodeReport, type ServicePort } from '../../../broker/api/service-port.ts'
+import type { Timer } from '../../../host/host.ts'
 import { nextSample, type Sample } from './sample.ts'
 
 const INTERVAL_MS = 3000
