@@ -19,6 +19,8 @@ export interface Column<Row> {
    * remaining width and cuts its text to one line, or on a phone to three. narrow: as small as its content.
    */
   readonly kind?: 'number' | 'actions' | 'fill' | 'narrow'
+  /** For a first column whose values say nothing without the title, such as the numbers of partitions. */
+  readonly needsTitle?: boolean
 }
 
 export interface TableProps<Row> {
@@ -54,7 +56,9 @@ function Cell<Row>({ column, row, isFirst }: { column: Column<Row>; row: Row; is
   const { title, kind } = column
   const content = column.cell(row)
   // A bare number cannot serve as the heading of a block.
-  const needsTitle = isFirst ? kind === 'number' || typeof content === 'number' : kind !== 'actions'
+  const needsTitle = isFirst
+    ? (column.needsTitle ?? (kind === 'number' || typeof content === 'number'))
+    : kind !== 'actions'
   return (
     <td class={isFirst ? `first ${kind ?? ''}` : kind} data-title={needsTitle ? title : undefined}>
       {content}

@@ -61,7 +61,7 @@ export function TopicPartitions(props: { topic: TopicDetails; canRead: boolean; 
         {...pageLocally(topic.partitions, list, ({ partition }) => String(partition), SORT_KEYS)}
         rowKey={({ partition }) => partition}
         columns={[
-          { title: 'Partition', sort: 'partition', cell: index },
+          { title: 'Partition', sort: 'partition', needsTitle: true, cell: index },
           { title: 'Leader', cell: ({ leader }) => leader ?? <Badge tone="danger">Offline</Badge> },
           { title: 'Replicas', cell: (partition) => <Replicas partition={partition} /> },
           { title: 'First offset', kind: 'number', cell: (partition) => partition.start_offset ?? NONE },
