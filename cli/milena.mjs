@@ -16,9 +16,10 @@
 //   settle   One second after the broker is up, the compile cache is written and the heap gets room to grow. With V8's
 //            default of 2 MB, the first three seconds of load cause nine collections, which also discard bytecode. At
 //            5,000 records per second, the room lowers the p99 latency from 9 ms to 6 ms. A large heap gets less room.
-//   collect  After the first idle second, a full collection frees what loading left behind (8 MB). It is repeated in
-//            an idle second whenever the heap has grown, because V8 keeps the memory of a past load (270 MB resident
-//            before, 120 MB after). It blocks requests for 40 ms, so it never runs under load.
+//   collect  After the first idle second, a full collection frees what loading left behind (8 MB). It is repeated
+//            after an idle minute if the heap has grown, because V8 keeps the memory of a past load (270 MB resident
+//            before, 120 MB after). It blocks requests for 40 ms, and the next seconds of load take twice the CPU time,
+//            so it runs neither under load nor in a short pause between two bursts.
 //
 // The flags are those of Node 24. Node 22 has other defaults (Maglev is off) and keeps them.
 
@@ -31,6 +32,7 @@ const SETTLE_AFTER_MS = 1_000
 const GROWN_BY = 32 * 1024 * 1024
 /** A second counts as idle if the event loop was busy for less than this share of it. */
 const MAX_IDLE_UTILIZATION = 0.05
+const IDLE_SECONDS_AFTER_LOAD = 60
 /** Not --no-parallel-marking: V8 ends the process over that one when it is set while it runs. */
 const ONE_THREAD_COLLECTS = [
   '--no-parallel-scavenge',
@@ -89,11 +91,13 @@ function fitGrowth(before = 0) {
   setTimeout(fitGrowth, SETTLE_AFTER_MS, percent).unref()
 }
 
-function collectWhenIdle(collectFrom = 0) {
+function collectWhenIdle(collectFrom = 0, idleSeconds = 0) {
   const before = performance.eventLoopUtilization()
   const look = () => {
     const isIdle = performance.eventLoopUtilization(before).utilization < MAX_IDLE_UTILIZATION
-    if (!isIdle || heapSize() < collectFrom) return collectWhenIdle(collectFrom)
+    if (!isIdle) return collectWhenIdle(collectFrom)
+    const isDue = collectFrom === 0 || (idleSeconds >= IDLE_SECONDS_AFTER_LOAD && heapSize() >= collectFrom)
+    if (!isDue) return collectWhenIdle(collectFrom, idleSeconds + 1)
     collect()
     collectWhenIdle(heapSize() + GROWN_BY)
   }

@@ -6,10 +6,10 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../test/clients/brokers.ts'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../test/clients/cluster/network.ts'
-import { Child, run, until } from '../../test/clients/harness.ts'
+import { Child, run, sleep, until } from '../../test/clients/harness.ts'
 import { jarsOfPom } from '../../test/clients/java/kafka.ts'
 import { describe, machine } from '../machine.ts'
-import { type Load, measured } from '../sampler.ts'
+import { cpuSeconds, type Load, measured } from '../sampler.ts'
 import { type Figures, median } from '../statistics.ts'
 import { markdown } from '../table.ts'
 import { HttpConnection } from './http-connection.ts'
@@ -19,6 +19,7 @@ import { type AccessKey, BATCH_LENGTH, SqsQueue } from './sqs-queue.ts'
 const BODY = 'x'.repeat(100)
 /** The JVM needs about this many rounds to compile ElasticMQ's hot code. */
 const WARM_UP_ROUNDS = 4
+const MAX_IDLE_WAIT_MS = 10_000
 const COLUMNS = ['messages/s', 'CPU µs/record', 'client CPU µs/record', 'CPU cores', 'others cores']
 
 interface Subject {
@@ -53,6 +54,8 @@ export async function sqs(args: readonly string[]): Promise<void> {
     for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
       const figures: Record<string, Figures> = {}
       for (const [name, subject] of Object.entries(subjects)) {
+        // The JVM goes on compiling after its round, on the cores that the next subject needs.
+        await untilIdle(elasticMq.pid!)
         figures[name] = await measured(subject.pid, () => load(subject, Number(values.workers), Number(values.seconds)))
       }
       if (round >= 0) rounds.push(figures)
@@ -61,6 +64,13 @@ export async function sqs(args: readonly string[]): Promise<void> {
   } finally {
     elasticMq.kill('SIGKILL')
     await service.broker.dispose()
+  }
+}
+
+async function untilIdle(pid: number): Promise<void> {
+  for (let waitedMs = 0, before = 0; waitedMs < MAX_IDLE_WAIT_MS && cpuSeconds(pid) - before > 0.02; waitedMs += 250) {
+    before = cpuSeconds(pid)
+    await sleep(250)
   }
 }
 
