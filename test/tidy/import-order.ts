@@ -22,7 +22,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'api',
     'assembly',
   ],
-  'service/': ['shares messages', 'identity', 'keys', 'queues instances', 'monitoring', 'http', 'api'],
+  'service/': ['shares messages registry', 'identity', 'keys', 'queues instances', 'monitoring', 'http', 'api'],
 }
 
 /** Imports against the order, as `[importer, imported]`. Each is a folder or a file. */
