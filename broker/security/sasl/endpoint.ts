@@ -6,6 +6,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { HttpReply, OutgoingRequest } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
+import type { ProviderRequest } from '../identity-provider.ts'
 import type { SaslSettings } from './settings.ts'
 
 /** A key set or a token is a few kilobytes. */
@@ -87,7 +88,7 @@ export class Endpoint {
   async #request(form: Form | undefined): Promise<Uint8Array> {
     let url = this.#url
     for (let count = 0; count <= MAX_REDIRECTS; count++) {
-      const { status, location, body } = await this.#send(url, form)
+      const { status, location, body } = await this.#sendForm(url, form)
       if (status === 200 || status === 201) return body
       const target = REDIRECTS.includes(status) && location ? URL.parse(location, url.href) : null
       if (target === null) throw this.#statusError(status, body)
@@ -106,8 +107,8 @@ export class Endpoint {
     return this.error(`HTTP status ${status}${code}`, TRANSIENT_STATUSES.includes(status))
   }
 
-  async #send(url: URL, form: Form | undefined): Promise<HttpReply> {
-    const request = {
+  #sendForm(url: URL, form: Form | undefined): Promise<HttpReply> {
+    return this.send({
       url: url.href,
       method: form === undefined ? 'GET' : 'POST',
       headers: {
@@ -116,11 +117,14 @@ export class Endpoint {
         ...(form?.authorization && { Authorization: form.authorization }),
       },
       body: form?.fields.toString(),
-      timeoutMs: this.#timeoutMs,
-      maxSize: MAX_SIZE,
-    } as const
+    })
+  }
+
+  /** Sends to any URL of the provider, with this endpoint's limits and TLS options. Rejects with NetworkError. */
+  async send(unlimited: ProviderRequest): Promise<HttpReply> {
+    const request = { ...unlimited, timeoutMs: this.#timeoutMs, maxSize: MAX_SIZE }
     const hasTlsOptions = [...this.#options.keys()].some((name) => name.startsWith('ssl.'))
-    if (url.protocol !== 'https:' || !hasTlsOptions) return this.#host.http.send(request)
+    if (!request.url.startsWith('https:') || !hasTlsOptions) return this.#host.http.send(request)
     const { senderWithTls } = await import('./endpoint-tls.ts')
     this.#sendWithTls ??= senderWithTls(this.#host, this.#options)
     return this.#sendWithTls(request)

@@ -1,8 +1,9 @@
 // Validates the signed JSON Web Tokens of OAUTHBEARER against the provider's key set (KIP-768). A token needs `exp`,
 // `iat`, a subject, and the expected issuer and audience. Source: BrokerJwtValidator.
 
-import { errors, type JWTVerifyOptions } from 'jose'
+import { errors, type JWTPayload, type JWTVerifyOptions } from 'jose'
 import type { Host } from '../../../host/host.ts'
+import type { IdentityProvider } from '../identity-provider.ts'
 import { Endpoint } from './endpoint.ts'
 import { KeySet } from './key-set.ts'
 import type { Identity } from './mechanism.ts'
@@ -13,6 +14,8 @@ const ALGORITHMS = ['RS', 'PS', 'ES'].flatMap((kind) => [256, 384, 512].map((bit
 ALGORITHMS.push('EdDSA', 'Ed25519')
 
 export class JwtValidator {
+  /** null if tokens of any issuer are accepted. */
+  readonly provider: IdentityProvider | null
   readonly #host: Host
   readonly #keys: KeySet
   readonly #options: JWTVerifyOptions
@@ -22,14 +25,14 @@ export class JwtValidator {
   static async open(host: Host, settings: SaslSettings, options?: ReadonlyMap<string, string>): Promise<JwtValidator> {
     const endpoint = new Endpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url', options)
     const keys = new KeySet(host, endpoint, settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms'))
-    const validator = new JwtValidator(host, settings, keys)
+    const validator = new JwtValidator(host, settings, endpoint, keys)
     await keys.refresh()
     if (!endpoint.isFile || keys.problem === null) return validator
     keys.close()
     throw settings.error(`${settings.keyOf('sasl.oauthbearer.jwks.endpoint.url')}: ${keys.problem}`)
   }
 
-  private constructor(host: Host, settings: SaslSettings, keys: KeySet) {
+  private constructor(host: Host, settings: SaslSettings, endpoint: Endpoint, keys: KeySet) {
     const audience = settings.get('sasl.oauthbearer.expected.audience').filter((one) => one !== '')
     const issuer = settings.get('sasl.oauthbearer.expected.issuer')
     requireExpected(settings, 'audience', audience.length > 0)
@@ -37,23 +40,38 @@ export class JwtValidator {
     this.#host = host
     this.#keys = keys
     this.#subjectClaim = settings.get('sasl.oauthbearer.sub.claim.name') || 'sub'
+    const clockSkewSeconds = Math.max(0, settings.get('sasl.oauthbearer.clock.skew.seconds'))
     this.#options = {
       algorithms: ALGORITHMS,
       requiredClaims: ['exp', 'iat'],
-      clockTolerance: Math.max(0, settings.get('sasl.oauthbearer.clock.skew.seconds')),
+      clockTolerance: clockSkewSeconds,
       ...(audience.length > 0 ? { audience } : {}),
       ...(issuer ? { issuer } : {}),
     }
+    this.provider = !issuer
+      ? null
+      : {
+          issuer,
+          nameClaim: this.#subjectClaim,
+          clockSkewSeconds,
+          send: (request) => endpoint.send(request),
+          claimsOf: (token, audience) => this.#verify(token, { ...this.#options, audience }),
+          principalOf: (token) => this.validate(token).then((one) => (typeof one === 'string' ? null : one.principal)),
+        }
   }
 
   /** Resolves to the reason if the token is not valid. The reason quotes nothing of the token. */
   async validate(token: string): Promise<Identity | string> {
-    const options = { ...this.#options, currentDate: new Date(this.#host.clock.now()) }
+    const payload = await this.#verify(token, this.#options)
+    if (typeof payload === 'string') return payload
+    const subject = payload[this.#subjectClaim]
+    if (typeof subject !== 'string' || subject.trim() === '') return `the token has no ${this.#subjectClaim} claim`
+    return { principal: `User:${subject.trim()}`, expiresAtMs: Math.floor(payload.exp! * 1000) }
+  }
+
+  async #verify(token: string, options: JWTVerifyOptions): Promise<JWTPayload | string> {
     try {
-      const payload = await this.#keys.verify(token, options)
-      const subject = payload[this.#subjectClaim]
-      if (typeof subject !== 'string' || subject.trim() === '') return `the token has no ${this.#subjectClaim} claim`
-      return { principal: `User:${subject.trim()}`, expiresAtMs: Math.floor(payload.exp! * 1000) }
+      return await this.#keys.verify(token, { ...options, currentDate: new Date(this.#host.clock.now()) })
     } catch (error) {
       if (error instanceof errors.JWKSNoMatchingKey) return this.#keys.problem ?? 'the token names an unknown key'
       if (error instanceof errors.JWTClaimValidationFailed)

@@ -13,6 +13,7 @@ import type { Peer } from '../../network/dispatcher.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { ListenerError } from '../../network/listeners.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
+import type { IdentityProvider } from '../identity-provider.ts'
 import type { ListenerLogins } from '../logins.ts'
 import { type Authenticated, Authenticator, type SaslListener } from './authenticator.ts'
 import { configuredClient } from './configured-client.ts'
@@ -46,9 +47,10 @@ export class Sasl {
   #dynamic: Values | null = null
   readonly #options: SaslOptions
   readonly #findAccount: FindAccount
-  /** Both by listener name. */
+  /** All three by listener name. */
   readonly #servers = new Map<string, SaslListener & { readonly maxFrameSize: number }>()
   readonly #clients = new Map<string, SaslClient>()
+  readonly #providers = new Map<string, IdentityProvider>()
 
   /** Rejects with ListenerError for a setting that cannot work. */
   static async open(options: SaslOptions): Promise<Sasl> {
@@ -87,6 +89,7 @@ export class Sasl {
         if (!(error instanceof ListenerError)) throw error
         host.logger.error('the dynamic SASL settings cannot be used; all logins are refused', { reason: error.message })
         this.#servers.set(listener, { ...server, mechanisms: [] })
+        this.#providers.delete(listener)
       }
     }
   }
@@ -142,6 +145,11 @@ export class Sasl {
     }
   }
 
+  /** The identity providers that the listeners trust, by listener name. */
+  get identityProviders(): ReadonlyMap<string, IdentityProvider> {
+    return this.#providers
+  }
+
   #openedListeners(): string[] {
     const { clients, controller } = this.#options.listeners
     return (controller === null ? clients : [...clients, controller]).map(({ listen }) => listen.name)
@@ -159,6 +167,7 @@ export class Sasl {
     const { host, config, logins } = this.#options
     const settings = this.#settingsOf(listener)
     if (settings === null) return
+    this.#providers.delete(listener)
     const mechanisms: ServerMechanism[] = []
     for (const own of mechanismsOf(settings)) {
       const maxSessionMs = own.get('connections.max.reauth.ms')
@@ -186,6 +195,7 @@ export class Sasl {
     const { JwtValidator } = await import('./jwt-validator.ts')
     const validator = await JwtValidator.open(host, settings, entries[0]?.options)
     shutdownHooks.push(() => validator.close())
+    if (validator.provider !== null) this.#providers.set(settings.listener, validator.provider)
     const exchange = oauthBearerServer((token) => validator.validate(token))
     return () => exchange
   }
