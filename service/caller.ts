@@ -1,6 +1,7 @@
 // The user on whose behalf the service acts, whichever API the request came through.
 
 import type { Requester } from '../broker/api/service-port.ts'
+import { CommonError } from './errors.ts'
 
 /** Each role includes those before it. `admin` exists only for the whole service, not for one project. */
 export const ROLES = ['read-only', 'user', 'full', 'admin'] as const
@@ -23,6 +24,14 @@ export interface Caller extends Requester {
   readonly role: Role | null
   /** The highest role that the user has on the domain; null also for credentials without a scope. */
   readonly domainRole: Role | null
+  /** The user has logged in through the identity provider. */
+  readonly isFromProvider?: boolean
+}
+
+/** A password or a key would go on working after the caller's removal at the identity provider. */
+export function checkMayCreateCredentials({ isFromProvider }: Caller): void {
+  if (!isFromProvider) return
+  throw new CommonError('denied', 'Passwords and access keys cannot be set after single sign-on; use a local user.')
 }
 
 /** A caller as a handler gets it. Its rights can end whenever the handler waits. */

@@ -1,11 +1,13 @@
 // The message service of one node (docs/reference/rest.md). It is loaded only if milena.service.listeners is set, and
 // only once the Kafka listeners serve.
 
-import { ListenerError, type ServicePort } from '../broker/api/service-port.ts'
+import { type IdentityProvider, ListenerError, type ServicePort } from '../broker/api/service-port.ts'
 import { ServiceListeners } from './api/listeners.ts'
 import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { Identity } from './identity/identity.ts'
+import { chosenProvider } from './identity/oidc/chosen-provider.ts'
+import { startRoleExpiry } from './identity/oidc/role-expiry.ts'
 import { PROJECTS } from './identity/user-store.ts'
 import { guardInstances } from './instances/guards.ts'
 import { Keys } from './keys/keys.ts'
@@ -19,6 +21,8 @@ export interface ServiceOptions extends Omit<ServiceParts, 'userStore' | 'shares
   /** Where a generated password is written. */
   readonly logDir: string
   readonly isSingleNode: boolean
+  /** Those that SASL trusts, by listener name. */
+  readonly identityProviders: ReadonlyMap<string, IdentityProvider>
 }
 
 /** Resolves to the URLs that are served. Rejects with ListenerError or NetworkError. */
@@ -34,8 +38,10 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   if (listeners.urls.length === 0) return []
 
   const isFirstStart = !catalog.exists
-  const identity = new Identity(services, options.logDir)
+  const identity = new Identity(services, options.logDir, chosenProvider(services, options.identityProviders))
   shutdownHooks.push(() => identity.close())
+  const roleExpiry = startRoleExpiry(services)
+  shutdownHooks.push(() => roleExpiry.stop())
   const counts = new CallCounts()
   const shares = new Shares(services)
   metrics.push(counts.family(), shares.family())

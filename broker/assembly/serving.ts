@@ -117,7 +117,7 @@ export function runInstances(
 
 /** After the Kafka listeners, whose start it must not delay. */
 export async function openRestService(
-  { config, hostOf, shutdownHooks }: NodeSetup,
+  { config, hostOf, sasl, shutdownHooks }: NodeSetup,
   { isAlone }: ControlPlane,
   { services, localClient }: { services: Services; localClient: LocalClient },
   logDir: string,
@@ -134,6 +134,7 @@ export async function openRestService(
     metrics: serviceFamilies,
     shutdownHooks,
     logDir,
+    identityProviders: sasl?.identityProviders ?? new Map(),
     isSingleNode: isAlone && config.get('offsets.topic.replication.factor') === 1,
   })
   return { serviceUrls, serviceFamilies }

@@ -9,6 +9,7 @@ import { instanceConfigs } from './tables/instances.ts'
 import { logConfigs } from './tables/log.ts'
 import { milenaConfigs } from './tables/milena.ts'
 import { networkConfigs } from './tables/network.ts'
+import { oidcConfigs } from './tables/oidc.ts'
 import { remoteStorageConfigs } from './tables/remote-storage.ts'
 import { replicationConfigs } from './tables/replication.ts'
 import { saslConfigs } from './tables/sasl.ts'
@@ -29,6 +30,7 @@ export const brokerConfigs = {
   ...milenaConfigs,
   ...balanceConfigs,
   ...serviceConfigs,
+  ...oidcConfigs,
   ...instanceConfigs,
   ...etcdConfigs,
 }

@@ -8,6 +8,7 @@ import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
 import { etcdErrors, usesEtcd } from './etcd.ts'
 import { actsOfListener, baseOfListener, saslRowOfListener } from './listener-configs.ts'
 import { logDirPath } from './log-dir-path.ts'
+import { oidcErrors } from './tables/oidc.ts'
 import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
 import { URL_ENCODE } from './tables/sasl.ts'
 import { type Finding, isProviderKey, unknownKeyFinding } from './unknown-keys.ts'
@@ -38,7 +39,7 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
     ...keysAndValues(properties),
     ...directories(properties, exists),
     ...nodeId(properties),
-    ...[...combinations(properties), ...backendErrors(properties)].map(error),
+    ...[...combinations(properties), ...oidcErrors(properties), ...backendErrors(properties)].map(error),
   ]
   const lines = (isError: boolean) =>
     findings.filter((one) => one.isError === isError).map(({ message }) => printable(message))

@@ -74,6 +74,9 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
   },
   Tokens: {
     logIn: 'POST /v3/auth/tokens',
+    getSingleSignOn: 'GET /v3/auth/oidc',
+    beginSingleSignOn: 'POST /v3/auth/oidc/logins',
+    finishSingleSignOn: 'POST /v3/auth/oidc/tokens',
     validateToken: 'GET /v3/auth/tokens',
     revokeToken: 'DELETE /v3/auth/tokens',
     rotateTokenKey: `POST ${CLUSTER}/token-key/rotate`,

@@ -21,6 +21,7 @@ import { queueRoutes } from './dms/queues/table.ts'
 import { accessKeyRoutes } from './keystone/access-keys.ts'
 import { Authenticator } from './keystone/authenticator.ts'
 import { discoveryRoutes } from './keystone/discovery.ts'
+import { oidcRoutes } from './keystone/oidc.ts'
 import { projectRoutes } from './keystone/projects.ts'
 import { roleRoutes } from './keystone/roles.ts'
 import { secretRoutes } from './keystone/secrets.ts'
@@ -60,6 +61,7 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
   const routes = [
     ...discoveryRoutes(context),
     ...tokenRoutes(context),
+    ...oidcRoutes(context),
     ...projectRoutes(context),
     ...userRoutes(context),
     ...roleRoutes(context),

@@ -1,6 +1,6 @@
 // The identity state of a node: it completes the setup, and keeps its view of the users current enough to trust.
 
-import type { ServicePort } from '../../broker/api/service-port.ts'
+import type { IdentityProvider, ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable, type Change } from '../../broker/coordinator/catalog/entries.ts'
 import { DiskError } from '../../host/disk.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
@@ -25,6 +25,8 @@ export class Identity {
   readonly userStore: UserStore
   readonly passwords: Passwords
   readonly keys: SigningKeys
+  /** For single sign-on; null without it. */
+  readonly provider: IdentityProvider | null
   /** Resolves when the setup has been attempted once, successfully or not. */
   readonly attempted: Promise<void>
   readonly #setup: Setup
@@ -35,8 +37,9 @@ export class Identity {
   #nextSync: Promise<void> | null = null
   #isClosed = false
 
-  constructor(services: ServicePort, logDir: string) {
+  constructor(services: ServicePort, logDir: string, provider: IdentityProvider | null) {
     this.services = services
+    this.provider = provider
     this.userStore = new UserStore(services.catalog)
     this.passwords = new Passwords(services.host, services.config.get('milena.service.password.cost'))
     const attempted = Promise.withResolvers<void>()

@@ -16,7 +16,7 @@ export interface Claims {
   readonly epoch: number
   /** A project's id, the domain's, or null for an unscoped token. */
   readonly scope: string | null
-  readonly method: 'password' | 'token'
+  readonly method: 'password' | 'token' | 'openid'
   readonly issuedAtMs: number
   readonly expiresAtMs: number
 }

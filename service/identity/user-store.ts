@@ -21,7 +21,11 @@ export interface User {
   readonly defaultProjectId: string | null
   /** `target` is a project's id, or the domain's for a role in every project. */
   readonly grants: readonly { readonly target: string; readonly role: Role }[]
+  /** Set for a user of the identity provider, who has no password and no access keys. The grants end at `untilMs`. */
+  readonly provider?: { readonly issuer: string; readonly subject: string; readonly untilMs: number }
 }
+
+export const MAX_USERS = 10_000
 
 export const NEW_USER: Omit<User, 'name'> = {
   description: '',

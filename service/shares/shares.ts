@@ -24,6 +24,7 @@ const POOLS = {
     what: 'logins that wait after failures',
     capacity: (connections) => Math.max(connections / 100, connections / 8 - 256),
   },
+  provider_logins: { what: 'logins that wait for the identity provider', capacity: () => 64 },
   bodies: { what: 'memory for request bodies', capacity: () => 64 * MIB },
   unverified_bodies: { what: 'memory for signed request bodies', capacity: () => 32 * MIB },
   responses: { what: 'memory for unread responses', capacity: () => 64 * MIB },

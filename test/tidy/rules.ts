@@ -96,6 +96,8 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   typebox: ['service', 'test'],
   'typebox/schema': ['service', 'test'],
   jose: ['broker/security/sasl', 'test'],
+  oauth4webapi: ['service/identity/oidc/relying-party.ts'],
+  'oidc-provider': ['test/harness'],
   'lz4-napi': ['protocol/records'],
   'jks-js': ['broker/security/tls'],
   'node-forge': ['broker/security/tls', 'service/instances/certificates.ts', 'test'],

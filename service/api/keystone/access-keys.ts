@@ -2,7 +2,7 @@
 
 import * as Type from 'typebox'
 import { ABSENT, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
-import type { ActiveCaller } from '../../caller.ts'
+import { type ActiveCaller, checkMayCreateCredentials } from '../../caller.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import { newAccessKey } from '../../identity/access-keys.ts'
@@ -11,6 +11,7 @@ import { ACCESS_KEYS, type AccessKey, USERS } from '../../identity/user-store.ts
 import {
   ById,
   changeAs,
+  checkIsLocal,
   checkLimit,
   checkSelfOrAdmin,
   existingUser,
@@ -73,9 +74,11 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
     handle: async ({ caller, body }) => {
       const { user_id: userId = caller.user.id, description = '' } = body.credential
       checkSelfOrAdmin(caller, userId)
+      checkMayCreateCredentials(caller)
       const { id, secret, key } = await newAccessKey(identity.services, userId, description)
       await changeAs(identity, caller, () => {
         const user = existingUser(identity, userId)
+        checkIsLocal(user.value, 'cannot have access keys')
         checkNoEscalation(identity, caller, user.value.name)
         checkLimit(identity.userStore.accessKeysOf(userId).length, MAX_KEYS_PER_USER, 'access keys per user')
         // Rewriting the user makes this conflict with a concurrent creation, and with the user's deletion.

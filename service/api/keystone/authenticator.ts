@@ -212,5 +212,6 @@ function callerOf(session: ScopedUser | null, { peer }: HttpRequest, credentials
     project,
     role,
     domainRole: role === null ? null : roleOf(user.value, null),
+    isFromProvider: user.value.provider !== undefined,
   }
 }

@@ -26,6 +26,7 @@ export const NamedView = Type.Object({ id: Type.String(), name: Type.String() })
 export type NamedView = Type.Static<typeof NamedView>
 /** The members that users and projects have in common. */
 export const RoleView = Type.Unsafe<{ id: Role; name: Role }>(NamedView)
+export const ProviderName = Type.Optional(Type.String({ description: 'The issuer, for a user of single sign-on' }))
 export const describable = {
   description: Type.Optional(Text),
   enabled: Type.Optional(Type.Boolean()),
@@ -69,6 +70,11 @@ export function existingUser({ userStore }: Identity, id: string): Entry<User> {
   const user = userStore.user(id)
   if (user === undefined) throw notFound('user')
   return user
+}
+
+/** `what` completes the sentence. Such a user's credentials and roles are the identity provider's business. */
+export function checkIsLocal({ name, provider }: User, what: string): void {
+  if (provider !== undefined) throw conflict(`${name} logs in through the identity provider, and ${what}.`)
 }
 
 export function existingProject({ userStore }: Identity, id: string): Entry<Project> {

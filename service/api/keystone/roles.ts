@@ -11,6 +11,7 @@ import { DOMAIN, USERS, type User } from '../../identity/user-store.ts'
 import {
   ById,
   changeAs,
+  checkIsLocal,
   conflict,
   existingUser,
   type IdentityContext,
@@ -128,6 +129,7 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
       }
       await changeAs(identity, caller, () => {
         const { user, others } = lookUp(identity, params)
+        checkIsLocal(user.value, 'has the roles of its groups there')
         return [put(USERS, user.key, { ...user.value, grants: [...others, { target, role }] }, user.revision)]
       })
       return NO_CONTENT

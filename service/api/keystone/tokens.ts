@@ -21,6 +21,7 @@ import {
   type IdentityContext,
   NamedView,
   notFound,
+  ProviderName,
   RoleView,
   Text,
 } from './common.ts'
@@ -29,7 +30,7 @@ import { ServiceCatalog, serviceCatalog } from './discovery.ts'
 /** A user who revokes more unexpired tokens than this loses all of them. */
 const MAX_REVOKED_TOKENS = 500
 /** Anybody can send a login, so its body gets little memory. */
-const MAX_LOGIN_SIZE = 8 * 1024
+export const MAX_LOGIN_SIZE = 8 * 1024
 
 const reference = { id: Type.Optional(Text), name: Type.Optional(Text) }
 const DomainReference = Type.Object(reference)
@@ -49,10 +50,10 @@ const Auth = Type.Object({
 })
 type Auth = Type.Static<typeof Auth>
 
-const TokenView = Type.Object({
+export const TokenView = Type.Object({
   token: Type.Object({
     expires_at: Type.String(),
-    user: NamedView,
+    user: Type.Object({ ...NamedView.properties, identity_provider: ProviderName }),
     project: Type.Optional(NamedView),
     roles: Type.Array(RoleView),
     catalog: ServiceCatalog,
@@ -210,7 +211,7 @@ function revocation(
 /** With microseconds, as Keystone writes it; some clients parse exactly that. */
 export const keystoneTime = (ms: number): string => new Date(ms).toISOString().replace('Z', '000Z')
 
-function tokenResponse(
+export function tokenResponse(
   context: IdentityContext,
   status: number,
   claims: Claims,
@@ -224,7 +225,7 @@ function tokenResponse(
     audit_ids: [claims.id],
     issued_at: keystoneTime(claims.issuedAtMs),
     expires_at: keystoneTime(claims.expiresAtMs),
-    user: { id: user.key, name: user.value.name, domain: DOMAIN },
+    user: { id: user.key, name: user.value.name, domain: DOMAIN, identity_provider: user.value.provider?.issuer },
     project: project === null ? undefined : { ...project, domain: DOMAIN },
     domain: claims.scope === DOMAIN.id ? DOMAIN : undefined,
     roles: role === null ? [] : [{ id: role, name: role }],

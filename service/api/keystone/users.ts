@@ -2,7 +2,7 @@
 
 import * as Type from 'typebox'
 import { ABSENT, ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
-import type { Caller } from '../../caller.ts'
+import { type Caller, checkMayCreateCredentials } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
@@ -11,6 +11,7 @@ import type { Identity } from '../../identity/identity.ts'
 import {
   ACCESS_KEYS,
   DOMAIN,
+  MAX_USERS,
   NEW_USER,
   newId,
   principalOf,
@@ -21,6 +22,7 @@ import {
 import {
   ById,
   changeAs,
+  checkIsLocal,
   checkLimit,
   checkSelfOrAdmin,
   conflict,
@@ -32,12 +34,11 @@ import {
   NameFilter,
   NewPassword,
   ONE_PAGE,
+  ProviderName,
   Text,
   userName,
   withName,
 } from './common.ts'
-
-const MAX_USERS = 10_000
 
 const settable = { ...describable, password: Type.Optional(NewPassword), default_project_id: Type.Optional(Text) }
 const UserChange = Type.Object({ name: Type.Optional(Name), ...settable })
@@ -47,6 +48,7 @@ const UserView = Type.Object({
   name: Type.String(),
   ...describable,
   default_project_id: Type.Optional(Type.String()),
+  identity_provider: ProviderName,
 })
 const OneUser = Type.Object({ user: UserView })
 
@@ -57,6 +59,7 @@ const viewOf = ({ key: id, value }: Entry<User>) => ({
   enabled: value.isEnabled,
   domain_id: DOMAIN.id,
   default_project_id: value.defaultProjectId ?? undefined,
+  identity_provider: value.provider?.issuer,
   password_expires_at: null,
 })
 
@@ -103,7 +106,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       if (name === 'ANONYMOUS') throw invalid('ANONYMOUS is the name of Kafka clients that have not logged in.')
       checkNoEscalation(identity, caller, name)
       const id = newId(host.random)
-      const hash = await hashOf(identity, user)
+      const hash = await hashOf(identity, caller, user)
       await changeAs(identity, caller, () => {
         if (identity.userStore.userNamed(name) !== undefined) throw conflict(`The user ${name} exists.`)
         checkLimit(catalog.list(USERS).length, MAX_USERS, 'users')
@@ -135,7 +138,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     },
     handle: async ({ caller, params: { id }, body: { user } }) => {
       if (id === caller.user.id && user.enabled === false) throw conflict('The caller cannot disable the own user.')
-      const hash = await hashOf(identity, user)
+      const hash = await hashOf(identity, caller, user)
       await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)
         checkNoEscalation(identity, caller, value.name)
@@ -161,7 +164,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       await identity.sync()
       const { name, passwordHash: oldHash } = existingUser(identity, id).value
       await passwordChecks.check(request, { userName: name, password: user.original_password, hash: oldHash })
-      const hash = await hashOf(identity, user)
+      const hash = await hashOf(identity, caller, user)
       await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)
         if (value.passwordHash !== oldHash) throw conflict('The password was changed by another call.')
@@ -200,12 +203,16 @@ export function checkNoEscalation({ services: { authorizer } }: Identity, caller
   throw new ApiFailure(403, DMS_ERROR.role, `${name} is in super.users, and the caller is not.`)
 }
 
-const hashOf = async ({ passwords }: Identity, { password }: UserChange): Promise<string | null> =>
-  password === undefined ? null : passwords.hash(password)
+async function hashOf({ passwords }: Identity, caller: Caller, { password }: UserChange): Promise<string | null> {
+  if (password === undefined) return null
+  checkMayCreateCredentials(caller)
+  return passwords.hash(password)
+}
 
 function changed(identity: Identity, user: User, change: UserChange, newHash: string | null): User {
   const { name = user.name, description = user.description, enabled = user.isEnabled } = change
   if (name !== user.name) throw invalid('The name of a user cannot be changed, because ACLs refer to it.')
+  if (newHash !== null) checkIsLocal(user, 'cannot have a password')
   const projectId = change.default_project_id
   return {
     ...user,

@@ -2,7 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { setScramPassword } from '../../../../client/admin/scram.ts'
-import type { ProjectCaller } from '../../../caller.ts'
+import { checkMayCreateCredentials, type ProjectCaller } from '../../../caller.ts'
 import { ServiceError } from '../../../errors.ts'
 import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
@@ -71,6 +71,7 @@ export const actionRoutes = (context: InstanceContext): Route[] => [
     responses: { 204: null },
     audit: { name: 'resetDMSInstancePassword', resources: auditedInstance },
     handle: async ({ caller, params, body }) => {
+      checkMayCreateCredentials(caller)
       checkPassword(body.new_password)
       const { instance, client } = await openInstance(context, caller, params.instance_id)
       const { id, accessUser } = instance

@@ -1,7 +1,7 @@
 // Creates an instance. The v1.0 body and the v2 body differ only in their optional members, so one schema takes both.
 
 import { type Static, Type } from 'typebox'
-import type { ProjectCaller } from '../../../caller.ts'
+import { checkMayCreateCredentials, type ProjectCaller } from '../../../caller.ts'
 import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
@@ -114,6 +114,7 @@ export const createRoute = (context: InstanceContext): Route =>
 async function create(context: InstanceContext, caller: ProjectCaller, order: Order): Promise<Instance> {
   const { services, store } = context
   const { host, config, catalog } = services
+  if (order.password !== undefined) checkMayCreateCredentials(caller)
   checkSupported(context, order)
   await catalog.sync()
   const owner = { id: newUuid(host.random), projectId: caller.project.id }

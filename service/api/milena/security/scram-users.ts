@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { deleteScramUser, listScramUsers, SCRAM_MECHANISMS, setScramPassword } from '../../../../client/admin/scram.ts'
+import { checkMayCreateCredentials } from '../../../caller.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
@@ -51,6 +52,7 @@ export const scramUserRoutes = (context: AdminContext): Route[] => [
     audit: null,
     isAuditedByHandler: true,
     handle: async ({ caller, body: { name, password, mechanisms } }) => {
+      checkMayCreateCredentials(caller)
       authorize(context, caller, 'alter', 'cluster')
       const client = context.localClient.as(caller)
       if ((await listScramUsers(client, [name])).length > 0) throw conflict(`The SCRAM user ${name} exists.`)
@@ -70,6 +72,7 @@ export const scramUserRoutes = (context: AdminContext): Route[] => [
     audit: null,
     isAuditedByHandler: true,
     handle: async ({ caller, params: { name }, body: { password } }) => {
+      checkMayCreateCredentials(caller)
       authorize(context, caller, 'alter', 'cluster')
       const client = context.localClient.as(caller)
       const [user] = await listScramUsers(client, [name])

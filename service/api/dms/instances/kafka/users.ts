@@ -6,7 +6,7 @@ import { type Static, Type } from 'typebox'
 import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../../../client/admin/acls.ts'
 import { deleteScramUser, listScramUsers, setScramPassword } from '../../../../../client/admin/scram.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
-import type { ProjectCaller } from '../../../../caller.ts'
+import { checkMayCreateCredentials, type ProjectCaller } from '../../../../caller.ts'
 import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
@@ -92,6 +92,7 @@ export const userRoutes = (context: InstanceContext, locks: InstanceLocks): Rout
       params,
       body: { user_name: name, user_passwd: password, user_desc: description = '' },
     }) => {
+      checkMayCreateCredentials(caller)
       const { instance, client, accessUser } = await openSecured(context, caller, params.instance_id)
       checkUserPassword(name, password)
       await locks.run(instance.id, confirm, async () => {
@@ -118,6 +119,7 @@ export const userRoutes = (context: InstanceContext, locks: InstanceLocks): Rout
     responses: { 204: null },
     audit: { name: 'updateUser', resources: ({ params }) => audited(params, 'user', [params.user_name]) },
     handle: async ({ caller, confirm, params, body }) => {
+      if (body.new_password !== undefined) checkMayCreateCredentials(caller)
       const { instance, client } = await openSecured(context, caller, params.instance_id)
       const change = { name: params.user_name, password: body.new_password, description: body.user_desc }
       await locks.run(instance.id, confirm, () => changeUser(context, client, instance, change))
