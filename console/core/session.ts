@@ -15,9 +15,12 @@ export type Role = (typeof ROLES)[number]
 
 export type Named = NamedView
 
+/** A user of single sign-on has an `identity_provider`. */
+export type Account = TokenView['token']['user']
+
 export interface ConsoleSession {
   readonly token: string
-  readonly user: Named
+  readonly user: Account
   /** null: the user has a role in no project. */
   readonly project: Named | null
   /** The role in that project. */
@@ -83,7 +86,11 @@ async function open(token: string, projectName: string | null): Promise<void> {
 /** Rejects with ApiError. */
 export async function logIn(name: string, password: string): Promise<void> {
   const identity = { methods: ['password'], password: { user: { name, password } } }
-  const { token } = await issueToken(identity, DOMAIN_SCOPE)
+  await startSession((await issueToken(identity, DOMAIN_SCOPE)).token)
+}
+
+/** `token` is that of a new login. Rejects with ApiError. */
+export async function startSession(token: string): Promise<void> {
   loginToken = token
   writeStored('token', token)
   await open(token, projectInUrl())

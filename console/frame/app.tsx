@@ -6,6 +6,7 @@ import { messageOf } from '../core/http.ts'
 import { here, href } from '../core/location.ts'
 import { useResource } from '../core/resource.ts'
 import { type ConsoleSession, refreshSession, session } from '../core/session.ts'
+import { finishSingleSignOn } from '../core/single-sign-on.ts'
 import { Button, LinkButton } from '../ui/button.tsx'
 import { Logo } from '../ui/icon.tsx'
 import { Card, Page } from '../ui/layout.tsx'
@@ -16,8 +17,14 @@ import { Login } from './login.tsx'
 import { findRoute, isAllowed } from './routing.ts'
 import { Sidebar } from './sidebar.tsx'
 
+async function restore(): Promise<true> {
+  await finishSingleSignOn()
+  await refreshSession()
+  return true
+}
+
 export function App() {
-  const restored = useResource(() => refreshSession().then(() => true), [])
+  const restored = useResource(restore, [])
   if (session.value !== null) return <Frame key={session.value.user.id} session={session.value} />
   if (restored.data) return <Login />
   return (

@@ -2,8 +2,9 @@
 
 import { useEffect, useState } from 'preact/hooks'
 import { ApiError } from '../core/http.ts'
-import { useAction } from '../core/resource.ts'
+import { useAction, useResource } from '../core/resource.ts'
 import { logIn, loginNotice } from '../core/session.ts'
+import { beginSingleSignOn, signOnFailure, singleSignOnUrl } from '../core/single-sign-on.ts'
 import { Button } from '../ui/button.tsx'
 import { Form, TextField } from '../ui/fields.tsx'
 import { Logo } from '../ui/icon.tsx'
@@ -14,9 +15,14 @@ export function Login() {
   const [name, setName] = useState('')
   const [password, setPassword] = useState('')
   const { run, isBusy, error } = useAction(() => logIn(name.trim(), password))
+  const consoleUrl = useResource(singleSignOnUrl, []).data
+  const signOn = useAction(beginSingleSignOn)
   useEffect(() => {
     document.title = 'Log in · Milena'
     if (document.activeElement === document.body) document.querySelector('input')?.focus()
+    return () => {
+      signOnFailure.value = null
+    }
   }, [])
   const isRefused = error instanceof ApiError && error.status === 401
   return (
@@ -24,6 +30,16 @@ export function Login() {
       <div class="login-box">
         <Logo />
         <h1>Log in to Milena</h1>
+        {consoleUrl && (
+          <Card>
+            <Form onSubmit={() => signOn.run(consoleUrl)}>
+              <ErrorNotice error={signOn.error ?? signOnFailure.value} />
+              <Button type="submit" kind="primary" icon="shield" busy={signOn.isBusy}>
+                Continue with single sign-on
+              </Button>
+            </Form>
+          </Card>
+        )}
         <Card>
           <Form onSubmit={run}>
             {loginNotice.value && !error && <Notice>{loginNotice.value}</Notice>}
@@ -37,15 +53,17 @@ export function Login() {
               value={password}
               onChange={setPassword}
             />
-            <Button type="submit" kind="primary" busy={isBusy}>
+            <Button type="submit" kind={consoleUrl ? 'secondary' : 'primary'} busy={isBusy}>
               Log in
             </Button>
           </Form>
         </Card>
-        <p class="muted">
-          First time here? The user is <code>admin</code>. Unless a password was configured, it is in the file{' '}
-          <code class="nowrap">milena-admin-password</code> in the broker’s data directory.
-        </p>
+        {!consoleUrl && (
+          <p class="muted">
+            First time here? The user is <code>admin</code>. Unless a password was configured, it is in the file{' '}
+            <code class="nowrap">milena-admin-password</code> in the broker’s data directory.
+          </p>
+        )}
       </div>
     </main>
   )

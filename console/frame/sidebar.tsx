@@ -91,6 +91,7 @@ function UserMenu({ session: { user, role, domainRole } }: { session: ConsoleSes
     isChecked: theme.value === name,
     onSelect: () => setTheme(name),
   }))
+  const passwordItem = { label: 'Change password', icon: 'key', onSelect: () => setChangingPassword(true) } as const
   return (
     <>
       <Menu
@@ -99,7 +100,7 @@ function UserMenu({ session: { user, role, domainRole } }: { session: ConsoleSes
         items={[
           ...themes,
           'separator',
-          { label: 'Change password', icon: 'key', onSelect: () => setChangingPassword(true) },
+          ...(user.identity_provider === undefined ? [passwordItem] : []),
           { label: 'Log out', icon: 'logout', onSelect: logOut },
         ]}
       >

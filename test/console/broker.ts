@@ -15,6 +15,7 @@ export const USER_PASSWORD = 'User-password-1'
 
 /** ACLs are enforced, but only on resources that have one. */
 const PROPERTIES = [
+  'listeners=PLAINTEXT://127.0.0.1:0',
   ...serviceProperties('127.0.0.1:0'),
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:admin;User:ANONYMOUS',
@@ -33,7 +34,7 @@ export async function startBroker(more: readonly string[] = []) {
   const data = join(directory, 'data')
   const firstPort = await reservePorts(2)
   const properties = [...PROPERTIES, ...more, `milena.instances.ports=${firstPort}-${firstPort + 1}`]
-  const args = [...command, 'serve', '--listen', '127.0.0.1:0', '--data', data, ...properties]
+  const args = [...command, 'serve', '--data', data, ...properties]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   const exited = once(child, 'exit')
   process.on('exit', () => {

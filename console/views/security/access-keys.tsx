@@ -20,7 +20,13 @@ const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
 
 export const OwnAccessKeys = () => (
   <Page title="Access keys" description="Programs sign their REST requests with a key, and then have your roles.">
-    <AccessKeysCard user={currentSession().user} />
+    {currentSession().user.identity_provider === undefined ? (
+      <AccessKeysCard user={currentSession().user} />
+    ) : (
+      <Notice>
+        Users of single sign-on have no access keys. An administrator can create a local user for a program.
+      </Notice>
+    )}
   </Page>
 )
 

@@ -9,6 +9,8 @@ import { TextField } from '../../ui/fields.tsx'
 /** A user or a project. */
 export type Described = Required<Omit<ProjectView, 'domain_id'>>
 
+export type UserView = Described & { readonly identity_provider?: string }
+
 export type Assignment = AssignmentView
 
 export const loadProjects = async (signal: AbortSignal) =>

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
 import { useResource } from '../../core/resource.ts'
-import { currentSession, type Named, ROLES, type Role, refreshSession } from '../../core/session.ts'
+import { type Account, currentSession, ROLES, type Role, refreshSession } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Badge } from '../../ui/display.tsx'
@@ -73,11 +73,12 @@ export function GrantFields({ value, onChange }: { value: Grant; onChange(grant:
   )
 }
 
-export function RolesCard({ user }: { user: Named }) {
+export function RolesCard({ user }: { user: Account }) {
   const assignments = useResource((signal) => loadAssignments(signal, user.id), [user.id])
   const [added, setAdded] = useState<Grant | null>(null)
   const [removed, setRemoved] = useState<Grant | null>(null)
   const isSelf = user.id === currentSession().user.id
+  const isLocal = user.identity_provider === undefined
   const change = async (method: 'PUT' | 'DELETE', grant: Grant) => {
     await api(method, grantPath(user.id, grant))
     toast(method === 'PUT' ? `${user.name} has the role ${grant.role}` : `Removed the role ${grant.role}`)
@@ -100,7 +101,7 @@ export function RolesCard({ user }: { user: Named }) {
       />
     )
   return (
-    <Card title="Roles" flush actions={add}>
+    <Card title="Roles" flush actions={isLocal && add}>
       <Loaded resource={assignments}>
         {(rows) => (
           <Table
@@ -109,7 +110,9 @@ export function RolesCard({ user }: { user: Named }) {
             rowKey={(one) => grantPath(user.id, grantOf(one))}
             empty={
               <EmptyState icon="shield" title="No roles">
-                This user can log in, but sees nothing.
+                {isLocal
+                  ? 'This user can log in, but sees nothing.'
+                  : 'Each login gives the roles of the user’s groups, for as long as the session lasts.'}
               </EmptyState>
             }
             columns={[

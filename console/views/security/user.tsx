@@ -15,12 +15,12 @@ import { Card, Page } from '../../ui/layout.tsx'
 import { Loaded } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { AccessKeysCard } from './access-keys.tsx'
-import { type Described, DescriptionField, EnabledBadge, PasswordField } from './identity.tsx'
+import { DescriptionField, EnabledBadge, PasswordField, type UserView } from './identity.tsx'
 import { RolesCard } from './roles.tsx'
 
 export function UserPage({ params: { id = '' } }: ViewProps) {
   const url = path`/v3/users/${id}`
-  const resource = useResource(async (signal) => (await api<{ user: Described }>('GET', url, { signal })).user, [id])
+  const resource = useResource(async (signal) => (await api<{ user: UserView }>('GET', url, { signal })).user, [id])
   const [dialog, setDialog] = useState<'edit' | 'delete' | null>(null)
   const user = resource.data
   const isSelf = id === currentSession().user.id
@@ -58,13 +58,17 @@ export function UserPage({ params: { id = '' } }: ViewProps) {
                 facts={[
                   ['Id', <span class="mono">{id}</span>],
                   ['Principal', <span class="mono">User:{user.name}</span>],
+                  [
+                    'Logs in',
+                    user.identity_provider ? `Through ${user.identity_provider}` : 'With a password or a key',
+                  ],
                   ['ACLs', <a href={href('/acls', { search: `User:${user.name}` })}>ACLs of this principal</a>],
                   ['Activity', <a href={href('/audit', { user: user.name })}>Events in the audit trail</a>],
                 ]}
               />
             </Card>
             <RolesCard user={user} />
-            <AccessKeysCard user={user} />
+            {user.identity_provider === undefined && <AccessKeysCard user={user} />}
             {dialog === 'edit' && <EditUser user={user} isSelf={isSelf} onSaved={resource.reload} onClose={close} />}
             {dialog === 'delete' && (
               <ConfirmByName
@@ -84,7 +88,7 @@ export function UserPage({ params: { id = '' } }: ViewProps) {
   )
 }
 
-function EditUser(props: { user: Described; isSelf: boolean; onSaved(): void; onClose(): void }) {
+function EditUser(props: { user: UserView; isSelf: boolean; onSaved(): void; onClose(): void }) {
   const { user, isSelf, onSaved, onClose } = props
   const [description, setDescription] = useState(user.description)
   const [enabled, setEnabled] = useState(user.enabled)
@@ -99,11 +103,13 @@ function EditUser(props: { user: Described; isSelf: boolean; onSaved(): void; on
   return (
     <FormDialog title={`Edit ${user.name}`} submitLabel="Save" onSubmit={save} onClose={onClose}>
       <DescriptionField value={description} onChange={setDescription} />
-      <PasswordField
-        value={password}
-        onChange={setPassword}
-        hint="Leave it empty to keep the password. A new one logs the user out everywhere."
-      />
+      {user.identity_provider === undefined && (
+        <PasswordField
+          value={password}
+          onChange={setPassword}
+          hint="Leave it empty to keep the password. A new one logs the user out everywhere."
+        />
+      )}
       <Checkbox
         label="Enabled"
         hint="A disabled user cannot log in or use access keys."

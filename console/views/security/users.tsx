@@ -23,6 +23,7 @@ import {
   loadAssignments,
   NameField,
   PasswordField,
+  type UserView,
 } from './identity.tsx'
 import { defaultGrant, GrantFields, grantPath } from './roles.tsx'
 
@@ -30,7 +31,7 @@ const SHOWN_ROLES = 3
 
 async function load(signal: AbortSignal) {
   const [{ users }, assignments] = await Promise.all([
-    api<{ users: Described[] }>('GET', '/v3/users', { signal }),
+    api<{ users: UserView[] }>('GET', '/v3/users', { signal }),
     loadAssignments(signal),
   ])
   const byUser = Map.groupBy(assignments, ({ user }) => user.id)
@@ -62,7 +63,12 @@ export function Users() {
             rowKey={({ id }) => id}
             columns={[
               { title: 'Name', sort: 'name', cell: ({ id, name }) => <a href={href(path`/users/${id}`)}>{name}</a> },
-              { title: 'Description', kind: 'fill', cell: ({ description }) => description },
+              {
+                title: 'Description',
+                kind: 'fill',
+                cell: (user) =>
+                  user.description || (user.identity_provider && <span class="muted">Single sign-on</span>),
+              },
               { title: 'Roles', cell: ({ roles }) => <Roles roles={roles} /> },
               { title: 'State', kind: 'narrow', cell: ({ enabled }) => <EnabledBadge enabled={enabled} /> },
             ]}
