@@ -20,6 +20,7 @@ import { buildSegment } from '../../storage/remote/segment-builder.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
+import { buildAroundDamage } from './damage.ts'
 import type { ManifestWriter } from './manifest-writer.ts'
 
 /** So much of an object's end is read back, which shows that the store has it at its full length. */
@@ -61,12 +62,14 @@ export async function uploadSegment(
   const { manifest } = writer
   const { log, leader } = partition
   if (manifest === undefined || leader === null) return false
-  const baseOffset = Math.max(manifest.endOffset, log.logStartOffset)
+  const range = { baseOffset: Math.max(manifest.endOffset, log.logStartOffset), limitOffset }
   const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
-  const segment = await buildSegment(log, baseOffset, limitOffset, nextTurn)
+  const segment = await buildAroundDamage(context, partition, range, (from, to) =>
+    buildSegment(log, from, to, nextTurn),
+  )
   // Only a replica that has ceased to lead truncates its log.
   if (segment === null || partition.leader !== leader) return false
-  const { head, blocks, endOffset, maxTimestamp, size, lastEpoch } = segment
+  const { head, blocks, baseOffset, endOffset, maxTimestamp, size, lastEpoch } = segment
   await payFor(size, uploadQuota, config.get('remote.log.manager.copy.max.bytes.per.second'), host)
   const put = (summary: Summary, parts: Parts) => putObject(context, writer.key, manifest, summary, parts)
   const timeMs = maxTimestamp >= 0 ? maxTimestamp : host.clock.now()
@@ -76,6 +79,10 @@ export async function uploadSegment(
     extents.splice(-full.length, full.length, await put(summaryOf(full), [encodeHead({ extents: full })]))
   }
   await writer.commit(manifest, { extents, endOffset, lastEpoch, size: manifest.size + size })
+  if (baseOffset > range.baseOffset) {
+    const fields = { partition: `${partition.topic}-${partition.index}`, firstOffset: range.baseOffset }
+    host.logger.error('damaged records are left out of the bucket', { ...fields, lastOffset: baseOffset - 1 })
+  }
   return true
 }
 
