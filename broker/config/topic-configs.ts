@@ -70,7 +70,7 @@ export const topicConfigs = {
   'milena.remote.max.delay.ms': inherited('milena.remote.max.delay.ms'),
   'milena.retention.min.ms': long(0, {
     min: 0,
-    doc: 'Age below which `retention.ms` deletes no segment. The messages of a queue still expire by `retention.ms`.',
+    doc: 'Age below which no segment leaves the disk by `retention.ms` or `local.retention.*`. Messages still expire.',
   }),
   'milena.view.labels': list('', {
     check: labelsFault,

@@ -36,7 +36,7 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
   if (expired === null) return log.environment.appliesRetention(place) ? null : 'leader'
   const { remote } = log.listener
   if (remote && deletes()) remote.onExpired(endOf(expiry(log.config)!))
-  const baseOffset = Math.min(endOf(expired), uploadedOffset(log))
+  const baseOffset = Math.min(endOf(expired), uploadedOffset(log), youngOffset(log, now))
   if (baseOffset <= range.logStartOffset) return null
   range.advanceLogStart(baseOffset)
   return expired.limit
@@ -51,6 +51,13 @@ function localLimits(config: LogConfig): Limits {
 function uploadedOffset({ config, listener: { remote }, local: { segments } }: LogState): number {
   if (!remote) return config.isTiered ? 0 : Number.POSITIVE_INFINITY
   return segments.findLast(({ baseOffset }) => baseOffset <= remote.endOffset)?.baseOffset ?? 0
+}
+
+/** The start of the first segment of a tiered log that has to stay on disk for its age, whatever the log's size. */
+function youngOffset({ config: { isTiered, minRetentionMs }, local }: LogState, now: number): number {
+  if (!isTiered || minRetentionMs === 0) return Number.POSITIVE_INFINITY
+  const young = local.segments.find(({ maxTimestamp }) => now - maxTimestamp <= minRetentionMs)
+  return young?.baseOffset ?? Number.POSITIVE_INFINITY
 }
 
 /**

@@ -1,5 +1,8 @@
 // Appends stamped records to a partition that this broker leads, and reads their stamps back. It serves both a queue's
 // topic and its inlet.
+//
+// Stamps are never read from tiered storage, because a send must not wait for the store. milena.retention.min.ms keeps
+// the records of the window on disk.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
@@ -8,6 +11,8 @@ import { scan } from '../delay/source-log.ts'
 import { WAIT_MS } from './calls.ts'
 import type { DeduplicationParts } from './parts.ts'
 import { readStamp } from './stamp.ts'
+
+const ONLY_ON_DISK = Number.POSITIVE_INFINITY
 
 export interface StoredStamp {
   readonly text: string
@@ -47,7 +52,8 @@ export async function recentRange(parts: DeduplicationParts, partition: Partitio
   const end = partition.log.logEndOffset
   partition.requestSync()
   const errorCode = await whenCommitted(parts, partition, end)
-  const first = errorCode === ErrorCode.NONE ? await partition.log.offsetForTimestamp(Math.max(0, sinceMs)) : null
+  const search = () => partition.log.offsetForTimestamp(Math.max(0, sinceMs), ONLY_ON_DISK)
+  const first = errorCode === ErrorCode.NONE ? await search() : null
   return { errorCode, from: Math.min(end, first?.offset ?? end), end }
 }
 
@@ -56,7 +62,7 @@ export async function readStamps({ host }: DeduplicationParts, partition: Partit
   // Reads from the cache would otherwise keep the event loop from turning.
   await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
   const stamps: StoredStamp[] = []
-  const start = Math.max(from, partition.log.earliestOffset)
+  const start = Math.max(from, partition.log.logStartOffset)
   if (start >= end) return { next: end, stamps }
   const next = await scan(partition, start, end, ({ offset }, headers) => {
     const text = readStamp(headers)

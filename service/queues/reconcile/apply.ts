@@ -1,7 +1,7 @@
 // Brings the resources of one queue into line with its definition. Every step is idempotent, so after a crash or a
 // failure the whole is simply repeated. ACLs are created first and deleted last: no resource exists without them.
 
-import type { ServicePort } from '../../../broker/api/service-port.ts'
+import { isEarlierMilena, type ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue } from '../definition.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
@@ -51,7 +51,8 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
 
 /** Resolves to the ids of the groups that cannot become share groups. */
 async function createResources({ services, admin, started }: ApplyContext, queue: Queue): Promise<readonly string[]> {
-  const topics = wantedTopics(queue)
+  const isUpgraded = ![...services.metadata.image.brokers.values()].some(isEarlierMilena)
+  const topics = wantedTopics(queue, isUpgraded && services.config.get('remote.log.storage.system.enable'))
   for (const topic of topics) await admin.ensureTopic(topic)
   for (const { groupId, configs } of queue.groups.flatMap((group) => shareGroupsOf(queue, group))) {
     await admin.setGroupConfigs(groupId, configs)

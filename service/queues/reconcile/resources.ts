@@ -37,13 +37,15 @@ function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: bool
   }
 }
 
-export function wantedTopics(queue: Queue): WantedTopic[] {
+/** `canBeTiered`: the cluster has tiered storage, so messages may leave the disk before they expire. */
+export function wantedTopics(queue: Queue, canBeTiered = false): WantedTopic[] {
   const maxBatchSize = hasLargeBatches(queue) ? MAX_LARGE_BATCH_SIZE : MAX_BATCH_SIZE
   const { retentionMs, deduplicationWindowMs } = settingsOf(queue)
   const configs = {
     ...topicConfigs(retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
-    // A new leader reads the de-duplication ids from the log. An earlier release would refuse the name.
-    'milena.retention.min.ms': deduplicationWindowMs > retentionMs ? String(deduplicationWindowMs) : null,
+    // A new leader reads the de-duplication ids from its disk. An earlier release would refuse the name.
+    'milena.retention.min.ms':
+      canBeTiered || deduplicationWindowMs > retentionMs ? String(deduplicationWindowMs) : null,
     ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
   }
   return [
