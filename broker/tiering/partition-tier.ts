@@ -66,6 +66,10 @@ export class PartitionTier implements RemoteTier {
     return this.#isCurrent ? (this.#writer.manifest?.endOffset ?? 0) : 0
   }
 
+  get size(): number {
+    return this.#isCurrent ? (this.#writer.manifest?.size ?? 0) : 0
+  }
+
   async whenCurrent(): Promise<void> {
     if (this.#isCurrent) return
     await this.#orDiskError(this.#context.syncCatalog())

@@ -1,5 +1,6 @@
 // milena.queues.max.bytes.per.project: the limit for the logs of a project's queues, with their delayed messages and
-// dead letters. One replica of each partition counts, and its leader refuses batches. Nothing is deleted.
+// dead letters. One replica of each partition counts, with its records in tiered storage, and its leader refuses
+// batches. Nothing is deleted.
 //
 // A node adds the batches that it admits to its last measurement, for which it asks all brokers. It measures only while
 // batches arrive or a project is full. So the quota can be exceeded by what other nodes admit within one interval.
@@ -18,6 +19,7 @@ import type { MetadataImage } from '../../broker/metadata/image.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { array, float64, string, versions } from '../../protocol/schema.ts'
+import { sizeOfBothTiers } from '../../storage/log/remote-tier.ts'
 import { QUEUES, topicOf } from './definition.ts'
 
 export const STORAGE_QUOTA = 'milena.queues.max.bytes.per.project'
@@ -174,7 +176,7 @@ export class StorageQuota implements TopicQuota {
     for (const [topic, { projectId }] of this.#ownersByTopic()) {
       for (const index of metadata.image.topics.byName(topic)?.partitions.keys() ?? []) {
         const partition = replicas.partition(topic, index)
-        if (partition?.isLeader) add(sizes, projectId, partition.log.size)
+        if (partition?.isLeader) add(sizes, projectId, sizeOfBothTiers(partition.log))
       }
     }
     return sizes

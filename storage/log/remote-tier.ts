@@ -8,6 +8,7 @@
 // The log on disk stays an ordinary log, whose start is the start of the local tier. Replication, recovery and repair
 // see only that log, so a new replica copies only the local records. Consumers read from `earliestOffset` on.
 
+import type { Segment } from '../segment/segment.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
 import type { ReadDone } from './log-reader.ts'
 import type { OffsetAndTimestamp } from './time-search.ts'
@@ -20,6 +21,8 @@ export interface RemoteTier {
   readonly startOffset: number
   /** The records below this offset are recorded as uploaded or as deleted. Only those may be removed from the disk. */
   readonly endOffset: number
+  /** The bytes of the records below `endOffset`. */
+  readonly size: number
   /** A new leader has yet to learn what its predecessor has uploaded. Rejects with DiskError. */
   whenCurrent(): Promise<void>
   /**
@@ -44,6 +47,25 @@ export interface RemoteTier {
 interface TieredLog {
   readonly remote: RemoteTier | null
   readonly logStartOffset: number
+}
+
+interface SizedLog extends TieredLog {
+  readonly segments: readonly Segment[]
+  readonly logEndOffset: number
+  readonly size: number
+}
+
+/** Counts a record that is in both tiers once. It reads no file, so the segment at the bucket's end is estimated. */
+export function sizeOfBothTiers({ remote, segments, logEndOffset, size }: SizedLog): number {
+  if (remote === null || remote.size === 0) return size
+  const offset = remote.endOffset
+  return segments.reduce((all, { baseOffset, indexes, size }, index) => {
+    const endOffset = segments[index + 1]?.baseOffset ?? logEndOffset
+    if (endOffset <= offset) return all
+    if (baseOffset >= offset) return all + size
+    if (indexes.offset.isLoaded) return all + size - indexes.offset.lookup(offset)
+    return all + Math.round((size * (endOffset - offset)) / (endOffset - baseOffset))
+  }, remote.size)
 }
 
 type Search = () => Promise<OffsetAndTimestamp | null>
