@@ -11,8 +11,10 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { GroupType } from '../../../protocol/group-types.ts'
 import { AUDIT_TOPIC, GROUP_TOPIC, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { brokerConfigRow } from '../../config/broker-configs.ts'
+import { finalReplicas } from '../../controller/balance/assignments.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
-import { type ConfigResource, type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { topicNotes } from '../../metadata/controller-notes.ts'
+import { type ConfigResource, type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 
 /** These describe processes and work in progress, which end with the cluster. */
 const UNRESTORED_KINDS = /^(instance(-.*)?|queue-move-tasks|reassignment-throttle|tiered-bucket)$/
@@ -60,7 +62,7 @@ export function snapshotOf(image: MetadataImage, catalog: Catalog, isSealed: boo
     .map(({ name, id, partitions }) => ({
       name,
       id,
-      replicationFactor: partitions[0]!.replicas.length - partitions[0]!.addingReplicas.length,
+      replicationFactor: replicationFactorOf(image, name, partitions[0]!),
       partitionCount: partitions.length,
       leaderEpoch: partitions.reduce((highest, { leaderEpoch }) => Math.max(highest, leaderEpoch), 0),
     }))
@@ -85,6 +87,12 @@ export function snapshotOf(image: MetadataImage, catalog: Catalog, isSealed: boo
       .flatMap(({ key, value }) => (keeps(kind.name, isKept) ? [[kind.name, key, value] as const] : []))
   })
   return { topics, configs, records, nextProducerId: String(image.nextProducerId), entries, omitted }
+}
+
+/** A topic that has not regained its replicas since an earlier restore is still owed them. */
+function replicationFactorOf({ configs }: MetadataImage, name: string, partition: PartitionImage): number {
+  const { restoredReplicas = 0, hasChosenReplicas } = topicNotes(configs, name)
+  return Math.max(finalReplicas(partition).length, hasChosenReplicas ? 0 : restoredReplicas)
 }
 
 /**
