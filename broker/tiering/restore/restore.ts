@@ -7,7 +7,8 @@
 //
 // The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart resumes it.
 
-import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { type GroupRef, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import type { PartitionOffset } from '../../../client/admin/offsets.ts'
 import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Host } from '../../../host/host.ts'
@@ -41,6 +42,10 @@ const SILENCE_MARGIN_MS = 3000
 /** Keeps the restored cluster's objects newer than any manifest of the old one, whose collector then spares them. */
 const GENERATION_GAP = 1_000_000_000
 const CATCH_UP_MS = 30_000
+/** The offsets of one request become one batch, of at most 1 MiB by default. Each record repeats the group's id. */
+const MAX_COMMIT_SIZE = 256 * 1024
+/** The longest topic name, and the other fields of an offset's record. */
+const OFFSET_OVERHEAD = 320
 const GROUP_ATTEMPTS = 30
 const GROUP_RETRY_MS = 1000
 const MAX_NAMES_IN_LOG = 20
@@ -171,16 +176,24 @@ export class Restore {
 
   /** An offset beyond the restored records would make its group skip the new ones. */
   async #writeGroup(client: KafkaClient, { id, type, offsets }: SavedGroup): Promise<void> {
-    const { host, metadata, catalog, signal } = this.#options
+    const { metadata, catalog } = this.#options
     const restored = offsets.flatMap(([topic, partition, offset]) => {
       const found = metadata.image.topics.byName(topic)
       if (found?.partitions[partition] === undefined) return []
       const endOffset = catalog.get(MANIFESTS, partitionKey(found.id, partition))?.value.endOffset ?? 0
       return { topic, partition, offset: BigInt(Math.min(offset, endOffset)) }
     })
-    for (let attempt = 1; restored.length > 0; attempt++) {
+    const count = Math.floor(MAX_COMMIT_SIZE / (Buffer.byteLength(id) + OFFSET_OVERHEAD))
+    for (let from = 0; from < restored.length; from += count) {
+      await this.#commit(client, { id, type }, restored.slice(from, from + count))
+    }
+  }
+
+  async #commit(client: KafkaClient, group: GroupRef, offsets: readonly PartitionOffset[]): Promise<void> {
+    const { host, signal } = this.#options
+    for (let attempt = 1; ; attempt++) {
       try {
-        return await setGroupOffsets(client, { id, type }, restored)
+        return await setGroupOffsets(client, group, offsets)
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
         if (attempt === GROUP_ATTEMPTS) throw new RestoreError(`an offset cannot be written: ${error.message}`)

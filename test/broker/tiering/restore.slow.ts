@@ -114,3 +114,30 @@ t.test('a restore goes on after a crash at any point', async (t) => {
   t.strictSame(await cluster.consume(), lost.written.slice(0, 3))
   t.strictSame(await offsetsOf(cluster), [2n, 3n])
 })
+
+t.test('a second restore, before the replicas have grown again, still knows how many there were', async (t) => {
+  let cluster = await TieredCluster.start(EAGER, [1, 2, 3])
+  for (let count = 0; count < 2; count++) {
+    await cluster.tier(1)
+    await cluster.run(2000)
+    cluster = cluster.afterDisaster()
+    await cluster.restart(1, RESTORE)
+    await cluster.until(() => cluster.partition?.isLeader === true)
+  }
+  for (const id of [2, 3]) await cluster.restart(id)
+  await cluster.until(() => cluster.partition?.leader?.isr.members.length === 3)
+  t.strictSame(await cluster.consume(), cluster.written)
+})
+
+t.test('a group comes back whose offsets do not fit into one batch', async (t) => {
+  const lost = await filled()
+  const group = { id: 'g'.repeat(30_000), type: 'classic' } as const
+  const offsets = Array.from({ length: 40 }, (_, partition) => ({ topic: 'wide', partition, offset: 0n }))
+  const asBroker = ({ nodes }: TieredCluster) => nodes.localClient(1).as(BROKER)
+  await (await lost.client()).createTopic('wide', offsets.length)
+  for (const one of offsets) await lost.nodes.simulation.complete(setGroupOffsets(asBroker(lost), group, [one]))
+  await lost.run(2000)
+  const cluster = lost.afterDisaster()
+  await cluster.restart(1, RESTORE)
+  t.equal((await cluster.nodes.simulation.complete(groupOffsets(asBroker(cluster), group))).length, offsets.length)
+})
