@@ -36,7 +36,7 @@ export function registerList(command: Command, context: Context): void {
     .description('List topics')
     .argument('[text]', 'Only those whose name contains this')
     .option('-a, --internal', 'Also the topics in which brokers keep their state')
-    .option('--unhealthy', 'Only those with a replica that is offline or out of sync, internal ones included')
+    .option('--unhealthy', 'Only those with an offline or lagging replica or failing uploads, internal ones included')
     .option('-s, --sizes', 'Add the number of records, and the size of one replica')
     .action((text: string | undefined, options: ListOptions) => list(context, text ?? '', options))
 }
@@ -97,9 +97,11 @@ async function list(context: Context, text: string, options: ListOptions): Promi
   const { output } = context
   const client = await context.kafka()
   const all = await listTopics(client, { includeInternal: options.internal || options.unhealthy })
-  const isUnhealthy = (topic: TopicDescription) => healthOf(summaryOf(topic)) !== 'ok'
-  const topics = all.filter((topic) => topic.name.includes(text) && (!options.unhealthy || isUnhealthy(topic)))
-  const rows: Summary[] = options.sizes ? await withSizes(context, client, topics) : topics.map(summaryOf)
+  const named = all.filter(({ name }) => name.includes(text))
+  const tiers = options.unhealthy ? await topicTiers(client, named) : null
+  const withTier = (topic: TopicDescription): Summary => ({ ...summaryOf(topic), ...tiers?.get(topic.name) })
+  const topics = named.filter((topic) => !options.unhealthy || healthOf(withTier(topic)) !== 'ok')
+  const rows: Summary[] = options.sizes ? await withSizes(context, client, topics) : topics.map(withTier)
   const recordColumn: Column<Summary> = ['RECORDS', (row) => row.records]
   const columns: Column<Summary>[] = [
     ['NAME', (row) => row.name],
@@ -134,17 +136,22 @@ async function withSizes(context: Context, client: KafkaClient, topics: readonly
   const [ranges, sizes] = await Promise.all([offsetRanges(client, partitions), replicaSizes(client, partitions)])
   reportErrors(context, ranges.map(errorOf))
   const rangesOf = Map.groupBy(ranges, ({ topic }) => topic)
-  const measured = topics.filter(hasSize(sizes))
-  const names = measured.map(({ name }) => name)
-  const configs = await describeTopicConfigs(client, names, { keys: [TIERING_ENABLE] })
-  const isTiered = ({ name }: TopicDescription) => enablesTiering(configs.get(name) ?? [])
-  const tierOf = await partitionTiers(client, measured.filter(isTiered))
+  const tiers = await topicTiers(client, topics.filter(hasSize(sizes)))
   return topics.map((topic) => ({
     ...summaryOf(topic),
     records: recordCount(rangesOf.get(topic.name) ?? []),
     sizeBytes: totalSize(topic.partitions.map(sizes.of)),
-    ...(isTiered(topic) && { tier: totalTier(topic.partitions.map(tierOf)) }),
+    ...tiers.get(topic.name),
   }))
+}
+
+/** By name, for those of the topics that are tiered. */
+async function topicTiers(client: KafkaClient, topics: readonly TopicDescription[]) {
+  const names = topics.map(({ name }) => name)
+  const configs = await describeTopicConfigs(client, names, { keys: [TIERING_ENABLE] })
+  const tiered = topics.filter(({ name }) => enablesTiering(configs.get(name) ?? []))
+  const tierOf = await partitionTiers(client, tiered)
+  return new Map(tiered.map(({ name, partitions }) => [name, { tier: totalTier(partitions.map(tierOf)) }]))
 }
 
 const errorOf = ({ error }: OffsetRange) => error
