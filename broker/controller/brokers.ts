@@ -10,8 +10,10 @@ import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { reportedBits } from '../metadata/broker-health.ts'
+import { hasTiering } from '../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
+import { firstTieredTopic } from '../metadata/unsupported-features.ts'
 import {
   type ControllerState,
   canLead,
@@ -101,6 +103,9 @@ function staysWithSingleNode(image: MetadataImage, partition: PartitionImage): b
 }
 
 function supportsFeatures(image: MetadataImage, request: RequestOf<'BrokerRegistration'>): boolean {
+  // Such a broker would lead a tiered partition without the records in the bucket. It may have checked that itself
+  // before the topic was tiered.
+  if (!hasTiering(request) && firstTieredTopic(image.configs) !== null) return false
   const ranges = new Map(request.features.map((feature) => [feature.name, feature]))
   for (const [name, level] of image.features) {
     const range = ranges.get(name)

@@ -16,12 +16,16 @@ export function unsupportedFeature({ features, configs, topics }: MetadataImage,
     if (level === 0 || (feature !== undefined && level >= feature.min && level <= feature.max)) continue
     return `is of another version of Kafka: ${name} is at level ${level}, and Milena ${range}; serve it with that Kafka`
   }
-  for (const [{ name }, values] of configs) {
-    if (values.get(TIERED)?.trim().toLowerCase() !== 'true') continue
-    const found = `has records of topic ${name} in tiered storage`
-    const ifKafkas = `set ${TIERED}=false with Kafka first`
-    if (topics.byName(KAFKAS_TIER_TOPIC) !== undefined) return `${found}, which only Kafka can read: ${ifKafkas}`
-    if (!hasTiering) return `${found}: set remote.log.storage.system.enable=true, or if Kafka wrote them, ${ifKafkas}`
-  }
+  const name = firstTieredTopic(configs)
+  if (name === null) return null
+  const found = `has records of topic ${name} in tiered storage`
+  const ifKafkas = `set ${TIERED}=false with Kafka first`
+  if (topics.byName(KAFKAS_TIER_TOPIC) !== undefined) return `${found}, which only Kafka can read: ${ifKafkas}`
+  return hasTiering ? null : `${found}: set remote.log.storage.system.enable=true, or if Kafka wrote them, ${ifKafkas}`
+}
+
+/** null if no topic is tiered. */
+export function firstTieredTopic(configs: MetadataImage['configs']): string | null {
+  for (const [{ name }, values] of configs) if (values.get(TIERED)?.trim().toLowerCase() === 'true') return name
   return null
 }

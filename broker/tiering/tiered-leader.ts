@@ -12,6 +12,7 @@ import { Task } from '../../host/scheduling/task.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
+import { hasTiering } from '../metadata/features.ts'
 import type { Partition } from '../replication/partition.ts'
 import { alignmentOf } from './alignment.ts'
 import { messageOf, type TieringContext } from './context.ts'
@@ -202,7 +203,7 @@ export class TieredLeader {
   }
 
   async #upload(values: TopicConfigValues): Promise<boolean> {
-    const { host, uploads } = this.#context
+    const { host, metadata, uploads } = this.#context
     const { partition } = this
     const endOffset = this.manifest?.endOffset ?? 0
     const settled = settledOffset(partition)
@@ -215,6 +216,9 @@ export class TieredLeader {
     const limitOffset = isOverdue ? settled : Math.min(settled, dueOffset(partition.log, values, host.clock.now()))
     if (limitOffset <= endOffset) return false
     if (alignmentOf(partition.log, this.manifest) !== 'continues') throw new Error('the log differs from the bucket')
+    // Kafka's controller admits such a broker. As a leader it would hide the records that have left the disk.
+    const unable = [...metadata.image.brokers.values()].find((broker) => !hasTiering(broker))
+    if (unable !== undefined) throw new Error(`broker ${unable.id} cannot read the bucket; upgrade or unregister it`)
     return await uploads.run(() => this.#uploadLocalSegment(limitOffset))
   }
 

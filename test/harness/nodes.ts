@@ -80,9 +80,9 @@ export class Nodes {
     await this.simulation.complete(shutDown(host, hooks))
   }
 
-  async connect(id: number, clientId = 'test'): Promise<Client> {
+  async connect(id: number, clientId = 'test', port = 9092): Promise<Client> {
     const { network } = this.simulation.node('client').host
-    const connection = await this.simulation.complete(network.connect({ host: `node${id}`, port: 9092 }))
+    const connection = await this.simulation.complete(network.connect({ host: `node${id}`, port }))
     return new Client(this.simulation, connection, clientId)
   }
 

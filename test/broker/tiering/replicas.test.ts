@@ -1,0 +1,132 @@
+// Tiered partitions whose replicas are damaged, new, or on brokers that cannot read the bucket.
+
+import t from 'tap'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { batchOf } from '../../harness/broker.ts'
+import { createReplicated, KEY_PATH, masterKey } from '../../harness/nodes.ts'
+import * as transactions from '../../harness/transactional-client.ts'
+import { EAGER, TieredCluster, TOPIC } from './harness.ts'
+
+const PATIENCE_MS = 20_000
+const HELD = { 'remote.log.copy.disable': 'true', 'retention.ms': '-1', 'segment.ms': '1000' }
+const RELEASED = { ...EAGER, 'remote.log.copy.disable': 'false', 'milena.remote.max.delay.ms': String(PATIENCE_MS) }
+const segmentAt = (offset: number) => `/data/${TOPIC}-0/${String(offset).padStart(20, '0')}.log`
+
+/** Three segments of three batches each, none of them uploaded. `damage` is done to the stopped node 1. */
+async function damaged(replicas: number[], damage: (disk) => void) {
+  const cluster = await TieredCluster.start(HELD, replicas)
+  for (let count = 1; count <= 9; count++) {
+    await cluster.produce(1, { size: 1000 })
+    if (count % 3 === 0) await cluster.run(2000)
+  }
+  for (const id of replicas.toReversed()) await cluster.nodes.stop(id)
+  damage(cluster.nodes.node(1).disk)
+  await cluster.restart(1)
+  await cluster.until(() => cluster.partition?.isLeader === true)
+  await cluster.configure(RELEASED)
+  return cluster
+}
+
+const flip = (disk) => disk.flipBit(segmentAt(3), 1500, 0)
+const DAMAGES = [
+  ['a damaged batch', flip, 4, 5],
+  ['a missing segment', (disk) => disk.unlink(segmentAt(3)), 3, 6],
+] as const
+for (const [name, damage, offset, nextOffset] of DAMAGES) {
+  t.test(`the uploads of a single replica go on after ${name}, which stays an error`, async (t) => {
+    const cluster = await damaged([1], damage)
+    await cluster.run(PATIENCE_MS / 2)
+    t.equal(cluster.manifest?.endOffset, offset, 'the records are not given up at once')
+    await cluster.evicted()
+    await t.rejects(cluster.consume(), new RegExp(`fetch of ${offset}: CORRUPT_MESSAGE`))
+    t.strictSame(await cluster.consume(nextOffset), cluster.written.slice(nextOffset))
+    t.match(cluster.nodes.log(1), new RegExp(`left out of the bucket .*=${offset} lastOffset=${nextOffset - 1}`))
+  })
+}
+
+t.test('damaged records are not given up while a replica that may have them is away', async (t) => {
+  const cluster = await damaged([1, 2], flip)
+  await cluster.run(3 * PATIENCE_MS)
+  t.equal(cluster.manifest?.endOffset, 4)
+  await cluster.restart(2)
+  await cluster.evicted()
+  t.strictSame(await cluster.consume(), cluster.written)
+})
+
+t.test('a replica that has copied only the local records knows the producers of the others', async (t) => {
+  const cluster = await TieredCluster.start()
+  const { nodes } = cluster
+  const topic = transactions.TOPIC
+  const logAt = (id: number) => nodes.services(id).replicas.partition(topic, 0)!
+  const world = { simulation: nodes.simulation }
+  const admin = await cluster.client(1)
+  await transactions.coordinatorOf(world, admin, 1, 'a')
+  const [aborting, open] = [await transactions.init(world, admin, 'a'), await transactions.init(world, admin, 'b')]
+  for (const id of [2, 3]) {
+    nodes.writeFile(id, KEY_PATH, masterKey(1))
+    await cluster.restart(id)
+  }
+  await nodes.stop(3)
+  const configs = { 'remote.storage.enable': 'true', 'segment.ms': '1000', ...EAGER }
+  await createReplicated(admin, topic, [2, 3], configs)
+  await cluster.run(500)
+  const first = await cluster.client(2)
+  const idempotent = (baseSequence: number) => batchOf(['once'], { producerId: 7000n, producerEpoch: 0, baseSequence })
+  await first.produce(topic, idempotent(0))
+  await transactions.produce(first, 12, aborting, 0, 'aborted')
+  await first.produce(topic, batchOf(['rolls'], { timestamp: nodes.node(1).wallClockMs() + 60_000 }))
+  await transactions.produce(first, 12, open, 0, 'open')
+  await transactions.end(admin, 5, aborting, false)
+  await cluster.until(() => logAt(2).log.logStartOffset === 2)
+  await cluster.restart(3)
+  await cluster.until(() => logAt(2).leader?.isr.members.length === 2)
+  await nodes.stop(2)
+  await cluster.until(() => logAt(3).isLeader)
+  const second = await cluster.client(3)
+  t.match(logAt(3).log, { logStartOffset: 2, lastStableOffset: 3, logEndOffset: 5 })
+  t.match(await second.produce(topic, idempotent(0)), { errorCode: ErrorCode.NONE, baseOffset: 0n })
+  t.equal((await second.produce(topic, idempotent(2))).errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+  await transactions.end(admin, 5, open, false)
+  await cluster.until(() => logAt(3).log.remote?.endOffset === 6)
+  for (const [offset, { producerId }] of [
+    [1, aborting],
+    [3, open],
+  ] as const) {
+    const { abortedTransactions } = await second.fetch(topic, offset, { isolationLevel: 1 })
+    t.ok(abortedTransactions?.some((one) => one.producerId === producerId && one.firstOffset === BigInt(offset)))
+  }
+})
+
+t.test('the controller refuses a broker without tiered storage while a topic is tiered', async (t) => {
+  const cluster = await TieredCluster.start()
+  const { nodes } = cluster
+  const { metadata, clusterId } = nodes.services(1)
+  const own = metadata.image.brokers.get(1)!
+  const request = {
+    ...{ brokerId: 2, clusterId, incarnationId: own.incarnationId, rack: null, previousBrokerEpoch: -1n },
+    listeners: own.endPoints.map((one) => ({ ...one, host: 'node2' })),
+    features: own.features.filter(({ name }) => name !== 'milena.tiering'),
+    logDirs: [cluster.topicId],
+  }
+  const controller = await nodes.connect(1, 'test', 9093)
+  const register = async () => (await controller.request('BrokerRegistration', 4, request)).errorCode
+  t.equal(await register(), ErrorCode.UNSUPPORTED_VERSION)
+  await cluster.configure({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
+  t.equal(await register(), ErrorCode.NONE)
+  t.match(await cluster.configure({ 'remote.storage.enable': 'true' }), /It is off on broker 2/)
+})
+
+t.test('no record leaves the disk while another controller has admitted such a broker', async (t) => {
+  const cluster = await TieredCluster.start()
+  const { features } = cluster.nodes.services(1).metadata.image.brokers.get(1)!
+  const [removed] = features.splice(
+    features.findIndex(({ name }) => name === 'milena.tiering'),
+    1,
+  )
+  await cluster.produce(2)
+  await cluster.run(5000)
+  t.strictSame(cluster.keys, [])
+  t.match(cluster.nodes.log(1), /broker 1 cannot read the bucket/)
+  features.push(removed)
+  await t.resolves(cluster.evicted())
+})
