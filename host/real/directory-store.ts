@@ -15,6 +15,8 @@ const MAX_CALLS = 2
 const TIMEOUT_MS = 60_000
 /** An object gets its name only when it is complete. A crash may leave a file in this folder, which nothing reads. */
 const UNFINISHED = '.unfinished'
+/** Such a file is removed at this age. If its writer still runs, that put fails. */
+const ABANDONED_MS = 3_600_000
 const OWNER_ONLY = { file: 0o600, folder: 0o700 }
 
 export class DirectoryStore implements ObjectStore {
@@ -23,6 +25,7 @@ export class DirectoryStore implements ObjectStore {
   readonly #calls = new Semaphore(MAX_CALLS)
   /** The calls that still hold a thread although their callers have given up. */
   #hungCount = 0
+  #sweptAtMs = 0
 
   /** The directory is never created, so that a volume that is not mounted is not taken for an empty bucket. */
   constructor(root: string, timeoutMs = TIMEOUT_MS) {
@@ -36,6 +39,7 @@ export class DirectoryStore implements ObjectStore {
       for (const folder of [`${this.#root}/${UNFINISHED}`, ...folders]) {
         await unless('EEXIST', mkdir(folder, OWNER_ONLY.folder))
       }
+      await this.#removeAbandoned()
       const unfinished = `${this.#root}/${UNFINISHED}/${randomBytes(12).toString('hex')}`
       try {
         await withFile(open(unfinished, 'wx', OWNER_ONLY.file), async (file) => {
@@ -86,6 +90,17 @@ export class DirectoryStore implements ObjectStore {
 
   delete(key: string): Promise<void> {
     return this.#attempt(() => rm(`${this.#root}/${key}`, { force: true }))
+  }
+
+  async #removeAbandoned(): Promise<void> {
+    const nowMs = Date.now()
+    if (nowMs - this.#sweptAtMs < ABANDONED_MS) return
+    this.#sweptAtMs = nowMs
+    const folder = `${this.#root}/${UNFINISHED}`
+    for (const name of await readdir(folder)) {
+      const found = await unless('ENOENT', stat(`${folder}/${name}`))
+      if (found !== null && nowMs - found.mtimeMs >= ABANDONED_MS) await rm(`${folder}/${name}`, { force: true })
+    }
   }
 
   /** In the order of the keys. `folder` is empty or ends with a slash. */
