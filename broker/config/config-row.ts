@@ -30,8 +30,8 @@ export interface RowOptions {
   readonly values?: readonly string[]
   readonly ignoreCase?: true
   readonly nonEmpty?: true
-  /** The reason why a text is not valid, or null. */
-  readonly check?: (text: string) => string | null
+  /** The reason why a text is not valid, or null. A pair also says what to quote in place of the text. */
+  readonly check?: (text: string) => string | [shown: string, reason: string] | null
   /** May change while the broker runs: for the whole cluster or one broker, or for one broker only. */
   readonly dynamic?: 'cluster' | 'broker'
   /** Not shown by DescribeConfigs. */

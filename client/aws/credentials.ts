@@ -13,6 +13,10 @@ const TIMEOUT_MS = 5000
 /** Keys without an expiry are looked up again after this time, so that a changed file takes effect. */
 const REFRESH_MS = 60_000
 const EXPIRY_MARGIN_MS = 5 * 60_000
+/** A failure is remembered so long, because every request to the bucket would otherwise ask the source again. */
+const FAILURE_MS = 1000
+/** As in AWS's SDKs, only this machine and the agents of ECS and EKS get a container's token without TLS. */
+const LOCAL_HOST = /^(localhost|127(\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00:ec2::23\])$/
 const CONTAINER_ADDRESS = 'http://169.254.170.2'
 const INSTANCE_ADDRESS = 'http://169.254.169.254'
 
@@ -35,13 +39,17 @@ const SOURCES: Readonly<Record<string, Source>> = {
   instance: fromInstance,
 }
 
+const NEVER = { monotonicMs: Number.POSITIVE_INFINITY, wallMs: Number.POSITIVE_INFINITY }
+
 export class CredentialChain {
   readonly #host: CredentialsHost
   readonly #names: readonly string[]
   readonly #region: string
   #known: Credentials | null = null
-  #refreshAtMs = 0
+  /** The last look-up, which may have failed or still be running. */
   #lookup: Promise<Credentials> | null = null
+  /** When it is outdated. A suspended machine's monotonic clock stands still, and a wall clock may be set back. */
+  #until = NEVER
 
   /** `names` are keys of SOURCES. The first source that is configured counts, even if it fails. */
   constructor(host: CredentialsHost, names: readonly string[], region: string) {
@@ -51,28 +59,38 @@ export class CredentialChain {
   }
 
   /** Rejects with StoreError. */
-  async get(): Promise<Credentials> {
-    if (this.#known !== null && this.#host.clock.monotonic() < this.#refreshAtMs) return this.#known
-    this.#lookup ??= this.#refresh().finally(() => {
-      this.#lookup = null
-    })
-    return await this.#lookup
+  get(): Promise<Credentials> {
+    const { clock } = this.#host
+    if (this.#lookup === null || clock.monotonic() >= this.#until.monotonicMs || clock.now() >= this.#until.wallMs) {
+      this.#until = NEVER
+      this.#lookup = this.#refresh()
+    }
+    return this.#lookup
   }
 
   async #refresh(): Promise<Credentials> {
     const { clock } = this.#host
+    let validMs = FAILURE_MS
+    try {
+      const known = await this.#findOrKeep()
+      const leftMs = (known.expiresAtMs ?? 0) - clock.now()
+      validMs = leftMs > 0 ? Math.max(leftMs - EXPIRY_MARGIN_MS, Math.min(REFRESH_MS, leftMs / 2)) : REFRESH_MS
+      return known
+    } finally {
+      this.#until = { monotonicMs: clock.monotonic() + validMs, wallMs: clock.now() + validMs }
+    }
+  }
+
+  /** Keys that have not expired yet outlast an outage of their source. */
+  async #findOrKeep(): Promise<Credentials> {
     try {
       this.#known = await this.#find()
     } catch (error) {
       if (!(error instanceof StoreError || error instanceof DiskError || error instanceof NetworkError)) throw error
-      // Keys that have not expired yet outlast an outage of their source.
-      if (this.#known === null || !(clock.now() < (this.#known.expiresAtMs ?? 0))) {
+      if (this.#known === null || !(this.#host.clock.now() < (this.#known.expiresAtMs ?? 0))) {
         throw new StoreError('failed', `no credentials for the bucket: ${error.message}`)
       }
     }
-    const leftMs = (this.#known.expiresAtMs ?? 0) - clock.now()
-    const validMs = leftMs > 0 ? Math.max(leftMs - EXPIRY_MARGIN_MS, Math.min(REFRESH_MS, leftMs / 2)) : REFRESH_MS
-    this.#refreshAtMs = clock.monotonic() + validMs
     return this.#known
   }
 
@@ -106,7 +124,8 @@ function fromProfile(host: CredentialsHost): Credentials | null {
     if (!path || !configDisk.exists(path)) continue
     const values = sectionOf(readText(host, path), section)
     const [accessKey, secretKey] = [values.get('aws_access_key_id'), values.get('aws_secret_access_key')]
-    if (accessKey && secretKey) return { accessKey, secretKey, sessionToken: values.get('aws_session_token') }
+    if (accessKey && secretKey)
+      return { accessKey, secretKey, sessionToken: values.get('aws_session_token') || undefined }
   }
   return null
 }
@@ -153,6 +172,10 @@ async function fromContainer(host: CredentialsHost): Promise<Credentials | null>
   const path = environment.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI
   const url = path ? CONTAINER_ADDRESS + path : environment.AWS_CONTAINER_CREDENTIALS_FULL_URI
   if (!url) return null
+  const parsed = URL.parse(url)
+  if (parsed === null || (parsed.protocol !== 'https:' && !LOCAL_HOST.test(parsed.hostname))) {
+    throw new StoreError('failed', "the container's credentials endpoint is neither an https URL nor on this machine")
+  }
   const tokenFile = environment.AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE
   const token = tokenFile ? readText(host, tokenFile) : environment.AWS_CONTAINER_AUTHORIZATION_TOKEN
   return fromJson(await send(host, { method: 'GET', url, headers: token ? { Authorization: token } : {} }))

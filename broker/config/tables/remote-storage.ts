@@ -3,6 +3,15 @@
 
 import { boolean, double, int, list, long, password, string, UNLIMITED } from '../config-row.ts'
 
+function urlFault(text: string): string | [shown: string, reason: string] | null {
+  // Some tools take the keys in the URL, where DescribeConfigs and the log would show them.
+  if (!text.startsWith('file:') && /[@?]/.test(text)) {
+    return ['[hidden]', 'Must have no @ and no query; keys go into milena.remote.access.key and .secret.key']
+  }
+  const isValid = /^(https?:\/\/[^\s#/]+\/[^\s#/][^\s#]*|file:\/\/\/[^?#]+)$/.test(text) && URL.canParse(text)
+  return isValid ? null : 'Must be http(s)://HOST/BUCKET[/PREFIX] or file:///DIRECTORY'
+}
+
 export const remoteStorageConfigs = {
   'remote.fetch.max.wait.ms': int(500, {
     min: 1,
@@ -70,10 +79,7 @@ export const remoteStorageConfigs = {
     doc: 'Whether this broker has tiered storage. It needs milena.remote.url.',
   }),
   'milena.remote.url': string(null, {
-    check: (text) =>
-      /^(https?:\/\/[^\s@?#/]+\/[^\s?#/][^\s?#]*|file:\/\/\/[^?#]+)$/.test(text) && URL.canParse(text)
-        ? null
-        : 'Must be http(s)://HOST/BUCKET[/PREFIX] or file:///DIRECTORY',
+    check: urlFault,
     doc: 'The bucket of tiered storage: https://HOST/BUCKET/PREFIX at an S3-compatible service, or file:///DIRECTORY.',
   }),
   'milena.remote.access.key': string(null, { nonEmpty: true, doc: 'The id of the access key for the bucket.' }),

@@ -3,7 +3,10 @@
 
 import t from 'tap'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
+import { brokerConfigRow } from '../../../broker/config/broker-configs.ts'
+import { configFault } from '../../../broker/config/config-row.ts'
 import { openStore } from '../../../broker/tiering/open-store.ts'
+import { CredentialChain } from '../../../client/aws/credentials.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { writeFile } from '../../harness/nodes.ts'
@@ -107,7 +110,7 @@ t.test('a web identity is exchanged for keys, which are renewed before they expi
 
 t.test('the metadata services of containers and instances are asked only if they are named', async (t) => {
   const variables = {
-    AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://container.test/keys',
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: 'https://container.test/keys',
     AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://instance.test',
   }
   const respond = ({ url }) => {
@@ -119,5 +122,58 @@ t.test('the metadata services of containers and instances are asked only if they
   t.strictSame(unnamed.requests, [])
   for (const source of ['container', 'instance']) {
     t.equal((await scripted({ 'milena.remote.credential.sources': source }, respond, variables).signer())[0], source)
+  }
+})
+
+const CONTAINER = { 'milena.remote.credential.sources': 'container' }
+const ON_LOOPBACK = { AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://127.0.0.1:1/keys' }
+
+t.test('keys outlast an outage of their source until they expire, and that source is not flooded', async (t) => {
+  let isDown = false
+  const respond = ({ url }) => {
+    if (!url.endsWith('/keys')) return reply(204)
+    const Expiration = new Date(node.wallClockMs() + 600_000).toISOString()
+    const keys = JSON.stringify({ AccessKeyId: 'K', SecretAccessKey: 'hush', Token: 'hush', Expiration })
+    return reply(200, isDown ? keys.slice(0, -1) : keys)
+  }
+  const { simulation, node, requests, signer } = scripted(CONTAINER, respond, ON_LOOPBACK)
+  await signer()
+  isDown = true
+  await simulation.run(590_000)
+  t.equal((await signer())[0], 'K')
+  await simulation.run(11_000)
+  requests.length = 0
+  const message = /^no credentials for the bucket: the response is not JSON$/
+  for (let count = 0; count < 5; count++) await t.rejects(signer(), { message })
+  t.equal(requests.length, 1)
+  isDown = false
+  await simulation.run(1000)
+  t.equal((await signer())[0], 'K')
+})
+
+t.test('keys that have expired while the machine was suspended are renewed at once', async (t) => {
+  let [nowMs, count] = [Date.UTC(2026, 0), 0]
+  const send = async () => {
+    const Expiration = new Date(nowMs + 3_600_000).toISOString()
+    return reply(200, JSON.stringify({ AccessKeyId: `K${++count}`, SecretAccessKey: 's', Token: 't', Expiration }))
+  }
+  const host = { clock: { now: () => nowMs, monotonic: () => 0 }, http: { send }, environment: ON_LOOPBACK }
+  const chain = new CredentialChain(host, ['container'], 'region')
+  await Promise.all([chain.get(), chain.get()])
+  nowMs += 7_200_000
+  t.equal((await chain.get()).accessKey, 'K2')
+})
+
+t.test("a container's token goes to another machine only over TLS", async (t) => {
+  const variables = { AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://other.test/', AWS_CONTAINER_AUTHORIZATION_TOKEN: 't' }
+  const { signer, requests } = scripted(CONTAINER, undefined, variables)
+  await t.rejects(signer(), /neither an https URL nor on this machine/)
+  t.strictSame(requests, [])
+})
+
+t.test('keys in the URL are refused without being quoted', async (t) => {
+  const name = 'milena.remote.url'
+  for (const url of ['https://ID:hush@store.test/b', 's3://ID:1/hush@b', 'https://store.test/b?secret=hush']) {
+    t.match(configFault(name, brokerConfigRow(name), url), /^Invalid value \[hidden\] .* Must have no @/)
   }
 })
