@@ -26,6 +26,16 @@ export interface TlsClientOptions extends TlsOptions {
   readonly verifiesHostName: boolean
 }
 
+/** For an HTTPS client without a certificate of its own. `authorities` is PEM text. */
+export const trustingOnly = (authorities: string): TlsClientOptions => ({
+  trusted: [authorities],
+  identities: [],
+  minVersion: 'TLSv1.2',
+  maxVersion: 'TLSv1.3',
+  ciphers: null,
+  verifiesHostName: true,
+})
+
 export interface TlsServerOptions extends TlsOptions {
   /** With `requested` a client may send no certificate, but one that it sends must be valid. */
   readonly clientAuth: 'none' | 'requested' | 'required'

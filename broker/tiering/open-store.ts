@@ -5,7 +5,7 @@ import { S3Store } from '../../client/aws/s3-store.ts'
 import { readConfigFile } from '../../host/config-file.ts'
 import type { Host } from '../../host/host.ts'
 import type { ObjectStore } from '../../host/object-store.ts'
-import type { TlsClientOptions } from '../../host/tls.ts'
+import { trustingOnly } from '../../host/tls.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 
 const MAX_CA_FILE_SIZE = 1024 * 1024
@@ -54,14 +54,4 @@ function whenOpen(store: Promise<ObjectStore>): ObjectStore {
   }
 }
 
-function trusting(host: Host, caFile: string): TlsClientOptions {
-  const trusted = [readConfigFile(host, caFile, MAX_CA_FILE_SIZE).toString()]
-  return {
-    trusted,
-    identities: [],
-    minVersion: 'TLSv1.2',
-    maxVersion: 'TLSv1.3',
-    ciphers: null,
-    verifiesHostName: true,
-  }
-}
+const trusting = (host: Host, caFile: string) => trustingOnly(readConfigFile(host, caFile, MAX_CA_FILE_SIZE).toString())
