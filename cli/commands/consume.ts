@@ -1,23 +1,25 @@
 // milena consume: prints the records of topics.
 
 import { fstatSync } from 'node:fs'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { DecodedRecord } from '../../client/payloads/decoder.ts'
+import { READ_FORMATS } from '../../client/payloads/formats.ts'
 import { encodeRecords, formatRecord } from '../../client/records/json-lines.ts'
 import type { Position } from '../../client/records/ranges.ts'
 import { type ReadOptions, readTopics } from '../../client/records/reader.ts'
-import type { ConsumedRecord } from '../../client/records/record.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { examples, integer, TIME_FORMS, timeOrNull } from '../options.ts'
 import { escapeControlsInLines } from '../output/escape.ts'
 import type { Output } from '../output/output.ts'
 import { countOf } from '../output/units.ts'
-import { applyFormat, FORMAT_HELP, type Format, parseFormat } from '../records/format-string.ts'
+import { type DecodingOptions, isDecodingAsked, openDecoding } from '../records/decoding.ts'
+import { applyFormat, FORMAT_HELP, type Format, hasKey, parseFormat } from '../records/format-string.ts'
 import { pipeReader } from '../records/pipe-reader.ts'
 import { plainLines } from '../records/plain-lines.ts'
 import { selectTopics, topicPattern } from '../records/topic-selection.ts'
 
-interface Options {
+interface Options extends DecodingOptions {
   readonly pattern?: RegExp
   readonly from?: Position
   readonly until?: Position
@@ -38,6 +40,8 @@ export function register(command: Command, context: Context): void {
     'milena consume orders --from end                             # follows new records until Ctrl-C',
     "milena consume orders --from -1h --format '%d %k %s\\n'",
     "milena consume --pattern 'shop\\..*' --format '%t %s\\n'",
+    'milena consume orders --decode | jq .total                   # Avro, Protobuf or JSON Schema',
+    "milena consume counts --value-format int64 --format '%k %s\\n'",
     'milena consume orders --until end --json > orders.jsonl      # milena produce reads it back exactly',
   )
     .argument('[topics...]')
@@ -56,6 +60,9 @@ export function register(command: Command, context: Context): void {
     .option('-n, --count <number>', 'Stop after this many records', integer(1, Number.MAX_SAFE_INTEGER))
     .option('-g, --group <group>', "Continue at the group's offsets, and commit what was printed")
     .option('-f, --format <format>', FORMAT_HELP, parseFormat)
+    .option('--decode', 'Decode keys and values by their schemas, as is the default on a terminal')
+    .addOption(new Option('--value-format <format>', 'How to read values; implies --decode').choices(READ_FORMATS))
+    .addOption(new Option('--key-format <format>', 'How to read keys; implies --decode').choices(READ_FORMATS))
     .option('--uncommitted', 'Also print the records of open and aborted transactions')
     .action((topics: string[], options: Options) => consume(topics, options, context))
 }
@@ -93,6 +100,9 @@ async function consume(names: readonly string[], options: Options, context: Cont
     retryForMs: until === 'never' ? Number.POSITIVE_INFINITY : RETRY_FOR_MS,
     onWarning: (text) => output.warn(text),
   }
+  const isDecoded = isDecodingAsked(options, context) || (output.isTerminal && !output.isJson)
+  const showsKeys = output.isJson || hasKey(options.format ?? [])
+  const decoding = isDecoded ? await openDecoding(options, showsKeys, context) : null
   const { topics, discover } = await selectTopics({ client, read, group, output }, names, pattern)
   const format = formatter(options, output)
   const signal = context.interruption()
@@ -100,15 +110,12 @@ async function consume(names: readonly string[], options: Options, context: Cont
   if (until === 'never' && output.isTerminal) output.note(`Following ${followed}. Press Ctrl-C to stop.`)
   // The reader of a pipe may be writing to the same terminal.
   const showsProgress = until !== 'never' && fstatSync(1).isFile()
+  const chunks = readTopics(client, topics, { ...read, discover, signal })
   let printedCount = 0
   try {
-    for await (const { topic, partition, records, nextOffset } of readTopics(client, topics, {
-      ...read,
-      discover,
-      signal,
-    })) {
+    for await (const { topic, partition, records, nextOffset } of chunks) {
       const wanted = records.slice(0, count - printedCount)
-      if (!(await output.write(format(wanted)))) return
+      for await (const piece of decoding?.(wanted) ?? [wanted]) if (!(await output.write(format(piece)))) return
       printedCount += wanted.length
       await group?.commit(topic, partition, records[wanted.length]?.offset ?? nextOffset)
       if (printedCount === count) return
@@ -121,7 +128,7 @@ async function consume(names: readonly string[], options: Options, context: Cont
   if (printedCount === 0 && output.isTerminal) output.note('No records.')
 }
 
-function formatter({ format }: Options, output: Output): (records: readonly ConsumedRecord[]) => Uint8Array | string {
+function formatter({ format }: Options, output: Output): (records: readonly DecodedRecord[]) => Uint8Array | string {
   if (format !== undefined) return (records) => applyFormat(format, records, output.isTerminal)
   const reader = output.isJson ? null : pipeReader()
   if (reader === 'unknown') output.note('milena: only values are printed; use --json for a pipe into milena produce')

@@ -17,10 +17,11 @@ import { kafkaFailure } from '../kafka-failure.ts'
 import { duration, examples, integer, keyValue, repeated } from '../options.ts'
 import type { Output } from '../output/output.ts'
 import { countOf } from '../output/units.ts'
+import { addEncodingOptions, type EncodingOptions, openEncoders } from '../records/encoding.ts'
 import { unescaped } from '../records/format-string.ts'
 import { lineToRecord } from '../records/line-to-record.ts'
 
-interface Options {
+interface Options extends EncodingOptions {
   readonly file?: string
   readonly key?: string
   readonly keySeparator?: Buffer
@@ -41,6 +42,8 @@ export function register(command: Command, context: Context): void {
     "milena produce orders orders.tsv --key-separator '\\t' --header source=import",
     'milena produce orders order.bin --whole --key 7',
     'echo \'{"key":"a","value":null}\' | milena produce orders --json',
+    'milena produce orders orders.jsonl --value-format schema     # by the subject orders-value',
+    'echo ada:50 | milena produce counts -K : --value-format int64',
     'milena consume orders --until end --json | milena produce copy --json',
     'kcat -C -b old:9092 -t orders -e -J | milena produce orders --json',
   )
@@ -57,15 +60,16 @@ export function register(command: Command, context: Context): void {
     .addOption(new Option('-z, --compression <codec>', 'Compress the batches').choices(CODECS))
     .option('--raw', 'Take every line as it is: keep blank lines, CRs, byte order marks and binary data')
     .addOption(new Option('--whole', 'The whole input is one record, byte for byte').conflicts(['raw', 'keySeparator']))
-    .action((topic: string, file: string | undefined, options: Options) => {
-      const { isJson } = context.output
-      if (file !== undefined && options.file !== undefined) throw new UsageError('give one file')
-      if (isJson && (options.raw || options.keySeparator)) {
-        throw new UsageError('--raw and --key-separator are for plain lines, but --json reads JSON records')
-      }
-      if ((options.delay ?? 0) > MAX_DELAY_MS) throw new UsageError('--delay: the limit is 7d')
-      return produce(topic, { ...options, file: file ?? options.file }, context)
-    })
+  addEncodingOptions(command)
+  command.action((topic: string, file: string | undefined, options: Options) => {
+    const { isJson } = context.output
+    if (file !== undefined && options.file !== undefined) throw new UsageError('give one file')
+    if (isJson && (options.raw || options.keySeparator)) {
+      throw new UsageError('--raw and --key-separator are for plain lines, but --json reads JSON records')
+    }
+    if ((options.delay ?? 0) > MAX_DELAY_MS) throw new UsageError('--delay: the limit is 7d')
+    return produce(topic, { ...options, file: file ?? options.file }, context)
+  })
 }
 
 function separator(text: string): Buffer {
@@ -78,10 +82,12 @@ async function produce(topic: string, options: Options, context: Context): Promi
   const { raw: isRaw = false, whole: isWhole = false, keySeparator } = options
   const onWarning = (text: string) => output.warn(text)
   const input = await openInput(options.file, { isRaw, isWhole, keySeparator, isAnyEncoding: output.isJson, onWarning })
+  const encoders = await openEncoders(topic, options, context)
+  const key = options.key === undefined ? undefined : (encoders.key?.encode(options.key) ?? Buffer.from(options.key))
   const producer = await openProducer(await context.kafka(), topic, options, output)
   if (options.partition !== undefined) checkPartition(topic, options.partition, producer.partitionCount)
-  const complete = withOptions(topic, options, producer.partitionCount, output)
-  const form = { isJson: output.isJson, isRaw: isRaw || isWhole, keySeparator }
+  const complete = withOptions(topic, key, options, producer.partitionCount, output)
+  const form = { isJson: output.isJson, isRaw: isRaw || isWhole, keySeparator, encoders }
   const failed = new AbortController()
   void producer.failed.then(() => failed.abort())
   const signal = AbortSignal.any([context.interruption(), failed.signal])
@@ -139,8 +145,13 @@ async function openProducer(client: KafkaClient, topic: string, options: Options
 }
 
 /** Returns the function that applies the options to a record. */
-function withOptions(topic: string, options: Options, partitionCount: number, output: Output) {
-  const key = options.key === undefined ? undefined : Buffer.from(options.key)
+function withOptions(
+  topic: string,
+  key: Uint8Array | undefined,
+  options: Options,
+  partitionCount: number,
+  output: Output,
+) {
   const added: RecordHeader[] = [
     ...(options.header ?? []),
     ...(options.label ?? []).map((label) => [LABEL_HEADER, label] as const),

@@ -2,6 +2,8 @@
 // which must not learn the password for the cluster.
 
 import { RegistryClient, RegistryError, type RegistryTarget } from '../../client/registry/registry-client.ts'
+import { RemoteSchemas } from '../../client/registry/remote-schemas.ts'
+import { parseStored, type SchemaFinder } from '../../client/registry/schema-finder.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -35,6 +37,11 @@ export async function optionalRegistryClient(context: Context): Promise<Registry
       ? await (await import('./tls.ts')).tlsOptions(host, pemFiles, new ClientFile(undefined, context.surroundings))
       : undefined
   return new RegistryClient(host.http, { url, login, tls })
+}
+
+export async function schemaFinder(client: RegistryClient, context: Context): Promise<SchemaFinder> {
+  const schemas = new RemoteSchemas(client, (await context.host()).clock)
+  return { find: (name) => schemas.find(name, context.interruption()), parse: parseStored }
 }
 
 const isLocal = ({ bootstrap, service = DEFAULT_SERVICE, 'command-config': file }: Settings): boolean =>

@@ -1,19 +1,32 @@
 // The format strings of `milena consume --format`. The fields are kcat's, with rpk's %v and %d.
 
 import { InvalidArgumentError } from 'commander'
+import { type DecodedRecord, readableOf } from '../../client/payloads/decoder.ts'
+import { looksBinary, type Part } from '../../client/payloads/formats.ts'
 import { type ConsumedRecord, textOf } from '../../client/records/record.ts'
 import { encodeHeaders, forEachHeader } from '../../protocol/records/headers.ts'
 import { escapeControls } from '../output/escape.ts'
 
-type Field = (record: ConsumedRecord) => Uint8Array | string | number | bigint | null
+type Field = (record: DecodedRecord) => Uint8Array | string | number | bigint | null
 export type Format = readonly (Uint8Array | Field)[]
 
 const [COMMA, EQUALS, NULL] = [Buffer.from(','), Buffer.from('='), Buffer.from('NULL')]
 
+/** Once records are decoded, the output is text, so what stays binary is written in hex. */
+const content =
+  (part: Part): Field =>
+  ({ decoded, [part]: bytes }) =>
+    decoded === undefined || bytes === null ? bytes : (readableOf(decoded[part])?.text ?? textOrHex(bytes))
+
+function textOrHex(bytes: Uint8Array): string {
+  const text = textOf(bytes)
+  return text === null || looksBinary(text) ? `0x${Buffer.from(bytes).toString('hex')}` : text
+}
+
 const FIELDS: Readonly<Record<string, Field>> = {
-  s: ({ value }) => value,
-  v: ({ value }) => value,
-  k: ({ key }) => key,
+  s: content('value'),
+  v: content('value'),
+  k: content('key'),
   S: ({ value }) => value?.length ?? -1,
   K: ({ key }) => key?.length ?? -1,
   t: ({ topic }) => topic,
@@ -67,12 +80,14 @@ export function parseFormat(text: string): Format {
   })
 }
 
-/** Fields keep their bytes, except on a terminal. */
-export function applyFormat(format: Format, records: readonly ConsumedRecord[], isTerminal: boolean): Uint8Array {
+export const hasKey = (format: Format): boolean => format.includes(FIELDS['k']!)
+
+/** Fields that are not decoded keep their bytes, except on a terminal. */
+export function applyFormat(format: Format, records: readonly DecodedRecord[], isTerminal: boolean): Uint8Array {
   const bytesOf = (field: ReturnType<Field>): Uint8Array => {
-    if (!(field instanceof Uint8Array)) return Buffer.from(String(field ?? ''))
-    if (!isTerminal) return field
-    return Buffer.from(escapeControls(textOf(field) ?? `0x${Buffer.from(field).toString('hex')}`))
+    if (field instanceof Uint8Array && !isTerminal) return field
+    const text = field instanceof Uint8Array ? textOrHex(field) : String(field ?? '')
+    return Buffer.from(isTerminal ? escapeControls(text) : text)
   }
   return Buffer.concat(
     records.flatMap((record) => format.map((part) => (typeof part === 'function' ? bytesOf(part(record)) : part))),

@@ -3,8 +3,9 @@
 //   a value that a line cannot carry      the record's JSON form, which `milena produce` recognizes; one note
 //   a key or headers                      not printed; one note
 
+import { type DecodedRecord, readableOf } from '../../client/payloads/decoder.ts'
 import { formatRecord, isRecordLine } from '../../client/records/json-lines.ts'
-import { type ConsumedRecord, textOf } from '../../client/records/record.ts'
+import { textOf } from '../../client/records/record.ts'
 import { escapeControlsInLines } from '../output/escape.ts'
 import type { Output } from '../output/output.ts'
 
@@ -17,21 +18,24 @@ export const fitsInLine = (text: string): boolean =>
   !/^\ufeff|^[ \t]*$/.test(text) && text.isWellFormed() && !NOT_IN_A_LINE.test(text.replaceAll(ESCAPE, ''))
 
 /** The text of a value that `milena produce` would read back from a line exactly; otherwise null. */
-function lineOf(value: Uint8Array | null): string | null {
-  const text = value === null || isRecordLine(value) ? null : textOf(value)
+function lineOf({ value, decoded }: DecodedRecord): string | null {
+  if (value === null || isRecordLine(value)) return null
+  const text = decoded?.value === undefined ? textOf(value) : (readableOf(decoded.value)?.text ?? null)
   return text !== null && fitsInLine(text) ? text : null
 }
 
-export function plainLines(output: Output): (records: readonly ConsumedRecord[]) => string {
+export function plainLines(output: Output): (records: readonly DecodedRecord[]) => string {
   const noted = new Set<string>()
   const noteOnce = (text: string): void => {
     if (!noted.has(text)) output.note(text)
     noted.add(text)
   }
-  const format = (record: ConsumedRecord): string => {
-    const line = lineOf(record.value)
+  const format = (record: DecodedRecord): string => {
+    const line = lineOf(record)
     if (line === null) {
       noteOnce('milena: a value that is null, blank, binary or several lines is printed as a JSON record; see --format')
+      const mayBeEncoded = record.value?.includes(0) && record.decoded?.value === undefined
+      if (mayBeEncoded) noteOnce('milena: --decode reads values by their schemas, and --value-format reads numbers')
     } else if (record.key !== null || record.headers.length > 0) {
       noteOnce('milena: only values are printed; --json has the keys, headers and timestamps too')
     }

@@ -6,18 +6,23 @@
 // Bytes that are text are a string; others are base64, and `key_encoding` or `value_encoding` says so. An integer that
 // a double cannot hold is a string of digits, so that no JSON tool rounds it. "milena" is the version of the form, and
 // tells such a line from a plain value.
+//
+// A record that was decoded keeps these members, and gains `value_decoded` and `value_schema_id`, or `value_error`, and
+// the same for its key. They are ignored in input.
 
 import { isUtf8 } from 'node:buffer'
 import { forEachHeader } from '../../protocol/records/headers.ts'
 import { invalidArgument } from '../errors.ts'
+import type { Decoded, DecodedRecord } from '../payloads/decoder.ts'
 import { BadJson, type JsonLimits, parseJson, type Shape } from './json-parse.ts'
 import { JsonSource } from './json-source.ts'
-import { type ConsumedRecord, headerOf, type OutgoingRecord, type RecordHeader } from './record.ts'
+import { headerOf, type OutgoingRecord, type RecordHeader } from './record.ts'
 import { hasControlCharacters, type TextSink, TextWriter, writeJsonString } from './text-writer.ts'
 
 const MARK = '{"milena":1,'
 const MARK_BYTES = Buffer.from(MARK)
-const RECORD_MEMBERS = ['milena', 'topic', 'partition', 'offset', 'timestamp', 'headers']
+const DECODED_MEMBERS = ['key', 'value'].flatMap((part) => [`${part}_decoded`, `${part}_schema_id`, `${part}_error`])
+const RECORD_MEMBERS = ['milena', 'topic', 'partition', 'offset', 'timestamp', 'headers', ...DECODED_MEMBERS]
 const PAIR_MEMBERS = ['key', 'key_encoding', 'value', 'value_encoding']
 const MAX_INT64 = 2n ** 63n - 1n
 
@@ -40,7 +45,7 @@ export function isRecordLine(line: Uint8Array): boolean {
 }
 
 /** One line, without its line feed. */
-export function formatRecord(record: ConsumedRecord): string {
+export function formatRecord(record: DecodedRecord): string {
   let line = ''
   const write = (text: string) => {
     line += text
@@ -53,7 +58,7 @@ export function formatRecord(record: ConsumedRecord): string {
  * A line for each record, with its line feed. Unlike a string, the result can be as large as any record needs. A key or
  * value of more than `maxTextSize` bytes is base64.
  */
-export function encodeRecords(records: readonly ConsumedRecord[], maxTextSize = Infinity): Uint8Array {
+export function encodeRecords(records: readonly DecodedRecord[], maxTextSize = Infinity): Uint8Array {
   const writer = new TextWriter()
   for (const record of records) {
     writeRecord(writer, record, maxTextSize)
@@ -62,7 +67,7 @@ export function encodeRecords(records: readonly ConsumedRecord[], maxTextSize = 
   return writer.finish()
 }
 
-function writeRecord(sink: TextSink, record: ConsumedRecord, maxTextSize: number): void {
+function writeRecord(sink: TextSink, record: DecodedRecord, maxTextSize: number): void {
   const isText = (bytes: Uint8Array) => bytes.length <= maxTextSize && isUtf8(bytes) && !hasControlCharacters(bytes)
   const { topic, partition, offset, timestamp, headers, encodedHeaders } = record
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${integerText(offset)}`
@@ -83,7 +88,19 @@ function writeRecord(sink: TextSink, record: ConsumedRecord, maxTextSize: number
   }
   if (encodedHeaders) forEachHeader(encodedHeaders, writeHeader)
   else for (const { key, keyBytes, value } of headers) writeHeader(keyBytes ?? key, value)
-  sink.write(']}')
+  sink.write(']')
+  if (record.decoded?.key) sink.write(decodedMembers('key', record.decoded.key))
+  if (record.decoded?.value) sink.write(decodedMembers('value', record.decoded.value))
+  sink.write('}')
+}
+
+function decodedMembers(name: string, decoded: Decoded): string {
+  if ('error' in decoded) return `,"${name}_error":${JSON.stringify(decoded.error)}`
+  const { format, text, schema } = decoded
+  const isNumber =
+    format === 'double' ? Number.isFinite(+text) : format.startsWith('int') && Number.isSafeInteger(+text)
+  const json = isNumber || format === 'json' || format === 'schema' ? text : JSON.stringify(text)
+  return `,"${name}_decoded":${json}${schema ? `,"${name}_schema_id":${schema.id}` : ''}`
 }
 
 const integerText = (integer: bigint): string => (Number.isSafeInteger(Number(integer)) ? `${integer}` : `"${integer}"`)

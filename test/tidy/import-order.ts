@@ -6,7 +6,7 @@ import { importsOf, linesWith, type SourceFile } from './source-files.ts'
 
 /** By the parent folder. */
 const ORDERS: Readonly<Record<string, readonly string[]>> = {
-  '': ['host protocol', 'storage client', 'broker schemas', 'service', 'console cli', 'deploy'],
+  '': ['host protocol schemas', 'storage client', 'broker', 'service', 'console cli', 'deploy'],
   'broker/': [
     'metadata',
     'config',
