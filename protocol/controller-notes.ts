@@ -5,7 +5,7 @@
 export const NOTES = 'milena.controller.notes'
 const FORMAT = 1
 
-export const MOVE_REASONS = ['rebuild', 'growth', 'balance'] as const
+export const MOVE_REASONS = ['rebuild', 'growth', 'balance', 'cores'] as const
 export type MoveReason = (typeof MOVE_REASONS)[number]
 
 /** A reassignment that the controller has started by itself. The note is removed shortly after the move has ended. */

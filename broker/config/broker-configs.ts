@@ -4,6 +4,7 @@ import type { ConfigRow, ConfigTable, ValueOf } from './config-row.ts'
 import { balanceConfigs } from './tables/balance.ts'
 import { clusterConfigs } from './tables/cluster.ts'
 import { coordinatorConfigs } from './tables/coordinators.ts'
+import { coresConfigs } from './tables/cores.ts'
 import { etcdConfigs } from './tables/etcd.ts'
 import { instanceConfigs } from './tables/instances.ts'
 import { logConfigs } from './tables/log.ts'
@@ -28,6 +29,7 @@ export const brokerConfigs = {
   ...saslConfigs,
   ...remoteStorageConfigs,
   ...milenaConfigs,
+  ...coresConfigs,
   ...balanceConfigs,
   ...serviceConfigs,
   ...oidcConfigs,

@@ -5,9 +5,10 @@ import { type ConfigRow, configFault, splitList } from './config-row.ts'
 import { perIpFault } from './connections-per-ip.ts'
 import { roleErrors } from './controllers.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
+import { reservedIdFault } from './cores.ts'
 import { etcdErrors, usesEtcd } from './etcd.ts'
 import { actsOfListener, baseOfListener, saslRowOfListener } from './listener-configs.ts'
-import { logDirPath } from './log-dir-path.ts'
+import { logDirPath, logDirPaths } from './log-dir-path.ts'
 import { oidcErrors } from './tables/oidc.ts'
 import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
 import { URL_ENCODE } from './tables/sasl.ts'
@@ -39,6 +40,7 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
     ...keysAndValues(properties),
     ...directories(properties, exists),
     ...nodeId(properties),
+    ...reservedId(properties, exists),
     ...[...combinations(properties), ...oidcErrors(properties), ...backendErrors(properties)].map(error),
   ]
   const lines = (isError: boolean) =>
@@ -131,9 +133,19 @@ function* nodeId(properties: Properties): Iterable<Finding> {
   if (node >= 0 && broker >= 0 && node !== broker) yield warning(`broker.id=${broker} is ignored: node.id is ${node}`)
 }
 
+/** A directory that was formatted with such an id before the ids were reserved is still served. */
+function* reservedId(properties: Properties, exists: Exists): Iterable<Finding> {
+  const fault = properties['milena.core.role'] === undefined ? reservedIdFault(nodeIdOf(properties)) : null
+  if (fault === null) return
+  const isFormatted = logDirPaths(splitList(logDirsOf(properties))).some((path) => exists(`${path}/meta.properties`))
+  yield isFormatted ? warning(`${fault}: replace this node by one with another id`) : error(`${fault}: choose another`)
+}
+
+const logDirsOf = (properties: Properties): string =>
+  properties['log.dirs'] ?? properties['log.dir'] ?? shippedProperties['log.dirs'] ?? ''
+
 function* combinations(properties: Properties): Iterable<string> {
-  const logDirs = properties['log.dirs'] ?? properties['log.dir'] ?? shippedProperties['log.dirs'] ?? ''
-  const cordoned = cordonFault(splitList(properties[CORDONED_LOG_DIRS] ?? ''), splitList(logDirs))
+  const cordoned = cordonFault(splitList(properties[CORDONED_LOG_DIRS] ?? ''), splitList(logDirsOf(properties)))
   if (cordoned !== null) yield cordoned
   const perIp = perIpFault((name) => properties[name])
   if (perIp !== null) yield perIp

@@ -1,6 +1,7 @@
 // Settings that are valid but cannot work with the number of brokers that the cluster has. They are logged at the
 // start and listed by /readyz until enough brokers have registered.
 
+import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../protocol/internal-topics.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { BrokerConfig } from './broker-config.ts'
@@ -16,11 +17,12 @@ const REPLICATION_FACTORS = [
 /** One line for each such setting. Fenced brokers count, because replicas can be placed on them. */
 export function unusableSettings(config: BrokerConfig, { brokers, topics }: MetadataImage): string[] {
   // This broker counts while it is unregistered too: it registers again, and no setting is at fault.
-  const brokerCount = Math.max(1, brokers.size)
+  const brokerCount = Math.max(1, countNodesOf(brokers))
+  const counted = brokerCount < brokers.size ? 'nodes' : 'brokers'
   return REPLICATION_FACTORS.flatMap(({ name, topic, affected }) => {
     const factor = config.get(name)
     if (factor < 1) return [`${name}=${factor} is below 1: ${affected} cannot work`]
     if (factor <= brokerCount || (topic !== null && topics.byName(topic) !== undefined)) return []
-    return [`${name}=${factor} is above the number of brokers (${brokerCount}): ${affected} cannot work`]
+    return [`${name}=${factor} is above the number of ${counted} (${brokerCount}): ${affected} cannot work`]
   })
 }

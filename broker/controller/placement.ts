@@ -1,23 +1,29 @@
 // Chooses the brokers and log directories for the replicas of new partitions.
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
+import { coreOf, countNodesOf, mayHold, nodeOf } from '../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { hasFault } from '../metadata/broker-health.ts'
+import { isLeaving } from '../metadata/features.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, isActive, recordMaker } from './decision.ts'
 
 /**
  * The replica lists of `count` partitions. Leaders go round robin over the active brokers. Each follower goes to the
- * rack that has the fewest replicas of its partition; brokers without a rack count as one rack.
+ * rack that has the fewest replicas of its partition; brokers without a rack count as one rack. No node gets two
+ * replicas of a partition.
  */
 export function placeReplicas(
   image: MetadataImage,
   count: number,
   replicationFactor: number,
   firstIndex: number,
+  topic = '',
 ): number[][] | ApiError {
-  const brokers = [...image.brokers.values()].filter(takesReplicas).sort((left, right) => left.id - right.id)
+  const brokers = [...image.brokers.values()]
+    .filter((one) => takesReplicas(one) && mayHold(one.id, topic))
+    .sort(alternateNodes)
   const active = brokers.filter(isActive)
   const live = alternateRacks(active.every(hasFault) ? active : active.filter((broker) => !hasFault(broker)))
   if (live.length === 0)
@@ -27,6 +33,11 @@ export function placeReplicas(
     const cordoned = 'or some brokers have all their log directories cordoned.'
     const why = `only ${brokers.length} broker(s) are registered ${cordoned}`
     return unplaced(replicationFactor, `${target} because ${why}`)
+  }
+  const nodeCount = countNodesOf(brokers)
+  if (replicationFactor > nodeCount) {
+    const why = `the ${brokers.length} brokers are the cores of only ${nodeCount} node(s)`
+    return unplaced(replicationFactor, `Each replica needs a node of its own, but ${why}.`)
   }
   const inactive = brokers.filter((broker) => !live.includes(broker))
   return Array.from({ length: count }, (_, index) => {
@@ -39,6 +50,9 @@ export function placeReplicas(
     return replicas.map(({ id }) => id)
   })
 }
+
+const alternateNodes = (left: BrokerImage, right: BrokerImage): number =>
+  coreOf(left.id) - coreOf(right.id) || left.id - right.id
 
 /** The first broker of every rack, then the second of every rack, and so on. */
 function alternateRacks(brokers: readonly BrokerImage[]): BrokerImage[] {
@@ -57,12 +71,14 @@ function addFollowers(replicas: BrokerImage[], candidates: BrokerImage[], replic
   while (replicas.length < replicationFactor && candidates.length > 0) {
     const byRack = Map.groupBy(replicas, ({ rack }) => rack)
     const counts = candidates.map(({ rack }) => byRack.get(rack)?.length ?? 0)
-    replicas.push(...candidates.splice(counts.indexOf(Math.min(...counts)), 1))
+    const best = candidates.splice(counts.indexOf(Math.min(...counts)), 1)[0]!
+    if (replicas.every(({ id }) => nodeOf(id) !== nodeOf(best.id))) replicas.push(best)
   }
 }
 
-/** False if all of the broker's log directories are cordoned. */
+/** False if all of the broker's log directories are cordoned, or its node is giving up its core. */
 export function takesReplicas(broker: BrokerImage): boolean {
+  if (isLeaving(broker)) return false
   const { logDirs, cordonedLogDirs } = broker
   return logDirs.length === 0 || logDirs.some((directory) => !(cordonedLogDirs ?? []).includes(directory))
 }

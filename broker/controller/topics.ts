@@ -3,6 +3,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { nodeOf, secondOnNode } from '../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isInternalTopic, METADATA_TOPIC } from '../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
@@ -168,7 +169,7 @@ function placedReplicas(state: ControllerState, topic: CreatableTopic, partition
   const count = numPartitions === DEFAULT ? state.config.get('num.partitions') : numPartitions
   if (count > partitionsLeft) return tooMany()
   const factor = replicationFactor === DEFAULT ? state.config.get('default.replication.factor') : replicationFactor
-  return placeReplicas(state.image, count, factor, state.random(Math.max(1, state.image.brokers.size)))
+  return placeReplicas(state.image, count, factor, state.random(Math.max(1, state.image.brokers.size)), topic.name)
 }
 
 function givenReplicas(state: ControllerState, topic: CreatableTopic): readonly (readonly number[])[] | ApiError {
@@ -219,6 +220,8 @@ export function assignmentError(
     if (!image.brokers.has(id)) return invalid(`broker ${id}, but no such broker is registered.`)
     if (sorted[index - 1] === id) return invalid(`the broker ${id} more than once.`)
   }
+  const second = secondOnNode(brokerIds)
+  if (second !== undefined) return invalid(`two cores of node ${nodeOf(second)}, but each replica needs its own node.`)
   if (replicationFactor !== undefined && replicationFactor !== brokerIds.length) {
     const others = `not consistent with previous partitions, which have ${replicationFactor} replica(s).`
     return invalid(`a partition with ${brokerIds.length} replica(s), but this is ${others}`)
@@ -284,7 +287,8 @@ function addPartitions(
     const message = `Attempted to add ${count} additional partition(s), but ${given}`
     return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
   }
-  const factor = existing.partitions[0]!.replicas.length
+  const [first] = existing.partitions
+  const factor = first!.replicas.length - first!.removingReplicas.length
   const replicas =
     topic.assignments === null
       ? placeReplicas(image, count, factor, state.random(Math.max(1, image.brokers.size)))

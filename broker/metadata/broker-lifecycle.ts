@@ -16,6 +16,7 @@ import {
   CORDONED_METADATA_VERSION,
   DIRECTORIES_METADATA_VERSION,
   FEATURES,
+  LEAVING_FEATURE,
   MILENA_FEATURE,
   TIERING_FEATURE,
 } from './features.ts'
@@ -38,6 +39,7 @@ export interface BrokerLifecycleOptions {
   /** The advertised listeners. */
   readonly endPoints: readonly EndPoint[]
   readonly hasTiering?: boolean
+  readonly isLeaving?: boolean
   readonly rack: string | null
   /** Ids of the log directories that were there at the start. */
   readonly logDirs: readonly string[]
@@ -207,13 +209,13 @@ export class BrokerLifecycle {
 
   #registration(): RequestOf<'BrokerRegistration'> {
     const { nodeId, clusterId, endPoints, rack, logDirs, offlineLogDirs, previousBrokerEpoch } = this.#options
-    const features = [...FEATURES, MILENA_FEATURE, ...(this.#options.hasTiering ? [TIERING_FEATURE] : [])].map(
-      ({ name, min, max }) => ({
-        name,
-        minSupportedVersion: min,
-        maxSupportedVersion: max,
-      }),
-    )
+    const { hasTiering, isLeaving } = this.#options
+    const optional = [...(hasTiering ? [TIERING_FEATURE] : []), ...(isLeaving ? [LEAVING_FEATURE] : [])]
+    const features = [...FEATURES, MILENA_FEATURE, ...optional].map(({ name, min, max }) => ({
+      name,
+      minSupportedVersion: min,
+      maxSupportedVersion: max,
+    }))
     return {
       brokerId: nodeId,
       clusterId,

@@ -8,6 +8,7 @@
 // While a proposal is pending, the high watermark waits for the members of both the committed and the proposed ISR
 // (KIP-497). Time only decides when to propose; no safety rule depends on it. Source: Partition, Replica.
 
+import { countNodes, secondOnNode } from '../../protocol/broker-ids.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 
 export const UNKNOWN_BROKER_EPOCH = -1n
@@ -101,13 +102,15 @@ export class Isr {
   /**
    * A topic with fewer replicas than min.insync.replicas is held to those it has. Those that a reassignment is adding
    * do not count, or writes would stop for the whole copy. They count once the controller lists a replica outside the
-   * ISR as complete, because the high watermark must then stand still.
+   * ISR as complete, because the high watermark must then stand still. Replicas on one node count as one copy,
+   * as while a replica moves between two cores.
    */
   isBelowMinimum(minInsyncReplicas: number): boolean {
     const { isr, replicas, addingReplicas, eligibleLeaderReplicas, lastKnownElr } = this.#assignment
-    if (isr.length >= minInsyncReplicas) return false
+    const copyCount = secondOnNode(isr) === undefined ? isr.length : countNodes(isr)
+    if (copyCount >= minInsyncReplicas) return false
     const isAnyListed = (eligibleLeaderReplicas?.length ?? 0) + (lastKnownElr?.length ?? 0) > 0
-    return isr.length < replicas.length - (isAnyListed ? 0 : (addingReplicas?.length ?? 0))
+    return copyCount < replicas.length - (isAnyListed ? 0 : (addingReplicas?.length ?? 0))
   }
 
   /** Metadata may be older than a response of the controller that was already applied. */

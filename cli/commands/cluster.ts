@@ -7,6 +7,7 @@ import { electPreferredLeaders } from '../../client/admin/reassignments.ts'
 import { isOffline, isUnderReplicated, listTopics, type PartitionDescription } from '../../client/admin/topics.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { formatAddress } from '../../host/network.ts'
+import { isNamedBy } from '../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -138,13 +139,14 @@ async function elect(context: Context): Promise<void> {
 async function unregister(context: Context, id: number): Promise<void> {
   const { output, isDryRun } = context
   const client = await context.kafka()
-  const count = (await allPartitions(client)).filter(({ replicas }) => replicas.includes(id)).length
+  const isNamed = (brokerId: number) => isNamedBy(brokerId, id)
+  const count = (await allPartitions(client)).filter(({ replicas }) => replicas.some(isNamed)).length
   if (count > 0)
     throw new CommandFailure(`broker ${id} holds ${countOf(count, 'replica')}; run milena cluster drain ${id}`)
-  const broker = (await describeCluster(client)).brokers.find((one) => one.id === id)
-  if (broker === undefined) throw new CommandFailure(`the cluster lists no broker ${id}`, ExitCode.NOT_FOUND)
-  if (!broker.isFenced) throw new CommandFailure(`broker ${id} is running; stop it first`)
+  const brokers = (await describeCluster(client)).brokers.filter((one) => isNamed(one.id))
+  if (brokers.length === 0) throw new CommandFailure(`the cluster lists no broker ${id}`, ExitCode.NOT_FOUND)
+  if (brokers.some(({ isFenced }) => !isFenced)) throw new CommandFailure(`broker ${id} is running; stop it first`)
   await context.confirm(`Remove broker ${id} from the cluster?`)
-  if (!isDryRun) await unregisterBroker(client, id)
+  if (!isDryRun) for (const broker of brokers) await unregisterBroker(client, broker.id)
   output.result({ id, dry_run: isDryRun }, `${isDryRun ? 'Would unregister' : 'Unregistered'} broker ${id}.`)
 }

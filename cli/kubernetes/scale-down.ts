@@ -1,10 +1,11 @@
-// The steps before and after a StatefulSet of brokers shrinks. A broker's id is the index of its pod.
+// The steps before and after a StatefulSet of brokers shrinks. A node's id is the index of its pod.
 
 import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Retries } from '../../client/retries.ts'
+import { nodeOf } from '../../protocol/broker-ids.ts'
 import { drainBroker } from '../commands/cluster-plans.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -62,7 +63,7 @@ async function brokersOf(client: KafkaClient) {
 /** The host name tells the StatefulSet's brokers from others that have joined the cluster. */
 async function leavingIds(client: KafkaClient, { statefulSet, replicas }: Scale): Promise<number[]> {
   return (await brokersOf(client))
-    .filter(({ id, host }) => id >= replicas && host.startsWith(`${statefulSet}-${id}.`))
+    .filter(({ id, host }) => nodeOf(id) >= replicas && host.startsWith(`${statefulSet}-${nodeOf(id)}.`))
     .map(({ id }) => id)
 }
 

@@ -1,5 +1,6 @@
 // Plans the reassignments that a user asks for. A plan moves a replica only where its goal needs it.
 
+import { countNodes, isNamedBy } from '../../protocol/broker-ids.ts'
 import { invalidArgument } from '../errors.ts'
 import { Draft, type Slot } from '../planner/draft.ts'
 import type { Layout, Move } from '../planner/layout.ts'
@@ -13,17 +14,22 @@ export function planRebalance(layout: Layout): Move[] {
   return draft.moves()
 }
 
-/** Moves every replica off one broker, which may be down. Throws ClientError if a partition has nowhere to go. */
+/**
+ * Moves every replica off one broker, which may be down, or off all cores of a node. Throws ClientError if a partition
+ * has nowhere to go.
+ */
 export function planDrain({ brokers, partitions }: Layout, brokerId: number): Move[] {
-  const others = brokers.map((broker) => (broker.id === brokerId ? { ...broker, isTarget: false } : broker))
+  const others = brokers.map((broker) => (isNamedBy(broker.id, brokerId) ? { ...broker, isTarget: false } : broker))
   const draft = new Draft({ brokers: others, partitions })
-  for (const slot of draft.slots.filter(({ to }) => to.includes(brokerId))) {
-    const target = draft.bestTarget(slot, brokerId)
-    if (target === undefined) {
-      const problem = `topic ${slot.topic} has ${slot.to.length} replicas, so no broker can replace ${brokerId}`
-      throw invalidArgument(`${problem}: add a broker, or lower the replication factor`)
+  for (const slot of draft.slots) {
+    for (const leaving of slot.from.filter((id) => isNamedBy(id, brokerId))) {
+      const target = draft.bestTarget(slot, leaving)
+      if (target === undefined) {
+        const problem = `topic ${slot.topic} has ${slot.to.length} replicas, so no broker can replace ${brokerId}`
+        throw invalidArgument(`${problem}: add a broker, or lower the replication factor`)
+      }
+      draft.replace(slot, leaving, target)
     }
-    draft.replace(slot, brokerId, target)
   }
   runToEnd(draft.levelReplicas(addsNoCopy))
   return draft.moves()
@@ -38,7 +44,7 @@ export function planReplicationFactor(layout: Layout, factor: number): Move[] {
     while (slot.to.length < factor) {
       const target = draft.bestTarget(slot, null)
       if (target === undefined) {
-        const count = layout.brokers.filter(({ isTarget }) => isTarget).length
+        const count = countNodes(layout.brokers.flatMap(({ id, isTarget }) => (isTarget ? id : [])))
         throw invalidArgument(`a replication factor of ${factor} needs ${factor} brokers; available: ${count}`)
       }
       draft.append(slot, target)

@@ -1,8 +1,9 @@
 // The steps from which the command line and the controller plan reassignments. They are pure and deterministic.
 //
-// A partition's replicas go to as many different racks as possible; a broker without a rack is a rack of its own.
-// Brokers are balanced by the number of replicas, not by bytes or traffic.
+// A partition's replicas go to different nodes, and to as many different racks as possible; a broker without a rack is
+// a rack of its own. Brokers are balanced by the number of replicas, not by bytes or traffic.
 
+import { mayHold, nodeOf } from '../../protocol/broker-ids.ts'
 import type { Layout, Move } from './layout.ts'
 import { Spread } from './spread.ts'
 import type { Steps } from './steps.ts'
@@ -15,6 +16,11 @@ export interface Slot extends Move {
 /** Whether a target may get a replica of the partition, or its preferred leadership. */
 type MayGive = (slot: Slot, brokerId: number) => boolean
 
+/** Whether the broker can get one more of these replicas, or the one that `leaving` holds. */
+export function canJoin(replicas: readonly number[], brokerId: number, leaving: number | null): boolean {
+  return replicas.every((id) => id !== brokerId && (id === leaving || nodeOf(id) !== nodeOf(brokerId)))
+}
+
 /** An assignment while it is being changed. `#replicas` always counts the slots' `to`. */
 export class Draft {
   readonly slots: readonly Slot[]
@@ -24,7 +30,7 @@ export class Draft {
   readonly #mayGive: MayGive
 
   constructor({ brokers, partitions }: Layout, mayGive: MayGive = () => true) {
-    this.#mayGive = mayGive
+    this.#mayGive = (slot, id) => mayHold(id, slot.topic) && mayGive(slot, id)
     this.#racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
     this.#targets = brokers.filter(({ isTarget }) => isTarget).map(({ id }) => id)
     this.#replicas = new Spread(this.#targets)
@@ -40,8 +46,8 @@ export class Draft {
   }
 
   /** The broker for one more replica, or for the one that `leaving` holds. */
-  bestTarget(slot: Slot, leaving: number | null): number | undefined {
-    const free = this.#targets.filter((id) => !slot.to.includes(id) && this.#mayGive(slot, id))
+  bestTarget(slot: Slot, leaving: number | null, isWanted: (id: number) => boolean = () => true): number | undefined {
+    const free = this.#targets.filter((id) => canJoin(slot.to, id, leaving) && isWanted(id) && this.#mayGive(slot, id))
     const byRack = (id: number) => this.#rackMates(slot, id, leaving)
     return free.sort((a, b) => byRack(a) - byRack(b) || this.#replicas.compare(a, b, slot.topic))[0]
   }
@@ -88,7 +94,7 @@ export class Draft {
 
   levelReplicas(mayMove: (slot: Slot, from: number, to: number) => boolean = () => true): Steps {
     return this.#replicas.level((slot, from, to) => {
-      if (slot.to.includes(to) || !this.#mayGive(slot, to) || !mayMove(slot, from, to)) return false
+      if (!canJoin(slot.to, to, from) || !this.#mayGive(slot, to) || !mayMove(slot, from, to)) return false
       if (this.#rackMates(slot, to, from) > this.#rackMates(slot, from, from)) return false
       slot.to[slot.to.indexOf(from)] = to
       return true

@@ -2,6 +2,7 @@
 
 import { brokerNotes, isMilena, parsePortRange, privateCall, type ServicePort } from '../../broker/api/service-port.ts'
 import type { BrokerImage } from '../../broker/metadata/image.ts'
+import { isFurtherCore } from '../../protocol/broker-ids.ts'
 import { versions } from '../../protocol/schema.ts'
 import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
 import { InstanceError } from './errors.ts'
@@ -52,7 +53,7 @@ export async function withoutSilentNodes(services: ServicePort, zones: readonly 
 
 /** The nodes that can run instances, by zone, in the order of the zones' names. */
 export function nodesByZone(services: PlacementServices): Map<string, BrokerImage[]> {
-  const nodes = [...services.metadata.image.brokers.values()].filter(isMilena)
+  const nodes = [...services.metadata.image.brokers.values()].filter((one) => isMilena(one) && !isFurtherCore(one.id))
   const zones = Map.groupBy(nodes, (node) => zoneOf(services, node))
   return new Map([...zones].sort(([a], [b]) => (a < b ? -1 : 1)))
 }

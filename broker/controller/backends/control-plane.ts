@@ -52,7 +52,9 @@ export class ControlPlane {
     this.#backend = backend
     this.channel = channel
     this.activeController = backend.activeController
-    this.sharedListener = controllerListener === null ? (elected?.listenerName ?? null) : null
+    const ofCores =
+      this.#hasOwnController && config.get('milena.core.shares.listener') ? node.listeners.interBroker : null
+    this.sharedListener = controllerListener === null ? (elected?.listenerName ?? ofCores) : null
     this.metadata = new MetadataLoader({
       host: hostOf('metadata'),
       channel,
@@ -75,6 +77,7 @@ export class ControlPlane {
         securityProtocol: SECURITY_PROTOCOLS[node.listeners.protocols.get(address.name)!].id,
       })),
       hasTiering: config.get('remote.log.storage.system.enable'),
+      isLeaving: config.get('milena.core.role') === 'leaving',
       rack: config.get('broker.rack'),
       logDirs: directories.map(({ directoryId }) => directoryId),
       offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),

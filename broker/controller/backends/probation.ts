@@ -13,6 +13,7 @@ import type { Host, Timer } from '../../../host/host.ts'
 import type { Address } from '../../../host/network.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
+import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { replaceFile } from '../../../storage/checkpoint.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import { OBJECTION } from '../../metadata/fetch-messages.ts'
@@ -76,7 +77,7 @@ export class Probation {
     if (this.#isNew) this.#timers.push(host.timers.after(NEW_LOG_MS, () => this.#endNewLog()))
     // Single nodes with Kafka's sample configuration have a controller listener on loopback.
     const isFirstStart = this.#isNew && controller.image.brokers.size === 0 && !LOOPBACK.test(listener.host)
-    const hasOthers = [...controller.image.brokers.values()].some(({ id }) => id !== controller.quorum.nodeId)
+    const hasOthers = [...controller.image.brokers.values()].some(({ id }) => nodeOf(id) !== controller.quorum.nodeId)
     if (isFirstStart || hasOthers) this.#timers.push(host.timers.after(HOLD_MS, () => this.#release()))
     else this.#release()
   }
@@ -97,6 +98,8 @@ export class Probation {
     const brokerId = Math.max(replicaId, replicaState.replicaId)
     const position = topics[0]?.partitions[0]
     if (position === undefined || clusterId === null || brokerId < 0 || brokerId === quorum.nodeId) return
+    // This node's other cores share its disk, so their following proves nothing about the log.
+    if (nodeOf(brokerId) === quorum.nodeId) return
     const offset = Number(position.fetchOffset)
     if (clusterId !== this.#options.clusterId) {
       // Only a broker that has followed a controller at this address fetches from the middle of a log.

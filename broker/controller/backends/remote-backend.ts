@@ -18,10 +18,14 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
   refuseMarkedDirectories(host.disk, config, ['etcd'])
   const controllers = controllersOf(properties)
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
-  const security = node.peerSecurity(node.listeners.toControllers!)
-  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs, security })
+  const { toControllers, interBroker } = node.listeners
+  const security = node.peerSecurity(toControllers ?? interBroker)
+  // Only a controller's own listener tells the cluster's id. A core that does without one is told by its node.
+  const toldId = toControllers === null ? config.get('milena.cluster.id') : null
+  const known = toldId === null ? undefined : { clusterId: toldId, leaderEpoch: 0 }
+  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs, security, known })
   shutdownHooks.push(() => channel.close())
-  let asked: Promise<string> | undefined
+  let asked = known && Promise.resolve(known.clusterId)
   const clusterId = () => {
     asked ??= waitForClusterId(node, channel)
     return asked

@@ -1,7 +1,7 @@
 // Decides when the controller plans which moves. Rebuilding the replicas of nodes that stay down comes first, then
-// growth, then balance; growth is the only one that does not need milena.auto.balance.enable. A plan is kept until it
-// is carried out or its nodes change, and only the moves in progress are stored, so a new controller simply plans
-// again.
+// growth, then the cores of each node, then balance; only the first and the last need milena.auto.balance.enable. A
+// plan is kept until it is carried out or its nodes change, and only the moves in progress are stored, so a new
+// controller simply plans again.
 
 import type { Steps } from '../../../client/planner/steps.ts'
 import type { Host } from '../../../host/host.ts'
@@ -11,6 +11,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import type { Decision } from '../decision.ts'
 import type { ClusterState } from '../partition-change.ts'
 import { Backlog } from './backlog.ts'
+import { planCores } from './core-plans.ts'
 import { type MoveEvent, reviewMoves, startMoves } from './moves.ts'
 import { NodeWatch } from './node-watch.ts'
 import { type PlannedMove, planBalance, planRepairs } from './plans.ts'
@@ -61,7 +62,10 @@ export class Balancer {
       return { records: [], response: [] }
     }
     const targets = nodes.fitFor(Math.min(delayMs, REPAIR_SETTLE_MS))
-    this.#refresh(this.#repairs, image, `${targets} ${gone}`, () => planRepairs(state, targets, gone))
+    this.#refresh(this.#repairs, image, `${targets} ${gone}`, function* () {
+      const repairs = yield* planRepairs(state, targets, gone)
+      return repairs.length > 0 ? repairs : yield* planCores(image, targets)
+    })
     // A node that is restarting, or has just joined, would change the result.
     const isSettled =
       nodes.downFor(0).length === gone.length &&

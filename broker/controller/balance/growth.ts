@@ -1,6 +1,7 @@
 // What a cluster that has grown lacks in comparison with a new one. The topics that the service creates for itself get
 // the replicas and the min.insync.replicas that they would get today, unless a user has chosen otherwise.
 
+import { countNodesOf, usesNodeOf } from '../../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import {
   AUDIT_TOPIC,
@@ -91,7 +92,8 @@ export function shortTopics(state: ClusterState, targets: readonly number[]): Ma
     const wanted = wantedReplication(state, name)
     if (wanted === null || (wanted.isAllOrNothing && targets.length < wanted.replicas)) continue
     if (topicNotes(configs, name).hasChosenReplicas) continue
-    const canGrow = (ids: readonly number[]) => ids.length < wanted.replicas && targets.some((id) => !ids.includes(id))
+    const canGrow = (ids: readonly number[]) =>
+      ids.length < wanted.replicas && targets.some((id) => !usesNodeOf(ids, id))
     if (partitions.some((partition) => canGrow(finalReplicas(partition)))) short.set(name, wanted.replicas)
   }
   return short
@@ -131,7 +133,8 @@ function dueOfTopic(state: ClusterState, { name, partitions }: TopicImage): Rais
 /** A cluster stores the property at its first start, and the stored value hides what the property says later. */
 function dueOfCluster({ image, config }: ClusterState): Raised | null {
   const minIsr = Number(config.staticValues.get(MIN_ISR) ?? 1)
-  if (minIsr <= 1 || config.dynamicDefaults().get(MIN_ISR) !== '1' || image.brokers.size <= minIsr) return null
+  if (minIsr <= 1 || config.dynamicDefaults().get(MIN_ISR) !== '1') return null
+  if (countNodesOf(image.brokers) <= minIsr) return null
   if (brokerNotes(image.configs, '').hasChosenMinIsr === true) return null
   return inheritorsKeepWriting(image, minIsr) ? { topic: '', minIsr } : null
 }

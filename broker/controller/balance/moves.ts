@@ -8,6 +8,7 @@
 //                         └── a user cancels it ────────────────────────────────────┘
 
 import { addedReplicas } from '../../../client/planner/layout.ts'
+import { secondOnNode } from '../../../protocol/broker-ids.ts'
 import { notesText } from '../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { automaticMoves, brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
@@ -103,7 +104,7 @@ function withdraw(
   if (dropped.length === 0) return
   const spare = [...new Set([...returned, ...leaving])]
   const kept = move.to.flatMap((id) => (dropped.includes(id) ? (spare.shift() ?? []) : id))
-  const isUndone = sameMembers(kept, move.from)
+  const isUndone = sameMembers(kept, move.from) || secondOnNode(kept) !== undefined
   const to = isUndone ? move.from : kept
   // A list with an unregistered broker is refused, and only a cancellation can return to it.
   if (!changes.reassign(move, isUndone && !to.every((id) => image.brokers.has(id)) ? null : to)) return

@@ -1,6 +1,7 @@
 // How long each node has been down, or fit for new replicas. The times are this controller's own, on its monotonic
 // clock, so a new controller waits the whole delay again and a wrong wall clock has no effect.
 
+import { countNodes } from '../../../protocol/broker-ids.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { partitionsOf } from '../partition-change.ts'
 import { eligibleBrokers } from './assignments.ts'
@@ -39,7 +40,8 @@ export class NodeWatch {
       this.#holders = [...holders]
     }
     const down = this.#holders.filter((id) => image.brokers.get(id)?.fenced ?? true)
-    this.isMostlyDown = down.length > [...image.brokers.values()].filter(({ fenced }) => !fenced).length
+    const up = [...image.brokers.values()].flatMap(({ id, fenced }) => (fenced ? [] : id))
+    this.isMostlyDown = countNodes(down) > countNodes(up)
     // After a wide outage the nodes return one by one, and the last of them gets the whole delay too.
     this.#down.update(this.isMostlyDown ? [] : down, nowMs)
     for (const [id, untilMs] of this.#shunnedUntilMs) if (untilMs <= nowMs) this.#shunnedUntilMs.delete(id)

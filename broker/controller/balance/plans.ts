@@ -1,7 +1,7 @@
 // The controller's own plans. An inlet that lies on the same brokers as its topic is left out of them: moves.ts makes
 // it follow its topic.
 
-import { Draft } from '../../../client/planner/draft.ts'
+import { canJoin, Draft } from '../../../client/planner/draft.ts'
 import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../../client/planner/layout.ts'
 import type { Steps } from '../../../client/planner/steps.ts'
 import type { MoveReason } from '../../../protocol/controller-notes.ts'
@@ -53,7 +53,8 @@ function* planRebuild(image: MetadataImage, targets: readonly number[], gone: re
   if (gone.length === 0) return []
   const layout = yield* layoutOf(image, targets)
   const isDue = (one: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
-    ids.some((id) => gone.includes(id)) && targets.some((id) => !ids.includes(id)) && isMovable(image, one, 'rebuild')
+    ids.some((id) => gone.includes(id) && targets.some((target) => canJoin(ids, target, id))) &&
+    isMovable(image, one, 'rebuild')
   if (!layout.partitions.some((one) => isDue(one, one.replicas))) return []
   const draft = new Draft(layout)
   // No reassignment may name an unregistered broker, so those are replaced first.
@@ -66,7 +67,9 @@ function* planRebuild(image: MetadataImage, targets: readonly number[], gone: re
       if (target !== undefined) draft.replace(slot, id, target)
     }
   }
-  return due.map(({ topic, partition, from, to }) => ({ reason: 'rebuild', topic, partition, from, to }))
+  return due
+    .filter(({ from, to }) => !sameMembers(from, to))
+    .map(({ topic, partition, from, to }) => ({ reason: 'rebuild', topic, partition, from, to }))
 }
 
 /** Adds the replicas that growth.ts asks for. */
@@ -129,7 +132,7 @@ function parentOf({ configs, topics }: MetadataImage, topic: string, index: numb
 }
 
 /** The assignment as it will be when the reassignments in progress are complete. */
-function* layoutOf(image: MetadataImage, targets: readonly number[]): Steps<Layout> {
+export function* layoutOf(image: MetadataImage, targets: readonly number[]): Steps<Layout> {
   const brokers = Array.from(image.brokers.values(), ({ id, rack }) => ({ id, rack, isTarget: targets.includes(id) }))
   const partitions: PlanPartition[] = []
   for (const { topic, index, partition } of partitionsOf(image)) {

@@ -1,8 +1,9 @@
 // The controller's periodic work on replication. The balancer and its planner are loaded only when balancing is
-// enabled, a topic lacks replicas after growth, or an earlier controller has left moves. A single node does nothing
-// here.
+// enabled, a topic lacks replicas after growth, a node has several cores, or an earlier controller has left moves. A
+// single broker does nothing here.
 
 import type { Host } from '../../../host/host.ts'
+import { hasFurtherCores } from '../../../protocol/broker-ids.ts'
 import { NotCommitted } from '../../metadata/controller-channel.ts'
 import { automaticMoves } from '../../metadata/controller-notes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -79,5 +80,5 @@ export class Upkeep {
 function needsBalancer(state: ClusterState): boolean {
   const { image, config } = state
   if (config.get('milena.auto.balance.enable') || automaticMoves(image.configs).size > 0) return true
-  return shortTopics(state, eligibleBrokers(image)).size > 0
+  return hasFurtherCores(image.brokers) || shortTopics(state, eligibleBrokers(image)).size > 0
 }

@@ -11,6 +11,7 @@ import type { Host } from '../../../host/host.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
+import { isFurtherCore } from '../../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -237,12 +238,13 @@ export class Catalog {
   }
 }
 
-/** The catalog holds keys without which data is lost, so it takes three replicas wherever there are three brokers. */
+/** The catalog holds keys without which data is lost, so it takes three replicas wherever there are three nodes. */
 export function catalogTopicConfig(config: BrokerConfig, image: MetadataImage): InternalTopicConfig {
-  const own = [...image.brokers.values()].filter(isMilena).sort((a, b) => Number(a.fenced) - Number(b.fenced))
+  const nodes = [...image.brokers.values()].filter(({ id }) => !isFurtherCore(id))
+  const own = nodes.filter(isMilena).sort((a, b) => Number(a.fenced) - Number(b.fenced))
   const wanted = Math.max(config.get('offsets.topic.replication.factor'), Math.min(WANTED_REPLICAS, own.length))
   // A Kafka broker could not serve the catalog as its leader.
-  const isMixed = own.length < image.brokers.size
+  const isMixed = own.length < nodes.length
   const replicationFactor = isMixed ? Math.min(wanted, own.length) : wanted
   return {
     partitionCount: 1,

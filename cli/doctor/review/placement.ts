@@ -4,6 +4,7 @@ import type { BrokerDescription } from '../../../client/admin/cluster.ts'
 import type { ConfigEntry } from '../../../client/admin/configs.ts'
 import type { LogDir } from '../../../client/admin/log-dirs.ts'
 import { isOffline, isUnderReplicated, type TopicDescription } from '../../../client/admin/topics.ts'
+import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { countOf, sizeText } from '../../output/units.ts'
 import type { Diagnosis, Finding } from '../finding.ts'
 import { SAFE_MIN_ISR, SAFE_REPLICAS } from './settings.ts'
@@ -28,8 +29,10 @@ export function reviewBrokers(brokers: readonly BrokerDescription[]): Finding[] 
     const cure = 'Start them. Remove one that is gone for good with milena cluster drain and milena cluster unregister.'
     findings.push(problem('brokers', 'broker-down', `these are down, and were not reviewed: ${someOf(down)}`, cure))
   }
-  if (brokers.length < SAFE_REPLICAS) {
-    const message = `with ${countOf(brokers.length, 'broker')}, the loss of a machine stops writes or loses records`
+  const nodeCount = countNodesOf(brokers)
+  if (nodeCount < SAFE_REPLICAS) {
+    const counted = countOf(nodeCount, nodeCount < brokers.length ? 'node' : 'broker')
+    const message = `with ${counted}, the loss of a machine stops writes or loses records`
     return [
       ...findings,
       warning('brokers', 'few-brokers', message, 'Run three or more; milena init writes their files.'),
@@ -54,7 +57,7 @@ type TopicRule = readonly [
 ]
 
 function topicRules(brokers: readonly BrokerDescription[]): TopicRule[] {
-  const replicas = Math.min(SAFE_REPLICAS, brokers.length)
+  const replicas = Math.min(SAFE_REPLICAS, countNodesOf(brokers))
   const zoneCount = Math.min(SAFE_REPLICAS, zonesOf(brokers).size)
   const configOf = ({ configs }: ConfiguredTopic, name: string) => configs.find((one) => one.name === name)?.value
   const minIsrOf = (topic: ConfiguredTopic) => Number(configOf(topic, 'min.insync.replicas'))

@@ -9,6 +9,7 @@ import { WireClient } from '../../../client/connection/wire-client.ts'
 import { checked } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Address } from '../../../host/network.ts'
+import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { countOf } from '../../output/units.ts'
 import type { Examiner } from '../endpoint.ts'
 import type { Finding } from '../finding.ts'
@@ -42,12 +43,13 @@ async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<F
       return [{ ...live.find((one) => one.id === id)!, configs: new Map(entries.map((one) => [one.name, one])) }]
     },
   )
+  const nodeCount = countNodesOf(brokers)
   const parts = await Promise.all([
     reviewBrokers(brokers),
     failures.map(({ brokerId, error }) => unanswered(`settings and listeners of broker ${brokerId}`, error)),
-    attempt('metadata', () => reviewMetadata(client, configured, brokers.length)),
+    attempt('metadata', () => reviewMetadata(client, configured, nodeCount)),
     attempt('topics and disks', () => reviewData(client, brokers)),
-    onEach(configured, (broker) => reviewSettings(broker, brokers.length)),
+    onEach(configured, (broker) => reviewSettings(broker, nodeCount)),
     onEach(configured, (broker) => reviewListeners(broker, examiner)),
     onEach(configured, (broker) => reviewTiering(client, broker)),
     reviewEtcd(configured, examiner),

@@ -8,6 +8,7 @@ import {
   segmentSizeWithin,
 } from '../../../broker/api/service-port.ts'
 import { MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../../../client/connection/sasl/scram-keys.ts'
+import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { readSecret } from '../../identity/stored-secrets.ts'
 import type { Authority } from '../authority.ts'
 import type { Issued } from '../certificates.ts'
@@ -57,7 +58,7 @@ export function brokerHosts(node: InstanceNode, instance: Instance): BrokerHosts
   const hostsOf = ({ address, advertised }: NodeListener) => ({ bound: address.host, advertised: advertised!.host })
   const advertised = node.listeners.filter((listener) => listener.advertised !== null)
   const interBroker = advertised.find(({ address }) => address.name === node.interBrokerListener) ?? advertised[0]!
-  const isAlone = instance.etcdName === null && node.services.metadata.image.brokers.size === 1
+  const isAlone = instance.etcdName === null && countNodesOf(node.services.metadata.image.brokers) === 1
   const internal = isAlone ? LOOPBACK : hostsOf(interBroker)
   const isLoopback = /^(127\.[\d.]+|localhost|::1)$/.test(internal.advertised)
   return { client: hostsOf(advertised[0]!), internal, isInternalTls: !isLoopback || instance.protocol === 'SASL_SSL' }

@@ -11,6 +11,7 @@ import {
 } from '../../../broker/api/service-port.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
+import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { START_IF_UNSET } from '../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import type { Pattern } from './acls.ts'
@@ -58,7 +59,7 @@ export class Admin {
     const { topics, brokers } = this.#services.metadata.image
     const topicId = topics.byName(name)?.id
     if (topicId !== undefined) return await this.#setConfigs(RESOURCE.topic, name, configs, topicId)
-    const replicationFactor = Math.min(WANTED_REPLICAS, brokers.size)
+    const replicationFactor = Math.min(WANTED_REPLICAS, countNodesOf(brokers))
     const all = { 'min.insync.replicas': replicationFactor < WANTED_REPLICAS ? '1' : '2', ...configs }
     const entries = Object.entries(all).flatMap(([name, value]) => (value === null ? [] : { name, value }))
     const topic = { name, numPartitions: partitionCount, replicationFactor, assignments: [], configs: entries }

@@ -3,6 +3,7 @@
 
 import type { Host, Timer } from '../../../../host/host.ts'
 import { every } from '../../../../host/scheduling/every.ts'
+import { isFurtherCore, nodeOf } from '../../../../protocol/broker-ids.ts'
 import { float64, versions } from '../../../../protocol/schema.ts'
 import { isMilena } from '../../../metadata/features.ts'
 import type { MetadataLoader } from '../../../metadata/loader.ts'
@@ -108,10 +109,11 @@ export class ClockWatch {
     return state !== 'alone' && (state !== 'agreed' || offsetMs !== 0)
   }
 
-  /** Apache Kafka's brokers cannot tell their time. */
+  /** Apache Kafka's brokers cannot tell their time. The cores of a node share one clock, which gets one vote. */
   #peers() {
     const { metadata, nodeId } = this.#options
-    return [...metadata.image.brokers.values()].filter((broker) => broker.id !== nodeId && isMilena(broker))
+    const brokers = [...metadata.image.brokers.values()].filter(isMilena)
+    return brokers.filter(({ id }) => id !== nodeOf(nodeId) && !isFurtherCore(id))
   }
 
   #followBrokers(): void {
