@@ -16,7 +16,7 @@ import { RestClient, SERVICE } from './rest-client.ts'
 
 const CONSOLE_URL = 'https://console.test/milena'
 const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
-const SESSION_MS = 120_000
+const SESSION_MS = 60_000
 
 const provider = await startOpenIdProvider(CONSOLE_URL)
 t.teardown(() => provider.close())
@@ -85,6 +85,21 @@ const sessionOf = (client: RestClient) => client.call('GET', '/milena/v1/session
 const rolesOf = async ({ userId }: RestClient) =>
   (await admin.call('GET', `/v3/role_assignments?user.id=${userId}`)).body.role_assignments.map(({ role }) => role.name)
 const isStored = (text: string) => [1, 2].some((id) => nodes.filesWith(id, text).length > 0)
+
+t.test('no login begins while discovery fails or gives an unusable document', async (t) => {
+  const { issuer } = provider
+  const document = { issuer, authorization_endpoint: `${issuer}/auth`, token_endpoint: `${issuer}/token` }
+  const changes = [{ issuer: 'https://other.test' }, { issuer: 'no URL' }, { authorization_endpoint: 'javascript:0' }]
+  for (const change of [null, ...changes]) {
+    outage = async () => {
+      if (change === null) throw new NetworkError('ECONNREFUSED', 'nothing listens')
+      return { status: 200, body: Buffer.from(JSON.stringify({ ...document, ...change })) }
+    }
+    t.match(refusalOf(await begin()), /^503 The identity provider does not respond properly/)
+    await nodes.simulation.run(1100)
+  }
+  outage = null
+})
 
 t.test('the request has PKCE, a nonce, and the configured redirect URI whatever the Host header says', async (t) => {
   const { ticket, authorization_url: url } = (await begin({ headers: { host: 'other.test' } })).body
@@ -256,10 +271,12 @@ t.test('the session, the roles and an unused ticket expire', async (t) => {
   const auth = { identity: { methods: ['token'], token: { id: eve.token } } }
   const exchanged = clientOf(await eve.expect(201, 'POST', '/v3/auth/tokens', { auth }))
   t.strictSame(await rolesOf(eve), ['user'])
-  await nodes.simulation.run(SESSION_MS / 2 + 5000)
+  await nodes.simulation.run(SESSION_MS / 2 + 3000)
   t.strictSame([(await sessionOf(eve)).status, (await sessionOf(exchanged)).status], [401, 401])
   t.strictSame(await rolesOf(eve), [])
-  await nodes.simulation.run(600_000 - SESSION_MS)
+  for (const id of [1, 2]) nodes.node(id).clockSkewMs += 600_000
+  // The nodes confirm each other's clocks within this time.
+  await nodes.simulation.run(12_000)
   t.match(refusalOf(await finish(late)), /^401 The login has taken too long/)
 })
 

@@ -116,7 +116,8 @@ export class RelyingParty {
       untilMs: clock.monotonic() + METADATA_LIFETIME_MS,
       server: this.#discover().catch((error): never => {
         metadata.untilMs = clock.monotonic() + DISCOVERY_RETRY_MS
-        throw error instanceof NetworkError || isProtocolError(error) ? this.#outage(error) : error
+        const isBadUrl = error instanceof TypeError && 'code' in error && error.code === 'ERR_INVALID_URL'
+        throw error instanceof NetworkError || isProtocolError(error) || isBadUrl ? this.#outage(error) : error
       }),
     }
     this.#metadata = metadata
