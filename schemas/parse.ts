@@ -7,7 +7,7 @@ const unsupported = () => Promise.reject(new SchemaError('invalid-schema', 'The 
 
 const FORMATS = {
   AVRO: async () => (await import('./avro/avro-schema.ts')).AvroSchema,
-  PROTOBUF: unsupported,
+  PROTOBUF: async () => (await import('./protobuf/protobuf-schema.ts')).ProtobufSchema,
   JSON: unsupported,
 }
 

@@ -21,11 +21,11 @@ t.test('a frame carries the id', async (t) => {
 
 t.test('the canonical text keeps every attribute, in the order of Java', async (t) => {
   t.equal((await avro('{ "type": "string" }')).text, '"string"')
-  const schema =
-    await avro(`{ "z": 1.50, "a": {"y": 1, "x": 2}, "aliases": ["B", "o.A"],
+  const schema = await avro(`{ "z": 1.50, "a": {"y": 1, "x": 2}, "aliases": ["B", "o.A"],
     "name": "n.R", "type": "record",
     "fields": [{"default": 9223372036854775807, "type": {"type": "long"}, "name": "a", "order": "ascending"},
-      {"name": "b", "type": {"size": 1, "type": "fixed", "name": "F", "namespace": "n"}}, {"name": "c", "type": "n.F"}]}`)
+      {"name": "b", "type": {"size": 1, "type": "fixed", "name": "F", "namespace": "n"}},
+      {"name": "c", "type": "n.F"}]}`)
   const start =
     '{"type":"record","name":"R","namespace":"n","fields":[{"name":"a","type":"long","default":9223372036854775807},' +
     '{"name":"b","type":{"type":"fixed","name":"F","size":1}},{"name":"c","type":"F"}],'

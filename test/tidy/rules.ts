@@ -81,6 +81,9 @@ const coordinatorArrows: Readonly<Record<string, readonly string[]>> = {
 
 /** Packages, and `node:` modules outside host/real, cli, bench and test: who may import them. */
 const modules: Readonly<Record<string, readonly string[]>> = {
+  '@bufbuild/protobuf': ['schemas/protobuf', 'test/schemas'],
+  '@bufbuild/protobuf/wire': ['schemas/protobuf'],
+  '@bufbuild/protobuf/wkt': ['schemas/protobuf', 'test/schemas'],
   '@node-rs/crc32': ['protocol/records'],
   '@rgrove/parse-xml': ['client/aws/xml.ts'],
   'crc-32/crc32c.js': ['protocol/records'],
@@ -101,7 +104,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'lz4-napi': ['protocol/records'],
   'jks-js': ['broker/security/tls'],
   'node-forge': ['broker/security/tls', 'service/instances/certificates.ts', 'test'],
-  re2js: ['broker/security/tls', 'broker/coordinator/group/consumer', 'broker/config/client-metrics'],
+  re2js: ['broker/security/tls', 'broker/coordinator/group/consumer', 'broker/config/client-metrics', 'schemas'],
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records', 'service/api/console'],
   'node:buffer': ['service', 'client/records'],

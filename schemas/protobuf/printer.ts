@@ -1,0 +1,232 @@
+// The canonical text of a .proto file, without comments. Messages keep their order, because records refer to them by
+// index. With `normalize`, type names are full, and imports, options, fields, values and reservations are sorted.
+
+import { MAX_SCHEMA_SIZE } from '../limits.ts'
+import { SchemaError } from '../schema.ts'
+import {
+  type Container,
+  type Declaration,
+  EDITIONS,
+  type Enum,
+  type Extend,
+  type Field,
+  MAX_ENUM_NUMBER,
+  MAX_FIELD_NUMBER,
+  type Message,
+  type MethodPart,
+  mapEntryName,
+  mapEntryOf,
+  messageOf,
+  type Option,
+  type OptionValue,
+  type ProtoFile,
+  qualify,
+  type Range,
+  type Service,
+} from './model.ts'
+import { escaped, isIdentifier } from './tokens.ts'
+
+export function printProto(file: ProtoFile, normalize: boolean): string {
+  return new Printer(file, normalize).file()
+}
+
+const quoted = (text: string) => `"${escaped(Buffer.from(text))}"`
+
+class Printer {
+  readonly #file: ProtoFile
+  readonly #normalize: boolean
+  #text = ''
+  #indent = ''
+  /** Whether the current block has a line yet, and whether a blank line is due before its next one. */
+  #state: 'empty' | 'open' | 'gap' = 'empty'
+
+  constructor(file: ProtoFile, normalize: boolean) {
+    this.#file = file
+    this.#normalize = normalize
+  }
+
+  file(): string {
+    const file = this.#file
+    if (file.syntax !== '') this.#line(`${EDITIONS.has(file.syntax) ? 'edition' : 'syntax'} = "${file.syntax}";`)
+    if (file.package !== '') this.#line(`package ${file.package};`)
+    this.#section(
+      this.#sorted(file.imports, ({ path }) => path),
+      ({ path, modifier }) => this.#line(`import ${modifier === '' ? '' : `${modifier} `}${quoted(path)};`),
+    )
+    this.#options(file)
+    this.#definitions(file, this.#spelledOut(file, [], file.package))
+    this.#section(file.services, (service) => this.#service(service))
+    return this.#text
+  }
+
+  #definitions(container: Container, messages: readonly Message[]): void {
+    this.#section([...messages, ...this.#sorted(container.enums, ({ name }) => name)], (type) =>
+      type.kind === 'message' ? this.#message(type, `message ${type.name}`) : this.#enum(type),
+    )
+    this.#section(container.extends, (extend) => this.#extend(extend))
+  }
+
+  /** The nested messages that are not declared by a map or group field. */
+  #spelledOut(container: Container, fields: readonly Field[], scope: string): Message[] {
+    const all = [...fields, ...container.extends.flatMap((extend) => extend.fields)]
+    const implied = new Set(all.filter((field) => this.#shorthandOf(field, scope) !== undefined).map(messageOf))
+    return container.messages.filter((message) => !implied.has(message))
+  }
+
+  #shorthandOf(field: Field, scope: string): Field['shorthand'] {
+    if (!this.#normalize || mapEntryOf(field) === undefined) return field.shorthand
+    return messageOf(field)!.fullName === qualify(scope, mapEntryName(field.name)) ? 'map' : undefined
+  }
+
+  #message(message: Message, head: string): void {
+    const scope = message.fullName
+    const spelledOut = new Set(this.#spelledOut(message, message.fields, scope))
+    const fields = Map.groupBy(
+      this.#sorted(message.fields, ({ number }) => number),
+      ({ oneof }) => oneof,
+    )
+    // A map or a group takes an index among the nested messages, so those before it must be printed before it.
+    let index = 0
+    const makeRoomFor = (field: Field) => {
+      if (this.#shorthandOf(field, scope) === undefined) return
+      for (let next = message.messages[index++]; next && spelledOut.delete(next); next = message.messages[index++]) {
+        this.#message(next, `message ${next.name}`)
+      }
+    }
+    this.#block(head, () => {
+      this.#reserved(message, MAX_FIELD_NUMBER)
+      this.#options(message)
+      this.#section(fields.get(undefined) ?? [], (field) => {
+        makeRoomFor(field)
+        this.#field(field, scope)
+      })
+      this.#section(
+        this.#sorted(message.oneofs, (oneof) => fields.get(oneof)?.[0]?.number ?? 0),
+        (oneof) => {
+          const members = fields.get(oneof) ?? []
+          members.forEach(makeRoomFor)
+          this.#block(`oneof ${oneof.name}`, () => {
+            this.#options(oneof)
+            this.#section(members, (field) => this.#field(field, scope))
+          })
+        },
+      )
+      this.#section(message.extensionRanges, (range) =>
+        this.#line(`extensions ${rangeText(range, MAX_FIELD_NUMBER)}${this.#shortOptions(range.options)};`),
+      )
+      this.#definitions(message, [...spelledOut])
+    })
+  }
+
+  #field(field: Field, scope: string): void {
+    const label = field.label === '' ? '' : `${field.label} `
+    const rest = ` = ${field.number}${this.#shortOptions(field.options)}`
+    const shorthand = this.#shorthandOf(field, scope)
+    if (shorthand === 'group') {
+      const group = messageOf(field)!
+      this.#message(group, `${label}group ${group.name}${rest}`)
+    } else if (shorthand === 'map') {
+      const types = mapEntryOf(field)!.map((part) => this.#typeName(part))
+      this.#line(`map<${types.join(', ')}> ${field.name}${rest};`)
+    } else {
+      this.#line(`${label}${this.#typeName(field)} ${field.name}${rest};`)
+    }
+  }
+
+  #typeName({ type, typeName }: Field | Extend | MethodPart): string {
+    return this.#normalize && typeof type === 'object' ? `.${type.fullName}` : typeName
+  }
+
+  #enum(type: Enum): void {
+    // The first value is the default, so it stays the first.
+    const values = [...type.values.slice(0, 1), ...this.#sorted(type.values.slice(1), ({ number }) => number)]
+    this.#block(`enum ${type.name}`, () => {
+      this.#reserved(type, MAX_ENUM_NUMBER)
+      this.#options(type)
+      this.#section(values, ({ name, number, options }) =>
+        this.#line(`${name} = ${number}${this.#shortOptions(options)};`),
+      )
+    })
+  }
+
+  #reserved({ reservedRanges, reservedNames }: Message | Enum, max: number): void {
+    const isBare = (name: string) => EDITIONS.has(this.#file.syntax) && isIdentifier(name)
+    const ranges = this.#sorted(reservedRanges, ({ first }) => first).map((range) => rangeText(range, max))
+    const names = this.#sorted(reservedNames, (name) => name).map((name) => (isBare(name) ? name : quoted(name)))
+    for (const list of [ranges, names]) if (list.length > 0) this.#line(`reserved ${list.join(', ')};`)
+  }
+
+  #extend(extend: Extend): void {
+    this.#block(`extend ${this.#typeName(extend)}`, () => {
+      for (const field of this.#sorted(extend.fields, ({ number }) => number)) this.#field(field, '')
+    })
+  }
+
+  #service(service: Service): void {
+    const part = (one: MethodPart) => `(${one.isStream ? 'stream ' : ''}${this.#typeName(one)})`
+    this.#block(`service ${service.name}`, () => {
+      this.#options(service)
+      this.#section(service.methods, (method) => {
+        const head = `rpc ${method.name} ${part(method.input)} returns ${part(method.output)}`
+        if (method.options.length === 0) this.#line(`${head};`)
+        else this.#block(head, () => this.#options(method))
+      })
+    })
+  }
+
+  #options({ options }: Declaration): void {
+    this.#section(this.#assignments(options, ' = '), (assignment) => this.#line(`option ${assignment};`))
+  }
+
+  #shortOptions(options: readonly Option[]): string {
+    return options.length === 0 ? '' : ` [${this.#assignments(options, ' = ').join(', ')}]`
+  }
+
+  #assignments(options: readonly Option[], sign: string): string[] {
+    return this.#sorted(options, ({ name }) => name).map(({ name, value }) => `${name}${sign}${this.#value(value)}`)
+  }
+
+  #value(value: OptionValue): string {
+    if (typeof value === 'string') return value
+    if (Buffer.isBuffer(value)) return `"${escaped(value)}"`
+    if (Array.isArray(value)) return `[${value.map((item) => this.#value(item)).join(', ')}]`
+    return value.entries.length === 0 ? '{}' : `{ ${this.#assignments(value.entries, ': ').join(', ')} }`
+  }
+
+  #sorted<Item>(items: readonly Item[], keyOf: (item: Item) => string | number): readonly Item[] {
+    if (!this.#normalize) return items
+    return items.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : keyOf(a) > keyOf(b) ? 1 : 0))
+  }
+
+  /** A blank line separates a section from the one before it. */
+  #section<Item>(items: readonly Item[], print: (item: Item) => void): void {
+    if (items.length > 0 && this.#state === 'open') this.#state = 'gap'
+    for (const item of items) print(item)
+  }
+
+  #block(head: string, body: () => void): void {
+    this.#line(head, ' {')
+    const outer = this.#indent
+    const length = this.#text.length
+    this.#indent += '  '
+    this.#state = 'empty'
+    body()
+    this.#indent = outer
+    this.#text += this.#text.length === length ? '}\n' : `${outer}}\n`
+    this.#state = 'open'
+  }
+
+  /** The first line of a block ends the line of its head, so that an empty block is `{}`. */
+  #line(line: string, end = '\n'): void {
+    const needsBreak = this.#state === 'gap' || (this.#state === 'empty' && this.#indent !== '')
+    this.#text += `${needsBreak ? '\n' : ''}${this.#indent}${line}${end}`
+    this.#state = 'open'
+    if (this.#text.length > MAX_SCHEMA_SIZE) {
+      throw new SchemaError('limit', `The schema's canonical text has more than ${MAX_SCHEMA_SIZE} characters.`)
+    }
+  }
+}
+
+function rangeText({ first, last }: Range, max: number): string {
+  return first === last ? String(first) : `${first} to ${last === max ? 'max' : last}`
+}
