@@ -3,12 +3,10 @@
 import { MAX_REFERENCES, MAX_SCHEMA_SIZE, MAX_TOTAL_SCHEMA_SIZE } from './limits.ts'
 import { type Schema, SchemaError, type SchemaSource } from './schema.ts'
 
-const unsupported = () => Promise.reject(new SchemaError('invalid-schema', 'The schema type is not supported.'))
-
 const FORMATS = {
   AVRO: async () => (await import('./avro/avro-schema.ts')).AvroSchema,
   PROTOBUF: async () => (await import('./protobuf/protobuf-schema.ts')).ProtobufSchema,
-  JSON: unsupported,
+  JSON: async () => (await import('./json-schema/json-schema.ts')).JsonSchema,
 }
 
 /**
