@@ -1,0 +1,50 @@
+// Who may do what with a subject. A subject has the ACLs of its topic: that of `orders-key` and `orders-value` is
+// `orders`. Any other subject has the ACLs that a topic of its own name would have.
+
+import { Access, type Requester, type ServicePort } from '../../broker/api/service-port.ts'
+import { CommonError } from '../errors.ts'
+import type { StoredVersion } from './records.ts'
+import type { RegistryState } from './state.ts'
+
+type Operation = 'describe' | 'write' | 'delete' | 'alterConfigs'
+
+const topicOf = (subject: string): string => subject.replace(/(?<=.)-(key|value)$/s, '')
+
+export class SubjectAccess {
+  readonly #access: Access
+  readonly #principal: string
+
+  constructor(services: ServicePort, caller: Requester) {
+    this.#access = new Access(services, caller, 'Registry')
+    this.#principal = caller.principal
+  }
+
+  shows(subject: string): boolean {
+    return !this.#access.isRestricted || this.#access.allows('describe', 'topic', topicOf(subject))
+  }
+
+  /**
+   * Whether the caller may read one of these versions, or a version that refers to one of them, however indirectly.
+   * A consumer needs the references of its topic's schemas, whatever their subjects are called.
+   */
+  showsAny(state: RegistryState, versions: readonly StoredVersion[]): boolean {
+    if (versions.some(({ subject }) => this.shows(subject))) return true
+    const reached = new Set(versions)
+    for (const version of reached) {
+      for (const referrer of state.referrersOf(version)) {
+        if (!reached.has(referrer) && this.shows(referrer.subject)) return true
+        reached.add(referrer)
+      }
+    }
+    return false
+  }
+
+  /** Throws CommonError, and audits the denial. A null subject stands for the whole registry. */
+  check(operation: Operation, subject: string | null): void {
+    const topic = subject === null ? null : topicOf(subject)
+    if (topic === null ? this.#access.checkCluster(operation) : this.#access.check(operation, 'topic', topic)) return
+    const right = operation[0]!.toUpperCase() + operation.slice(1)
+    const resource = topic === null ? 'the cluster' : `the topic ${topic}`
+    throw new CommonError('denied', `${this.#principal} needs the right ${right} on ${resource}.`)
+  }
+}

@@ -1,0 +1,153 @@
+// Reads the registry's topic into this node's memory. It reads only when asked, so an idle registry does no I/O.
+//
+// A state is loaded aside and replaces the old one when it is complete, because a prefix of a compacted log is no state
+// that the registry ever had. It is loaded again under each new leader, whose log may have lost records, and when
+// compaction has overtaken it, because tombstones may be gone.
+
+import type { ServicePort } from '../../broker/api/service-port.ts'
+import { decodeChunks, type FetchedPartition } from '../../client/records/decode.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import { CorruptBatch } from '../../protocol/records/errors.ts'
+import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
+import { unavailable } from '../errors.ts'
+import { type Event, eventOf, type TopicRecord } from './records.ts'
+import { RegistryState } from './state.ts'
+import type { SchemasTopic, Term } from './topic.ts'
+import { nextTurn } from './turns.ts'
+
+/** Sees each record before `state` does. */
+export type Watcher = (record: TopicRecord, offset: number, event: Event, state: RegistryState) => void
+
+const utf8 = new TextDecoder()
+
+export class Follower {
+  /** null until the first load has ended. */
+  state: RegistryState | null = null
+  watcher: Watcher | null = null
+  /** When the last successful pull began, on the monotonic clock. */
+  currentAtMs = Number.NEGATIVE_INFINITY
+  /** When pulls began to fail; null if the last one succeeded. */
+  failingSinceMs: number | null = null
+  readonly #services: ServicePort
+  readonly #topic: SchemasTopic
+  readonly #log: RateLimitedLog
+  #term: Term | null = null
+  #running: Promise<unknown> | null = null
+  #next: Promise<RegistryState> | null = null
+
+  constructor(services: ServicePort, topic: SchemasTopic) {
+    this.#services = services
+    this.#topic = topic
+    this.#log = new RateLimitedLog(services.host.logger, services.host.timers)
+  }
+
+  /** Resolves to a state with every write that was acknowledged before the call. Concurrent calls share one read. */
+  pull(): Promise<RegistryState> {
+    if (this.#next !== null) return this.#next
+    if (this.#running === null) return this.#start()
+    this.#next = this.#running.then(() => {
+      this.#next = null
+      return this.#start()
+    })
+    return this.#next
+  }
+
+  close(): void {
+    this.#log.flush()
+  }
+
+  #start(): Promise<RegistryState> {
+    const startMs = this.#services.host.clock.monotonic()
+    const pulled = this.#pull()
+    const ended = pulled.then(
+      () => {
+        this.currentAtMs = startMs
+        this.failingSinceMs = null
+      },
+      () => {
+        this.failingSinceMs ??= startMs
+      },
+    )
+    this.#running = ended.then(() => {
+      this.#running = null
+    })
+    return pulled
+  }
+
+  async #pull(): Promise<RegistryState> {
+    const term = await this.#topic.term()
+    const endOffset = term === null ? 0 : await this.#topic.endOffset(term)
+    const known = this.state
+    const isSameTopic = term?.topicId === this.#term?.topicId
+    if (known !== null && isSameTopic && term?.leaderEpoch === this.#term?.leaderEpoch) {
+      if (term === null || (await this.#read(known, term, endOffset))) return known
+    }
+    const loaded = new RegistryState()
+    if (term !== null) await this.#read(loaded, term, endOffset)
+    if (known !== null && isSameTopic) loaded.highestId = Math.max(loaded.highestId, known.highestId)
+    if (term !== null && this.#topic.losesRecords) this.#warn('retention can delete schemas until the next change')
+    this.#term = term
+    this.state = loaded
+    return loaded
+  }
+
+  /** Resolves to false if records are missing that the state in use has not seen. */
+  async #read(state: RegistryState, term: Term, endOffset: number): Promise<boolean> {
+    const isInUse = state === this.state
+    while (state.endOffset < endOffset) {
+      const from = state.endOffset
+      const fetched = await this.#topic.fetch(term, from)
+      if (typeof fetched === 'number') {
+        if (isInUse) return false
+        this.#warn('the first records of the topic have been deleted', { startOffset: fetched })
+        state.endOffset = fetched
+      } else {
+        if (isInUse && fetched.records !== null && endOfGaps(fetched.records, from) !== NO_GAP) return false
+        await this.#apply(state, fetched)
+      }
+      if (state.endOffset <= from) throw unavailable(`The leader of ${this.#topic.name} sends no records.`)
+    }
+    return true
+  }
+
+  async #apply(state: RegistryState, fetched: FetchedPartition): Promise<void> {
+    const { host, config } = this.#services
+    const { name } = this.#topic
+    const pause = () => nextTurn(host)
+    const chunks = decodeChunks({ topic: name, partition: 0 }, fetched, BigInt(state.endOffset), null, pause)
+    try {
+      for await (const { records, nextOffset } of chunks) {
+        // Writers keep to the limit, so only a topic that was filled in another way gets here.
+        if (state.size > 2 * config.get('milena.registry.max.bytes')) {
+          throw unavailable(`The topic ${name} holds more than twice milena.registry.max.bytes; raise that limit.`)
+        }
+        for (const { key, value, offset } of records) {
+          const record = { key: key === null ? '' : utf8.decode(key), value: value && utf8.decode(value) }
+          this.#applyRecord(state, record, Number(offset))
+        }
+        state.endOffset = Number(nextOffset)
+        if (records.length > 100) await pause()
+      }
+    } catch (error) {
+      if (!(error instanceof CorruptBatch)) throw error
+      throw unavailable(`The topic ${name} is corrupt at offset ${state.endOffset}: ${error.message}.`)
+    }
+  }
+
+  #applyRecord(state: RegistryState, record: TopicRecord, offset: number): void {
+    const event = eventOf(record)
+    this.watcher?.(record, offset, event, state)
+    if (event.kind === 'MALFORMED') this.#warn('a malformed record is skipped', { offset })
+    if (event.kind === 'OTHER_CONTEXT') this.#warn('only the subjects of the default context are served', { offset })
+    const stored = event.kind === 'SCHEMA' ? event.stored : null
+    const holder = stored === null || stored.deleted ? undefined : state.schemaOf(stored.id)
+    if (holder !== undefined && holder.schema !== stored?.schema) {
+      this.#warn('an id has two schemas; is another registry writing to the topic?', { id: holder.id, offset })
+    }
+    state.apply(event, record, offset)
+  }
+
+  #warn(message: string, fields: Readonly<Record<string, number>> = {}): void {
+    this.#log.write('warn', `registry: ${message}`, '', { topic: this.#topic.name, ...fields })
+  }
+}

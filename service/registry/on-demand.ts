@@ -1,0 +1,39 @@
+// The schema registry of a node. Its code is loaded, and its topic is read, by the first call.
+
+import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
+import type { Registry, RegistryCaller } from './registry.ts'
+import type { RegistryStore } from './store.ts'
+
+export type RegistryOf = (caller: RegistryCaller) => Registry
+
+export class RegistryOnDemand {
+  readonly #services: ServicePort
+  readonly #client: LocalClient
+  #loaded: RegistryOf | null = null
+  #store: RegistryStore | null = null
+  #isClosed = false
+
+  constructor(services: ServicePort, client: LocalClient) {
+    this.#services = services
+    this.#client = client
+  }
+
+  async as(caller: RegistryCaller): Promise<Registry> {
+    return (this.#loaded ?? (await this.load()))(caller)
+  }
+
+  async load(): Promise<RegistryOf> {
+    const { Registry, createParts } = await import('./registry.ts')
+    if (this.#loaded !== null) return this.#loaded
+    const parts = createParts(this.#services, this.#client)
+    this.#store = parts.store
+    if (this.#isClosed) parts.store.close()
+    this.#loaded = (caller) => new Registry(parts, caller)
+    return this.#loaded
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#store?.close()
+  }
+}

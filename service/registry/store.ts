@@ -1,0 +1,215 @@
+// Reads and changes the registry's state, on any node. There is no leader among the registries:
+//
+//   pull to the end offset ─▶ plan records ─▶ append them at that offset ─▶ pull ─▶ are they in the log?
+//        ▲                                                                               │ no
+//        └───────────────────────────────────────────────────────────────────────────────┘
+//
+// The partition's leader takes one batch for each offset (topic.ts). A batch is therefore in the log only if its plan
+// has seen every earlier change, however late it arrives, and so no id or version is issued twice.
+//
+// Another registry's records do not take part in that check. If one of them has got in between and has taken the same
+// id or version, the change is undone before any client learns of it, and planned again.
+
+import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
+import { CommonError, throttled, unavailable } from '../errors.ts'
+import { RegistryError } from './errors.ts'
+import { Follower } from './follower.ts'
+import { type StoredVersion, schemaRecord, type TopicRecord } from './records.ts'
+import { type RegistryState, sizeOf } from './state.ts'
+import { SchemasTopic } from './topic.ts'
+
+/** Longer than a failover, and shorter than the 30 s after which clients commonly give up. */
+const TIMEOUT_MS = 20_000
+/** How long a read waits for the leader before it uses the state that it has. */
+const READ_TIMEOUT_MS = 2_000
+/** An id never changes its schema, so only a permanent deletion can be missed for this long. */
+const MAX_AGE_BY_ID_MS = 1_000
+const RETRY = { firstMs: 5, maxMs: 250 }
+const MAX_PENDING_CHANGES = 1_000
+/** A node that writes without a pause would always be ahead of the others, which need a round trip more. */
+const TURN = { ms: 250, pauseMs: 25 }
+
+export interface Planned<Result> {
+  /** None if nothing has to change. */
+  readonly records: readonly TopicRecord[]
+  readonly result: Result
+}
+
+export type Plan<Result> = (state: RegistryState) => Planned<Result> | Promise<Planned<Result>>
+
+type Look<Result> = (state: RegistryState) => Result | Promise<Result>
+
+/** A version that this node has written over, or beside, another registry's, and the record that undoes it. */
+interface Collision {
+  readonly written: StoredVersion
+  readonly undo: TopicRecord
+}
+
+const isUnavailable = (error: unknown): error is CommonError =>
+  error instanceof CommonError && error.reason === 'unavailable'
+
+export class RegistryStore {
+  readonly #services: ServicePort
+  readonly #topic: SchemasTopic
+  readonly #follower: Follower
+  readonly #changes = new Semaphore(1)
+  #turn = { startMs: 0, lastWriteMs: Number.NEGATIVE_INFINITY }
+  #isClosed = false
+
+  constructor(services: ServicePort, client: LocalClient) {
+    this.#services = services
+    this.#topic = new SchemasTopic(services, client)
+    this.#follower = new Follower(services, this.#topic)
+  }
+
+  /** The state, if it is recent enough to find a schema by its id, or is the best that there is. */
+  get recent(): RegistryState | null {
+    const { state, currentAtMs, failingSinceMs } = this.#follower
+    if (this.#nowMs() - currentAtMs < MAX_AGE_BY_ID_MS) return state
+    if (failingSinceMs === null) return null
+    // The follower notes the outcome, and the next read that needs the leader reports it.
+    this.#follower.pull().catch(() => {})
+    return state
+  }
+
+  /**
+   * Looks at a current state. Without a leader it looks at the last known one, but does not report that something is
+   * absent from it.
+   */
+  async read<Result>(look: Look<Result>): Promise<Result> {
+    const { state, failingSinceMs } = this.#follower
+    const deadline = state === null ? this.#nowMs() + TIMEOUT_MS : (failingSinceMs ?? this.#nowMs()) + READ_TIMEOUT_MS
+    let current: RegistryState
+    try {
+      current = await this.#retry(deadline, () => this.#follower.pull())
+    } catch (outage) {
+      if (!isUnavailable(outage) || this.#follower.state === null) throw outage
+      try {
+        return await look(this.#follower.state)
+      } catch (error) {
+        throw error instanceof RegistryError ? outage : error
+      }
+    }
+    return await look(current)
+  }
+
+  /** What `plan` would do to a current state. */
+  async preview<Result>(plan: Plan<Result>): Promise<Planned<Result>> {
+    return await plan(await this.#retry(this.#nowMs() + TIMEOUT_MS, () => this.#follower.pull()))
+  }
+
+  /** Resolves once the planned records are committed, and in this node's state. `plan` may run several times. */
+  async change<Result>(plan: Plan<Result>): Promise<Result> {
+    if (this.#changes.pendingCount >= MAX_PENDING_CHANGES) throw throttled('Too many changes of schemas are waiting.')
+    const deadline = this.#nowMs() + TIMEOUT_MS
+    return await this.#changes.run(async () => {
+      await this.#letOthersWrite()
+      return await this.#commit(plan, deadline)
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#follower.close()
+  }
+
+  async #commit<Result>(plan: Plan<Result>, deadline: number): Promise<Result> {
+    const { timers, random, logger } = this.#services.host
+    while (this.#nowMs() < deadline && !this.#isClosed) {
+      await this.#retry(deadline, () => this.#topic.prepare())
+      const state = await this.#retry(deadline, () => this.#follower.pull())
+      const { endOffset } = state
+      const { records, result } = await plan(state)
+      if (records.length === 0) return result
+      // A read has pulled more records while the plan waited.
+      if (state !== this.#follower.state || state.endOffset !== endOffset) continue
+      const outcome = await this.#write(records, endOffset, deadline)
+      if (outcome === 'written') return result
+      if (outcome === 'lost') await sleep(timers, 1 + random.below(RETRY.firstMs))
+      else {
+        logger.warn('registry: another registry has taken the same id or version; the change is repeated', {
+          topic: this.#topic.name,
+          subject: outcome.written.subject,
+        })
+        await this.#commit(undoing(outcome), this.#nowMs() + TIMEOUT_MS)
+      }
+    }
+    throw unavailable(`The change could not be written to ${this.#topic.name} in time.`)
+  }
+
+  async #write(records: readonly TopicRecord[], endOffset: number, deadline: number) {
+    const missing = new Map(records.map(({ key, value }) => [key, value]))
+    // Assigned in a closure, which type narrowing does not follow.
+    let collision = null as Collision | null
+    this.#follower.watcher = ({ key, value }, offset, event, state) => {
+      if (offset < endOffset || missing.get(key) !== value) return
+      missing.delete(key)
+      if (event.kind === 'SCHEMA' && event.stored !== null) collision ??= collisionOf(event.stored, state, endOffset)
+    }
+    try {
+      await this.#retry(deadline, () => this.#topic.appendAt(endOffset, records))
+      await this.#retry(deadline, () => this.#follower.pull())
+    } catch (error) {
+      if (!isUnavailable(error)) throw error
+      throw new RegistryError('timeout', `${error.message} The change may still take effect.`)
+    } finally {
+      this.#follower.watcher = null
+      this.#turn.lastWriteMs = this.#nowMs()
+    }
+    return collision ?? (missing.size === 0 ? 'written' : 'lost')
+  }
+
+  /** Throws unless the state has room for the records. */
+  checkRoom(state: RegistryState, record: TopicRecord): void {
+    const limit = this.#services.config.get('milena.registry.max.bytes')
+    if (state.size + sizeOf(record) <= limit) return
+    const advice = 'delete schemas permanently, or raise milena.registry.max.bytes'
+    throw new RegistryError('too-large', `The registry is full at ${limit} bytes; ${advice}.`)
+  }
+
+  async #letOthersWrite(): Promise<void> {
+    const { host, metadata } = this.#services
+    const nowMs = this.#nowMs()
+    if (nowMs - this.#turn.lastWriteMs >= TURN.pauseMs) this.#turn.startMs = nowMs
+    if (nowMs - this.#turn.startMs < TURN.ms || metadata.image.brokers.size === 1) return
+    await sleep(host.timers, TURN.pauseMs)
+    this.#turn.startMs = this.#nowMs()
+  }
+
+  /** Makes at least one attempt. */
+  async #retry<Result>(deadline: number, attempt: () => Promise<Result>): Promise<Result> {
+    for (const backoff = new Backoff(RETRY); ; await sleep(this.#services.host.timers, backoff.next())) {
+      if (this.#isClosed) throw unavailable('The node is stopping.')
+      try {
+        return await attempt()
+      } catch (error) {
+        if (!isUnavailable(error) || this.#nowMs() >= deadline) throw error
+      }
+    }
+  }
+
+  #nowMs(): number {
+    return this.#services.host.clock.monotonic()
+  }
+}
+
+/** `state` is the one just before `written`, whose plan has seen the records below `plannedAt`. */
+function collisionOf(written: StoredVersion, state: RegistryState, plannedAt: number): Collision | null {
+  const { subject, version, id, digest } = written
+  const replaced = state.version(subject, version)
+  const collides = [replaced, state.schemaOf(id)].some(
+    (other) => other !== undefined && other.offset >= plannedAt && (other.id !== id || other.digest !== digest),
+  )
+  return collides ? { written, undo: schemaRecord(subject, version, replaced?.members ?? null) } : null
+}
+
+const undoing =
+  ({ written, undo }: Collision): Plan<void> =>
+  (state) => {
+    const current = state.version(written.subject, written.version)
+    const isInPlace = current?.id === written.id && current.digest === written.digest
+    return { records: isInPlace ? [undo] : [], result: undefined }
+  }
