@@ -94,9 +94,9 @@ function parseServe(values: Values, rest: readonly string[]): ServeCommand {
     // The old advertised address would send clients elsewhere, perhaps to a Kafka.
     outdated.push('advertised.listeners')
   }
-  if (values.service !== undefined) {
-    const [, scheme = 'http://', address = ''] = /^(https?:\/\/)?(.*)$/s.exec(values.service) ?? []
-    properties['milena.service.listeners'] = scheme + parseAddress('--service', address, 9292)
+  if (values.service !== undefined) properties['milena.service.listeners'] = parseUrl('--service', values.service, 9292)
+  if (values.registry !== undefined) {
+    properties['milena.registry.listeners'] = parseUrl('--registry', values.registry, 8081)
   }
   if (values.data !== undefined) {
     properties['log.dirs'] = values.data
@@ -115,6 +115,12 @@ function parseProperty(word: string): [key: string, value: string] {
   if (word.slice(0, Math.max(0, equals)).trim() === '')
     throw new UsageError(`'${word}' is not a property; write key=value, for example num.partitions=3`)
   return [word.slice(0, equals).trim(), word.slice(equals + 1).trim()]
+}
+
+/** An address, with or without `http://` or `https://`. */
+function parseUrl(option: string, value: string, examplePort: number): string {
+  const [, scheme = 'http://', address = ''] = /^(https?:\/\/)?(.*)$/s.exec(value) ?? []
+  return scheme + parseAddress(option, address, examplePort)
 }
 
 /** `9092`, `:9092`, `localhost:9092`, `[::1]:0`. */

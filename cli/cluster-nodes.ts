@@ -6,7 +6,7 @@ import type { Properties } from '../broker/config/properties.ts'
 import { hostToBind } from '../host/real/network.ts'
 import { UsageError } from './arguments.ts'
 
-const BOUND = ['listeners', 'milena.http.listeners', 'milena.service.listeners']
+const BOUND = ['listeners', 'milena.http.listeners', 'milena.service.listeners', 'milena.registry.listeners']
 const ADDRESS = /^[^:/]+:\/\/\[?(.*?)\]?:(\d+)\/?$/
 const MAX_PORT = 65_535
 
@@ -15,11 +15,13 @@ export function addressProperties(properties: Properties, index: number): Record
   const listeners = properties['listeners'] ?? 'PLAINTEXT://127.0.0.1:9092'
   const http = properties['milena.http.listeners']
   const service = properties['milena.service.listeners']
+  const registry = properties['milena.registry.listeners']
   const first = {
     listeners,
     'advertised.listeners': properties['advertised.listeners'] ?? listeners,
     ...(http && { 'milena.http.listeners': http }),
     ...(service && { 'milena.service.listeners': service }),
+    ...(registry && { 'milena.registry.listeners': registry }),
   }
   const shift = (list: string) =>
     list.replace(/(?<=:)[1-9]\d*(?=\/?\s*(,|$))/g, (port) => {

@@ -19,6 +19,8 @@ const ADVERTISED = 'advertised.listeners'
 const DEFAULT_SERVICE: Properties = {
   'milena.service.listeners': 'http://127.0.0.1:9292',
   'milena.service.listeners.optional': 'true',
+  'milena.registry.listeners': 'http://127.0.0.1:8081',
+  'milena.registry.listeners.optional': 'true',
 }
 
 export interface Configuration {
@@ -53,7 +55,7 @@ export function loadConfiguration(command: ServeCommand, environment: Environmen
   }
 }
 
-/** The properties of a single broker: with the REST API, if nothing at all is configured. */
+/** The properties of a single broker: with the REST API and the schema registry, if nothing at all is configured. */
 export function withDefaultService(command: ServeCommand, { properties, variables }: Configuration): Properties {
   const isUnconfigured = command.configFile === null && Object.keys(command.properties).length + variables.length === 0
   return isUnconfigured ? { ...properties, ...DEFAULT_SERVICE } : properties

@@ -28,6 +28,8 @@ milena serve runs a broker:
   --listen HOST:PORT     Address to listen on. Port 0 picks a free port. Default: 127.0.0.1:9092
   --service HOST:PORT    Address of the REST API, or its https:// URL. Default: 127.0.0.1:9292 if
                          nothing at all is configured, and otherwise none
+  --registry HOST:PORT   Address of the schema registry, or its https:// URL. Default: 127.0.0.1:8081
+                         if nothing at all is configured, and otherwise none
   --data DIR             Data directory. Default: ./data
   --config FILE          A Kafka server.properties file. Same as FILE.
   --override key=value   Sets a Kafka broker property. Same as key=value.

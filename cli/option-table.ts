@@ -9,6 +9,7 @@ export const DEFAULT_REGISTRY = 'http://127.0.0.1:8081'
 export const BROKER_OPTIONS = {
   listen: { type: 'string' },
   service: { type: 'string' },
+  registry: { type: 'string' },
   data: { type: 'string' },
   nodes: { type: 'string' },
   metadata: { type: 'string' },

@@ -105,7 +105,7 @@ const diskAdvice: Readonly<Record<DiskErrorReason, string>> = {
 function operatorMistake(error: unknown): UsageError | null {
   if (error instanceof DiskError) return new UsageError(error.message + diskAdvice[error.reason])
   if (error instanceof NetworkError) {
-    const places = 'listeners, milena.http.listeners, --service or --listen HOST:PORT'
+    const places = 'listeners, milena.http.listeners, --service, --registry or --listen HOST:PORT'
     if (error.code === 'EADDRINUSE') {
       return new UsageError(`${error.message}; stop the process that uses the port, or choose another with ${places}`)
     }

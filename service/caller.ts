@@ -54,3 +54,5 @@ export interface ProjectCaller extends ActiveCaller {
 
 /** The listener of every REST caller, in audit records and in `listener.name.service.ssl.…`. */
 export const LISTENER_NAME = 'SERVICE'
+/** The same for the schema registry's own listeners. */
+export const REGISTRY_LISTENER_NAME = 'REGISTRY'

@@ -4,11 +4,13 @@ import type { LocalClient, ServicePort } from '../broker/api/service-port.ts'
 import type { Family } from '../host/metrics/exposition.ts'
 import type { SigningKeys } from './identity/signing-keys.ts'
 import type { UserStore } from './identity/user-store.ts'
+import type { RegistryOnDemand } from './registry/on-demand.ts'
 import type { Shares } from './shares/shares.ts'
 
 export interface ServiceParts {
   readonly services: ServicePort
   readonly localClient: LocalClient
+  readonly registry: RegistryOnDemand
   readonly userStore: UserStore
   readonly shares: Shares
   /**

@@ -2,7 +2,7 @@
 // only once the Kafka listeners serve.
 
 import { type IdentityProvider, ListenerError, type ServicePort } from '../broker/api/service-port.ts'
-import { ServiceListeners } from './api/listeners.ts'
+import { REGISTRY_PREFIX, ServiceListeners } from './api/listeners.ts'
 import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { Identity } from './identity/identity.ts'
@@ -15,9 +15,10 @@ import { startKeyPurge } from './keys/purge.ts'
 import { sampleOnDemand } from './monitoring/on-demand.ts'
 import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
+import { RegistryOnDemand } from './registry/on-demand.ts'
 import { Shares } from './shares/shares.ts'
 
-export interface ServiceOptions extends Omit<ServiceParts, 'userStore' | 'shares' | 'signingKeys'> {
+export interface ServiceOptions extends Omit<ServiceParts, 'registry' | 'userStore' | 'shares' | 'signingKeys'> {
   /** Where a generated password is written. */
   readonly logDir: string
   readonly isSingleNode: boolean
@@ -52,11 +53,21 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   const keys = new Keys(services)
   guardInstances(catalog, identity.userStore, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
-  const queues = startQueues({ ...options, shares, userStore: identity.userStore, signingKeys: identity.keys })
+  const registry = new RegistryOnDemand(services, options.localClient)
+  shutdownHooks.push(() => registry.close())
+  const queues = startQueues({
+    ...options,
+    registry,
+    shares,
+    userStore: identity.userStore,
+    signingKeys: identity.keys,
+  })
   shutdownHooks.push(sampleOnDemand(queues))
   listeners.serve({
     rest: async () => (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues }),
     sqs: async () => (await import('./api/sqs/table.ts')).createSqsDispatcher(identity, counts, queues),
+    registry: async () =>
+      (await import('./api/registry/table.ts')).createServiceMount(queues, identity, counts, REGISTRY_PREFIX),
   })
   // Again, so that the listeners close before the parts that requests use.
   shutdownHooks.push(() => listeners.close())

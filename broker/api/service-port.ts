@@ -56,6 +56,8 @@ export { Access } from '../security/acl/access.ts'
 export type { AccessDecision, AclSource } from '../security/acl/authorizer.ts'
 export type { AuditedResource, Denial, Outcome, Requester } from '../security/audit/audit.ts'
 export type { IdentityProvider, TokenClaims } from '../security/identity-provider.ts'
+export type { HttpLogins } from '../security/sasl/http-logins.ts'
+export type { Identity as SaslIdentity } from '../security/sasl/mechanism.ts'
 export { BROKER, type LocalClient } from './local-client/local-client.ts'
 export type { BrokerConfig, Catalog, PrivateCalls, ReplicaManager }
 

@@ -21,6 +21,7 @@ import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
+import { createRegistry, openRegistry } from './registry.ts'
 import { createCatalog, createReplicas, freeFullFollowers, register, startReplicas, watchClock } from './replication.ts'
 import { createServices } from './services.ts'
 import {
@@ -48,6 +49,7 @@ export interface BrokerFacts {
   readonly listeners: readonly OpenListener[]
   readonly httpListeners: readonly Address[]
   readonly serviceUrls: readonly string[]
+  readonly registryUrls: readonly string[]
   readonly logDirs: readonly string[]
   /** @internal For tests. Left out of the published types, which would otherwise include the whole broker. */
   readonly services?: Services
@@ -119,7 +121,9 @@ export async function assemble(
   logSettingProblems(node, settingProblems, control.isAlone && ports.controller === null)
   const logDirs = storage.directories.map(({ path }) => path)
   runInstances(node, ports, control, services, logDirs[0]!)
-  const { serviceUrls, serviceFamilies } = await openRestService(node, control, { services, localClient }, logDirs[0]!)
+  const parts = { services, localClient, registry: createRegistry(node, services, localClient) }
+  const { serviceUrls, serviceFamilies } = await openRestService(node, control, parts, logDirs[0]!)
+  const registryUrls = await openRegistry(node, services, parts.registry, null)
   serveHttp(node, http, {
     serviceFamilies,
     ...services,
@@ -137,6 +141,7 @@ export async function assemble(
     listeners: ports.listeners,
     httpListeners,
     serviceUrls,
+    registryUrls,
     logDirs,
     services,
     localClient,
@@ -172,5 +177,5 @@ async function asController(
 ) {
   await ports.clients.close()
   const listeners = [{ address: ports.controllerListener!, advertised: null }]
-  return { clusterId, nodeId, listeners, httpListeners: [], serviceUrls: [], logDirs: [], failure }
+  return { clusterId, nodeId, listeners, httpListeners: [], serviceUrls: [], registryUrls: [], logDirs: [], failure }
 }

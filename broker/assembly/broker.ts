@@ -25,6 +25,8 @@ export class Broker implements AsyncDisposable {
   readonly httpListeners: readonly Address[]
   /** The URLs of the REST API, such as `http://127.0.0.1:9292`; empty unless `milena.service.listeners` is set. */
   readonly serviceUrls: readonly string[]
+  /** The URLs of the schema registry; empty without the option `registry` or `milena.registry.listeners`. */
+  readonly registryUrls: readonly string[]
   /** The environment variables with which an AWS SDK uses this broker; null without the option `sqs`. */
   readonly sqsEnvironment: SqsEnvironment | null
   /** Absolute paths of the data directories; empty when the data is in memory. */
@@ -67,6 +69,7 @@ export class Broker implements AsyncDisposable {
     this.listeners = facts.listeners
     this.httpListeners = facts.httpListeners
     this.serviceUrls = facts.serviceUrls
+    this.registryUrls = facts.registryUrls
     this.sqsEnvironment = sqs
     this.logDirs = facts.logDirs
     this.#host = host

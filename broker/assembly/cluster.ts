@@ -38,6 +38,8 @@ export interface ClusterOptions {
   readonly nodes?: number | undefined
   /** Kafka's broker properties, for every node. */
   readonly properties?: BrokerOptions['properties']
+  /** Serves the schema registry on a free port of every node; see `registryUrls`. */
+  readonly registry?: boolean | undefined
 }
 
 export class Cluster implements AsyncDisposable {
@@ -81,6 +83,11 @@ export class Cluster implements AsyncDisposable {
   /** The URLs of the REST API of every node; empty unless `milena.service.listeners` is set, with port 0. */
   get serviceUrls(): string[] {
     return this.#nodes.flatMap(({ serviceUrls }) => serviceUrls)
+  }
+
+  /** The URLs of the schema registry of every node; empty without the option `registry`. A node keeps its port. */
+  get registryUrls(): string[] {
+    return this.#nodes.flatMap(({ registryUrls }) => registryUrls)
   }
 
   /** The addresses joined with commas, for a client's bootstrap servers. */
@@ -127,6 +134,7 @@ class ClusterNode {
   readonly id: number
   address = ''
   serviceUrls: readonly string[] = []
+  registryUrls: readonly string[] = []
   readonly #disk = new SimulatedDisk(new SeededRandom(1))
   #properties: Properties
   #running: { readonly broker: Broker; readonly machine: KillableHost } | null = null
@@ -158,7 +166,9 @@ class ClusterNode {
       const listeners = broker.listeners.map(({ address }) => `${address.name}://${formatAddress(address)}`)
       this.serviceUrls = broker.serviceUrls
       const service = broker.serviceUrls.length > 0 && { 'milena.service.listeners': broker.serviceUrls.join(',') }
-      this.#properties = { ...this.#properties, ...service, listeners: listeners.join(',') }
+      this.registryUrls = broker.registryUrls
+      const registry = this.registryUrls.length > 0 && { 'milena.registry.listeners': this.registryUrls.join(',') }
+      this.#properties = { ...this.#properties, ...service, ...registry, listeners: listeners.join(',') }
     })
   }
 
@@ -200,11 +210,12 @@ function readClusterOptions(options: ClusterOptions): { nodeCount: number; given
   if (typeof options !== 'object' || options === null) {
     throw new ConfigError('Cluster.start takes an object, such as { nodes: 3 }')
   }
-  const { nodes = DEFAULT_NODE_COUNT, properties, ...others } = options
+  const { nodes = DEFAULT_NODE_COUNT, properties, registry, ...others } = options
   const [unknown] = Object.entries(others).find(([, value]) => value !== undefined) ?? []
-  if (unknown !== undefined) throw new ConfigError(`Unknown option ${unknown}: the options are nodes and properties`)
+  if (unknown !== undefined)
+    throw new ConfigError(`Unknown option ${unknown}: the options are nodes, properties and registry`)
   if (!isNodeCount(nodes)) throw new ConfigError(`The option nodes must be a whole number from 1 to ${MAX_NODE_COUNT}`)
-  const given = readOptions({ properties }).properties
+  const given = readOptions({ properties, registry }).properties
   const reserved = [...reservedProperties(given), ...Object.keys(given).filter((key) => key === 'advertised.listeners')]
   if (reserved.length > 0) throw new ConfigError(`Cluster sets ${reserved.join(', ')} for each node: leave it out`)
   const { errors, warnings } = checkProperties(given)

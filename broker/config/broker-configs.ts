@@ -11,6 +11,7 @@ import { logConfigs } from './tables/log.ts'
 import { milenaConfigs } from './tables/milena.ts'
 import { networkConfigs } from './tables/network.ts'
 import { oidcConfigs } from './tables/oidc.ts'
+import { registryConfigs } from './tables/registry.ts'
 import { remoteStorageConfigs } from './tables/remote-storage.ts'
 import { replicationConfigs } from './tables/replication.ts'
 import { saslConfigs } from './tables/sasl.ts'
@@ -32,6 +33,7 @@ export const brokerConfigs = {
   ...coresConfigs,
   ...balanceConfigs,
   ...serviceConfigs,
+  ...registryConfigs,
   ...oidcConfigs,
   ...instanceConfigs,
   ...etcdConfigs,

@@ -1,12 +1,11 @@
 // The HTTP and HTTPS listeners of milena.service.listeners.
 
-import { parseServiceListener, type ServicePort } from '../../broker/api/service-port.ts'
-import type { NodeTls } from '../../broker/security/tls/node-tls.ts'
-import type { HttpLimits, HttpListener, HttpRequest, HttpResponse, HttpService } from '../../host/http.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
+import type { HttpLimits, HttpRequest, HttpResponse, HttpService } from '../../host/http.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
-import { type Address, NetworkError } from '../../host/network.ts'
-import type { TlsServerOptions } from '../../host/tls.ts'
+import type { Address } from '../../host/network.ts'
 import { LISTENER_NAME } from '../caller.ts'
+import { BoundListeners, HTTP_LIMITS } from '../http/bound-listeners.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, unavailableFailure } from '../http/failure.ts'
 import { networkOf } from '../shares/client-network.ts'
 import { maxConnectionsOf } from '../shares/shares.ts'
@@ -14,59 +13,45 @@ import { consoleFileOf, isCrossSiteChange } from './console/browsers.ts'
 import type { ConsoleFiles } from './console/files.ts'
 import { isAwsRequest } from './sqs/detect.ts'
 
-const LIMITS = {
-  maxHeaderSize: 16 * 1024,
-  requestTimeoutMs: 10_000,
-  // Twice the longest long poll.
-  responseTimeoutMs: 120_000,
-  // The idle time is above the 60 s of common load balancers, so that they are the ones who close.
-  keepAlive: { idleTimeoutMs: 75_000, transferTimeoutMs: 30_000, maxUnsentSize: 64 * 1024 * 1024 },
-}
-
 const CROSS_SITE =
   'Requests from pages of other sites are refused. Behind a proxy, pass the Host header on or set milena.service.url.'
 
+/** Where the schema registry's API is served, for the console. */
+export const REGISTRY_PREFIX = '/milena/v1/registry'
+
 type Handler = Pick<HttpService, 'handle'>
-type Api = 'rest' | 'sqs'
+type Api = 'rest' | 'sqs' | 'registry'
 type Loaders = Readonly<Record<Api, () => Promise<Handler>>>
 
 export class ServiceListeners implements HttpService {
   readonly limits: HttpLimits
   readonly clientAt = networkOf
-  /** With the ports that are bound. */
-  readonly urls: string[] = []
   readonly #services: ServicePort
   readonly #log: RateLimitedLog
-  readonly #listeners: HttpListener[] = []
+  readonly #bound: BoundListeners
   readonly #loaders = Promise.withResolvers<Loaders>()
-  readonly #loading: Record<Api, Promise<Handler> | null> = { rest: null, sqs: null }
-  readonly #loaded: Record<Api, Handler | null> = { rest: null, sqs: null }
+  readonly #loading: Record<Api, Promise<Handler> | null> = { rest: null, sqs: null, registry: null }
+  readonly #loaded: Record<Api, Handler | null> = { rest: null, sqs: null, registry: null }
   #console: Promise<ConsoleFiles> | null = null
-  #tls: NodeTls | null = null
 
   constructor(services: ServicePort) {
     this.#services = services
     this.#log = new RateLimitedLog(services.host.logger, services.host.timers)
-    this.limits = { ...LIMITS, maxConnections: maxConnectionsOf(services) }
+    this.#bound = new BoundListeners(services, LISTENER_NAME)
+    this.limits = { ...HTTP_LIMITS, maxConnections: maxConnectionsOf(services) }
+  }
+
+  /** With the ports that are bound. */
+  get urls(): readonly string[] {
+    return this.#bound.urls
   }
 
   /** Requests wait until `serve` is called. Rejects with NetworkError or TlsConfigError. */
   async open(): Promise<void> {
-    const { config, host } = this.#services
-    for (const text of config.get('milena.service.listeners') ?? []) {
-      const { scheme, name, port } = parseServiceListener(text)!
-      const tls = scheme === 'https' ? await this.#tlsOptions() : undefined
-      try {
-        const listener = await host.http.listen({ host: name.replace(/^\[|\]$/g, ''), port }, this, tls)
-        this.#listeners.push(listener)
-        this.urls.push(`${scheme}://${name || '0.0.0.0'}:${listener.address.port}`)
-      } catch (error) {
-        if (!(error instanceof NetworkError && config.get('milena.service.listeners.optional'))) throw error
-        host.logger.warn('the REST API is not served; choose a port with --service HOST:PORT', {
-          reason: error.message,
-        })
-      }
-    }
+    const { config } = this.#services
+    const optional = 'the REST API is not served; choose a port with --service HOST:PORT'
+    const warning = config.get('milena.service.listeners.optional') ? optional : null
+    await this.#bound.open(config.get('milena.service.listeners') ?? [], this, warning)
   }
 
   /** Each API is loaded by its first request. */
@@ -75,7 +60,7 @@ export class ServiceListeners implements HttpService {
   }
 
   handle(request: HttpRequest): Promise<HttpResponse> {
-    const api = isAwsRequest(request) ? 'sqs' : 'rest'
+    const api = isAwsRequest(request) ? 'sqs' : request.path.startsWith(`${REGISTRY_PREFIX}/`) ? 'registry' : 'rest'
     const file = api === 'rest' ? consoleFileOf(request) : null
     if (file !== null) return this.#serveConsole(file, request)
     if (isCrossSiteChange(request, this.#services.config.get('milena.service.url'))) {
@@ -90,8 +75,7 @@ export class ServiceListeners implements HttpService {
   }
 
   async close(): Promise<void> {
-    this.#tls?.close()
-    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
+    await this.#bound.close()
     this.#log.flush()
   }
 
@@ -116,19 +100,5 @@ export class ServiceListeners implements HttpService {
       return failureResponse(unavailableFailure("The API cannot be loaded; see the broker's log."), request.path)
     }
     return this.#loaded[api].handle(request)
-  }
-
-  async #tlsOptions(): Promise<() => TlsServerOptions> {
-    const { host, config, logins, certificates } = this.#services
-    if (this.#tls === null) {
-      // As on a SASL_SSL listener, clients log in by other means, so the common ssl.client.auth does not apply.
-      const protocols = new Map([[LISTENER_NAME, 'SASL_SSL' as const]])
-      const { NodeTls } = await import('../../broker/security/tls/node-tls.ts')
-      this.#tls = new NodeTls(host, config, { protocols, interBroker: '', toControllers: null })
-      await this.#tls.load(LISTENER_NAME)
-      await this.#tls.watch()
-      for (const [name, expiry] of this.#tls.expiries()) certificates.set(name, expiry)
-    }
-    return this.#tls.securityOf(LISTENER_NAME, logins)!.options
   }
 }

@@ -58,10 +58,10 @@ export class Shares {
   readonly #rates: (readonly ['user' | 'project', RequestRate])[] = []
   readonly #refusalCounts = new Map<string, number>([...Object.keys(POOLS), RATE].map((name) => [name, 0]))
 
-  constructor(environment: Environment) {
+  constructor(environment: Environment, maxConnections = maxConnectionsOf(environment)) {
     const { host, config } = environment
     this.#host = host
-    this.#maxConnections = maxConnectionsOf(environment)
+    this.#maxConnections = maxConnections
     this.scheduler = new Scheduler(host)
     for (const level of ['user', 'project'] as const) {
       const perSecond = config.get(`milena.service.max.request.rate.per.${level}`)

@@ -26,9 +26,13 @@ export function plainUsers(entries: readonly JaasEntry[]): Map<string, string> {
 
 export type PasswordCheck = (user: string, password: string) => Promise<boolean>
 
-/** Checks a password against the user's SCRAM-SHA-512 credential. An unknown user costs the same hashing. */
-export function scramPasswordCheck(host: Pick<Host, 'offload'>, findAccount: FindAccount): PasswordCheck {
-  const hash = SCRAM_HASHES.find(({ name }) => name === 'SCRAM-SHA-512')!
+/** Checks a password against the user's credential for one SCRAM mechanism. An unknown user costs the same hashing. */
+export function scramPasswordCheck(
+  host: Pick<Host, 'offload'>,
+  findAccount: FindAccount,
+  mechanism = 'SCRAM-SHA-512',
+): PasswordCheck {
+  const hash = SCRAM_HASHES.find(({ name }) => name === mechanism)!
   const decoy = { salt: new Uint8Array(SALT_SIZE), iterations: MIN_ITERATIONS }
   return async (user, password) => {
     const credential = (await findAccount(hash, user, false))?.credential

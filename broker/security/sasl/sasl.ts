@@ -19,6 +19,7 @@ import { type Authenticated, Authenticator, type SaslListener } from './authenti
 import { configuredClient } from './configured-client.ts'
 import { dynamicSaslValues, withDynamicValues } from './dynamic-settings.ts'
 import { Endpoint } from './endpoint.ts'
+import { type HttpLogins, httpLogins } from './http-logins.ts'
 import { ignoredSettings } from './ignored-settings.ts'
 import type { JaasEntry } from './jaas.ts'
 import type { ServerExchange, ServerMechanism } from './mechanism.ts'
@@ -125,6 +126,11 @@ export class Sasl {
     const listener = this.#servers.get(peer.listener)
     if (listener === undefined) throw new Error(`assertion: listener ${peer.listener} has no SASL settings`)
     return new Authenticator(listener, peer, session)
+  }
+
+  /** For a listener that uses SASL, once its dynamic settings are applied. */
+  httpLogins(listener: string): HttpLogins {
+    return httpLogins(this.#options.host, this.#servers.get(listener)!.mechanisms, this.#findAccount)
   }
 
   /** The largest frame before authentication, in bytes; undefined if the listener does not use SASL. */

@@ -129,6 +129,11 @@ export class NodeTls {
     return certificateLogin(listener, this.#rules.get(name)!, logins)
   }
 
+  /** For a listener that uses TLS. */
+  asksForCertificates(name: string): boolean {
+    return this.#listeners.get(name)!.serverOptions().clientAuth !== 'none'
+  }
+
   /** For connections to the listener with this name on other nodes; undefined if it has no TLS. */
   clientOptionsOf(name: string): (() => TlsClientOptions) | undefined {
     return this.#listeners.get(name)?.clientOptions

@@ -14,8 +14,10 @@ const SSL_OF_LISTENER = /^listener\.name\.[^.]+\.ssl\./
 export async function openTls(host: Host, config: BrokerConfig, setup: ListenerSetup): Promise<NodeTls | null> {
   refusePrincipalBuilders(config, setup)
   const names = [...setup.protocols].flatMap(([name, protocol]) => (SECURITY_PROTOCOLS[protocol].usesTls ? name : []))
-  const hasHttpsService = config.get('milena.service.listeners')?.some((url) => url.startsWith('https:'))
-  const prefixes = [...names, ...(hasHttpsService ? ['SERVICE'] : [])].map(listenerPrefix)
+  const https = (['service', 'registry'] as const).filter((name) =>
+    config.get(`milena.${name}.listeners`)?.some((url) => url.startsWith('https:')),
+  )
+  const prefixes = [...names, ...https].map(listenerPrefix)
   const unused = [...config.staticValues.keys()].filter(
     (key) => SSL_OF_LISTENER.test(key) && !prefixes.some((prefix) => key.startsWith(prefix)),
   )

@@ -1,0 +1,59 @@
+// Opens the listeners of the schema registry, with the logins that the node's Kafka listeners call for.
+
+import type { ServiceLogins } from '../../service/api/registry/service-users.ts'
+import { RegistryOnDemand } from '../../service/registry/on-demand.ts'
+import type { LocalClient } from '../api/local-client/local-client.ts'
+import type { Services } from '../api/services.ts'
+import { ListenerError } from '../network/listeners.ts'
+import { SECURITY_PROTOCOLS } from '../network/security-protocol.ts'
+import type { NodeSetup } from './setup.ts'
+
+/** On every node, because the console reads schemas also where the registry has no listener. */
+export function createRegistry({ hostOf, shutdownHooks }: NodeSetup, services: Services, localClient: LocalClient) {
+  const registry = new RegistryOnDemand({ ...services, host: hostOf('service') }, localClient)
+  shutdownHooks.push(() => registry.close())
+  return registry
+}
+
+/** After the REST service, whose users can log in too. Resolves to the URLs that are served. */
+export async function openRegistry(
+  node: NodeSetup,
+  services: Services,
+  registry: RegistryOnDemand,
+  serviceLogins: ServiceLogins | null,
+): Promise<readonly string[]> {
+  if ((node.config.get('milena.registry.listeners') ?? []).length === 0) return []
+  const { RegistryListeners } = await import('../../service/api/registry/listeners.ts')
+  const saslListener = saslListenerOf(node)
+  const listeners = new RegistryListeners({
+    services: { ...services, host: node.hostOf('service') },
+    registry,
+    isOpen: !services.authorizer.isEnabled && !asksForLogins(node),
+    sasl: saslListener === null ? null : node.sasl!.httpLogins(saslListener),
+    serviceLogins,
+  })
+  node.shutdownHooks.push(() => listeners.close())
+  return await listeners.open()
+}
+
+/** One such listener is enough: the others may be on a network that the registry's clients cannot reach. */
+function asksForLogins({ listeners, tls }: NodeSetup): boolean {
+  return listeners.clients.some(({ listen, protocol }) => {
+    const { usesSasl, usesTls } = SECURITY_PROTOCOLS[protocol]
+    return usesSasl || (usesTls && tls!.asksForCertificates(listen.name))
+  })
+}
+
+/** The logins between brokers may rely on a private network, so they count only if the node has no other listener. */
+function saslListenerOf({ config, listeners }: NodeSetup): string | null {
+  const operator = config.get('milena.operator.listener')?.toUpperCase()
+  const usable = listeners.clients
+    .filter(({ listen, protocol }) => SECURITY_PROTOCOLS[protocol].usesSasl && listen.name !== operator)
+    .map(({ listen }) => listen.name)
+  const named = config.get('milena.registry.sasl.listener')?.toUpperCase()
+  if (named === undefined) {
+    return usable.find((name) => name !== listeners.interBroker || listeners.clients.length === 1) ?? null
+  }
+  if (usable.includes(named)) return named
+  throw new ListenerError(`milena.registry.sasl.listener is ${named}, which is no SASL listener for clients`)
+}

@@ -1,0 +1,64 @@
+// The API as the registry's own listeners serve it. This module is loaded by their first request.
+
+import type { HttpLogins, ServicePort } from '../../../broker/api/service-port.ts'
+import type { HttpRequest, HttpResponse, HttpService } from '../../../host/http.ts'
+import { CallCounts } from '../../http/call-counts.ts'
+import { ApiFailure } from '../../http/failure.ts'
+import type { RegistryOf, RegistryOnDemand } from '../../registry/on-demand.ts'
+import { Shares } from '../../shares/shares.ts'
+import { browserRefusal } from './browsers.ts'
+import { RegistryLogins } from './logins.ts'
+import { responseTypeOf } from './media-types.ts'
+import { acceptsNewMembers, errorResponse, MEDIA_TYPE, ok } from './responses.ts'
+import { schemaView } from './schema-routes.ts'
+import { type ServiceLogins, ServiceUsers } from './service-users.ts'
+import { createRegistryApi } from './table.ts'
+
+const BY_ID = /^\/schemas\/ids\/(\d{1,10})$/
+/** A larger response has to be charged to its client's share. */
+const MAX_DIRECT_SIZE = 8 * 1024
+
+export interface RegistryOptions {
+  readonly services: ServicePort
+  readonly registry: RegistryOnDemand
+  /** No Kafka listener asks who a client is, and there is no authorizer. */
+  readonly isOpen: boolean
+  /** null if no listener for clients uses SASL. */
+  readonly sasl: HttpLogins | null
+  /** null on a node without the REST service. */
+  readonly serviceLogins: ServiceLogins | null
+}
+
+export async function createOwnApi(
+  options: RegistryOptions,
+  maxConnections: number,
+  isOnLoopback: boolean,
+): Promise<Pick<HttpService, 'handle'>> {
+  const { services, isOpen, sasl, serviceLogins } = options
+  const registryOf = await options.registry.load()
+  const shares = new Shares(services, maxConnections)
+  const users = serviceLogins && new ServiceUsers(serviceLogins)
+  const logins = new RegistryLogins({ services, shares, isOpen, sasl, users })
+  const counts = new CallCounts()
+  const api = createRegistryApi({ services, shares, registryOf, authentication: logins, counts, prefix: '' })
+  const isPrivate = isOnLoopback && (isOpen || services.config.get('milena.registry.anonymous.enable'))
+  return {
+    handle(request) {
+      const refusal = browserRefusal(request, isPrivate)
+      if (refusal !== null) return Promise.resolve(errorResponse(new ApiFailure(403, 40301, refusal)))
+      const direct = directResponse(request, logins, registryOf)
+      return direct === null ? api.handle(request) : Promise.resolve(direct)
+    },
+  }
+}
+
+/** Most requests ask for a schema by its id. From memory that costs less than the dispatcher's admission. */
+function directResponse(request: HttpRequest, logins: RegistryLogins, registryOf: RegistryOf): HttpResponse | null {
+  const id = request.method === 'GET' ? BY_ID.exec(request.path)?.[1] : undefined
+  const { query } = request
+  if (id === undefined || query.has('format') || query.get('fetchMaxId')?.match(/^(?!false$)/i)) return null
+  const caller = responseTypeOf(request) === MEDIA_TYPE ? logins.anonymous(request) : null
+  const stored = caller === null ? undefined : registryOf(caller).knownSchema(Number(id))
+  if (stored === undefined || stored.schema.length > MAX_DIRECT_SIZE || stored.metadata || stored.ruleSet) return null
+  return ok(schemaView(stored, acceptsNewMembers(request)))
+}
