@@ -250,7 +250,7 @@ export class Registry {
     }
     const first = await this.#store.preview(authorized)
     if (first.records.length === 0) return first.result
-    const resource = subject === null ? { type: 'registry' } : { type: 'subject', name: subject }
+    const resource: AuditedResource = subject === null ? { type: 'registry' } : { type: 'subject', name: subject }
     const operation = { api, resources: [{ ...resource, ...detailsOf(first.result) }] }
     const run = async () => (await Promise.allSettled([this.#store.change(authorized)]))[0]
     const ended = await this.#parts.services.audit.operation(this.#caller, operation, run, outcomeOf)

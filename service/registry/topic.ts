@@ -142,7 +142,8 @@ export class SchemasTopic {
 
   async #create(): Promise<void> {
     const { config, metadata } = this.#services
-    const wanted = Math.min(WANTED_REPLICAS, countNodes(metadata.image.brokers.keys()))
+    const nodeCount = countNodes(Array.from(metadata.image.brokers.values(), ({ id }) => id))
+    const wanted = Math.min(WANTED_REPLICAS, nodeCount)
     const replicationFactor = Math.max(config.get('offsets.topic.replication.factor'), wanted)
     const configs = {
       'cleanup.policy': 'compact',
