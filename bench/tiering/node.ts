@@ -2,20 +2,20 @@
 
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { type Broker, freePorts, startBroker } from '../../test/clients/brokers.ts'
 import { sleep } from '../../test/clients/harness.ts'
 import { KEYS } from '../../test/clients/tiering/seaweed.ts'
 import { WireClient } from '../../test/harness/wire-client.ts'
+import { Connection } from '../load/connection.ts'
+import { FetchRequest } from '../load/fetch-request.ts'
+import { FetchScanner } from '../load/fetch-scanner.ts'
 import { SLOW_ADDRESS } from './slow-store.ts'
 
 export const RECORDS_PER_BATCH = 1000
 export const BATCH_SIZE = RECORDS_PER_BATCH * 1024
 const IN_FLIGHT = 5
 const TIMEOUT_MS = 120_000
-const FETCH_SIZE = 1024 * 1024
 const EARLIEST_LOCAL = -4n
 
 export const storeProperties = (prefix: string): Record<string, string> => ({
@@ -96,20 +96,18 @@ export class TieredNode {
     })
   }
 
-  /** Reads one partition as a consumer with Java's default sizes does. */
+  /** Reads one partition with one fetch in flight. It copies no records, because it shares a thread with the proxy. */
   async consume(topic: string, fromOffset: number, toOffset: number): Promise<void> {
-    const client = await connect(this.broker)
-    const cursor = new BatchCursor()
-    for (let offset = fromOffset; offset < toOffset; ) {
-      const partitions = [{ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: FETCH_SIZE }]
-      const request = { maxWaitMs: 500, minBytes: 1, isolationLevel: 0, topics: [{ topic, partitions }] }
-      const result = (await client.send('Fetch', 4, request))?.responses[0]?.partitions[0]
-      if (result?.errorCode !== ErrorCode.NONE) throw new Error(`Fetch: error ${result?.errorCode}`)
-      const bytes = result.records ?? new Uint8Array(0)
-      cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
-      while (cursor.next()) offset = cursor.lastOffset + 1
-    }
-    client.close()
+    const request = new FetchRequest(topic, new Map([[0, fromOffset]]))
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const scanner = new FetchScanner({
+      onBatch: ({ lastOffset }) => void request.offsets.set(0, lastOffset + 1),
+      onResponse: () => (request.offsets.get(0)! < toOffset ? connection.write(request.next()) : resolve()),
+    })
+    const connection = await Connection.open(this.broker.bootstrap, (bytes) => scanner.push(bytes))
+    connection.write(request.next())
+    await promise
+    connection.close()
   }
 }
 

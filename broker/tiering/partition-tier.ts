@@ -18,8 +18,8 @@ import type { Partition } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 import { Deposed, type ManifestWriter } from './manifest-writer.ts'
 
-/** A reader that has finished a block gets so many of the next ones loaded, which hides the store's latency. */
-const READ_AHEAD_BLOCKS = 8
+/** A reader that goes on in order gets so many requests started ahead of it, which hides the store's latency. */
+const READ_AHEAD_REQUESTS = 3
 /** With more requests waiting for the store, fetches start no others, and return what they have. */
 const MAX_PENDING_REQUESTS = 1024
 /** Until then, a fetch of an offset whose load has failed gets the error, and does not wait again. */
@@ -173,13 +173,16 @@ export class PartitionTier implements RemoteTier {
 
   #readAhead(finished: Place): void {
     const { reader } = this.#context
+    // A reader that has needed only one block so far may need no more.
+    const requests = reader.isLoadedAhead(finished) ? READ_AHEAD_REQUESTS : 1
     reader.finish(finished)
     const loadNext = async (): Promise<void> => {
       let offset = finished.block.endOffset
-      for (let count = 0; count < READ_AHEAD_BLOCKS && offset < this.#partition.log.logStartOffset; count++) {
+      for (let count = 0; count < requests && offset < this.#partition.log.logStartOffset; count++) {
         const place = reader.cachedPlaceOf(this.#tree, offset) ?? (await reader.placeOf(this.#tree, offset))
-        if (!reader.loadAhead(place)) return
-        offset = place.block.endOffset
+        const endOffset = reader.loadAhead(place)
+        if (endOffset === null) return
+        offset = endOffset
       }
     }
     loadNext().catch((error: unknown) => {

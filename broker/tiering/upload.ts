@@ -4,6 +4,7 @@
 //
 // Only the last step lets the records leave the disk. A failure before it leaves an orphan, which is collected.
 
+import { releaseAll } from '../../host/memory/slab.ts'
 import { StoreError } from '../../host/object-store.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { payFor } from '../../storage/remote/bucket-reader.ts'
@@ -65,7 +66,7 @@ export async function uploadSegment(
   const range = { baseOffset: Math.max(manifest.endOffset, log.logStartOffset), limitOffset }
   const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
   const segment = await buildAroundDamage(context, partition, range, (from, to) =>
-    buildSegment(log, from, to, nextTurn),
+    buildSegment(log, host.slabs, from, to, nextTurn),
   )
   // Only a replica that has ceased to lead truncates its log.
   if (segment === null || partition.leader !== leader) return false
@@ -74,6 +75,8 @@ export async function uploadSegment(
   const put = (summary: Summary, parts: Parts) => putObject(context, writer.key, manifest, summary, parts)
   const timeMs = maxTimestamp >= 0 ? maxTimestamp : host.clock.now()
   const uploaded = await put({ level: 0, baseOffset, endOffset, maxTimestamp, timeMs, size }, [head, ...blocks])
+  // A failed PUT may still be sending the blocks, so they are then left to the garbage collector.
+  releaseAll(blocks)
   const extents = [...manifest.extents, uploaded]
   for (let full = fullPage(extents); full.length > 0; full = fullPage(extents)) {
     extents.splice(-full.length, full.length, await put(summaryOf(full), [encodeHead({ extents: full })]))

@@ -10,9 +10,12 @@ import { crc32c } from '../../protocol/records/crc32c.ts'
 import { LoadCache, type Loaded, resultOf } from './load-cache.ts'
 import { type Block, decodeHead, type Extent, type Page, type SegmentHead, type Span, spanAt } from './manifest.ts'
 
-/** Each request in flight holds a block, so this also bounds their memory. */
+/** This bounds the memory of the requests for single blocks. The cache bounds that of the requests for runs. */
 const MAX_BLOCK_REQUESTS = 24
 const MAX_HEAD_REQUESTS = 16
+/** Blocks are read ahead in runs of this size. Stores charge by the request, and some read 8 MiB to serve any part. */
+const MAX_RUN_SIZE = 8 * 1024 * 1024
+const MIN_CACHED_RUNS = 8
 /** Parsed JSON takes about this much memory for each byte of its text. */
 const HEAD_MEMORY_FACTOR = 2
 
@@ -105,26 +108,44 @@ export class BucketReader {
 
   /** The batches, if they are in memory. The caller must not change them. */
   cachedBatches(place: Place): Uint8Array | undefined {
-    return this.#blocks.peek(keyOf(place))?.value && this.#block(place).value
+    const range = [this.#runAround(place), rangeOf(place)].find(({ key }) => this.#blocks.peek(key)?.value)
+    return range && batchesIn(range, this.#load(range).value!, place.block)
   }
 
   /** The caller must not change them. Rejects with StoreError. */
-  batches(place: Place): Promise<Uint8Array> {
-    return resultOf(this.#block(place))
+  async batches(place: Place): Promise<Uint8Array> {
+    const run = this.#runAround(place)
+    const loaded = this.#blocks.peek(run.key)
+    await loaded?.settled
+    // A run also fails if another of its blocks is damaged, so the block is then read alone.
+    if (loaded?.value !== undefined) return batchesIn(run, loaded.value, place.block)
+    return await resultOf(this.#load(rangeOf(place)))
   }
 
-  /** Starts to load a block that nobody needs yet. False: readers that wait need the memory or the requests. */
-  loadAhead(place: Place): boolean {
-    if (this.#blocks.peek(keyOf(place)) !== undefined) return true
-    if (this.#blockRequests.pendingCount >= MAX_BLOCK_REQUESTS) return false
-    if (!this.#blocks.hasRoomFor(place.block.size)) return false
-    this.#block(place)
-    return true
+  /**
+   * Starts to load a block that nobody needs yet, with its whole run if there is room. Returns the offset after what is
+   * loaded, or null if readers that wait need the memory or the requests.
+   */
+  loadAhead(place: Place): number | null {
+    const choices = [this.#runAround(place), rangeOf(place)]
+    const known = choices.find(({ key }) => this.#blocks.peek(key) !== undefined)
+    if (known !== undefined) return known.blocks.at(-1)!.endOffset
+    if (this.#blockRequests.pendingCount >= MAX_BLOCK_REQUESTS) return null
+    const range = choices.find(({ size }) => this.#blocks.hasRoomFor(size))
+    if (range === undefined) return null
+    this.#load(range)
+    return range.blocks.at(-1)!.endOffset
+  }
+
+  isLoadedAhead(place: Place): boolean {
+    return this.#blocks.peek(this.#runAround(place).key) !== undefined
   }
 
   /** A reader has reached the end of the block. */
   finish(place: Place): void {
-    this.#blocks.finish(keyOf(place))
+    const run = this.#runAround(place)
+    if (run.blocks.at(-1)!.position === place.block.position) this.#blocks.finish(run.key)
+    this.#blocks.finish(rangeOf(place).key)
   }
 
   trim(): void {
@@ -138,20 +159,48 @@ export class BucketReader {
     return this.#heads.get(key, extent.headSize * HEAD_MEMORY_FACTOR, () => this.#headRequests.run(load))
   }
 
-  #block(place: Place): Loaded<Uint8Array> {
-    const { prefix, segment, block } = place
+  /** Runs are aligned within their segment, so that readers share them. */
+  #runAround(place: Place): Range {
+    const runSize = Math.min(MAX_RUN_SIZE, this.#options.blockCacheSize() / MIN_CACHED_RUNS)
+    const runOf = ({ position }: Block) => Math.floor(position / runSize)
+    const blocks = place.head.blocks.filter((block) => runOf(block) === runOf(place.block))
+    return rangeOf(place, blocks)
+  }
+
+  #load(range: Range): Loaded<Uint8Array> {
     const load = async (): Promise<Uint8Array> => {
       const { host, store, maxBytesPerSecond } = this.#options
-      await payFor(block.size, this.#quota, maxBytesPerSecond(), host)
-      const bytes = await store.get(prefix + segment.name, segment.headSize + block.position, block.size)
-      if (crc32c(bytes) === block.crc) return bytes
-      throw new StoreError('damaged', `${prefix}${segment.name} is damaged from offset ${block.baseOffset} on`)
+      await payFor(range.size, this.#quota, maxBytesPerSecond(), host)
+      const bytes = await store.get(range.object, range.position, range.size)
+      const damaged = range.blocks.find((block) => crc32c(batchesIn(range, bytes, block)) !== block.crc)
+      if (damaged === undefined) return bytes
+      throw new StoreError('damaged', `${range.object} is damaged from offset ${damaged.baseOffset} on`)
     }
-    return this.#blocks.get(keyOf(place), block.size, () => this.#blockRequests.run(load))
+    return this.#blocks.get(range.key, range.size, () => this.#blockRequests.run(load))
   }
 }
 
-const keyOf = ({ prefix, segment, block }: Place): string => `${prefix}${segment.name}#${block.position}`
+/** Adjacent blocks of a segment, which one request reads and the cache keeps as one value. */
+interface Range {
+  readonly key: string
+  readonly object: string
+  /** In the object. */
+  readonly position: number
+  readonly size: number
+  readonly blocks: readonly Block[]
+}
+
+function rangeOf({ prefix, segment, block }: Place, blocks: readonly Block[] = [block]): Range {
+  const object = prefix + segment.name
+  const position = segment.headSize + blocks[0]!.position
+  const size = blocks.reduce((all, one) => all + one.size, 0)
+  return { key: `${object}#${position}+${size}`, object, position, size, blocks }
+}
+
+function batchesIn({ blocks }: Range, bytes: Uint8Array, { position, size }: Block): Uint8Array {
+  const start = position - blocks[0]!.position
+  return bytes.subarray(start, start + size)
+}
 
 /** Waits until the quota has paid for all earlier transfers, and charges it for this one. */
 export async function payFor(

@@ -1,7 +1,7 @@
 // Makes the next segment for the bucket from the batches of a log. Its bounds are independent of the log's own
 // segments, which differ from replica to replica. Sealed batches stay sealed.
 
-import { releaseAll } from '../../host/memory/slab.ts'
+import { isExclusive, MAX_CUT_SIZE, releaseAll, retain, type SlabPool } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
@@ -19,6 +19,7 @@ export type SourceLog = Pick<Log, 'readStored' | 'abortedTransactions' | 'epochF
 
 export interface BuiltSegment extends Span {
   readonly head: Uint8Array
+  /** The caller releases them. */
   readonly blocks: readonly Uint8Array[]
   readonly size: number
   readonly lastEpoch: number
@@ -31,6 +32,7 @@ export interface BuiltSegment extends Span {
  */
 export async function buildSegment(
   log: SourceLog,
+  slabs: SlabPool,
   baseOffset: number,
   limitOffset: number,
   nextTurn: () => Promise<void>,
@@ -40,7 +42,7 @@ export async function buildSegment(
   let endOffset = baseOffset
   let size = 0
   for (let offset = baseOffset; offset < limitOffset && size < SEGMENT_SIZE; ) {
-    const { bytes, nextOffset } = await read(log, offset, limitOffset)
+    const { bytes, nextOffset } = await read(log, slabs, offset, limitOffset)
     if (nextOffset <= offset) break
     offset = nextOffset
     if (bytes.length === 0) continue
@@ -67,16 +69,38 @@ export async function buildSegment(
   }
 }
 
-/** The log verifies what it reads from a file. The result is a copy, which needs no release. */
-function read(log: SourceLog, offset: number, limit: number): Promise<{ bytes: Uint8Array; nextOffset: number }> {
+/** The log verifies what it reads from a file. */
+function read(
+  log: SourceLog,
+  slabs: SlabPool,
+  offset: number,
+  limit: number,
+): Promise<{ bytes: Uint8Array; nextOffset: number }> {
   return new Promise((resolve, reject) => {
     log.readStored(offset, BLOCK_SIZE, limit, true, (errorCode, slices, size, nextOffset) => {
       if (errorCode !== ErrorCode.NONE) reject(new Error(`offset ${offset} cannot be read: ${errorName(errorCode)}`))
       else if (nextOffset === STALE_READ) reject(new Error(`the log changed while offset ${offset} was read`))
-      else resolve({ bytes: Buffer.concat(slices, size), nextOffset })
+      else resolve({ bytes: ownCopy(slices, size, slabs), nextOffset })
       releaseAll(slices)
     })
   })
+}
+
+/** Memory that no cache shares, so a slow upload pins nothing that producers need. A small block is worth no slab. */
+function ownCopy(slices: readonly Uint8Array[], size: number, slabs: SlabPool): Uint8Array {
+  if (size <= MAX_CUT_SIZE) return Buffer.concat(slices, size)
+  const first = slices[0]!
+  if (slices.length === 1 && isExclusive(first)) {
+    retain(first)
+    return first
+  }
+  const copy = slabs.take(size)
+  let position = 0
+  for (const slice of slices) {
+    copy.set(slice, position)
+    position += slice.length
+  }
+  return copy
 }
 
 function spanOf(bytes: Uint8Array, baseOffset: number): Span {

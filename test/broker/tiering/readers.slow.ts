@@ -22,7 +22,7 @@ t.test('a group at the end of a queue does not wait for the store when its state
   const { 'milena.encryption.key.file': _, ...withoutKey } = TIERING
   const cluster = await QueueCluster.start(1, withoutKey)
   const { nodes } = cluster
-  const { queue, group, topic } = await cluster.createQueue({ queue_mode: 'FIFO' })
+  const { queue, group, topic } = await cluster.createQueue({ queue_mode: 'FIFO', deduplication_window: 20 })
   const client = await nodes.connect(1)
   const configs = { 'remote.storage.enable': 'true', 'milena.remote.max.delay.ms': '0', 'local.retention.bytes': '0' }
   for (const [name, value] of Object.entries(configs)) t.equal(await setConfig(client, topic, name, value), 0)
