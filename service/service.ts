@@ -13,6 +13,7 @@ import { guardInstances } from './instances/guards.ts'
 import { Keys } from './keys/keys.ts'
 import { startKeyPurge } from './keys/purge.ts'
 import { sampleOnDemand } from './monitoring/on-demand.ts'
+import { Monitor } from './monitoring/overview/monitor.ts'
 import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
 import { RegistryOnDemand } from './registry/on-demand.ts'
@@ -63,8 +64,11 @@ export async function openService(options: ServiceOptions): Promise<readonly str
     signingKeys: identity.keys,
   })
   shutdownHooks.push(sampleOnDemand(queues))
+  const monitor = new Monitor(services)
+  shutdownHooks.push(() => monitor.stop())
   listeners.serve({
-    rest: async () => (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues }),
+    rest: async () =>
+      (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues, monitor }),
     sqs: async () => (await import('./api/sqs/table.ts')).createSqsDispatcher(identity, counts, queues),
     registry: async () =>
       (await import('./api/registry/table.ts')).createServiceMount(queues, identity, counts, REGISTRY_PREFIX),

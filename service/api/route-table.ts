@@ -9,6 +9,7 @@ import type { Identity } from '../identity/identity.ts'
 import { PasswordChecks } from '../identity/password-checks.ts'
 import { createInstanceContext } from '../instances/context.ts'
 import type { Keys } from '../keys/keys.ts'
+import type { Monitor } from '../monitoring/overview/monitor.ts'
 import type { QueueContext } from '../queues/context.ts'
 import { hierarchyRoute } from './cloud-eye/hierarchy.ts'
 import { cloudEyeRoutes } from './cloud-eye/routes.ts'
@@ -51,9 +52,10 @@ export interface RunningParts {
   readonly counts: CallCounts
   readonly keys: Keys
   readonly queues: QueueContext
+  readonly monitor: Monitor
 }
 
-export function createDispatcher({ identity, counts, keys, queues }: RunningParts): RestDispatcher {
+export function createDispatcher({ identity, counts, keys, queues, monitor }: RunningParts): RestDispatcher {
   const authenticator = new Authenticator(identity)
   const context = { identity, authenticator, passwordChecks: new PasswordChecks(identity, queues.shares) }
   const admin: AdminContext = queues
@@ -74,8 +76,8 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...sessionRoutes(admin),
     ...topicRoutes(admin),
     ...messageRoutes(admin),
-    ...groupRoutes(admin),
-    ...overviewRoutes(queues),
+    ...groupRoutes(admin, monitor),
+    ...overviewRoutes(queues, monitor),
     ...auditRoutes(admin),
     ...ctsRoutes(queues),
     ...brokerRoutes(admin),

@@ -43,7 +43,8 @@ export function GroupTable({ topic }: { topic?: string }) {
   const list = useList({ sort: 'id' })
   const type = queryParam('type')
   const load = async (signal: AbortSignal) => {
-    const page = await api<GroupPage>('GET', '/milena/v1/groups', { query: { ...list.query, type, topic }, signal })
+    const query = { ...list.query, type, topic, history: topic === undefined }
+    const page = await api<GroupPage>('GET', '/milena/v1/groups', { query, signal })
     recordLags(page.groups, topic)
     return page
   }

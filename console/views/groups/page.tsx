@@ -24,7 +24,7 @@ import { directionOf, recordLags, type Sample, samplesOf, slopeOf } from './tren
 
 export function GroupPage({ params: { id = '', tab } }: ViewProps) {
   const load = async (signal: AbortSignal) => {
-    const group = await api<GroupDetails>('GET', groupUrl(id), { signal })
+    const group = await api<GroupDetails>('GET', groupUrl(id), { query: { history: true }, signal })
     recordLags([group])
     return group
   }
@@ -87,7 +87,7 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
         />
       </Stats>
       {samples.length > 0 && (
-        <Card title="Lag" description="Sampled while this page is open, for up to 10 minutes">
+        <Card title="Lag" description="In the last 10 minutes">
           <Chart
             label="Lag over time"
             times={samples.map(({ time }) => time)}

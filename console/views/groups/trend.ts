@@ -1,4 +1,4 @@
-// The lag of groups over time. The broker keeps no history, so these are the samples that this page has loaded.
+// The lag of groups over time. The cluster's history, and the samples that this page has loaded.
 
 import type { Group } from './group.ts'
 
@@ -10,6 +10,8 @@ export interface Sample {
 const TREND_SPAN_MS = 10 * 60_000
 /** The direction is judged by this much of the past. */
 const RECENT_MS = 60_000
+/** Above the delay of a response, so that no sample of the cluster is added twice. */
+const MIN_GAP_MS = 4000
 
 /** By group, or by group and topic. */
 const histories = new Map<string, readonly Sample[]>()
@@ -21,10 +23,20 @@ export function recordLags(groups: readonly Group[], topic = ''): void {
   const time = Date.now()
   const isKept = (sample: Sample) => sample.time > time - TREND_SPAN_MS
   for (const [key, samples] of histories) if (!samples.some(isKept)) histories.delete(key)
-  for (const { id, lag, lag_complete } of groups) {
+  for (const { id, lag, lag_complete, lag_history: history = [] } of groups) {
     const key = `${topic}/${id}`
-    if (lag === null || !lag_complete) histories.delete(key)
-    else histories.set(key, [...samplesOf(id, topic).filter(isKept), { time, lag: Number(lag) }])
+    if (lag === null || !lag_complete) {
+      histories.delete(key)
+      continue
+    }
+    const own = [...samplesOf(id, topic).filter(isKept), { time, lag: Number(lag) }]
+    const told = history.map((point) => ({ time: time - point.age_ms, lag: point.lag }))
+    // The cluster's samples fill the times in which this page took none.
+    const missing = told.filter((point) => own.every((sample) => Math.abs(sample.time - point.time) > MIN_GAP_MS))
+    histories.set(
+      key,
+      [...missing, ...own].sort((a, b) => a.time - b.time),
+    )
   }
 }
 

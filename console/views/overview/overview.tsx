@@ -2,7 +2,7 @@
 
 import type { ClusterOverview } from '../../../service/api/milena/overview/schemas.ts'
 import { api } from '../../core/api.ts'
-import { formatBytes, formatCompact, formatCount, formatNumber, formatSum } from '../../core/format.ts'
+import { formatBytes, formatCompact, formatCount, formatDuration, formatNumber, formatSum } from '../../core/format.ts'
 import { ApiError } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -18,6 +18,8 @@ import { Problems, SubjectLink } from './problems.tsx'
 import { ProjectHome } from './project-home.tsx'
 
 const MIN_SPAN_MS = 60_000
+/** A shorter time without messages says little, since many producers write only now and then. */
+const MIN_SILENCE_MS = 15_000
 const CHART_HEIGHT = 150
 
 export function Overview() {
@@ -122,10 +124,12 @@ function Charts({ history }: { history: readonly Point[] }) {
   )
 }
 
-function Rankings({ overview: { busiest, lagging, history } }: { overview: ClusterOverview }) {
+function Rankings({ overview: { busiest, busiest_span_ms: spanMs, lagging, history } }: { overview: ClusterOverview }) {
   const latest = history.at(-1)
   const noTraffic =
-    latest?.messages_in == null ? 'The rates are not known yet.' : 'Nothing is being produced at the moment.'
+    latest?.messages_in == null || spanMs < MIN_SILENCE_MS
+      ? 'The rates are not known yet.'
+      : `Nothing was produced in the last ${formatDuration(spanMs)}.`
   const noLag = latest?.lag_complete ? 'No group is behind.' : 'Some partitions have no commit or cannot be counted.'
   return (
     <Columns>

@@ -1,44 +1,73 @@
-// Samples the reports of all brokers while somebody looks at the overview, and keeps a short history in memory. All
-// callers of one node share the samples, so their number does not add to the load on the cluster.
+// Samples the reports of all brokers for the overview, and keeps the recent samples in memory.
+//
+// The catalog's leader always samples, slowly, so that there is a history when somebody first looks. A node at which
+// somebody looks takes over that history and then samples quickly. All its callers share the samples, so their number
+// does not add to the load on the cluster.
 
-import { DescribeNode, type NodeReport, type ServicePort } from '../../../broker/api/service-port.ts'
+import { DescribeNode, isMilena, type NodeReport, type ServicePort } from '../../../broker/api/service-port.ts'
 import type { Timer } from '../../../host/host.ts'
-import { nextSample, type Sample } from './sample.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
+import { ReadRecentLags, ReadRecentTraffic } from './calls.ts'
+import { RecentSamples, type RecentTraffic } from './recent.ts'
+import { nextSample, noRates, type Sample } from './sample.ts'
 
-const INTERVAL_MS = 3000
-/** The first rates need a second sample. */
-const FIRST_INTERVAL_MS = 1000
-const HISTORY_LENGTH = 200
-/** Sampling ends this long after the last request, and the history is dropped. */
-const IDLE_LIMIT_MS = 600_000
+const WATCHED_INTERVAL_MS = 3000
+const BACKGROUND_INTERVAL_MS = 15_000
+/** Rates over a shorter time are mostly noise. The second sample follows the first after this time. */
+const MIN_INTERVAL_MS = 1000
+/** A node counts as watched for this long after a request. */
+const WATCH_MS = 600_000
 /** Above the time for which a broker waits for the end offsets of another one. */
 const REPORT_TIMEOUT_MS = 3000
+/** The leader may take a sample before it responds. */
+const TRAFFIC_TIMEOUT_MS = REPORT_TIMEOUT_MS + 1000
+/** A list of groups is shown without trends if they take longer. */
+const LAGS_TIMEOUT_MS = 1000
 
 export interface Observation {
   readonly latest: Sample
   /** Oldest first. */
   readonly history: readonly Sample['totals'][]
+  readonly traffic: RecentTraffic
 }
 
 export class Monitor {
   readonly #services: ServicePort
-  #observation: Observation | null = null
-  #first: Promise<Observation> | null = null
+  /** null while this node does not sample. */
+  #latest: Sample | null = null
+  #recent = new RecentSamples()
+  #sampling: Promise<Sample> | null = null
+  /** The sample with which the node began to be watched. Later requests wait for no other. */
+  #waking: Promise<Sample> | null = null
   #timer: Timer | null = null
-  #lastRequestMs = 0
+  #watchedUntilMs = Number.NEGATIVE_INFINITY
   #isStopped = false
 
   constructor(services: ServicePort) {
     this.#services = services
+    services.privateCalls.serve(ReadRecentTraffic, () => this.#shareTraffic())
+    services.privateCalls.serve(ReadRecentLags, ({ groupIds }) => {
+      const nowMs = this.#nowMs()
+      const pointsOf = (id: string) =>
+        this.#recent.lagsOf(id).map(({ monotonicMs, lag }) => ({ ageMs: nowMs - monotonicMs, lag }))
+      return { groups: groupIds.map((id) => ({ points: pointsOf(id) })) }
+    })
+    this.#schedule()
   }
 
   async observe(): Promise<Observation> {
-    this.#lastRequestMs = this.#services.host.clock.monotonic()
-    if (this.#observation !== null) return this.#observation
-    this.#first ??= this.#sample().finally(() => {
-      this.#first = null
-    })
-    return this.#first
+    const wasWatched = this.#isWatched
+    this.#watchedUntilMs = this.#nowMs() + WATCH_MS
+    if (this.#waking === null || !wasWatched) this.#waking = this.#freshSample()
+    const first = await this.#waking
+    return { latest: this.#latest ?? first, history: this.#recent.totals, traffic: this.#recent.traffic }
+  }
+
+  /** For each group, oldest first. They are empty if the catalog's leader has none, or does not tell. */
+  async lagHistories(groupIds: string[]): Promise<(readonly { ageMs: number; lag: number }[])[]> {
+    const { privateCalls } = this.#services
+    const response = await privateCalls.toLeader(CATALOG_TOPIC, 0, ReadRecentLags, { groupIds }, LAGS_TIMEOUT_MS)
+    return groupIds.map((_, index) => response?.groups[index]?.points ?? [])
   }
 
   stop(): void {
@@ -46,31 +75,94 @@ export class Monitor {
     this.#timer?.cancel()
   }
 
-  async #sample(): Promise<Observation> {
-    const { host, metadata, privateCalls } = this.#services
-    const reports = new Map<number, NodeReport | null>()
-    const live = [...metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
-    await Promise.all(
-      live.map(async ({ id }) => reports.set(id, await privateCalls.toBroker(id, DescribeNode, {}, REPORT_TIMEOUT_MS))),
-    )
-    const previous = this.#observation
-    const latest = nextSample(previous?.latest ?? null, reports, metadata.image, host.clock)
-    this.#observation = { latest, history: [...(previous?.history ?? []), latest.totals].slice(-HISTORY_LENGTH) }
-    const delayMs = previous === null ? FIRST_INTERVAL_MS : INTERVAL_MS
-    if (!this.#isStopped) this.#timer = host.timers.after(delayMs, () => this.#continue())
-    return this.#observation
+  #nowMs(): number {
+    return this.#services.host.clock.monotonic()
+  }
+
+  get #isWatched(): boolean {
+    return this.#nowMs() < this.#watchedUntilMs
+  }
+
+  #schedule(delayMs = this.#isWatched ? WATCHED_INTERVAL_MS : BACKGROUND_INTERVAL_MS): void {
+    this.#timer?.cancel()
+    if (!this.#isStopped) this.#timer = this.#services.host.timers.after(delayMs, () => this.#continue())
   }
 
   #continue(): void {
-    const { clock, logger } = this.#services.host
-    if (clock.monotonic() - this.#lastRequestMs > IDLE_LIMIT_MS) {
-      this.#observation = null
-      return
+    const { catalog, host } = this.#services
+    if (this.#isWatched || catalog.isLeader) {
+      this.#sample().catch((error) => this.#isStopped || host.logger.error("the overview's sample failed", { error }))
+    } else this.#forget()
+  }
+
+  #forget(): void {
+    this.#latest = null
+    this.#waking = null
+    this.#recent = new RecentSamples()
+    this.#schedule()
+  }
+
+  async #freshSample(): Promise<Sample> {
+    const latest = this.#latest
+    if (latest === null || this.#nowMs() - latest.monotonicMs >= MIN_INTERVAL_MS) return await this.#sample()
+    this.#schedule()
+    return latest
+  }
+
+  #sample(): Promise<Sample> {
+    this.#timer?.cancel()
+    this.#sampling ??= this.#measure()
+      .catch((error: unknown) => {
+        // The next request starts again, rather than getting a sample that is never renewed.
+        this.#forget()
+        throw error
+      })
+      .finally(() => {
+        this.#sampling = null
+      })
+    return this.#sampling
+  }
+
+  async #measure(): Promise<Sample> {
+    const { host, metadata, catalog, privateCalls } = this.#services
+    const previous = this.#latest
+    const asksLeader = previous === null && this.#isWatched && !catalog.isLeader
+    const [reports, shared] = await Promise.all([
+      this.#reports(),
+      asksLeader ? privateCalls.toLeader(CATALOG_TOPIC, 0, ReadRecentTraffic, {}, TRAFFIC_TIMEOUT_MS) : null,
+    ])
+    const latest = nextSample(previous, reports, metadata.image, host.clock)
+    this.#latest = latest
+    if (shared === null || shared.totals.length === 0) this.#recent.add(latest, previous)
+    else {
+      const totals = shared.totals.map(({ timeMs, lag, isLagComplete, hasRates, ...rates }) => {
+        return { timeMs, lag, isLagComplete, rates: hasRates ? rates : null }
+      })
+      const rates = new Map(shared.topics.map(({ name, ...rates }) => [name, rates]))
+      this.#recent.adopt(totals, { spanMs: shared.spanMs, rates }, latest.monotonicMs)
     }
-    this.#sample().catch((error) => {
-      // The next request starts again, rather than getting a sample that is never renewed.
-      this.#observation = null
-      logger.error("the overview's sample failed", { error })
+    this.#schedule(previous === null && this.#isWatched ? MIN_INTERVAL_MS : undefined)
+    return latest
+  }
+
+  async #reports(): Promise<Sample['reports']> {
+    const { metadata, privateCalls, nodeId } = this.#services
+    const live = [...metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
+    const asked = live.map(async (broker): Promise<[number, NodeReport | null]> => {
+      // Apache Kafka closes the connection at this call.
+      const canReport = broker.id === nodeId || isMilena(broker)
+      return [broker.id, canReport ? await privateCalls.toBroker(broker.id, DescribeNode, {}, REPORT_TIMEOUT_MS) : null]
     })
+    return new Map(await Promise.all(asked))
+  }
+
+  async #shareTraffic() {
+    if (this.#latest !== null) await this.#freshSample()
+    const { totals, traffic } = this.#recent
+    return {
+      totals: totals.map(({ rates, ...same }) => ({ ...same, hasRates: rates !== null, ...(rates ?? noRates()) })),
+      spanMs: traffic.spanMs,
+      topics: Array.from(traffic.rates, ([name, rates]) => ({ name, ...rates })),
+    }
   }
 }

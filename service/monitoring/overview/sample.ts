@@ -52,8 +52,8 @@ export const isDeadLetterName = (name: string): boolean => name.startsWith('dlq.
 export const isUserTopic = ({ configs }: MetadataImage, name: string): boolean =>
   !isInternalTopic(name) && delayTargetOf(configs, name) === null && viewSourceOf(configs, name) === null
 
-const COUNTERS = ['recordsIn', 'bytesIn', 'bytesOut'] as const
-const noRates = (): Rates => ({ recordsIn: 0, bytesIn: 0, bytesOut: 0 })
+export const COUNTERS = ['recordsIn', 'bytesIn', 'bytesOut'] as const
+export const noRates = (): Rates => ({ recordsIn: 0, bytesIn: 0, bytesOut: 0 })
 
 export function nextSample(
   previous: Sample | null,

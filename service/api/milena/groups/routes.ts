@@ -6,6 +6,7 @@ import { GROUP_TYPES } from '../../../../protocol/group-types.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
+import type { Monitor } from '../../../monitoring/overview/monitor.ts'
 import type { AdminContext } from '../context.ts'
 import { authorizeUnmanaged } from '../topics/ownership.ts'
 import { TopicName } from '../topics/schemas.ts'
@@ -18,8 +19,17 @@ const GROUPS = '/milena/v1/groups'
 const GROUP = `${GROUPS}/{group}`
 const GroupParams = Type.Object({ group: Type.String({ minLength: 1 }) })
 const MAX_RESET_BODY_SIZE = 4 * 1024 * 1024
+const History = Type.Optional(Type.Boolean({ default: false, description: 'Adds lag_history' }))
 
-export function groupRoutes(context: AdminContext): Route[] {
+export function groupRoutes(context: AdminContext, monitor: Monitor): Route[] {
+  const withHistories = async <Group extends { id: string }>(groups: Group[], isWanted = false) => {
+    if (!isWanted) return groups
+    const histories = await monitor.lagHistories(groups.map(({ id }) => id))
+    return groups.map((group, index) => ({
+      ...group,
+      lag_history: histories[index]!.map(({ ageMs, lag }) => ({ age_ms: Math.round(ageMs), lag })),
+    }))
+  }
   return [
     route({
       method: 'GET',
@@ -31,6 +41,7 @@ export function groupRoutes(context: AdminContext): Route[] {
         type: Type.Optional(Type.Enum(GROUP_TYPES)),
         topic: Type.Optional(TopicName),
         counts: Type.Optional(Type.Boolean({ default: true, description: 'false leaves out members, topics and lag' })),
+        history: History,
       }),
       responses: {
         200: Type.Object({
@@ -39,7 +50,10 @@ export function groupRoutes(context: AdminContext): Route[] {
         }),
       },
       audit: null,
-      handle: async ({ caller, query }) => jsonResponse(200, await groupPage(context, caller, query)),
+      async handle({ caller, query }) {
+        const page = await groupPage(context, caller, query)
+        return jsonResponse(200, { ...page, groups: await withHistories(page.groups, query.history) })
+      },
     }),
     route({
       method: 'GET',
@@ -47,11 +61,13 @@ export function groupRoutes(context: AdminContext): Route[] {
       summary: "Describes a group's members, their assignments, and its lag in messages and seconds",
       access: 'domain:read-only',
       params: GroupParams,
+      query: Type.Object({ history: History }),
       responses: { 200: GroupDetails },
       audit: null,
-      async handle({ caller, params: { group } }) {
+      async handle({ caller, params: { group }, query }) {
         await authorizeLook(context, caller, 'describe', 'group', group)
-        return jsonResponse(200, await groupDetails(context, caller, group))
+        const [details] = await withHistories([await groupDetails(context, caller, group)], query.history)
+        return jsonResponse(200, details)
       },
     }),
     route({

@@ -14,6 +14,11 @@ const common = {
   queue: OwningQueue,
   lag: nullable(Decimal),
   lag_complete: Type.Boolean({ description: 'false: a partition has no commit or is offline; lag is a lower bound' }),
+  lag_history: Type.Optional(
+    Type.Array(Type.Object({ age_ms: Type.Integer(), lag: Type.Number() }), {
+      description: 'With history=true: the lag in all topics during the last 10 minutes, oldest first',
+    }),
+  ),
 }
 
 export const ListedGroup = Type.Object({

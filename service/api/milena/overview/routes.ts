@@ -6,7 +6,7 @@ import { owningGroup } from '../../../../protocol/subscribers.ts'
 import type { Caller, ProjectCaller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { Monitor, type Observation } from '../../../monitoring/overview/monitor.ts'
+import type { Monitor, Observation } from '../../../monitoring/overview/monitor.ts'
 import { type GroupSample, isDeadLetterName, isUserTopic, type Sample } from '../../../monitoring/overview/sample.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { topicOf } from '../../../queues/definition.ts'
@@ -19,14 +19,12 @@ import { topicIndexOf } from './topic-index.ts'
 
 const TOP_COUNT = 5
 
-export function overviewRoutes(context: QueueContext): Route[] {
-  const monitor = new Monitor(context.services)
-  context.shutdownHooks.push(() => monitor.stop())
+export function overviewRoutes(context: QueueContext, monitor: Monitor): Route[] {
   return [
     route({
       method: 'GET',
       paths: ['/milena/v1/overview'],
-      summary: "Lists the cluster's problems, and its throughput and lag since the first such call, up to 10 minutes",
+      summary: "Lists the cluster's problems, and its throughput and lag in the last 10 minutes",
       access: 'domain:read-only',
       responses: { 200: ClusterOverview },
       audit: null,
@@ -42,8 +40,7 @@ export function overviewRoutes(context: QueueContext): Route[] {
       access: 'read-only',
       responses: { 200: ProjectOverview },
       audit: null,
-      handle: async ({ caller }) =>
-        jsonResponse(200, projectOverview(context, caller, (await monitor.observe()).latest)),
+      handle: async ({ caller }) => jsonResponse(200, projectOverview(context, caller, await monitor.observe())),
     }),
   ]
 }
@@ -57,7 +54,7 @@ const isComplete = ({ hasAllGroups }: Sample, groups: readonly GroupSample[]): b
 function clusterOverview(
   context: QueueContext,
   caller: Caller,
-  { latest, history }: Observation,
+  { latest, history, traffic }: Observation,
 ): Static<typeof ClusterOverview> {
   const { services, store } = context
   const { image } = services.metadata
@@ -96,7 +93,8 @@ function clusterOverview(
       lag,
       lag_complete: isLagComplete,
     })),
-    busiest: [...latest.rates]
+    busiest_span_ms: Math.round(traffic.spanMs),
+    busiest: [...traffic.rates]
       .filter(([name, { recordsIn }]) => recordsIn > 0 && isUserTopic(image, name) && isVisible(name))
       .sort(([, a], [, b]) => b.recordsIn - a.recordsIn)
       .slice(0, TOP_COUNT)
@@ -118,7 +116,11 @@ function clusterOverview(
   }
 }
 
-function projectOverview(context: QueueContext, caller: ProjectCaller, sample: Sample): Static<typeof ProjectOverview> {
+function projectOverview(
+  context: QueueContext,
+  caller: ProjectCaller,
+  { latest: sample, history, traffic }: Observation,
+): Static<typeof ProjectOverview> {
   const { services, store, access } = context
   const visible = store.ofProject(caller.project.id).filter((queue) => access.allows(caller, 'GetQueue', queue))
   const subjects = new Subjects(context, visible)
@@ -142,10 +144,10 @@ function projectOverview(context: QueueContext, caller: ProjectCaller, sample: S
     queues: queues.map(({ topic, groupCount, readers, deadLetters }) => ({
       subject: subjects.topic(topic),
       groups: groupCount,
-      messages_in: rounded(sample.rates.get(topic)?.recordsIn ?? 0),
+      messages_in: rounded(traffic.rates.get(topic)?.recordsIn ?? 0),
       lag: lagOf(readers),
       dead_letters: lagOf(deadLetters),
-      rate_complete: sample.totals.rates !== null,
+      rate_complete: history.at(-1)?.rates != null,
       lag_complete: isComplete(sample, [...readers, ...deadLetters]),
     })),
   }

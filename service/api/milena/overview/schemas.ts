@@ -76,6 +76,7 @@ export const ClusterOverview = Type.Object({
       lag_complete: Complete,
     }),
   ),
+  busiest_span_ms: Type.Integer({ description: 'The time over which the rates in busiest are averaged' }),
   busiest: Type.Array(Type.Object({ subject: Subject, messages_in: Type.Number(), bytes_in: Type.Number() })),
   lagging: Type.Array(
     Type.Object({ subject: Subject, lag: Type.Number(), lag_complete: Complete, stalled: Type.Boolean() }),
@@ -89,7 +90,7 @@ export const ProjectOverview = Type.Object({
     Type.Object({
       subject: Subject,
       groups: Type.Integer(),
-      messages_in: Type.Number({ description: 'Per second' }),
+      messages_in: Type.Number({ description: 'Per second, in about the last 30 seconds' }),
       lag: Type.Number({ description: 'Summed over the groups' }),
       dead_letters: Type.Number(),
       rate_complete: Complete,
