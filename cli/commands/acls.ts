@@ -11,7 +11,9 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, examples, repeated } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import type { Output } from '../output/output.ts'
+import type { Column } from '../output/table.ts'
 import { countOf } from '../output/units.ts'
+import { QueueNames } from './queue-resources.ts'
 
 type Operation = AclEntry['operation']
 type Resource = Pick<AclEntry, 'resourceType' | 'resourceName'>
@@ -33,6 +35,7 @@ interface AclOptions {
   readonly consumer?: boolean
   readonly all?: boolean
   readonly force?: boolean
+  readonly queues?: boolean
 }
 
 /** What kafka-acls grants with the options of the same names. */
@@ -51,6 +54,7 @@ export function register(acls: Command, context: Context): void {
     'milena acls list -t orders',
   )
     .description('List ACLs; for a resource, also the prefixes and wildcards that cover it')
+    .option('--queues', 'List the ACLs of queues one by one, instead of counting them for each queue')
     .action((options: AclOptions) => list(context, options))
 
   examples(
@@ -160,27 +164,40 @@ const jsonOf = (entries: readonly AclEntry[]) =>
     }),
   )
 
-function printAcls(output: Output, entries: readonly AclEntry[]): void {
-  output.table(
-    entries,
-    [
-      ['PRINCIPAL', (entry) => entry.principal],
-      ['PERMISSION', (entry) => entry.permission],
-      ['OPERATION', (entry) => kebabCase(entry.operation)],
-      ['RESOURCE', (entry) => kebabCase(entry.resourceType)],
-      ['NAME', (entry) => entry.resourceName],
-      ['PATTERN', (entry) => entry.patternType],
-      ['HOST', (entry) => entry.host],
-    ],
-    'No ACL matches.',
+const NAME_COLUMN = ['NAME', (entry: AclEntry) => entry.resourceName] as const
+const COLUMNS: readonly Column<AclEntry>[] = [
+  ['PRINCIPAL', (entry) => entry.principal],
+  ['PERMISSION', (entry) => entry.permission],
+  ['OPERATION', (entry) => kebabCase(entry.operation)],
+  ['RESOURCE', (entry) => kebabCase(entry.resourceType)],
+  NAME_COLUMN,
+  ['PATTERN', (entry) => entry.patternType],
+  ['HOST', (entry) => entry.host],
+]
+
+async function printAcls(context: Context, rows: readonly AclEntry[], isUnfolded = true): Promise<void> {
+  const names = await QueueNames.of(
+    context,
+    rows.map(({ resourceName }) => resourceName),
   )
+  const table = {
+    rows,
+    columns: COLUMNS,
+    nameColumn: NAME_COLUMN,
+    noun: 'ACLs',
+    whenEmpty: 'No ACL matches.',
+    isUnfolded,
+  }
+  names.printFolded(context.output, table)
 }
 
 async function list(context: Context, options: AclOptions): Promise<void> {
   const queries = combinations(options, 'match')
   for (const mistake of mistakesOf(queries)) context.output.warn(mistake)
   const entries = await matching(await context.kafka(), queries)
-  context.output.result(jsonOf(entries), () => printAcls(context.output, entries))
+  const isFiltered = queries.some((query) => Object.values(query).some((value) => value !== undefined))
+  if (context.output.isJson) context.output.json(jsonOf(entries))
+  else await printAcls(context, entries, options.queues === true || isFiltered)
 }
 
 async function create(context: Context, options: AclOptions): Promise<void> {
@@ -204,7 +221,7 @@ async function create(context: Context, options: AclOptions): Promise<void> {
   checkEffect(output, entries, options.force === true)
   if (!isDryRun) await createAcls(await context.kafka(), entries)
   output.result({ acls: jsonOf(entries), dry_run: isDryRun }, () => {
-    printAcls(output, entries)
+    output.table(entries, COLUMNS)
     output.note(`${isDryRun ? 'Would create' : 'Created'} ${countOf(entries.length, 'ACL')}.`)
   })
 }
@@ -247,7 +264,7 @@ async function remove(context: Context, options: AclOptions): Promise<void> {
     throw new CommandFailure('no ACL matches', ExitCode.NOT_FOUND, [...mistakesOf(queries)][0])
   }
   await warnOfLeftOvers(context, options, entries)
-  if (!output.isJson) printAcls(output, entries)
+  if (!output.isJson) await printAcls(context, entries)
   await context.confirm(`Delete ${countOf(entries.length, 'ACL')}?`)
   // The entries that were shown are deleted, and not those that match by now.
   const deleted = isDryRun ? entries : await deleteAcls(client, entries)

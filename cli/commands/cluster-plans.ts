@@ -20,6 +20,7 @@ import { countOf, sizeText } from '../output/units.ts'
 import { byteRate } from './byte-rate.ts'
 import { cleanUpThrottles, runMoves, type SizedMove } from './cluster-run.ts'
 import { numberList } from './position.ts'
+import { QueueNames } from './queue-resources.ts'
 
 interface PlanOptions {
   readonly topic?: string[]
@@ -161,7 +162,7 @@ async function execute(context: Context, options: PlanOptions, goal: Goal): Prom
     return result('done', () => output.line(goal.whenNothingToDo))
   }
 
-  if (!output.isJson) printMoves(output, moves, isDryRun ? moves.length : MAX_SHOWN_MOVES)
+  if (!output.isJson) await printMoves(context, moves, isDryRun ? moves.length : MAX_SHOWN_MOVES)
   const copies = countOf(moves.flatMap(addedReplicas).length, 'new replica')
   const speed = throttle === null ? 'without a throttle' : `at up to ${sizeText(throttle)}/s for each broker`
   const size = bytesComplete ? sizeText(bytes) : bytes === 0 ? 'an unknown amount' : `at least ${sizeText(bytes)}`
@@ -254,11 +255,16 @@ function plannedMoves(plan: () => Move[]): Move[] {
   }
 }
 
-function printMoves(output: Output, moves: readonly SizedMove[], limit: number): void {
+async function printMoves(context: Context, moves: readonly SizedMove[], limit: number): Promise<void> {
+  const { output } = context
+  const names = await QueueNames.of(
+    context,
+    moves.map(({ topic }) => topic),
+  )
   // Users' own topics first.
   const sorted = moves.toSorted((a, b) => Number(a.topic.startsWith('__')) - Number(b.topic.startsWith('__')))
   output.table(sorted.slice(0, limit), [
-    ['TOPIC', (move) => move.topic],
+    ['TOPIC', (move) => names.label(move.topic)],
     ['PARTITION', (move) => move.partition],
     ['FROM', (move) => move.from],
     ['TO', (move) => move.to],

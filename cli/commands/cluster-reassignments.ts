@@ -16,6 +16,7 @@ import { countOf, sizeText } from '../output/units.ts'
 import { byteRate } from './byte-rate.ts'
 import { cleanUpThrottles, finish, follow } from './cluster-run.ts'
 import { reportErrors } from './partial-failure.ts'
+import { QueueNames } from './queue-resources.ts'
 
 const NONE = 'No reassignment is in progress.'
 
@@ -50,11 +51,15 @@ async function show(context: Context, { watch, throttle }: { watch?: boolean; th
     await setThrottles(client, manual, throttle)
     if (manual.length < running.length) output.warn('automatic moves follow milena.auto.balance.bytes.per.second')
   }
+  const names = await QueueNames.of(
+    context,
+    running.map(({ topic }) => topic),
+  )
   output.result(snakeCase(running), () =>
     output.table(
       running,
       [
-        ['TOPIC', (one) => one.topic],
+        ['TOPIC', (one) => names.label(one.topic)],
         ['PARTITION', (one) => one.partition],
         ['TO', (one) => one.to],
         ['ADDING', (one) => one.adding],

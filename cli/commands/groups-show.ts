@@ -19,12 +19,14 @@ import { snakeCase } from '../output/json.ts'
 import type { Output } from '../output/output.ts'
 import type { Column } from '../output/table.ts'
 import { reportErrors } from './partial-failure.ts'
+import { QueueNames } from './queue-resources.ts'
 import { showOrWatch, type WatchOptions, watchable } from './watch.ts'
 
 interface ListOptions extends WatchOptions {
   readonly type?: GroupType
   readonly state?: string
   readonly lag?: boolean
+  readonly queues?: boolean
 }
 
 export function registerList(command: Command, context: Context): void {
@@ -34,6 +36,7 @@ export function registerList(command: Command, context: Context): void {
     .addOption(new Option('--type <type>', 'Only those of this type').choices(GROUP_TYPES))
     .option('--state <state>', 'Only those in this state, such as stable or empty')
     .option('-l, --lag', 'Add the total lag, and the topics')
+    .option('--queues', 'List the groups of queues one by one, instead of counting them for each queue')
     .action((text: string | undefined, options: ListOptions) =>
       showOrWatch(context, options, () => list(context, text ?? '', options)),
     )
@@ -58,9 +61,13 @@ async function list(context: Context, text: string, options: ListOptions) {
   const { output } = context
   const client = await context.kafka()
   const { groups: all, failures } = await listGroups(client)
+  const names = await QueueNames.of(
+    context,
+    all.map(({ id }) => id),
+  )
   const groups = all.filter(
     ({ id, type, state }) =>
-      id.includes(text) &&
+      names.matches(id, text) &&
       type === (options.type ?? type) &&
       state.toLowerCase() === (options.state ?? state).toLowerCase(),
   )
@@ -70,21 +77,27 @@ async function list(context: Context, text: string, options: ListOptions) {
     const topics = found && byTopic(found.partitions).map(([topic]) => topic)
     return { ...group, lag: found?.lag, lagComplete: found?.lagComplete, topics }
   })
+  const topicNames = await QueueNames.of(
+    context,
+    rows.flatMap(({ topics }) => topics ?? []),
+  )
   type Row = (typeof rows)[number]
+  const nameColumn = ['GROUP', (row: Row) => row.id] as const
   const lagColumns: Column<Row>[] = [
     ['LAG', lagCell, 'right'],
-    ['TOPICS', (row) => row.topics],
+    ['TOPICS', (row) => row.topics?.map((topic) => topicNames.label(topic))],
   ]
   const columns: Column<Row>[] = [
-    ['GROUP', (row) => row.id],
+    nameColumn,
     ['TYPE', (row) => row.type],
     ['STATE', (row) => row.state],
     ...(options.lag ? lagColumns : []),
   ]
   const whenEmpty = all.length === 0 ? 'There are no groups.' : 'No group matches.'
+  const isUnfolded = Boolean(options.queues || options.lag || text !== '')
   return () => {
     output.result(snakeCase(rows), () => {
-      output.table(rows, columns, whenEmpty)
+      names.printFolded(output, { rows, columns, nameColumn, noun: 'groups', whenEmpty, isUnfolded })
       if (lags.some(({ lagComplete }) => !lagComplete)) output.note(INCOMPLETE)
     })
     reportErrors(context, [...failures.map(({ error }) => error), ...lags.flatMap(errorsOf)])
@@ -101,12 +114,14 @@ async function describe(context: Context, id: string) {
     const memberIds = members.map((member) => member.id)
     return { topic, partition, offset, startOffset: start, endOffset: end, lag, lagSeconds, memberIds }
   })
+  const names = await QueueNames.of(context, [id, ...topics.map(({ topic }) => topic)])
   const age = ageText(lag.lagSeconds)
   const data = { ...group, lag: lag.lag, lagSeconds: lag.lagSeconds, lagComplete: lag.lagComplete, topics, partitions }
   return () => {
     output.result(snakeCase(data), () => {
       output.fields([
         ['Group', id],
+        ...names.fields(id),
         ['Type', group.type],
         ['State', group.state],
         ['Members', group.members.length],
@@ -114,7 +129,7 @@ async function describe(context: Context, id: string) {
         ['Oldest unread', age && !lag.lagComplete ? `>=${age}` : age],
       ])
       if (!lag.lagComplete) output.note(INCOMPLETE)
-      if (lag.partitions.length > 0) printPartitions(output, lag)
+      if (lag.partitions.length > 0) printPartitions(output, lag, names)
       if (group.members.length === 0) return
       output.line()
       output.table(group.members, [
@@ -128,7 +143,7 @@ async function describe(context: Context, id: string) {
   }
 }
 
-function printPartitions(output: Output, lag: GroupLag): void {
+function printPartitions(output: Output, lag: GroupLag, names: QueueNames): void {
   const topics = lagByTopic(lag)
   type Row = Partial<Omit<PartitionLag, 'partition'> & TotalLag> & { readonly partition: number | 'total' }
   const rows = topics.flatMap(({ own, ...total }): Row[] =>
@@ -136,7 +151,7 @@ function printPartitions(output: Output, lag: GroupLag): void {
   )
   output.line()
   output.table(rows, [
-    ['TOPIC', (row) => row.topic],
+    ['TOPIC', (row) => row.topic && names.label(row.topic)],
     ['PARTITION', (row) => row.partition],
     ['OFFSET', (row) => row.offset, 'right'],
     ['END', (row) => row.end, 'right'],

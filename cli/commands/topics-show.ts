@@ -23,12 +23,14 @@ import type { Column } from '../output/table.ts'
 import { sizeText } from '../output/units.ts'
 import { printConfigs, shownValue } from './config-changes.ts'
 import { reportErrors } from './partial-failure.ts'
+import { QueueNames } from './queue-resources.ts'
 import { durationText } from './queues/durations.ts'
 
 interface ListOptions {
   readonly internal?: boolean
   readonly unhealthy?: boolean
   readonly sizes?: boolean
+  readonly queues?: boolean
 }
 
 export function registerList(command: Command, context: Context): void {
@@ -38,6 +40,7 @@ export function registerList(command: Command, context: Context): void {
     .option('-a, --internal', 'Also the topics in which brokers keep their state')
     .option('--unhealthy', 'Only those with an offline or lagging replica or failing uploads, internal ones included')
     .option('-s, --sizes', 'Add the number of records, and the size of one replica')
+    .option('--queues', 'List the topics of queues one by one, instead of counting them for each queue')
     .action((text: string | undefined, options: ListOptions) => list(context, text ?? '', options))
 }
 
@@ -97,14 +100,19 @@ async function list(context: Context, text: string, options: ListOptions): Promi
   const { output } = context
   const client = await context.kafka()
   const all = await listTopics(client, { includeInternal: options.internal || options.unhealthy })
-  const named = all.filter(({ name }) => name.includes(text))
+  const names = await QueueNames.of(
+    context,
+    all.map(({ name }) => name),
+  )
+  const named = all.filter(({ name }) => names.matches(name, text))
   const tiers = options.unhealthy ? await topicTiers(client, named) : null
   const withTier = (topic: TopicDescription): Summary => ({ ...summaryOf(topic), ...tiers?.get(topic.name) })
   const topics = named.filter((topic) => !options.unhealthy || healthOf(withTier(topic)) !== 'ok')
   const rows: Summary[] = options.sizes ? await withSizes(context, client, topics) : topics.map(withTier)
   const recordColumn: Column<Summary> = ['RECORDS', (row) => row.records]
+  const nameColumn = ['NAME', (row: Summary) => row.name] as const
   const columns: Column<Summary>[] = [
-    ['NAME', (row) => row.name],
+    nameColumn,
     ['PARTITIONS', (row) => row.partitions],
     ['REPLICAS', (row) => row.replicationFactor],
     ...(options.sizes ? [recordColumn, ...sizeColumns(rows)] : []),
@@ -112,7 +120,11 @@ async function list(context: Context, text: string, options: ListOptions): Promi
   ]
   const isFiltered = text !== '' || options.unhealthy
   const whenEmpty = isFiltered ? 'No topic matches.' : 'There are no topics. Create one with: milena topics create NAME'
-  output.result(snakeCase(rows), () => output.table(rows, columns, whenEmpty))
+  // A count would hide the sizes that were asked for, or what is wrong with a queue's topic.
+  const hasFaults = rows.some((row) => healthOf(row) !== 'ok' && names.label(row.name) !== row.name)
+  const isUnfolded = Boolean(options.queues || options.sizes || isFiltered || hasFaults)
+  const table = { rows, columns, nameColumn, noun: 'topics', whenEmpty, isUnfolded }
+  output.result(snakeCase(rows), () => names.printFolded(output, table))
   await nameUnhealthyBrokers(context, client, topics)
 }
 
@@ -160,10 +172,11 @@ async function describe(context: Context, name: string): Promise<void> {
   const { output } = context
   const client = await context.kafka()
   const topic = await describeTopic(client, name)
-  const [ranges, sizes, configs] = await Promise.all([
+  const [ranges, sizes, configs, names] = await Promise.all([
     offsetRanges(client, topic.partitions),
     replicaSizes(client, topic.partitions),
     ownConfigs(context, client, name),
+    QueueNames.of(context, [name]),
   ])
   const tierOf = enablesTiering(configs ?? []) ? await partitionTiers(client, [topic].filter(hasSize(sizes))) : null
   const partitions = topic.partitions.map((one, index) => {
@@ -178,6 +191,7 @@ async function describe(context: Context, name: string): Promise<void> {
   output.result(snakeCase({ ...summary, ...totals, configs: values, partitions }), () => {
     output.fields([
       ['Topic', name],
+      ...names.fields(name),
       ['Id', topic.id],
       ['Partitions', summary.partitions],
       ['Replicas', summary.replicationFactor],

@@ -4,10 +4,12 @@ import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
 import { QueueAccess } from './access.ts'
 import type { QueueNode } from './context.ts'
 import { Reconciler } from './reconcile/reconciler.ts'
+import { serveQueueNames } from './resource-names.ts'
 import { QueueStore } from './store.ts'
 import { Transfers } from './transfer/transfers.ts'
 
 export function startBackground(services: ServicePort, localClient: LocalClient): QueueNode & { stop(): void } {
+  serveQueueNames(services)
   const store = new QueueStore(services)
   const node = { services, localClient, store, access: new QueueAccess(services, store) }
   const parts = [new Reconciler(services, localClient), new Transfers(node)]

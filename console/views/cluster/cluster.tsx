@@ -6,6 +6,7 @@ import { formatBytes, formatCount } from '../../core/format.ts'
 import { useResource } from '../../core/resource.ts'
 import { Badge, Progress } from '../../ui/display.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { type Labels, labelOf } from '../topics/queue-resources.tsx'
 
 export const REASSIGNMENTS = '/milena/v1/reassignments'
 const POLL_MS = 5000
@@ -64,9 +65,10 @@ function moveText({ from, to }: Move): string {
   return removed.length > 0 ? `Leaves ${removed.join(', ')}` : `Prefers ${to[0]} as leader`
 }
 
-export const MOVE_COLUMNS = [
-  { title: 'Topic', sort: 'topic', cell: (move: Move) => move.topic },
-  { title: 'Partition', kind: 'number', cell: (move: Move) => move.partition },
-  { title: 'Replicas', cell: ({ from, to }: Move) => <span class="mono nowrap">{`${from} → ${to}`}</span> },
-  { title: 'Change', cell: moveText },
-] as const
+export const moveColumns = (labels: Labels) =>
+  [
+    { title: 'Topic', sort: 'topic', cell: (move: Move) => labelOf(move.topic, labels) },
+    { title: 'Partition', kind: 'number', cell: (move: Move) => move.partition },
+    { title: 'Replicas', cell: ({ from, to }: Move) => <span class="mono nowrap">{`${from} → ${to}`}</span> },
+    { title: 'Change', cell: moveText },
+  ] as const

@@ -16,7 +16,7 @@ import { TextField } from '../../ui/fields.tsx'
 import { Card, Page } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import { MOVE_COLUMNS, REASSIGNMENTS, toastResult } from './cluster.tsx'
+import { moveColumns, REASSIGNMENTS, toastResult } from './cluster.tsx'
 
 const MIB = 1024 * 1024
 const DEFAULT_THROTTLE_MIB = '50'
@@ -99,7 +99,7 @@ export function PlanPage({ params: { id } }: ViewProps) {
   )
 }
 
-function Preview({ move_count, copy_bytes, bytes_complete, brokers, moves }: Plan) {
+function Preview({ move_count, copy_bytes, bytes_complete, brokers, moves, queue_labels }: Plan) {
   const list = useList({ sort: 'topic' })
   const isCut = moves.length < move_count
   return (
@@ -129,7 +129,7 @@ function Preview({ move_count, copy_bytes, bytes_complete, brokers, moves }: Pla
           })}
           rowKey={({ topic, partition }) => `${topic}-${partition}`}
           columns={[
-            ...MOVE_COLUMNS,
+            ...moveColumns(queue_labels),
             { title: 'To copy', sort: 'size', kind: 'number', cell: (move) => formatBytes(move.copy_bytes) },
           ]}
         />

@@ -13,11 +13,13 @@ import { Progress, Stat, Stats } from '../../ui/display.tsx'
 import { Page } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import { MOVE_COLUMNS, type Move, REASSIGNMENTS, toastResult } from './cluster.tsx'
+import type { Labels } from '../topics/queue-resources.tsx'
+import { type Move, moveColumns, REASSIGNMENTS, toastResult } from './cluster.tsx'
 
 const POLL_MS = 2000
 
 interface Ongoing {
+  readonly queue_labels?: Labels
   readonly total: number
   readonly reassignments: readonly Reassignment[]
   readonly remaining_bytes: number
@@ -93,7 +95,7 @@ export function Reassignments() {
                 </EmptyState>
               }
               columns={[
-                ...MOVE_COLUMNS,
+                ...moveColumns(ongoing.data?.queue_labels),
                 { title: 'Progress', sort: 'total_bytes', cell: progress },
                 { title: 'Actions', kind: 'actions', cell: cancelButton },
               ]}

@@ -9,7 +9,7 @@ import { GroupPage } from './page.tsx'
 const needs = 'cluster:read-only'
 
 async function find(search: string, signal: AbortSignal) {
-  const query = { search, limit: 5, counts: false }
+  const query = { search, limit: 5, counts: false, fold_queues: true }
   const { groups } = await api<{ groups: Group[] }>('GET', '/milena/v1/groups', { query, signal })
   return groups.map(({ id }) => ({ label: id, href: groupHref(id) }))
 }

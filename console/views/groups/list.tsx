@@ -3,7 +3,8 @@
 import type { ListedGroup } from '../../../service/api/milena/groups/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber, formatSum } from '../../core/format.ts'
-import { useList } from '../../core/list.ts'
+import type { Query } from '../../core/http.ts'
+import { type List, useList } from '../../core/list.ts'
 import { queryParam } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { Sparkline } from '../../ui/chart.tsx'
@@ -12,14 +13,12 @@ import { SearchBox, SelectField } from '../../ui/fields.tsx'
 import { Page, Row, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
-import { QueueLink } from '../topics/badges.tsx'
-import { topicHref } from '../topics/topic.ts'
+import { FoldedList, type Folding, type Labels, labelOf, TopicLink } from '../topics/queue-resources.tsx'
 import { groupHref } from './group.ts'
 import { directionOf, recordLags, type Sample, samplesOf, slopeOf } from './trend.ts'
 
-interface GroupPage {
+interface GroupPage extends Folding {
   readonly groups: readonly ListedGroup[]
-  readonly total: number
   readonly unavailable_brokers: readonly number[]
 }
 
@@ -39,16 +38,38 @@ export const GroupList = () => (
   </Page>
 )
 
-export function GroupTable({ topic }: { topic?: string }) {
-  const list = useList({ sort: 'id' })
-  const type = queryParam('type')
+function useGroups(list: List, filter: Query, topic?: string) {
+  const query = { ...list.query, ...filter, topic, history: topic === undefined }
   const load = async (signal: AbortSignal) => {
-    const query = { ...list.query, type, topic, history: topic === undefined }
     const page = await api<GroupPage>('GET', '/milena/v1/groups', { query, signal })
     recordLags(page.groups, topic)
     return page
   }
-  const resource = useResource(load, [list.key, type, topic], { pollMs: 5000 })
+  return useResource(load, [JSON.stringify(query)], { pollMs: 5000 })
+}
+
+function QueueGroups({ id, filter }: { id: string; filter: Query }) {
+  const list = useList({ sort: 'id', prefix: `${id}-` })
+  return (
+    <Loaded resource={useGroups(list, { ...filter, queue_id: id })}>
+      {({ groups, total, queue_labels: labels }) => (
+        <Table
+          label="Groups of the queue"
+          rows={groups}
+          rowKey={(group) => group.id}
+          columns={columnsOf(undefined, labels)}
+          {...{ list, total }}
+        />
+      )}
+    </Loaded>
+  )
+}
+
+export function GroupTable({ topic }: { topic?: string }) {
+  const list = useList({ sort: 'id' })
+  const type = queryParam('type')
+  const resource = useGroups(list, { type, fold_queues: topic === undefined }, topic)
+  const ofQueue = (id: string) => <QueueGroups id={id} filter={{ type, search: list.search }} />
   const empty = (
     <EmptyState icon="group" title={`No ${type} groups${topic === undefined ? ' yet' : ' read this topic'}`}>
       {topic === undefined
@@ -69,18 +90,23 @@ export function GroupTable({ topic }: { topic?: string }) {
         />
       </Toolbar>
       <Loaded resource={resource}>
-        {({ groups, total, unavailable_brokers: missing }) => (
+        {(page) => (
           <>
-            {missing.length > 0 && (
-              <Notice tone="warning">The groups of these brokers are missing: {missing.join(', ')}.</Notice>
+            {page.unavailable_brokers.length > 0 && (
+              <Notice tone="warning">
+                The groups of these brokers are missing: {page.unavailable_brokers.join(', ')}.
+              </Notice>
             )}
-            <Table
-              label="Groups"
-              rows={groups}
-              rowKey={({ id }) => id}
-              columns={columnsOf(topic)}
-              {...{ list, total, empty }}
-            />
+            <FoldedList page={page} noun="Groups" ofQueue={ofQueue}>
+              <Table
+                label="Groups"
+                rows={page.groups}
+                total={page.total}
+                rowKey={({ id }) => id}
+                columns={columnsOf(topic, page.queue_labels)}
+                {...{ list, empty }}
+              />
+            </FoldedList>
           </>
         )}
       </Loaded>
@@ -88,39 +114,30 @@ export function GroupTable({ topic }: { topic?: string }) {
   )
 }
 
-const columnsOf = (topic: string | undefined): (Column<ListedGroup> | false)[] => [
+const columnsOf = (topic: string | undefined, labels: Labels): (Column<ListedGroup> | false)[] => [
   {
     title: 'Group',
     sort: 'id',
     cell: ({ id }) => (
       <a class="strong" href={groupHref(id)}>
-        {id || '(empty id)'}
+        {labelOf(id, labels) || '(empty id)'}
       </a>
     ),
   },
   { title: 'Type', sort: 'type', cell: ({ type }) => type },
   { title: 'State', sort: 'state', cell: ({ state }) => <StateBadge state={state} /> },
-  topic === undefined && { title: 'Reads', cell: (group) => <Sources group={group} /> },
+  topic === undefined && { title: 'Reads', cell: ({ topics }) => <Sources topics={topics} labels={labels} /> },
   { title: 'Members', kind: 'number', cell: (group) => formatNumber(group.member_count) },
   { title: 'Lag', sort: 'lag', kind: 'number', cell: ({ lag, lag_complete }) => formatSum(lag, lag_complete) },
   { title: 'Trend', kind: 'narrow', cell: ({ id }) => <Trend samples={samplesOf(id, topic)} /> },
 ]
 
-function Sources({ group: { queue, topics } }: { group: ListedGroup }) {
-  if (queue !== null) {
-    return (
-      <Row>
-        <Badge tone="info">Queue</Badge>
-        <QueueLink queue={queue} />
-      </Row>
-    )
-  }
+function Sources({ topics, labels }: { topics: readonly string[]; labels: Labels }) {
+  if (topics.length === 0) return null
   return (
     <Row>
       {topics.slice(0, SHOWN_TOPICS).map((topic) => (
-        <a key={topic} href={topicHref(topic)}>
-          {topic}
-        </a>
+        <TopicLink key={topic} name={topic} labels={labels} />
       ))}
       {topics.length > SHOWN_TOPICS && <span class="muted">and {topics.length - SHOWN_TOPICS} more</span>}
     </Row>
@@ -129,6 +146,6 @@ function Sources({ group: { queue, topics } }: { group: ListedGroup }) {
 
 function Trend({ samples }: { samples: readonly Sample[] }) {
   const slope = slopeOf(samples)
-  if (slope === null) return <span class="muted">{samples.length === 0 ? '' : 'Measuring…'}</span>
+  if (slope === null) return samples.length === 0 ? null : <span class="muted">Measuring…</span>
   return <Sparkline label={directionOf(slope)} values={samples.map(({ lag }) => lag)} />
 }

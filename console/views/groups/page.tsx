@@ -5,6 +5,7 @@ import type { GroupDetails } from '../../../service/api/milena/groups/schemas.ts
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatCompact, formatDuration, formatNumber, formatSum, NONE } from '../../core/format.ts'
+import { queryString } from '../../core/http.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInCluster } from '../../core/session.ts'
@@ -16,10 +17,12 @@ import { Card, Page, Tabs } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { QueueLink } from '../topics/badges.tsx'
+import { labelOf } from '../topics/queue-resources.tsx'
+import { topicHref } from '../topics/topic.ts'
 import { groupHref, groupUrl } from './group.ts'
 import { StateBadge } from './list.tsx'
 import { ResetDialog } from './reset-dialog.tsx'
-import { formatLagTime, MemberTable, PositionTable } from './tables.tsx'
+import { formatLagTime, MemberTable, PositionTable, type TopicLinks } from './tables.tsx'
 import { directionOf, recordLags, type Sample, samplesOf, slopeOf } from './trend.ts'
 
 export function GroupPage({ params: { id = '', tab } }: ViewProps) {
@@ -49,7 +52,13 @@ export function GroupPage({ params: { id = '', tab } }: ViewProps) {
     </>
   )
   return (
-    <Page title={id} crumbs={[{ label: 'Groups', href: href('/groups') }]} badges={badges} actions={actions}>
+    <Page
+      title={labelOf(id, group?.queue_labels)}
+      description={group?.queue && <span class="mono">{id}</span>}
+      crumbs={[{ label: 'Groups', href: href('/groups') }]}
+      badges={badges}
+      actions={actions}
+    >
       <Loaded resource={resource}>{(loaded) => <Content group={loaded} showsMembers={tab === 'members'} />}</Loaded>
       {group && dialog === 'reset' && <ResetDialog group={group} onReset={resource.reload} onClose={close} />}
       {group && dialog === 'delete' && <DeleteDialog group={group} onClose={close} />}
@@ -60,6 +69,14 @@ export function GroupPage({ params: { id = '', tab } }: ViewProps) {
 function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: boolean }) {
   const { id, queue, members, partitions } = group
   const samples = samplesOf(id)
+  const links: TopicLinks = {
+    labels: group.queue_labels,
+    topic: topicHref,
+    messages:
+      canInCluster('user') && queue === null
+        ? (topic, start) => topicHref(topic, 'messages') + queryString(start)
+        : null,
+  }
   return (
     <>
       {queue && (
@@ -104,7 +121,7 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
           { label: 'Members', href: groupHref(id, 'members'), isCurrent: showsMembers, count: members.length },
         ]}
       />
-      {showsMembers ? <MemberTable members={members} /> : <PositionTable group={group} />}
+      {showsMembers ? <MemberTable {...{ members, links }} /> : <PositionTable {...{ group, links }} />}
     </>
   )
 }

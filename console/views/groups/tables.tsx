@@ -2,13 +2,22 @@
 
 import type { GroupDetails } from '../../../service/api/milena/groups/schemas.ts'
 import { formatCount, formatDuration, formatNumber, NONE } from '../../core/format.ts'
-import { queryString } from '../../core/http.ts'
+import type { Query } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
-import { canInCluster } from '../../core/session.ts'
 import { EmptyState } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import { topicHref } from '../topics/topic.ts'
+import { type Labels, labelOf } from '../topics/queue-resources.tsx'
 import type { Member, Position } from './group.ts'
+
+/** Where the topics lead, which are those of the cluster or of an instance. */
+export interface TopicLinks {
+  readonly labels?: Labels
+  topic(name: string): string
+  /** null if the user cannot see the messages. */
+  readonly messages: ((topic: string, start: Query) => string) | null
+}
+
+const topicLink = (name: string, links: TopicLinks) => <a href={links.topic(name)}>{labelOf(name, links.labels)}</a>
 
 const SORT_KEYS = {
   topic: ({ topic }: Position) => topic,
@@ -19,12 +28,17 @@ const SORT_KEYS = {
 export const formatLagTime = (seconds: number | null): string =>
   formatDuration(seconds === null ? null : seconds * 1000)
 
-export function PositionTable({ group }: { group: GroupDetails }) {
+export function PositionTable({
+  group,
+  links,
+}: {
+  group: Pick<GroupDetails, 'type' | 'partitions'>
+  links: TopicLinks
+}) {
   const list = useList({ sort: 'topic' })
-  const canRead = canInCluster('user') && group.queue === null
   const offset = ({ topic, partition, offset, lag }: Position) => {
-    if (offset === null || lag === '0' || !canRead) return offset ?? NONE
-    const link = topicHref(topic, 'messages') + queryString({ order: 'oldest', partition, offset })
+    if (offset === null || lag === '0' || links.messages === null) return offset ?? NONE
+    const link = links.messages(topic, { order: 'oldest', partition, offset })
     return (
       <a href={link} title="Show the waiting messages">
         {offset}
@@ -40,19 +54,24 @@ export function PositionTable({ group }: { group: GroupDetails }) {
       rowKey={({ topic, partition }) => `${topic}-${partition}`}
       empty={<EmptyState icon="topic" title="The group has no offsets and no assigned partitions" />}
       columns={[
-        { title: 'Topic', sort: 'topic', cell: ({ topic }) => <a href={topicHref(topic)}>{topic}</a> },
+        { title: 'Topic', sort: 'topic', cell: ({ topic }) => topicLink(topic, links) },
         { title: 'Partition', kind: 'number', cell: ({ partition }) => partition },
         { title: 'Assigned to', cell: readers },
         { title: group.type === 'share' ? 'Start offset' : 'Committed', kind: 'number', cell: offset },
         { title: 'End', kind: 'number', cell: (position) => position.end_offset ?? NONE },
         { title: 'Lag', sort: 'lag', kind: 'number', cell: ({ lag }) => formatNumber(lag) },
-        { title: 'Time behind', sort: 'time', kind: 'number', cell: (position) => formatLagTime(position.lag_seconds) },
+        group.partitions.some((position) => position.lag_seconds !== null) && {
+          title: 'Time behind',
+          sort: 'time',
+          kind: 'number',
+          cell: (position) => formatLagTime(position.lag_seconds),
+        },
       ]}
     />
   )
 }
 
-export function MemberTable({ members }: { members: readonly Member[] }) {
+export function MemberTable({ members, links }: { members: readonly Member[]; links: TopicLinks }) {
   const list = useList()
   const assignment = ({ assignment }: Member) =>
     assignment.length === 0 ? (
@@ -60,7 +79,7 @@ export function MemberTable({ members }: { members: readonly Member[] }) {
     ) : (
       assignment.map(({ topic, partitions }) => (
         <div key={topic}>
-          <a href={topicHref(topic)}>{topic}</a> {partitions.join(', ')}
+          {topicLink(topic, links)} {partitions.join(', ')}
         </div>
       ))
     )

@@ -7,6 +7,7 @@ import { useResource } from '../../core/resource.ts'
 import { Badge, CodeBlock } from '../../ui/display.tsx'
 import { Stack, Tabs } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
+import { type Labels, labelOf } from '../topics/queue-resources.tsx'
 
 export const ACLS = '/milena/v1/acls'
 export const CLUSTER_NAME = 'kafka-cluster'
@@ -38,8 +39,17 @@ export const PermissionBadge = ({ permission }: Pick<Acl, 'permission'>) => (
   <Badge tone={permission === 'allow' ? 'success' : 'danger'}>{permission}</Badge>
 )
 
-export function ResourcePattern({ acl: { resource_type, resource_name, pattern_type } }: { acl: Acl }) {
+export function ResourcePattern({ acl, labels }: { acl: Acl; labels?: Labels }) {
+  const { resource_type, resource_name, pattern_type } = acl
   if (resource_type === 'cluster') return <>the cluster</>
+  const label = labelOf(resource_name, labels)
+  if (label !== resource_name) {
+    return (
+      <span title={`${pattern_type} ${resource_name}`}>
+        {resource_type} of <span class="strong">{label}</span>
+      </span>
+    )
+  }
   const isPrefixed = pattern_type === 'prefixed'
   if (!isPrefixed && resource_name === '*') return <>every {resource_type}</>
   return (

@@ -1,8 +1,10 @@
 // Lists and deletes ACLs.
 
+import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
-import { useList } from '../../core/list.ts'
+import type { Query } from '../../core/http.ts'
+import { type List, useList } from '../../core/list.ts'
 import { href, queryParam } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { Button } from '../../ui/button.tsx'
@@ -12,6 +14,7 @@ import { Page, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { FoldedList, type Folding } from '../topics/queue-resources.tsx'
 import {
   ACLS,
   type Acl,
@@ -46,7 +49,7 @@ export function Acls() {
       <AclTabs current="list" />
       <Loaded resource={authorizer}>
         {({ authorizer_enabled, principal }) =>
-          authorizer_enabled ? <AclTable createdCount={createdCount} /> : <NoAuthorizer principal={principal} />
+          authorizer_enabled ? <AclList createdCount={createdCount} /> : <NoAuthorizer principal={principal} />
         }
       </Loaded>
       {isCreating && <AclForm onCreated={() => setCreatedCount(createdCount + 1)} onClose={() => setCreating(false)} />}
@@ -54,23 +57,9 @@ export function Acls() {
   )
 }
 
-function AclTable({ createdCount }: { createdCount: number }) {
+function AclList({ createdCount }: { createdCount: number }) {
   const list = useList({ sort: 'principal' })
   const filter = { resource_type: queryParam('resource_type'), permission: queryParam('permission') }
-  const page = useResource(
-    (signal) => api<{ total: number; acls: Acl[] }>('GET', ACLS, { query: { ...list.query, ...filter }, signal }),
-    [list.key, filter.resource_type, filter.permission, createdCount],
-  )
-  const [deleted, setDeleted] = useState<Acl | null>(null)
-  const remove = async (acl: Acl) => {
-    await api('DELETE', ACLS, { query: acl })
-    toast('Deleted the ACL')
-    page.reload()
-  }
-  const deleteButton = (acl: Acl) => {
-    const label = `Delete ${acl.permission} ${acl.principal} ${acl.operation} ${acl.resource_name}`
-    return <Button kind="ghost" small icon="trash" label={label} onClick={() => setDeleted(acl)} />
-  }
   const empty =
     filter.resource_type || filter.permission ? (
       <EmptyState icon="filter" title="No ACL matches these filters" />
@@ -99,28 +88,74 @@ function AclTable({ createdCount }: { createdCount: number }) {
           onChange={(permission) => list.setFilter({ permission })}
         />
       </Toolbar>
+      <AclTable {...{ list, filter, empty }} version={createdCount} />
+    </>
+  )
+}
+
+function QueueAcls(props: Omit<AclTableProps, 'list'>) {
+  return <AclTable {...props} list={useList({ sort: 'principal', prefix: `${props.queueId}-` })} />
+}
+
+interface AclTableProps {
+  list: List
+  filter: Query
+  /** A change loads the list again. */
+  version: number
+  empty?: ComponentChildren
+  /** Without it, the ACLs of each queue are folded into a row. */
+  queueId?: string
+}
+
+function AclTable({ list, filter, version, empty, queueId }: AclTableProps) {
+  const query = { ...list.query, ...filter, queue_id: queueId, fold_queues: queueId === undefined }
+  const page = useResource(
+    (signal) => api<Folding & { acls: Acl[] }>('GET', ACLS, { query, signal }),
+    [JSON.stringify(query), version],
+  )
+  const [deleted, setDeleted] = useState<Acl | null>(null)
+  const remove = async (acl: Acl) => {
+    await api('DELETE', ACLS, { query: acl })
+    toast('Deleted the ACL')
+    page.reload()
+  }
+  const deleteButton = (acl: Acl) => {
+    const label = `Delete ${acl.permission} ${acl.principal} ${acl.operation} ${acl.resource_name}`
+    return <Button kind="ghost" small icon="trash" label={label} onClick={() => setDeleted(acl)} />
+  }
+  const ofQueue = (id: string) => (
+    <QueueAcls queueId={id} filter={{ ...filter, search: list.search }} version={version} />
+  )
+  return (
+    <>
       <Loaded resource={page}>
-        {({ acls, total }) => (
-          <Table
-            label="ACLs"
-            rows={acls}
-            rowKey={(acl) => JSON.stringify(acl)}
-            list={list}
-            total={total}
-            empty={empty}
-            columns={[
-              { title: 'Principal', sort: 'principal', cell: (acl) => <span class="mono">{acl.principal}</span> },
-              {
-                title: 'Permission',
-                sort: 'permission',
-                cell: (acl) => <PermissionBadge permission={acl.permission} />,
-              },
-              { title: 'Operation', sort: 'operation', cell: (acl) => acl.operation },
-              { title: 'Resource', sort: 'resource_name', cell: (acl) => <ResourcePattern acl={acl} /> },
-              { title: 'Host', cell: ({ host }) => (host === '*' ? <span class="muted">any</span> : host) },
-              { title: 'Actions', kind: 'actions', cell: deleteButton },
-            ]}
-          />
+        {(loaded) => (
+          <FoldedList page={loaded} noun="ACLs" ofQueue={ofQueue}>
+            <Table
+              label={queueId === undefined ? 'ACLs' : 'ACLs of the queue'}
+              rows={loaded.acls}
+              rowKey={(acl) => JSON.stringify(acl)}
+              list={list}
+              total={loaded.total}
+              empty={empty}
+              columns={[
+                { title: 'Principal', sort: 'principal', cell: (acl) => <span class="mono">{acl.principal}</span> },
+                {
+                  title: 'Permission',
+                  sort: 'permission',
+                  cell: (acl) => <PermissionBadge permission={acl.permission} />,
+                },
+                { title: 'Operation', sort: 'operation', cell: (acl) => acl.operation },
+                {
+                  title: 'Resource',
+                  sort: 'resource_name',
+                  cell: (acl) => <ResourcePattern acl={acl} labels={loaded.queue_labels} />,
+                },
+                { title: 'Host', cell: ({ host }) => (host === '*' ? <span class="muted">any</span> : host) },
+                { title: 'Actions', kind: 'actions', cell: deleteButton },
+              ]}
+            />
+          </FoldedList>
         )}
       </Loaded>
       {deleted && (

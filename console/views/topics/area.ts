@@ -9,7 +9,7 @@ import { type Topic, topicHref } from './topic.ts'
 const needs = 'cluster:read-only'
 
 async function find(search: string, signal: AbortSignal) {
-  const query = { search, limit: 5, counts: false }
+  const query = { search, limit: 5, counts: false, fold_queues: true }
   const { topics } = await api<{ topics: Topic[] }>('GET', '/milena/v1/topics', { query, signal })
   return topics.map(({ name }) => ({ label: name, href: topicHref(name) }))
 }

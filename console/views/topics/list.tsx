@@ -1,9 +1,11 @@
 // The list of topics.
 
+import type { ComponentChildren } from 'preact'
 import type { ListedTopic } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatNumber, formatSum } from '../../core/format.ts'
-import { useList } from '../../core/list.ts'
+import type { Query } from '../../core/http.ts'
+import { type List, useList } from '../../core/list.ts'
 import { queryParam, setQuery } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInCluster } from '../../core/session.ts'
@@ -12,9 +14,9 @@ import { Checkbox, SearchBox } from '../../ui/fields.tsx'
 import { Page, Row, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
-import { QueueLink, TopicBadges } from './badges.tsx'
+import { TopicBadges } from './badges.tsx'
 import { CreateTopicDialog } from './create-dialog.tsx'
-import { topicHref } from './topic.ts'
+import { FoldedList, type Folding, type Labels, TopicLink } from './queue-resources.tsx'
 
 const IN_BUCKET: Column<ListedTopic> = {
   title: 'In bucket',
@@ -22,8 +24,8 @@ const IN_BUCKET: Column<ListedTopic> = {
   cell: ({ tier }) => (tier ? formatBytes(tier.bucket_size) : <span class="muted">not tiered</span>),
 }
 
-const columnsOf = (hasTiers: boolean): Column<ListedTopic>[] => [
-  { title: 'Name', sort: 'name', cell: (topic) => <Name topic={topic} /> },
+const columnsOf = (hasTiers: boolean, labels: Labels): Column<ListedTopic>[] => [
+  { title: 'Name', sort: 'name', cell: (topic) => <Name topic={topic} labels={labels} /> },
   { title: 'Partitions', sort: 'partition_count', kind: 'number', cell: (one) => formatNumber(one.partition_count) },
   { title: 'Replicas', sort: 'replication_factor', kind: 'number', cell: (topic) => topic.replication_factor },
   { title: hasTiers ? 'On disk' : 'Size', sort: 'size', kind: 'number', cell: (topic) => formatBytes(topic.size) },
@@ -33,30 +35,41 @@ const columnsOf = (hasTiers: boolean): Column<ListedTopic>[] => [
   { title: 'Lag', kind: 'number', cell: (topic) => formatSum(topic.lag, topic.lag_complete) },
 ]
 
-function Name({ topic }: { topic: ListedTopic }) {
+function Name({ topic, labels }: { topic: ListedTopic; labels: Labels }) {
   return (
     <Row>
-      <a class="strong" href={topicHref(topic.name)} title={topic.name}>
-        {topic.queue === null ? topic.name : `${topic.name.slice(0, 10)}…${topic.name.slice(-12)}`}
-      </a>
+      <TopicLink name={topic.name} labels={labels} />
       <TopicBadges topic={topic} />
-      {topic.queue && <QueueLink queue={topic.queue} />}
     </Row>
   )
+}
+
+type TopicPage = Folding & { readonly topics: readonly ListedTopic[] }
+
+function useTopics(list: List, filter: Query) {
+  const query = { ...list.query, ...filter }
+  const load = (signal: AbortSignal) => api<TopicPage>('GET', '/milena/v1/topics', { query, signal })
+  return useResource(load, [JSON.stringify(query)], { pollMs: 10_000 })
+}
+
+function TopicTable({ page, ...props }: { page: TopicPage; label: string; list: List; empty?: ComponentChildren }) {
+  const { topics, total, queue_labels: labels } = page
+  const hasTiers = topics.some(({ tier }) => tier)
+  return (
+    <Table {...props} rows={topics} total={total} rowKey={({ name }) => name} columns={columnsOf(hasTiers, labels)} />
+  )
+}
+
+function QueueTopics({ id, search }: { id: string; search: string }) {
+  const list = useList({ sort: 'name', prefix: `${id}-` })
+  const topics = useTopics(list, { search, queue_id: id })
+  return <Loaded resource={topics}>{(page) => <TopicTable label="Topics of the queue" {...{ page, list }} />}</Loaded>
 }
 
 export function TopicList() {
   const list = useList({ sort: 'name' })
   const internal = queryParam('internal') === 'true'
-  const page = useResource(
-    (signal) =>
-      api<{ topics: ListedTopic[]; total: number }>('GET', '/milena/v1/topics', {
-        query: { ...list.query, internal },
-        signal,
-      }),
-    [list.key, internal],
-    { pollMs: 10_000 },
-  )
+  const topics = useTopics(list, { internal, fold_queues: true })
   const canCreate = canInCluster('full')
   const create = (kind: 'primary' | 'secondary', label: string) =>
     canCreate && (
@@ -79,15 +92,11 @@ export function TopicList() {
           onChange={(isShown) => list.setFilter({ internal: isShown || null })}
         />
       </Toolbar>
-      <Loaded resource={page}>
-        {({ topics, total }) => (
-          <Table
-            label="Topics"
-            rows={topics}
-            rowKey={({ name }) => name}
-            columns={columnsOf(topics.some(({ tier }) => tier))}
-            {...{ list, total, empty }}
-          />
+      <Loaded resource={topics}>
+        {(page) => (
+          <FoldedList page={page} noun="Topics" ofQueue={(id) => <QueueTopics id={id} search={list.search} />}>
+            <TopicTable label="Topics" {...{ page, list, empty }} />
+          </FoldedList>
         )}
       </Loaded>
       {canCreate && queryParam('create') !== '' && <CreateTopicDialog onClose={() => setQuery({ create: null })} />}

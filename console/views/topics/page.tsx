@@ -19,6 +19,7 @@ import { QueueLink, TopicBadges } from './badges.tsx'
 import { TopicConfigs } from './configs.tsx'
 import { TopicMessages, useWriting, type Writing } from './messages.tsx'
 import { TopicPartitions } from './partitions.tsx'
+import { labelOf } from './queue-resources.tsx'
 import { isManaged, topicHref, topicUrl } from './topic.ts'
 
 const TABS = { messages: 'Messages', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
@@ -36,7 +37,8 @@ export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
   )
   return (
     <Page
-      title={name}
+      title={labelOf(name, topic?.queue_labels)}
+      description={topic?.queue && <span class="mono">{name}</span>}
       crumbs={[{ label: 'Topics', href: href('/topics') }]}
       badges={topic && <TopicBadges topic={topic} />}
       actions={

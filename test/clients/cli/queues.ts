@@ -56,6 +56,21 @@ export const suite: CliSuite = async (cli, report) => {
     assert.equal((await queues('receive cli-orders --ack')).stdout, `${BODY}\n`)
   })
 
+  await report.check("the tables of topics, groups and ACLs name the queue, and JSON keeps Kafka's names", async () => {
+    for (const noun of ['topics', 'groups', 'acls']) {
+      const { stdout } = await cli.run(`${noun} list`)
+      assert.match(stdout, /^cli-orders +default +\d+$/m)
+      assert.doesNotMatch(stdout, /g-[0-9a-f]{8}-|k-[0-9a-f]{32}/)
+      assert.match(
+        (await cli.run(`${noun} list --queues`)).stdout,
+        /^cli-orders\/default\S* +default .*g-[0-9a-f-]{36}$/m,
+      )
+    }
+    const [, topic] = /^cli-orders +default .* (k-\S+)$/m.exec((await cli.run('topics list cli-orders')).stdout) ?? []
+    assert.match((await cli.run(`topics describe ${topic}`)).stdout, /^Queue: +cli-orders, in the project default$/m)
+    assert.ok(column(await cli.json('topics list'), 'name').includes(topic))
+  })
+
   await report.check('lines with a BOM, CRLF and blank lines are sent in order, and peek consumes none', async () => {
     await queues('create cli-lines --fifo --max-attempts 1 --group a --group b')
     const lines = Array.from({ length: 25 }, (_, index) => (index % 2 === 0 ? `text ${index}` : `[${index}]`))

@@ -1,13 +1,15 @@
 // MilenaCall (1000), v0. Not one of Kafka's APIs: the calls between Milena brokers of peers/private-calls.ts, and the
-// calls of clients in share/client-locks.ts and describe-tiers.ts.
+// calls of clients in share/client-locks.ts, describe-tiers.ts and name-queues.ts.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { DESCRIBE_TIERS } from '../../../../protocol/messages/cluster/describe-tiers.ts'
+import { NAME_QUEUES } from '../../../../protocol/messages/cluster/name-queues.ts'
 import { refusal } from '../../../network/peers/private-calls.ts'
 import type { Guard } from '../authorization/guard.ts'
 import { handler } from '../handler.ts'
 import { isClientLockCall, serveClientLockCall } from '../share/client-locks.ts'
 import { describeTiers } from './describe-tiers.ts'
+import { nameQueues } from './name-queues.ts'
 
 /** The service measures an instance by these calls (metrics/node-report.ts), without the proof of a broker. */
 const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
@@ -15,6 +17,7 @@ const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNod
 export const milenaCall = handler('MilenaCall', (services, request, context) => {
   if (isClientLockCall(request)) return serveClientLockCall(services, request, context)
   if (request.callName === DESCRIBE_TIERS) return describeTiers(services, request, context)
+  if (request.callName === NAME_QUEUES) return nameQueues(services, request, context)
   const isOperator = context.listener === services.config.get('milena.operator.listener')?.toUpperCase()
   if (isOperator && OPERATOR_CALLS.has(request.callName)) return services.privateCalls.receiveTrusted(request)
   return services.privateCalls.receive(request, context.listener)
@@ -22,6 +25,8 @@ export const milenaCall = handler('MilenaCall', (services, request, context) => 
 
 /** The calls of clients check the ACLs themselves. */
 export const milenaCallGuard: Guard<'MilenaCall'> = (access, request, next) =>
-  isClientLockCall(request) || request.callName === DESCRIBE_TIERS || access.checkCluster('clusterAction')
+  isClientLockCall(request) ||
+  [DESCRIBE_TIERS, NAME_QUEUES].includes(request.callName) ||
+  access.checkCluster('clusterAction')
     ? next(request)
     : refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)

@@ -17,6 +17,7 @@ import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { conflict, notFound } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp } from '../context.ts'
+import { Ownership } from '../topics/ownership.ts'
 import { partitionsOf } from './layout.ts'
 import { failuresView, REASSIGNMENTS } from './reassignments.ts'
 import { MAX_SHOWN_MOVES, Plan, Result } from './schemas.ts'
@@ -64,13 +65,15 @@ export const planRoutes = (context: AdminContext): Route[] => [
         const change = moves.reduce((sum, { from, to }) => sum + Number(to.includes(id)) - Number(from.includes(id)), 0)
         return { id, replicas_before: before, replicas_after: before + change }
       })
+      const shown = sized.slice(0, MAX_SHOWN_MOVES)
       return jsonResponse(200, {
         plan_id: id,
         move_count: moves.length,
         copy_bytes: sized.reduce((sum, move) => sum + (move.copy_bytes ?? 0), 0),
         bytes_complete: sized.every((move) => move.copy_bytes !== null),
         brokers,
-        moves: sized.slice(0, MAX_SHOWN_MOVES),
+        moves: shown,
+        ...new Ownership(context.services).labelsOf(shown.map(({ topic }) => topic)),
       })
     },
   }),

@@ -11,9 +11,11 @@ import {
 import { partitionKey } from '../../../../client/partitions.ts'
 import { invalid } from '../../../errors.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
-import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
+import { pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { type AdminContext, authorize, catchUp } from '../context.ts'
+import { Ownership } from '../topics/ownership.ts'
+import { QueueLabels } from '../topics/schemas.ts'
 import { nullable } from '../values.ts'
 import { partitionsOf } from './layout.ts'
 import { MAX_SHOWN_FAILURES, Reassignment, Result } from './schemas.ts'
@@ -29,6 +31,7 @@ export const failuresView = (succeeded: number, failures: readonly PartitionFail
 
 const Progress = Type.Object({
   ...pageSchema('reassignments', Reassignment).properties,
+  queue_labels: QueueLabels,
   remaining_bytes: Type.Integer(),
   bytes_complete: Type.Boolean({ description: 'false: remaining_bytes leaves out partitions of unknown size' }),
   throttle: nullable(Type.Integer({ description: 'Bytes per second, if it was set through this API' })),
@@ -49,11 +52,13 @@ export const reassignmentRoutes = (context: AdminContext): Route[] => [
         const { topic, partition, from, to, totalBytes, copiedBytes } = one
         return { topic, partition, from, to, total_bytes: totalBytes, copied_bytes: copiedBytes }
       })
-      const found = all.filter(({ topic }) => contains(topic, query.search))
+      const ownership = new Ownership(context.services)
+      const found = all.filter(({ topic }) => ownership.matches(topic, query.search))
       const { total, items } = sortedPageOf(found, query, 'topic')
       return jsonResponse(200, {
         total,
         reassignments: items,
+        ...ownership.labelsOf(items.map(({ topic }) => topic)),
         remaining_bytes: found.reduce((sum, one) => sum + Math.max(0, (one.total_bytes ?? 0) - one.copied_bytes), 0),
         bytes_complete: found.every((one) => one.total_bytes !== null),
         throttle: context.services.catalog.get(THROTTLES, THROTTLE_KEY)?.value.bytesPerSecond ?? null,

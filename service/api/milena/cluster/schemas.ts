@@ -1,6 +1,7 @@
 // What the routes of brokers and reassignments return.
 
 import { type Static, Type } from 'typebox'
+import { QueueLabels } from '../topics/schemas.ts'
 import { nullable } from '../values.ts'
 
 export const MAX_SHOWN_MOVES = 1000
@@ -74,6 +75,7 @@ export type Reassignment = Static<typeof Reassignment>
 
 export const Plan = Type.Object({
   plan_id: Type.String(),
+  queue_labels: QueueLabels,
   move_count: Type.Integer(),
   copy_bytes: Type.Integer({ description: 'Without partitions whose size no broker reports' }),
   bytes_complete: Type.Boolean({ description: 'false: there are such partitions' }),

@@ -9,15 +9,16 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { byTopic } from '../../../../client/partitions.ts'
 import type { GroupType } from '../../../../protocol/group-types.ts'
 import type { Caller } from '../../../caller.ts'
-import { contains, type Paging, sortedPageOf } from '../../../http/paging.ts'
+import { type Paging, sortedPageOf } from '../../../http/paging.ts'
 import type { AdminContext } from '../context.ts'
+import { type FoldingQuery, foldQueues } from '../queue-folding.ts'
 import { Ownership } from '../topics/ownership.ts'
 import { Visibility } from '../visibility.ts'
 import { knownGroups } from './listing.ts'
 
 export const SORT_KEYS = ['id', 'type', 'state', 'lag'] as const
 
-export interface GroupQuery extends Paging<(typeof SORT_KEYS)[number]> {
+export interface GroupQuery extends Paging<(typeof SORT_KEYS)[number]>, FoldingQuery {
   readonly search?: string
   readonly type?: GroupType
   readonly topic?: string
@@ -35,11 +36,13 @@ export async function groupPage({ services, localClient }: AdminContext, caller:
   const ownership = new Ownership(services)
   const { groups, unavailableBrokers } = await knownGroups(services, kafka)
   const visibility = new Visibility(services, caller, ownership)
-  const named = groups.filter((group) => {
-    const queue = ownership.queueOf('group', group.id)
-    const isNamed = contains(group.id, search) || (queue !== undefined && contains(queue.name, search))
-    return isNamed && (type === undefined || group.type === type) && !visibility.isDeniedByPolicy('group', group.id)
-  })
+  const found = groups.filter(
+    (group) =>
+      ownership.matches(group.id, search) &&
+      (type === undefined || group.type === type) &&
+      !visibility.isDeniedByPolicy('group', group.id),
+  )
+  const { listed: named, folded } = foldQueues(found, query, ({ id }) => ownership.shownQueue('group', id))
   const chosen = topic === undefined || visibility.isDeniedByPolicy('topic', topic) ? [] : [topic]
   const topics = topic === undefined ? visibility.topicsOfOffsets() : new Set(chosen)
   const lagsOf = async (wanted: readonly GroupListing[]): Promise<Map<string, GroupLag>> => {
@@ -65,7 +68,8 @@ export async function groupPage({ services, localClient }: AdminContext, caller:
     member_count: memberCounts[index] ?? null,
     topics: [...new Set(lags.get(id)?.partitions.map((one) => one.topic))],
   }))
-  return { total, groups: rows, unavailable_brokers: unavailableBrokers }
+  const labels = ownership.labelsOf(rows.flatMap((row) => [row.id, ...row.topics]))
+  return { total, groups: rows, unavailable_brokers: unavailableBrokers, ...folded, ...labels }
 }
 
 /** null if the group's coordinator does not tell, which must not fail the list. */
@@ -82,9 +86,10 @@ async function memberCountOf(kafka: KafkaClient, { id, type, state }: GroupListi
 export async function groupDetails({ services, localClient }: AdminContext, caller: Caller, id: string) {
   const kafka = localClient.as(caller)
   const access = new Access(services, caller, 'REST')
+  const ownership = new Ownership(services)
   const group = await describeGroup(kafka, id)
   const { lag, lagSeconds, lagComplete, partitions } = await groupLag(kafka, group, {
-    topics: new Visibility(services, caller).topicsOfOffsets(),
+    topics: new Visibility(services, caller, ownership).topicsOfOffsets(),
     inSeconds: (topic) => access.allows('read', 'topic', topic),
     maxTimedPartitions: MAX_TIMED_PARTITIONS,
   })
@@ -92,7 +97,8 @@ export async function groupDetails({ services, localClient }: AdminContext, call
     id,
     type: group.type,
     state: group.state,
-    queue: new Ownership(services).shownQueue('group', id),
+    queue: ownership.shownQueue('group', id),
+    ...ownership.labelsOf([id, ...new Set(partitions.map(({ topic }) => topic))]),
     lag: decimal(lag),
     lag_complete: lagComplete,
     lag_seconds: lagSeconds,

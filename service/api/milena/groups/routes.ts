@@ -8,6 +8,7 @@ import { pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import type { Monitor } from '../../../monitoring/overview/monitor.ts'
 import type { AdminContext } from '../context.ts'
+import { foldingMembers, foldingQuery } from '../queue-folding.ts'
 import { authorizeUnmanaged } from '../topics/ownership.ts'
 import { TopicName } from '../topics/schemas.ts'
 import { authorizeLook } from '../visibility.ts'
@@ -38,6 +39,7 @@ export function groupRoutes(context: AdminContext, monitor: Monitor): Route[] {
       access: 'domain:read-only',
       query: Type.Object({
         ...pagingQuery(SORT_KEYS),
+        ...foldingQuery,
         type: Type.Optional(Type.Enum(GROUP_TYPES)),
         topic: Type.Optional(TopicName),
         counts: Type.Optional(Type.Boolean({ default: true, description: 'false leaves out members, topics and lag' })),
@@ -46,6 +48,7 @@ export function groupRoutes(context: AdminContext, monitor: Monitor): Route[] {
       responses: {
         200: Type.Object({
           ...pageSchema('groups', ListedGroup).properties,
+          ...foldingMembers,
           unavailable_brokers: Type.Array(Type.Integer(), { description: 'Their groups are missing' }),
         }),
       },

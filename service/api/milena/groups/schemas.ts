@@ -2,7 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { GROUP_TYPES } from '../../../../protocol/group-types.ts'
-import { OwningQueue } from '../topics/schemas.ts'
+import { OwningQueue, QueueLabels } from '../topics/schemas.ts'
 import { Decimal, nullable } from '../values.ts'
 
 const LagSeconds = nullable(Type.Integer({ description: 'The age of the oldest message that is not consumed' }))
@@ -30,6 +30,7 @@ export type ListedGroup = Static<typeof ListedGroup>
 
 export const GroupDetails = Type.Object({
   ...common,
+  queue_labels: QueueLabels,
   lag_seconds: LagSeconds,
   assignor: nullable(Type.String()),
   members: Type.Array(

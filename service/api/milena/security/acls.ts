@@ -19,6 +19,8 @@ import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { type AdminContext, authorize, catchUp, explanationOf } from '../context.ts'
+import { foldingMembers, foldingQuery, foldQueues } from '../queue-folding.ts'
+import { Ownership } from '../topics/ownership.ts'
 import { nullable } from '../values.ts'
 
 const ACLS = '/milena/v1/acls'
@@ -75,19 +77,25 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     access: 'admin',
     query: Type.Object({
       ...pagingQuery(['principal', 'permission', 'operation', 'resource_name']),
+      ...foldingQuery,
       resource_type: Type.Optional(AclView.properties.resource_type),
       permission: Type.Optional(AclView.properties.permission),
     }),
-    responses: { 200: pageSchema('acls', AclView) },
+    responses: { 200: Type.Object({ ...pageSchema('acls', AclView).properties, ...foldingMembers }) },
     audit: null,
     handle: async ({ caller, query }) => {
       authorize(context, caller, 'describe', 'cluster')
       const { search, permission, resource_type: resourceType } = query
       const wanted = { ...(permission && { permission }), ...(resourceType && { resourceType }) }
       const all = await listAcls(context.localClient.as(caller), wanted)
-      const found = all.filter((acl) => contains(acl.principal, search) || contains(acl.resourceName, search))
-      const { total, items } = sortedPageOf(found.map(viewOf), query, 'principal')
-      return jsonResponse(200, { total, acls: items })
+      const ownership = new Ownership(context.services)
+      const found = all.filter((acl) => contains(acl.principal, search) || ownership.matches(acl.resourceName, search))
+      const { listed, folded } = foldQueues(found, query, ({ resourceType: type, resourceName: name }) =>
+        type === 'topic' || type === 'group' ? ownership.shownQueue(type, name) : null,
+      )
+      const { total, items } = sortedPageOf(listed.map(viewOf), query, 'principal')
+      const labels = ownership.labelsOf(items.flatMap((acl) => acl.resource_name ?? []))
+      return jsonResponse(200, { total, acls: items, ...folded, ...labels })
     },
   }),
   route({

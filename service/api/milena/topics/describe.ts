@@ -19,15 +19,16 @@ import { partitionKey, type TopicPartition } from '../../../../client/partitions
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
 import type { Caller } from '../../../caller.ts'
-import { contains, type Paging, sortedPageOf } from '../../../http/paging.ts'
+import { type Paging, sortedPageOf } from '../../../http/paging.ts'
 import type { AdminContext } from '../context.ts'
 import { knownGroups } from '../groups/listing.ts'
+import { type FoldingQuery, foldQueues } from '../queue-folding.ts'
 import { Visibility } from '../visibility.ts'
 import { Ownership } from './ownership.ts'
 
 export const SORT_KEYS = ['name', 'partition_count', 'replication_factor', 'size'] as const
 
-export interface TopicQuery extends Paging<(typeof SORT_KEYS)[number]> {
+export interface TopicQuery extends Paging<(typeof SORT_KEYS)[number]>, FoldingQuery {
   readonly search?: string
   readonly internal?: boolean
   readonly counts?: boolean
@@ -44,13 +45,13 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
   const ownership = new Ownership(services)
   const visibility = new Visibility(services, caller, ownership)
   // The page is chosen in the image, because encoding and decoding a Metadata response of all topics stalls the broker.
-  const matches = [...services.metadata.image.topics.values()].filter(({ name }) => {
-    const queue = ownership.queueOf('topic', name)
-    const isNamed = contains(name, search) || (queue !== undefined && contains(queue.name, search))
-    return isNamed && (internal || !isInternalTopic(name)) && visibility.shows('topic', name)
-  })
+  const matches = [...services.metadata.image.topics.values()].filter(
+    ({ name }) =>
+      ownership.matches(name, search) && (internal || !isInternalTopic(name)) && visibility.shows('topic', name),
+  )
+  const { listed, folded } = foldQueues(matches, query, ({ name }) => ownership.shownQueue('topic', name))
   const allSizes = query.sort === 'size' ? await sizesOf(context, caller) : null
-  const sortable = matches.map(({ name, partitions }) => ({
+  const sortable = listed.map(({ name, partitions }) => ({
     name,
     partition_count: partitions.length,
     replication_factor: partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity),
@@ -81,7 +82,7 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
     }
     return { ...summaryOf(services, ownership, topic, sizes, ranges), ...tiers.ofTopic(topic), ...groups }
   })
-  return { total, topics: rows }
+  return { total, topics: rows, ...folded, ...ownership.labelsOf(names) }
 }
 
 export async function topicDetails(context: AdminContext, caller: Caller, name: string) {
@@ -93,8 +94,10 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
     tiersOf(context, caller, [topic], true),
     rangesOf(kafka, [topic]),
   ])
+  const ownership = new Ownership(services)
   return {
-    ...summaryOf(services, new Ownership(services), topic, sizes, ranges),
+    ...summaryOf(services, ownership, topic, sizes, ranges),
+    ...ownership.labelsOf([name]),
     ...tiers.ofTopic(topic),
     delay_enabled: isDelayEnabled(services, name),
     partitions: topic.partitions.map((one) => ({

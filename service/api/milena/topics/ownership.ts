@@ -2,38 +2,28 @@
 // whatever the authorizer's settings: internal topics hold secrets, and only a queue's own routes apply its policies.
 
 import type { Denial, ServicePort } from '../../../../broker/api/service-port.ts'
-import { DELAY_ENABLE, delayTargetOf, inletName, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
+import { DELAY_ENABLE, delayTargetOf, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import type { Operation } from '../../../../protocol/acl.ts'
 import { isInternalTopic, METADATA_TOPIC } from '../../../../protocol/internal-topics.ts'
-import { owningGroup } from '../../../../protocol/subscribers.ts'
+import { QUEUE_RESOURCE } from '../../../../protocol/messages/cluster/name-queues.ts'
 import type { Caller } from '../../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
+import { contains } from '../../../http/paging.ts'
 import { PROJECTS } from '../../../identity/user-store.ts'
-import { QUEUES, type Queue, topicOf } from '../../../queues/definition.ts'
+import { type Queue, topicOf } from '../../../queues/definition.ts'
 import { wantedTopics } from '../../../queues/reconcile/resources.ts'
+import { labelOf, QueueParts } from '../../../queues/resource-names.ts'
 import { type AdminContext, authorize } from '../context.ts'
-import type { TopicKind } from './schemas.ts'
-
-/** Occurs in the names of the queues' topics and groups (queues/definition.ts). Dead letters have any prefix. */
-const QUEUE_RESOURCE = /(k-[0-9a-f]{32}|g)-[0-9a-f]{8}-/
+import type { OwningQueue, QueueLabels, TopicKind } from './schemas.ts'
 
 /** For one request. */
 export class Ownership {
   readonly #services: ServicePort
-  readonly #byTopic = new Map<string, Queue>()
-  readonly #byGroup = new Map<string, Queue>()
+  readonly #parts: QueueParts
 
   constructor(services: ServicePort) {
     this.#services = services
-    for (const { value: queue } of services.catalog.list(QUEUES)) {
-      this.#byTopic.set(topicOf(queue), queue).set(inletName(topicOf(queue)), queue)
-      for (const { id, deadLetters } of [...queue.groups, ...queue.deletedGroups]) {
-        this.#byGroup.set(id, queue)
-        if (deadLetters === null) continue
-        this.#byGroup.set(deadLetters, queue)
-        this.#byTopic.set(deadLetters, queue)
-      }
-    }
+    this.#parts = new QueueParts(services.catalog)
   }
 
   /** For decisions. A queue's resources can reach this node's metadata before the queue reaches its catalog. */
@@ -43,22 +33,39 @@ export class Ownership {
   }
 
   queueOf(type: 'topic' | 'group', name: string): Queue | undefined {
-    return type === 'topic' ? this.#byTopic.get(name) : this.#byGroup.get(owningGroup(name))
+    return this.#parts.of(type, name)?.queue
   }
 
   /** As OwningQueue. */
-  shownQueue(type: 'topic' | 'group', name: string) {
+  shownQueue(type: 'topic' | 'group', name: string): OwningQueue | null {
     const queue = this.queueOf(type, name)
     if (queue === undefined) return null
     const project = this.#services.catalog.get(PROJECTS, queue.projectId)?.value
     return { id: queue.id, name: queue.name, project_id: queue.projectId, project_name: project?.name ?? null }
   }
 
+  /** What users call the topic or group; undefined unless it belongs to a queue. */
+  labelOf(name: string): string | undefined {
+    const part = this.#parts.of('topic', name) ?? this.#parts.of('group', name)
+    return part && labelOf(part)
+  }
+
+  /** Whether the name or its label contains the text. */
+  matches(name: string, search: string | undefined): boolean {
+    return contains(name, search) || contains(this.labelOf(name) ?? '', search)
+  }
+
+  /** The member `queue_labels` of a response that has these names. */
+  labelsOf(names: Iterable<string>): { queue_labels?: QueueLabels } {
+    const entries = [...names].map((name) => [name, this.labelOf(name)]).filter(([, label]) => label !== undefined)
+    return entries.length === 0 ? {} : { queue_labels: Object.fromEntries(entries) }
+  }
+
   kindOf(topic: string): TopicKind {
     const { configs } = this.#services.metadata.image
     if (isInternalTopic(topic) || topic === METADATA_TOPIC) return 'internal'
     if (delayTargetOf(configs, topic) !== null) return 'inlet'
-    const queue = this.#byTopic.get(topic)
+    const queue = this.queueOf('topic', topic)
     if (queue !== undefined) return topic.startsWith(topicOf(queue)) ? 'queue' : 'dead-letters'
     return viewSourceOf(configs, topic) === null ? 'topic' : 'view'
   }
@@ -67,7 +74,7 @@ export class Ownership {
   isManagedConfig(topic: string, config: string): boolean {
     const kind = this.kindOf(topic)
     if (kind === 'internal' || kind === 'inlet' || config.startsWith('milena.view.')) return true
-    const queue = this.#byTopic.get(topic)
+    const queue = this.queueOf('topic', topic)
     if (queue === undefined) return false
     const wanted = wantedTopics(queue).find(({ name }) => name === topic)
     return config === DELAY_ENABLE || Object.hasOwn(wanted?.configs ?? {}, config)

@@ -8,6 +8,7 @@ import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { type AdminContext, authorize } from '../context.ts'
+import { foldingMembers, foldingQuery } from '../queue-folding.ts'
 import { authorizeLook } from '../visibility.ts'
 import { byName, ConfigName, ConfigValue, configRoutes, MAX_CONFIGS } from './configs.ts'
 import { SORT_KEYS, topicDetails, topicPage } from './describe.ts'
@@ -26,12 +27,13 @@ export function topicRoutes(context: AdminContext): Route[] {
       access: 'domain:read-only',
       query: Type.Object({
         ...pagingQuery(SORT_KEYS),
+        ...foldingQuery,
         internal: Type.Optional(Type.Boolean({ default: false, description: 'Includes internal topics' })),
         counts: Type.Optional(
           Type.Boolean({ default: true, description: 'false leaves sizes, messages and lag null' }),
         ),
       }),
-      responses: { 200: pageSchema('topics', ListedTopic) },
+      responses: { 200: Type.Object({ ...pageSchema('topics', ListedTopic).properties, ...foldingMembers }) },
       audit: null,
       handle: async ({ caller, query }) => jsonResponse(200, await topicPage(context, caller, query)),
     }),

@@ -22,6 +22,15 @@ export const OwningQueue = nullable(
 )
 export type OwningQueue = NonNullable<Static<typeof OwningQueue>>
 
+export type QueueLabels = Readonly<Record<string, string>>
+export const QueueLabels = Type.Optional(
+  Type.Unsafe<QueueLabels>({
+    type: 'object',
+    additionalProperties: { type: 'string' },
+    description: 'For each topic and group of a queue that the response names, the names of the queue and its group',
+  }),
+)
+
 const Size = nullable(Type.Integer({ description: "Bytes of each partition's largest replica on disk; null: unknown" }))
 
 const Figure = (description: string) => nullable(Type.Integer({ description: `${description}; null: unknown` }))
@@ -62,6 +71,7 @@ export type ListedTopic = Static<typeof ListedTopic>
 
 export const TopicDetails = Type.Object({
   ...common,
+  queue_labels: QueueLabels,
   delay_enabled: Type.Boolean(),
   partitions: Type.Array(
     Type.Object({
