@@ -4,7 +4,7 @@ import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { type Command, Option } from 'commander'
 import { type AuditReport, verifyAuditLog } from '../../broker/security/audit/verify.ts'
-import { type AuditEvent, OUTCOMES, summaryOf, textOf } from '../../client/audit/events.ts'
+import { type AuditEvent, type AuditFields, OUTCOMES, summaryOf, textOf } from '../../client/audit/events.ts'
 import { type AuditFilter, matchesFilter } from '../../client/audit/filter.ts'
 import { followAudit, isTrailMissing, lineOf, scanAudit } from '../../client/audit/trail.ts'
 import { readRecords } from '../../client/records/reader.ts'
@@ -15,6 +15,7 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { examples, integer, TIME_FORMS, time } from '../options.ts'
 import { snakeCase, toJson } from '../output/json.ts'
 import { type Column, cellText } from '../output/table.ts'
+import { QueueNames } from './queue-resources.ts'
 
 interface ListOptions extends Pick<AuditFilter, 'user' | 'operation' | 'resource' | 'outcome'> {
   readonly from?: number
@@ -81,6 +82,20 @@ function detailsOf(event: AuditEvent): string {
   return [summaryOf(event), why, error, count > 1 && `${count} times`].filter(Boolean).join('; ')
 }
 
+/** Changes the first resource of each event, which is the one that a line shows. */
+async function withQueueNames(context: Context, events: readonly AuditEvent[]): Promise<AuditEvent[]> {
+  const values = events.flatMap(({ resources: [first = {}] }) => Object.values(first).map(String))
+  const names = await QueueNames.of(context, values)
+  const named = (fields: AuditFields) =>
+    Object.fromEntries(
+      Object.entries(fields).map(([member, value]) => [member, typeof value === 'string' ? names.label(value) : value]),
+    )
+  return events.map((event) => ({
+    ...event,
+    resources: event.resources.map((one, at) => (at === 0 ? named(one) : one)),
+  }))
+}
+
 async function listEvents(context: Context, options: ListOptions): Promise<void> {
   const { from: fromMs, until: toMs, projectId: project, limit, follow, ...texts } = options
   const matches = (event: AuditEvent) => matchesFilter(event, { fromMs, toMs, project, ...texts })
@@ -97,13 +112,15 @@ async function listEvents(context: Context, options: ListOptions): Promise<void>
     for (const event of scan.events) events.push(event)
   }
   if (follow !== true) {
-    output.result(events.map(jsonOf), () => output.table(events, COLUMNS, 'No events match.'))
+    const shown = await withQueueNames(context, events)
+    output.result(events.map(jsonOf), () => output.table(shown, COLUMNS, 'No events match.'))
     if (scan.next !== null && !output.isJson) output.note('There may be older events; raise --limit to see them.')
     return
   }
   for await (const event of followAudit(client, events.at(-1)?.offset ?? endOffset, signal)) {
     if (!matches(event)) continue
-    const line = output.isJson ? toJson(jsonOf(event)) : COLUMNS.map(([, cell]) => cellText(cell(event))).join('  ')
+    const [shown = event] = await withQueueNames(context, [event])
+    const line = output.isJson ? toJson(jsonOf(event)) : COLUMNS.map(([, cell]) => cellText(cell(shown))).join('  ')
     await output.write(`${line}\n`)
   }
 }

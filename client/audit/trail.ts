@@ -8,6 +8,7 @@ import { resolveRanges } from '../records/ranges.ts'
 import { readChunks } from '../records/reader.ts'
 import type { ConsumedRecord } from '../records/record.ts'
 import { type AuditEvent, EventAssembler } from './events.ts'
+import { type Repetitions, repetitionKey } from './repetitions.ts'
 
 export interface ScanOptions {
   readonly matches: (event: AuditEvent) => boolean
@@ -18,12 +19,16 @@ export interface ScanOptions {
   readonly fromMs?: number | undefined
   /** Each scan reads about this many records at most. */
   readonly maxRecords: number
+  /** Returns only the newest of the events that repeat each other. The others do not count towards `limit`. */
+  readonly isFolded?: boolean | undefined
   readonly signal?: AbortSignal | undefined
 }
 
 export interface Scan {
   /** The newest first. */
   readonly events: AuditEvent[]
+  /** With `isFolded`, one for each of `events`, by `repetitionKey`. */
+  readonly repetitions: ReadonlyMap<string, Repetitions>
   /** The `before` of the next scan; null if nothing older is left. */
   readonly next: bigint | null
   /** How many records the next scans would read. */
@@ -53,11 +58,12 @@ const max = (a: bigint, b: bigint) => (a > b ? a : b)
 
 /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if no broker has ever written an audit record. */
 export async function scanAudit(client: KafkaClient, options: ScanOptions): Promise<Scan> {
-  const { matches, limit, before, fromMs, maxRecords, signal } = options
+  const { matches, limit, before, fromMs, maxRecords, isFolded, signal } = options
   const from = fromMs === undefined ? 'beginning' : { timeMs: fromMs }
   const [range] = await resolveRanges(client, AUDIT_TOPIC, { from, signal })
   const { offset: first, logEndOffset: endOffset } = range!
   const events: AuditEvent[] = []
+  const repetitions = new Map<string, Repetitions>()
   let cursor = min(before ?? endOffset, endOffset)
   const lowest = max(first, cursor - BigInt(maxRecords))
   let width = WINDOW
@@ -71,13 +77,25 @@ export async function scanAudit(client: KafkaClient, options: ScanOptions): Prom
       continue
     }
     if (window.size < MAX_HELD_BYTES / 4) width = min(WINDOW, 2n * width)
-    const found = window.events.filter(matches).reverse()
-    const taken = found.slice(0, limit - events.length)
-    events.push(...taken)
-    for (const { resources } of taken) heldSize += JSON.stringify(resources).length
-    cursor = events.length < limit || events.at(-1) === found.at(-1) ? start : events.at(-1)!.offset
+    cursor = start
+    for (const event of window.events.filter(matches).reverse()) {
+      const key = isFolded ? repetitionKey(event) : null
+      const known = key === null ? undefined : repetitions.get(key)
+      if (known !== undefined) {
+        known.count += event.count
+        if (event.time < known.since) known.since = event.time
+        continue
+      }
+      if (events.length === limit) {
+        cursor = event.offset + 1n
+        break
+      }
+      events.push(event)
+      heldSize += JSON.stringify(event.resources).length
+      if (key !== null) repetitions.set(key, { newest: event, count: event.count, since: event.time })
+    }
   }
-  return { events, next: cursor > first ? cursor : null, remaining: max(0n, cursor - first), endOffset }
+  return { events, repetitions, next: cursor > first ? cursor : null, remaining: max(0n, cursor - first), endOffset }
 }
 
 /**

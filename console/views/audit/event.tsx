@@ -1,10 +1,11 @@
 // The details of one audit event, and the way from a denial to its cause.
 
 import type { Fields } from '../../../service/api/milena/audit/schemas.ts'
-import { formatCount } from '../../core/format.ts'
+import { formatCount, formatNumber, formatTime } from '../../core/format.ts'
 import { queryString } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 import { currentSession } from '../../core/session.ts'
+import { LinkButton } from '../../ui/button.tsx'
 import { Badge, CodeBlock, Facts, type Tone } from '../../ui/display.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { AclSentence } from '../security/acl.tsx'
@@ -18,10 +19,10 @@ export const OUTCOMES: Readonly<Record<AuditEvent['outcome'], readonly [string, 
   unknown: ['Unknown', 'neutral'],
 }
 
-export const OutcomeBadge = ({ outcome, count }: AuditEvent) => (
+export const OutcomeBadge = ({ outcome, count, repetitions }: AuditEvent) => (
   <Badge dot tone={OUTCOMES[outcome][1]}>
     {OUTCOMES[outcome][0]}
-    {count > 1 && ` ×${count}`}
+    {(repetitions?.count ?? count) > 1 && ` ×${formatNumber(repetitions?.count ?? count)}`}
   </Badge>
 )
 
@@ -41,11 +42,22 @@ export function causeOf({ kind, operation, principal, user, client_host, reason,
 
 const linesOf = (list: readonly Fields[]) => list.map((fields) => JSON.stringify(fields)).join('\n')
 
+function Repeated({ event: { repetitions, count, user, operation, outcome, time } }: { event: AuditEvent }) {
+  if (repetitions === undefined || repetitions.count === count) return null
+  const filter = { user, operation, outcome, from: Date.parse(repetitions.since), to: Date.parse(time), fold: false }
+  return (
+    <Notice action={<LinkButton href={href('/audit', filter)}>Show each</LinkButton>}>
+      This is the newest of {formatCount(repetitions.count, 'like event')} since {formatTime(repetitions.since)}.
+    </Notice>
+  )
+}
+
 export function EventDetails({ event }: { event: AuditEvent }) {
   const { acl, reason, resources, resource_count, errors } = event
   const omittedCount = resource_count - resources.length
   return (
     <>
+      <Repeated event={event} />
       {reason !== null && (
         <Notice tone="warning" title={acl ? 'Refused by this ACL' : 'Refused'}>
           {acl ? <AclSentence acl={acl} /> : reason}

@@ -7,10 +7,11 @@ import { href, queryParam, setQuery } from '../../core/location.ts'
 import { currentSession } from '../../core/session.ts'
 import { Button, LinkButton } from '../../ui/button.tsx'
 import { Progress, Time } from '../../ui/display.tsx'
-import { SearchBox, SelectField, TextField } from '../../ui/fields.tsx'
+import { Checkbox, SearchBox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Page, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, ErrorNotice, Loading, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
+import { type Labels, labelOf } from '../topics/queue-resources.tsx'
 import { causeOf, EventDetails, OUTCOMES, OutcomeBadge } from './event.tsx'
 import { ExportDialog } from './export.tsx'
 import { type AuditEvent, useSearch } from './search.ts'
@@ -20,6 +21,8 @@ const FILTERS = ['user', 'operation', 'resource', 'outcome', 'project_id', 'from
 /** A failed login can have any name. */
 const MAX_NAME_LENGTH = 24
 const MINUTE_MS = 60_000
+
+const isFolded = (): boolean => queryParam('fold') !== 'false'
 
 export function Trail() {
   const filter = Object.fromEntries(FILTERS.map((name) => [name, queryParam(name)]))
@@ -42,7 +45,7 @@ export function Trail() {
       actions={actions}
     >
       <Filters />
-      <Events key={JSON.stringify(filter) + refreshCount} filter={filter} />
+      <Events key={JSON.stringify([filter, isFolded(), refreshCount])} filter={filter} />
       {isExporting && <ExportDialog filter={filter} onClose={() => setExporting(false)} />}
     </Page>
   )
@@ -75,6 +78,11 @@ function Filters() {
         />
         <TimeField label="From" {...timeField('from', 0)} />
         <TimeField label="Until" {...timeField('to', MINUTE_MS - 1)} />
+        <Checkbox
+          label="Fold repetitions"
+          value={isFolded()}
+          onChange={(isOn) => setQuery({ fold: isOn ? null : false })}
+        />
       </Toolbar>
     </>
   )
@@ -92,7 +100,7 @@ function TimeField({ label, value, onChange }: { label: string; value: string; o
 }
 
 function Events({ filter }: { filter: Query }) {
-  const { found, isRunning, error, more, stop } = useSearch(filter, PAGE_SIZE)
+  const { found, isRunning, error, more, stop } = useSearch({ ...filter, fold: isFolded() }, PAGE_SIZE)
   if (found === null) return error ? <ErrorNotice error={error} /> : <Loading />
   const isFiltered = Object.values(filter).some(Boolean)
   const footer = isRunning ? (
@@ -133,7 +141,11 @@ function Events({ filter }: { filter: Query }) {
           { title: 'Time', kind: 'narrow', cell: ({ time }) => <Time value={time} /> },
           { title: 'User', kind: 'narrow', cell: userCell },
           { title: 'Operation', kind: 'narrow', cell: ({ operation }) => operation },
-          { title: 'Resource', kind: 'fill', cell: ({ summary }) => <span title={summary}>{summary}</span> },
+          {
+            title: 'Resource',
+            kind: 'fill',
+            cell: ({ summary }) => <span title={summary}>{withQueueNames(summary, found.queue_labels)}</span>,
+          },
           { title: 'Outcome', kind: 'narrow', cell: outcomeCell },
         ]}
       />
@@ -141,6 +153,9 @@ function Events({ filter }: { filter: Query }) {
     </>
   )
 }
+
+const withQueueNames = (summary: string, labels: Labels): string =>
+  summary.replace(/[^\s,]+/g, (word) => labelOf(word, labels))
 
 function userCell({ user }: AuditEvent) {
   if (user === null) return NONE

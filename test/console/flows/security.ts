@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
+import { deleteRecords } from '../../../client/admin/offsets.ts'
 import { listQuotas } from '../../../client/admin/quotas.ts'
 import { listScramUsers } from '../../../client/admin/scram.ts'
+import { createTopic } from '../../../client/admin/topics.ts'
+import { until } from '../../clients/instances/service.ts'
 import { USER_PASSWORD } from '../broker.ts'
 import type { Flow } from '../flow.ts'
 
@@ -137,6 +140,20 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await click('Delete deny User:security-ada describe kafka-cluster')
     await confirm('User:security-ada')
     await admin.sees('Nothing matches')
+  })
+
+  await step('repeated purges take one row of the trail, and can be shown one by one', async () => {
+    const topic = 'security-counts-repartition'
+    await createTopic(broker.kafka, { name: topic, partitions: 1 })
+    for (let count = 0; count < 60; count++) await deleteRecords(broker.kafka, [{ topic, partition: 0, offset: 0n }])
+    const purges = `/milena/v1/audit/events?operation=DeleteRecords&resource=${topic}&outcome=success&limit=100`
+    await until('the purges', async () => (await broker.rest('GET', purges)).events.length === 60, 200)
+    await admin.open(`/audit?resource=${topic}`)
+    await page.getByRole('row', { name: 'CreateTopics' }).waitFor()
+    await page.getByRole('row', { name: '×60' }).getByRole('button', { name: 'Details of' }).click()
+    await admin.inspect('repetitions')
+    await page.getByRole('link', { name: 'Show each' }).click()
+    await page.getByRole('row', { name: 'DeleteRecords' }).nth(49).waitFor()
   })
 
   await step("a failed login's name stays text in the trail and in its export", async () => {

@@ -1,5 +1,6 @@
 // The audit trail of the whole cluster, for administrators.
 
+import { createHash } from 'node:crypto'
 import { Type } from 'typebox'
 import { type AuditEvent, summaryOf } from '../../../../client/audit/events.ts'
 import { matchesFilter } from '../../../../client/audit/filter.ts'
@@ -7,6 +8,7 @@ import { AUDIT_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { type AdminContext, authorize } from '../context.ts'
+import { Ownership } from '../topics/ownership.ts'
 import { Decimal } from '../values.ts'
 import { scan } from './scan.ts'
 import { Events, MAX_SHOWN_RESOURCES, Outcome } from './schemas.ts'
@@ -26,6 +28,7 @@ const Query = Type.Object({
   resource: filterText('A part of any value, in any letter case'),
   outcome: Type.Optional(Outcome),
   project_id: filterText("Only calls under this project's paths"),
+  fold: Type.Optional(Type.Boolean({ default: false, description: 'Lists only the newest of like events' })),
   cursor: Type.Optional(Decimal),
   limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1000, default: 50 })),
 })
@@ -42,14 +45,20 @@ export const auditRoutes = (context: AdminContext): Route[] => [
     audit: null,
     handle: async ({ caller, query, request: { signal } }) => {
       authorize(context, caller, 'read', 'topic', AUDIT_TOPIC)
-      const { from: fromMs, to: toMs, project_id: project, cursor, limit = 50, ...texts } = query
+      const { from: fromMs, to: toMs, project_id: project, cursor, fold, limit = 50, ...texts } = query
       const filter = { fromMs, toMs, project, ...texts }
       const before = cursor === undefined ? undefined : BigInt(cursor)
       const matches = (event: AuditEvent) => matchesFilter(event, filter)
-      const options = { matches, limit, before, fromMs, maxRecords: MAX_RECORDS, signal }
-      const { events, next, remaining } = await scan(context, caller, options)
+      const options = { matches, limit, before, fromMs, maxRecords: MAX_RECORDS, isFolded: fold, signal }
+      const { events, repetitions, next, remaining } = await scan(context, caller, options)
+      const folded = Array.from(repetitions, ([key, { newest, count, since }]) => ({
+        ...viewOf(context, newest),
+        repetitions: { key: createHash('sha256').update(key).digest('base64url'), count, since },
+      }))
+      const names = events.flatMap(({ resources: [first = {}] }) => Object.values(first).map(String))
       return jsonResponse(200, {
-        events: events.map((event) => viewOf(context, event)),
+        events: fold ? folded : events.map((event) => viewOf(context, event)),
+        ...new Ownership(context.services).labelsOf(names),
         cursor: next === null ? null : String(next),
         remaining_records: String(remaining),
         audit_enabled: context.services.audit.isEnabled,

@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { OUTCOMES } from '../../../../client/audit/events.ts'
+import { QueueLabels } from '../topics/schemas.ts'
 import { Decimal, nullable } from '../values.ts'
 
 /** The most resources that a response shows for one event. An operation can name 4 MiB of them. */
@@ -35,11 +36,22 @@ const Event = Type.Object({
   reason: Text,
   acl: nullable(Fields),
   count: Type.Integer(),
+  repetitions: Type.Optional(
+    Type.Object(
+      {
+        key: Type.String({ description: 'Events of later pages with this key are further repetitions' }),
+        count: Type.Integer({ description: 'Including this event' }),
+        since: Type.String({ description: 'The time of the oldest' }),
+      },
+      { description: 'With fold=true: the events of this page that this one stands for' },
+    ),
+  ),
 })
 export type Event = Static<typeof Event>
 
 export const Events = Type.Object({
   events: Type.Array(Event),
+  queue_labels: QueueLabels,
   cursor: nullable(Decimal),
   remaining_records: Decimal,
   audit_enabled: Type.Boolean({ description: 'On the node that responds' }),
