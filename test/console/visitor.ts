@@ -11,7 +11,7 @@ const WAIT_LIMIT_MS = Number(process.env['WAIT_LIMIT_MS'] ?? 45_000)
 const VIEWPORT = { width: 1360, height: 860 }
 const PHONE = { width: 380, height: 800 }
 /** Names the page, and the tables and cards, whose content is wider than they are. */
-const FIND_OVERFLOWS = `[document.documentElement, ...document.querySelectorAll('.table-scroll, .card-body, .dialog-body')]
+const FIND_OVERFLOWS = `[...document.querySelectorAll('html, .table-scroll, .card-body, .dialog-body')]
   .filter((box) => box.scrollWidth > box.clientWidth + 1)
   .map((box) => box.className + ' ' + box.innerText.slice(0, 80))`
 
