@@ -47,7 +47,7 @@ function Repeated({ event: { repetitions, count, user, operation, outcome, time 
   const filter = { user, operation, outcome, from: Date.parse(repetitions.since), to: Date.parse(time), fold: false }
   return (
     <Notice action={<LinkButton href={href('/audit', filter)}>Show each</LinkButton>}>
-      This is the newest of {formatCount(repetitions.count, 'like event')} since {formatTime(repetitions.since)}.
+      This is the newest of {formatCount(repetitions.count, 'similar event')} since {formatTime(repetitions.since)}.
     </Notice>
   )
 }

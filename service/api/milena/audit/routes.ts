@@ -28,7 +28,7 @@ const Query = Type.Object({
   resource: filterText('A part of any value, in any letter case'),
   outcome: Type.Optional(Outcome),
   project_id: filterText("Only calls under this project's paths"),
-  fold: Type.Optional(Type.Boolean({ default: false, description: 'Lists only the newest of like events' })),
+  fold: Type.Optional(Type.Boolean({ default: false, description: 'Lists only the newest of similar events' })),
   cursor: Type.Optional(Decimal),
   limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1000, default: 50 })),
 })
