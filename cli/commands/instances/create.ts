@@ -1,12 +1,13 @@
 // milena instances create
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { KeyView } from '../../../service/api/kms/key-routes.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
-import { CommandFailure } from '../../failure.ts'
+import { CommandFailure, ExitCode } from '../../failure.ts'
 import { type PasswordSource, readPassword, refusePasswordArgument, withPasswordSource } from '../../input/password.ts'
 import { examples, integer, repeated } from '../../options.ts'
-import { restClient } from '../../rest/rest-client.ts'
+import { type RestClient, restClient } from '../../rest/rest-client.ts'
 import { awaitRunning, instanceNamed, type WaitOptions, withWaiting } from './api.ts'
 import { checkNewProfile, saveProfile } from './profile.ts'
 import { connectionFields } from './show.ts'
@@ -23,6 +24,7 @@ interface CreateOptions extends WaitOptions, PasswordSource {
   readonly whenFull?: keyof typeof RETENTION_POLICIES
   readonly autoCreateTopics?: boolean
   readonly encrypt?: boolean
+  readonly key?: string
   readonly user?: string
   readonly tls: boolean
   readonly saveProfile?: string | true
@@ -46,6 +48,7 @@ export function registerCreate(instances: Command, context: Context): void {
     )
     .option('--auto-create-topics', 'Create a topic when a client first uses it')
     .option('--encrypt', "Encrypt the records on disk, under the project's default key")
+    .option('--key <key>', 'Encrypt them under this key of the project instead, given by its alias or id')
     .option('--user <name>', 'Require logins and TLS. The password of this first user is typed or piped in')
     .option('--no-tls', 'With --user: SASL without TLS')
     .addOption(new Option('--save-profile [name]', "Save a profile for it (default: the instance's name)"))
@@ -80,7 +83,7 @@ function checkOptions(name: string, options: CreateOptions): void {
   }
 }
 
-const orderOf = (name: string, options: CreateOptions) => ({
+const orderOf = (name: string, options: CreateOptions, keyId: string | undefined) => ({
   name,
   description: options.description,
   specification: options.bandwidth && `${options.bandwidth}MB`,
@@ -90,10 +93,20 @@ const orderOf = (name: string, options: CreateOptions) => ({
   available_zones: options.zone,
   retention_policy: options.whenFull && RETENTION_POLICIES[options.whenFull],
   enable_auto_topic: options.autoCreateTopics,
-  disk_encrypted_enable: options.encrypt,
+  disk_encrypted_enable: keyId === undefined ? options.encrypt : true,
+  disk_encrypted_key: keyId,
   access_user: options.user,
   kafka_security_protocol: options.user && (options.tls ? 'SASL_SSL' : 'SASL_PLAINTEXT'),
 })
+
+async function keyIdOf(rest: RestClient, aliasOrId: string): Promise<string> {
+  const path = `${(await rest.projectPath()).replace('/v2/', '/v1.0/')}/kms/list-keys`
+  const { key_details: keys } = await rest.call<{ key_details: KeyView[] }>('POST', path, { body: {} })
+  const key = keys.find(({ key_id: id }) => id === aliasOrId) ?? keys.find(({ key_alias }) => key_alias === aliasOrId)
+  if (key !== undefined) return key.key_id
+  const hint = keys.length === 0 ? 'The project has no keys.' : `It has: ${keys.map((one) => one.key_alias).join(', ')}`
+  throw new CommandFailure(`the project has no key '${aliasOrId}'`, ExitCode.NOT_FOUND, hint)
+}
 
 async function run(context: Context, name: string, options: CreateOptions): Promise<void> {
   const { output } = context
@@ -102,7 +115,7 @@ async function run(context: Context, name: string, options: CreateOptions): Prom
   const rest = await restClient(context)
   if ((await instanceNamed(rest, name)) !== undefined) throw new CommandFailure(`the instance ${name} exists`)
   if (profile !== undefined) await checkNewProfile(context, profile)
-  const order = orderOf(name, options)
+  const order = orderOf(name, options, options.key === undefined ? undefined : await keyIdOf(rest, options.key))
   if (context.isDryRun) {
     const given = Object.entries(order).filter(([, value]) => value !== undefined)
     return output.result({ ...Object.fromEntries(given), dry_run: true }, () => {

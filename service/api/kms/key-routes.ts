@@ -33,6 +33,7 @@ const KeyView = Type.Object({
   key_type: Type.String(),
   origin: Type.String(),
 })
+export type KeyView = Type.Static<typeof KeyView>
 const KeyList = Type.Object({
   keys: Type.Array(Type.String()),
   key_details: Type.Array(KeyView),

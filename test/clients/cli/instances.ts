@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { logIn } from '../dms/session.ts'
 import { expect } from '../harness.ts'
 import { until } from '../instances/service.ts'
 import type { CliSuite, CommandOptions } from './cli.ts'
@@ -27,6 +28,19 @@ export const suite: CliSuite = async (cli, report) => {
     assert.deepEqual(await json('create shop --storage 2GiB --dry-run'), {
       name: 'shop',
       storage_space: 2,
+      dry_run: true,
+    })
+    const api = await logIn(new URL(cli.target.service!.url).host)
+    const created = await fetch(`${api.url}/v1.0/${api.projectId}/kms/create-key`, {
+      method: 'POST',
+      headers: { 'X-Auth-Token': api.token },
+      body: JSON.stringify({ key_alias: 'cli-disks' }),
+    })
+    expect(await refusal('create shop --key other', 5), /no key 'other'/, /cli-disks/)
+    assert.deepEqual(await json('create shop --key cli-disks --dry-run'), {
+      name: 'shop',
+      disk_encrypted_enable: true,
+      disk_encrypted_key: (await created.json()).key_info.key_id,
       dry_run: true,
     })
     assert.deepEqual(await json('list'), [])
