@@ -117,31 +117,34 @@ export function parseJson(text: string, root: Place): Json {
 
 /** Compact text. */
 export function printJson(root: Json): string {
-  let text = ''
+  const parts: string[] = []
+  let size = 0
+  function add(part: string): void {
+    size += part.length
+    checkJsonSize(size)
+    parts.push(part)
+  }
   function print(json: Json): void {
     if (json instanceof Map) {
-      let separator = ''
-      text += '{'
+      let before = '{'
       for (const [key, member] of json) {
-        text += `${separator}${JSON.stringify(key)}:`
+        add(`${before}${JSON.stringify(key)}:`)
         print(member)
-        separator = ','
+        before = ','
       }
-      text += '}'
+      add(json.size === 0 ? '{}' : '}')
     } else if (Array.isArray(json)) {
-      text += '['
       json.forEach((item, index) => {
-        if (index > 0) text += ','
+        add(index === 0 ? '[' : ',')
         print(item)
       })
-      text += ']'
+      add(json.length === 0 ? '[]' : ']')
     } else {
-      text += json instanceof JsonNumber ? json.text : JSON.stringify(json)
+      add(json instanceof JsonNumber ? json.text : JSON.stringify(json))
     }
-    checkJsonSize(text.length)
   }
   print(root)
-  return text
+  return parts.join('')
 }
 
 /** A copy in which the members of every object are in order of name. */

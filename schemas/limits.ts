@@ -11,6 +11,6 @@ export const MAX_JSON_SIZE = 8 << 20
 /** Of nested values and schemas. Every level takes a few stack frames. */
 export const MAX_DEPTH = 200
 /** For one operation. A step is about the work of visiting one value, and allocates at most about 100 bytes. */
-export const MAX_STEPS = 2_000_000
+export const MAX_STEPS = 1_000_000
 /** That one comparison reports. */
 export const MAX_PROBLEMS = 20

@@ -6,7 +6,9 @@ import { SchemaError } from '../schema.ts'
 
 /** A pattern is compiled before its cost is known, and `a{1000}` alone becomes 1,000 instructions. */
 const MAX_PATTERN_LENGTH = 1000
-const STEPS_PER_PATTERN_CHARACTER = 200
+const STEPS_PER_CHARACTER = 50
+/** With the flag `(?i)`, the compiler visits every code point of a range such as `[a-\uffff]`. */
+const STEPS_PER_CASELESS_CHARACTER = 1000
 const STEPS_PER_INSTRUCTION = 10
 /** Matching takes at worst every instruction for every character. */
 const MATCH_WORK_PER_STEP = 4
@@ -25,7 +27,8 @@ export class Patterns {
     if (pattern.length > MAX_PATTERN_LENGTH) {
       throw new SchemaError('limit', place.say(`the pattern has more than ${MAX_PATTERN_LENGTH} characters`))
     }
-    place.spend(pattern.length * STEPS_PER_PATTERN_CHARACTER)
+    const ignoresCase = /\(\?[a-zU-]*i/.test(pattern)
+    place.spend(pattern.length * (ignoresCase ? STEPS_PER_CASELESS_CHARACTER : STEPS_PER_CHARACTER))
     let compiled: RE2JS
     try {
       compiled = RE2JS.compile(RE2JS.translateRegExp(pattern))

@@ -14,7 +14,7 @@ import { printProto } from './printer.ts'
 import { toDescriptor } from './to-descriptor.ts'
 
 /** The library decodes a descriptor without counting steps, and may allocate a message for every two bytes. */
-const STEPS_PER_DESCRIPTOR_BYTE = 5
+const STEPS_PER_DESCRIPTOR_BYTE = 2
 
 export function loadProto(text: string, references: ReadonlyMap<string, string>, stored: boolean): ProtoFile {
   const root = Place.start('invalid-schema')
