@@ -181,17 +181,20 @@ class Comparison {
     for (const name of names) problems.push(this.#compareProperty(name, reader, writer, place.at(name)))
 
     // The properties that neither schema names. Two different patterns are taken not to overlap.
-    const patterns = new Map(writer.flatMap((rules) => [...(rules.patternProperties ?? [])]))
-    place.spend(patterns.size)
+    const patterns = new Map<string, Rules[]>()
+    for (const [pattern, rules] of writer.flatMap((one) => [...(one.patternProperties ?? [])])) {
+      place.spend(1)
+      patterns.set(pattern, [...(patterns.get(pattern) ?? []), rules])
+    }
     const dropped = [...patterns].filter(([pattern]) => !reader.patternProperties?.has(pattern))
-    const unnamed = [restOf(writer), ...dropped.map(([, rules]) => [rules])]
+    const unnamed = [restOf(writer, place), ...dropped.map(([, rules]) => rules)]
     const compareUnnamed = (rules: Rules, key: string) =>
       unnamed.flatMap((one) => this.compare(rules, one, place.at(key)))
     for (const [pattern, rules] of reader.patternProperties ?? []) {
       const [same, key] = [patterns.get(pattern), `(properties like ${pattern})`]
-      problems.push(same === undefined ? compareUnnamed(rules, key) : this.compare(rules, [same], place.at(key)))
+      problems.push(same === undefined ? compareUnnamed(rules, key) : this.compare(rules, same, place.at(key)))
     }
-    const rest = reader.additionalProperties ?? reader.unevaluatedProperties
+    const [rest] = restOf([reader], place, false)
     if (rest !== undefined && compareUnnamed(rest, '').length > 0) {
       const what = 'the writer allows additional properties that the reader does not (ADDITIONAL_PROPERTIES_NARROWED)'
       problems.push([{ place, what }])
@@ -211,7 +214,7 @@ class Comparison {
     if (read.length === 0) return []
     const named = rulesFor(writer)
     const isUnevaluated = named.length === 0 && rulesFor(flatten(writer, place, true)).length === 0
-    const written = isUnevaluated ? restOf(writer) : named
+    const written = isUnevaluated ? restOf(writer, place) : named
     const problems = read.flatMap((rules) => this.compare(rules, written, place))
     if (problems.length > 0 && written.length === 0) {
       const what = 'the reader restricts a property in which the writer allows anything'
@@ -263,10 +266,16 @@ function choicesOf(all: Writer): Writer[] {
   return all.flatMap(({ anyOf, oneOf }) => [anyOf, oneOf].filter((branches) => branches !== undefined))
 }
 
-/** What holds for a property that none of the schemas names. */
-function restOf(writer: Writer): Rules[] {
-  const additional = writer.flatMap((rules) => rules.additionalProperties ?? [])
-  return additional.length > 0 ? additional : writer.flatMap((rules) => rules.unevaluatedProperties ?? [])
+/** What holds for a property that no schema names. `unevaluatedProperties` does, unless an included schema takes it. */
+function restOf(all: Writer, place: Place, alternatives = true): Rules[] {
+  return all.flatMap((rules) => {
+    if (rules.additionalProperties !== undefined) return rules.additionalProperties
+    if (rules.unevaluatedProperties === undefined) return []
+    const included = flatten([rules], place, alternatives).slice(1)
+    return included.some((one) => one.additionalProperties ?? one.unevaluatedProperties)
+      ? []
+      : rules.unevaluatedProperties
+  })
 }
 
 /** Whether no other schema can evaluate the items of an array. */

@@ -123,6 +123,8 @@ t.test('a reader is compatible if it accepts all that the writer does', async (t
     [{ dependencies: { a: ['b'] } }, { dependencies: { a: ['b', 'c'] } }],
     [extended({ a: string, b: string }), extended({ a: string })],
     [extended({}), extended({ a: string }), '$.a: '],
+    Array(2).fill({ ...recent, allOf: [{ additionalProperties: string }], unevaluatedProperties: false }),
+    Array(2).fill({ allOf: [{ patternProperties: { a: string } }, { patternProperties: { a: {} } }] }),
     [{ items: number }, { items: [integer], additionalItems: false }],
     [{ items: [string] }, { items: integer }, '$[0]: '],
     [{ oneOf: [nothing, string] }, { type: ['string', 'null'] }],
