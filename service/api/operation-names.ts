@@ -246,6 +246,7 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     searchTopicMessages: `POST ${CLUSTER}/topics/{topic}/messages/search`,
     exportTopicMessages: `POST ${CLUSTER}/topics/{topic}/messages/export`,
     importTopicMessages: `POST ${CLUSTER}/topics/{topic}/messages/import`,
+    getTopicMessageSchema: `GET ${CLUSTER}/topics/{topic}/messages/schema`,
     getTopicMessage: `GET ${CLUSTER}/topics/{topic}/messages/${RECORD}`,
   },
   'Cluster groups': {

@@ -1,5 +1,7 @@
-// The conditions of a search. They use no regular expressions, so their cost is linear in the size of a record.
+// The conditions of a search. They use no regular expressions, so their cost is linear in the size of a record. A key
+// or a value that was decoded is compared in its decoded form.
 
+import { type DecodedRecord, readableOf } from '../../client/payloads/decoder.ts'
 import { isJson } from '../../client/records/json-parse.ts'
 import { JsonSource } from '../../client/records/json-source.ts'
 import { bufferOf } from '../../client/records/text-writer.ts'
@@ -21,7 +23,7 @@ const PIECE_SIZE = 256 * 1024
 const PIECE_OVERLAP = 16 * 1024
 
 /** Throws CommonError. */
-export function matcherOf(filter: Filter = {}): Condition {
+export function matcherOf(filter: Filter = {}): (record: DecodedRecord) => boolean {
   const { text, key, header_name: name, header_value: value, label, json_path: path, json_value: wanted } = filter
   if (wanted !== undefined && path === undefined) throw invalid('A filter with json_value needs json_path.')
   const conditions: Condition[] = []
@@ -30,7 +32,22 @@ export function matcherOf(filter: Filter = {}): Condition {
   if (label !== undefined) conditions.push(hasHeader(LABEL_HEADER, label))
   if (text !== undefined) conditions.push(hasText(text.toLowerCase()))
   if (path !== undefined) conditions.push(hasField(stepsOf(path), wanted))
-  return (record) => conditions.every((condition) => condition(record))
+  if (conditions.length === 0) return () => true
+  return (record) => {
+    const content = record.decoded === undefined ? record : decodedContent(record)
+    return conditions.every((condition) => condition(content))
+  }
+}
+
+/** A key that its schema makes a string is compared without its quotes. */
+function decodedContent({ key, value, headers, decoded }: DecodedRecord): Content {
+  const [ownKey, ownValue] = [readableOf(decoded?.key), readableOf(decoded?.value)]
+  const isString = ownKey?.format === 'schema' && ownKey.text.startsWith('"')
+  return {
+    key: ownKey ? Buffer.from(isString ? JSON.parse(ownKey.text) : ownKey.text) : key,
+    value: ownValue ? Buffer.from(ownValue.text) : value,
+    headers,
+  }
 }
 
 function hasKey(text: string): Condition {

@@ -5,6 +5,7 @@
 // at which each partition continues, so a step reads only those whose turn it is.
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { DecodedRecord, Decoder } from '../../client/payloads/decoder.ts'
 import type { ConsumedRecord } from '../../client/records/record.ts'
 import { type Cursor, formatCursor, type Range } from './cursor.ts'
 import { matcherOf } from './filter.ts'
@@ -15,7 +16,9 @@ import { type Reading, readBackwards, readForwards, type Window } from './window
 export interface ScanOptions<Shown> {
   /** A condition beside the request's filter. */
   accepts?(record: ConsumedRecord): boolean
-  present(record: ConsumedRecord): Shown
+  present(record: DecodedRecord): Shown
+  /** With it, the filter and `present` get decoded records. */
+  readonly decoder?: Decoder | undefined
   /** Reads one partition after the other, which costs less than merging them. */
   readonly isByPartition?: boolean
   readonly signal?: AbortSignal
@@ -38,11 +41,11 @@ export async function scan<Shown>(
   kafka: KafkaClient,
   topic: string,
   request: ScanRequest,
-  { accepts = () => true, present, isByPartition = false, signal }: ScanOptions<Shown>,
+  { accepts = () => true, present, decoder, isByPartition = false, signal }: ScanOptions<Shown>,
 ): Promise<ScanStep<Shown>> {
   const matchesFilter = matcherOf(request.filter)
-  const isMatch = (record: ConsumedRecord) => accepts(record) && matchesFilter(record)
-  const reading = { kafka, topic, signal, limit: request.limit ?? DEFAULT_PAGE_SIZE, isMatch, present }
+  const isMatch = (record: DecodedRecord) => accepts(record) && matchesFilter(record)
+  const reading = { kafka, topic, signal, limit: request.limit ?? DEFAULT_PAGE_SIZE, isMatch, present, decoder }
   const { cursor, tailCursor } = await positionOf(kafka, topic, request, signal)
   const before = offsetCount(cursor.ranges)
   const messages = await advance(reading, cursor, isByPartition)

@@ -2,6 +2,8 @@
 // before the edge, and adapts the window to the size and the density of the records.
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { type DecodedRecord, type Decoder, readableOf } from '../../client/payloads/decoder.ts'
+import type { RecordChunk } from '../../client/records/decode.ts'
 import { readChunks } from '../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../client/records/record.ts'
 import { memorySizeOf } from '../../protocol/records/headers.ts'
@@ -13,8 +15,9 @@ export interface Reading<Shown> {
   readonly signal: AbortSignal | undefined
   /** The limit for the matches of one window. */
   readonly limit: number
-  isMatch(record: ConsumedRecord): boolean
-  present(record: ConsumedRecord): Shown
+  readonly decoder: Decoder | undefined
+  isMatch(record: DecodedRecord): boolean
+  present(record: DecodedRecord): Shown
 }
 
 export interface Window<Shown> {
@@ -38,6 +41,11 @@ const RECORD_COST = 64
 const MIN_CHUNK_COST = 64 * 1024
 const MAX_GROWTH = 8
 const MAX_WINDOW = 100_000_000
+/** Other requests get a turn after this much decoding, and a read that has its matches decodes no further. */
+const PIECE_MS = 5
+const PIECE_RECORDS = 100
+/** Time for decoding and for the registry counts too, so that a slow schema makes the windows small. */
+const COST_PER_MS = 4 * 1024
 
 export async function readForwards<Shown>(reading: Reading<Shown>, range: Range): Promise<Window<Shown>> {
   const matches: ConsumedRecord[] = []
@@ -88,10 +96,34 @@ function presented<Shown>({ present }: Reading<Shown>, records: ConsumedRecord[]
   }
 }
 
-async function* chunksOf({ kafka, topic, signal }: Reading<unknown>, partition: number, from: bigint, to: bigint) {
+async function* chunksOf(reading: Reading<unknown>, partition: number, from: bigint, to: bigint) {
+  const { kafka, topic, signal, decoder } = reading
   const ranges = [{ partition, offset: from, endOffset: to }]
   for await (const chunk of readChunks(kafka, topic, ranges, { maxBytes: FETCH_SIZE, signal })) {
     const size = chunk.records.reduce((sum, record) => sum + RECORD_COST + memorySizeOf(record), 0)
-    yield { ...chunk, cost: Math.max(MIN_CHUNK_COST, size) }
+    const cost = Math.max(MIN_CHUNK_COST, size)
+    if (decoder === undefined || chunk.records.length === 0) yield { ...chunk, cost }
+    else yield* decodedPieces(reading, decoder, chunk, cost / chunk.records.length)
+  }
+}
+
+/** The decoded text counts too, because a few bytes can decode to megabytes. */
+async function* decodedPieces(reading: Reading<unknown>, decoder: Decoder, chunk: RecordChunk, recordCost: number) {
+  const { clock, timers } = reading.kafka.host
+  const all = chunk.records
+  for (let index = 0; index < all.length; ) {
+    const startMs = clock.monotonic()
+    const records: DecodedRecord[] = []
+    let [cost, elapsedMs] = [0, 0]
+    while (index < all.length && records.length < PIECE_RECORDS && cost < FETCH_SIZE && elapsedMs < PIECE_MS) {
+      const record = await decoder.decode(all[index++]!)
+      records.push(record)
+      cost += recordCost
+      for (const part of Object.values(record.decoded ?? {})) cost += readableOf(part)?.text.length ?? 0
+      elapsedMs = clock.monotonic() - startMs
+    }
+    yield { records, nextOffset: all[index]?.offset ?? chunk.nextOffset, cost: cost + elapsedMs * COST_PER_MS }
+    await new Promise<void>((resolve) => timers.endOfTurn(resolve))
+    reading.signal?.throwIfAborted()
   }
 }

@@ -19,6 +19,11 @@ export class SubjectAccess {
     this.#principal = caller.principal
   }
 
+  /** If not, the caller may see every subject. */
+  get isRestricted(): boolean {
+    return this.#access.isRestricted
+  }
+
   shows(subject: string): boolean {
     return !this.#access.isRestricted || this.#access.allows('describe', 'topic', topicOf(subject))
   }

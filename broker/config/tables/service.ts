@@ -58,6 +58,22 @@ export const serviceConfigs = {
     max: 2_592_000_000,
     doc: 'How long a token of the REST API is valid.',
   }),
+  'milena.service.registry.url': string(null, {
+    check: (text) => (/^https?:\/\/[^\s@?#,]+$/.test(text) && URL.canParse(text) ? null : 'Must be one http(s) URL'),
+    doc: "An external schema registry by which the console decodes and encodes messages, instead of the cluster's own.",
+  }),
+  'milena.service.registry.user': string(null, {
+    nonEmpty: true,
+    doc: 'User name for the external schema registry, which needs only to read.',
+  }),
+  'milena.service.registry.password': password(null, { doc: 'Password for the external schema registry.' }),
+  'milena.service.registry.token': password(null, {
+    doc: 'Bearer token for the external schema registry, instead of a user and a password.',
+  }),
+  'milena.service.registry.ca.file': string(null, {
+    nonEmpty: true,
+    doc: 'PEM file of the authorities that are trusted for the external schema registry, instead of the usual ones.',
+  }),
   'milena.service.password.cost': int(15, {
     min: 1,
     max: 20,

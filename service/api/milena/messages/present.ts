@@ -1,6 +1,6 @@
 // A record as a response shows it: text where the bytes are UTF-8, and base64 otherwise.
 
-import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import type { Decoded, DecodedRecord } from '../../../../client/payloads/decoder.ts'
 import { beginningOf } from '../../../../client/records/text-writer.ts'
 import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
 import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
@@ -16,14 +16,14 @@ interface Limits {
 const PREVIEW: Limits = { valueSize: 4096, fieldSize: 512, headerCount: 20 }
 const WHOLE: Limits = { valueSize: Infinity, fieldSize: Infinity, headerCount: Infinity }
 
-/** As the schema Message, for lists. */
-export const previewOf = (record: ConsumedRecord) => messageOf(record, PREVIEW)
+/** As the schema DecodedMessage, for lists. */
+export const previewOf = (record: DecodedRecord) => messageOf(record, PREVIEW)
 
-/** As the schema Message. A record that is too large to show is previewed. */
-export const wholeMessageOf = (record: ConsumedRecord) =>
+/** As the schema DecodedMessage. A record that is too large to show is previewed. */
+export const wholeMessageOf = (record: DecodedRecord) =>
   messageOf(record, contentSizeOf(record) > MAX_SHOWN_SIZE ? PREVIEW : WHOLE)
 
-function messageOf(record: ConsumedRecord, { valueSize, fieldSize, headerCount }: Limits) {
+function messageOf(record: DecodedRecord, { valueSize, fieldSize, headerCount }: Limits) {
   const shownHeaders = record.headers.slice(0, headerCount)
   const key = payloadOf(record.key, fieldSize)
   const value = payloadOf(record.value, valueSize)
@@ -39,7 +39,21 @@ function messageOf(record: ConsumedRecord, { valueSize, fieldSize, headerCount }
     key === LABEL_HEADER && value !== null ? jsonString(beginningOf(value, fieldSize), 'utf8') : [],
   )
   const { partition, offset, timestamp } = record
-  return { partition, offset: String(offset), timestamp: Number(timestamp), key, value, headers, labels, truncated }
+  const place = { partition, offset: String(offset), timestamp: Number(timestamp) }
+  const decoded = record.decoded && {
+    key_decoded: decodedOf(record.decoded.key, fieldSize),
+    value_decoded: decodedOf(record.decoded.value, valueSize),
+  }
+  return { ...place, key, value, headers, labels, truncated, ...decoded }
+}
+
+function decodedOf(decoded: Decoded | undefined, maxSize: number) {
+  if (decoded === undefined || 'error' in decoded) return decoded
+  const { format, text, schema } = decoded
+  // A character more than fits, so that the cut is noticed and falls between two characters.
+  const bytes = Buffer.from(text.slice(0, maxSize + 2))
+  const shown = beginningOf(bytes, maxSize)
+  return { format, text: jsonString(shown, 'utf8'), truncated: shown.length < bytes.length, schema }
 }
 
 function payloadOf(bytes: Uint8Array | null, maxSize: number) {

@@ -9,8 +9,18 @@ import { authorizeUnmanaged } from '../topics/ownership.ts'
 import { TOPIC, TopicName, TopicParams } from '../topics/schemas.ts'
 import { ImportQuery, importLines } from './import.ts'
 import { exportResponse, messageResponse, searchResponse } from './read.ts'
-import { ExportResponse, MAX_SCAN_BODY_SIZE, Message, messageParams, ScanRequest, ScanResponse } from './schemas.ts'
+import { SchemaSources } from './schema-sources.ts'
+import {
+  DecodedMessage,
+  ExportResponse,
+  Formats,
+  MAX_SCAN_BODY_SIZE,
+  messageParams,
+  ScanResponse,
+  TopicScanRequest,
+} from './schemas.ts'
 import { SendRequest, SendResponse, send } from './send.ts'
+import { latestSchema, SubjectQuery, SubjectResponse } from './subjects.ts'
 
 const MESSAGES = `${TOPIC}/messages`
 const MAX_SEND_BODY_SIZE = 8 * 1024 * 1024
@@ -21,6 +31,8 @@ export function messageRoutes(context: AdminContext): Route[] {
     await authorizeUnmanaged(context, caller, operation, 'topic', topic)
     return localClient.as(caller)
   }
+  const sources = new SchemaSources(services, context.registry)
+  const optionsFor = (caller: Caller, signal: AbortSignal) => ({ signal, schemas: sources.finderFor(caller, signal) })
   return [
     route({
       method: 'POST',
@@ -28,13 +40,13 @@ export function messageRoutes(context: AdminContext): Route[] {
       summary: 'Runs one step of browsing or searching, without consuming; large values are truncated',
       access: 'domain:user',
       params: TopicParams,
-      body: ScanRequest,
+      body: TopicScanRequest,
       maxBodySize: MAX_SCAN_BODY_SIZE,
       pool: 'searches',
       responses: { 200: ScanResponse },
       audit: null,
       handle: async ({ caller, params: { topic }, body, request: { signal } }) =>
-        searchResponse(await clientFor(caller, 'read', topic), topic, body, { signal }),
+        searchResponse(await clientFor(caller, 'read', topic), topic, body, optionsFor(caller, signal)),
     }),
     route({
       method: 'POST',
@@ -42,13 +54,13 @@ export function messageRoutes(context: AdminContext): Route[] {
       summary: 'Runs one step of an export as JSON lines, partition by partition and by default oldest first',
       access: 'domain:user',
       params: TopicParams,
-      body: ScanRequest,
+      body: TopicScanRequest,
       maxBodySize: MAX_SCAN_BODY_SIZE,
       pool: 'searches',
       responses: { 200: ExportResponse },
       audit: null,
       handle: async ({ caller, params: { topic }, body, request: { signal } }) =>
-        exportResponse(await clientFor(caller, 'read', topic), topic, body, { signal }),
+        exportResponse(await clientFor(caller, 'read', topic), topic, body, optionsFor(caller, signal)),
     }),
     route({
       method: 'GET',
@@ -56,11 +68,28 @@ export function messageRoutes(context: AdminContext): Route[] {
       summary: 'Reads one whole message',
       access: 'domain:user',
       params: Type.Object({ topic: TopicName, ...messageParams }),
+      query: Formats,
       pool: 'searches',
-      responses: { 200: Message },
+      responses: { 200: DecodedMessage },
       audit: null,
-      handle: async ({ caller, params, request: { signal } }) =>
-        messageResponse(await clientFor(caller, 'read', params.topic), params.topic, params, { signal }),
+      async handle({ caller, params: { topic, ...place }, query, request: { signal } }) {
+        const kafka = await clientFor(caller, 'read', topic)
+        return messageResponse(kafka, topic, { ...query, ...place }, optionsFor(caller, signal))
+      },
+    }),
+    route({
+      method: 'GET',
+      paths: [`${MESSAGES}/schema`],
+      summary: "Gives a subject's latest schema, from the registry by which messages are sent; null if there is none",
+      access: 'domain:user',
+      params: TopicParams,
+      query: SubjectQuery,
+      responses: { 200: SubjectResponse },
+      audit: null,
+      async handle({ caller, params: { topic }, query: { subject }, request: { signal } }) {
+        await authorizeUnmanaged(context, caller, 'describe', 'topic', topic)
+        return jsonResponse(200, await latestSchema(sources.finderFor(caller, signal), subject))
+      },
     }),
     route({
       method: 'POST',
@@ -72,8 +101,10 @@ export function messageRoutes(context: AdminContext): Route[] {
       maxBodySize: MAX_SEND_BODY_SIZE,
       responses: { 201: SendResponse },
       audit: null,
-      handle: async ({ caller, params: { topic }, body }) =>
-        jsonResponse(201, await send(services, await clientFor(caller, 'write', topic), topic, body)),
+      async handle({ caller, params: { topic }, body, request: { signal } }) {
+        const kafka = await clientFor(caller, 'write', topic)
+        return jsonResponse(201, await send(services, kafka, topic, body, sources.finderFor(caller, signal)))
+      },
     }),
     route({
       method: 'POST',

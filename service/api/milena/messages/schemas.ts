@@ -1,6 +1,8 @@
 // The requests and responses that read messages.
 
 import { type Static, Type } from 'typebox'
+import { READ_FORMATS, WRITE_FORMATS } from '../../../../client/payloads/formats.ts'
+import { SCHEMA_TYPES } from '../../../../schemas/schema.ts'
 import { DEFAULT_PAGE_SIZE } from '../../../messages/request.ts'
 import { Decimal, nullable } from '../values.ts'
 
@@ -44,6 +46,13 @@ export const ScanRequest = Type.Object({
 })
 export type ScanRequest = Static<typeof ScanRequest>
 
+const readFormat = Type.Optional(Type.Enum([...READ_FORMATS], { description: 'Absent: not decoded' }))
+export const Formats = Type.Object({ key_format: readFormat, value_format: readFormat })
+export type Formats = Static<typeof Formats>
+
+/** The filter applies to the decoded form. */
+export const TopicScanRequest = Type.Object({ ...ScanRequest.properties, ...Formats.properties })
+
 const Payload = Type.Object({
   encoding: Type.Enum(['utf8', 'base64']),
   data: Type.String(),
@@ -64,6 +73,36 @@ export const Message = Type.Object({
 })
 export type Message = Static<typeof Message>
 
+const Decoded = Type.Union([
+  Type.Object({
+    format: Type.Enum([...WRITE_FORMATS]),
+    text: Type.String({ description: 'JSON for the formats json and schema' }),
+    truncated: Type.Boolean(),
+    schema: Type.Optional(Type.Object({ id: nullable(Type.Integer()), type: Type.Enum([...SCHEMA_TYPES]) })),
+  }),
+  Type.Object({ error: Type.String({ description: 'Why it cannot be decoded' }) }),
+])
+export type Decoded = Static<typeof Decoded>
+
+/** The additions are absent for null, and for what the format `auto` leaves as it is. */
+export const DecodedMessage = Type.Object({
+  ...Message.properties,
+  key_decoded: Type.Optional(Decoded),
+  value_decoded: Type.Optional(Decoded),
+})
+export type DecodedMessage = Static<typeof DecodedMessage>
+
+export const SubjectName = Type.String({ minLength: 1, maxLength: 1024 })
+
+export const SubjectSchema = Type.Object({
+  id: Type.Integer(),
+  version: Type.Integer(),
+  type: Type.Enum([...SCHEMA_TYPES]),
+  text: Type.String(),
+  messages: Type.Array(Type.String(), { description: 'Those of a Protobuf schema, the default first' }),
+})
+export type SubjectSchema = Static<typeof SubjectSchema>
+
 const progress = {
   cursor: nullable(Type.String({ description: 'null: the scan is complete' })),
   tail_cursor: nullable(Type.String({ description: 'The end of the partitions; only in the first response' })),
@@ -71,7 +110,7 @@ const progress = {
   remaining: Type.Integer({ description: 'The offsets that are left' }),
 }
 
-export const ScanResponse = Type.Object({ messages: Type.Array(Message), ...progress })
+export const ScanResponse = Type.Object({ messages: Type.Array(DecodedMessage), ...progress })
 export type ScanResponse = Static<typeof ScanResponse>
 
 export const ExportResponse = Type.Object({

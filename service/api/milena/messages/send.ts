@@ -4,8 +4,12 @@ import { type Static, Type } from 'typebox'
 import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, inletName } from '../../../../broker/metadata/derived-topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { type SchemaChoice, schemaEncoder } from '../../../../client/payloads/encoder.ts'
+import { type Part, schemaHeaderOf, subjectOf, WRITE_FORMATS } from '../../../../client/payloads/formats.ts'
+import { encodePlain } from '../../../../client/payloads/plain.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
 import type { OutgoingRecord } from '../../../../client/records/record.ts'
+import type { SchemaFinder } from '../../../../client/registry/schema-finder.ts'
 import { RETRY_FOR_MS } from '../../../../client/retries.ts'
 import {
   DELAY_HEADER,
@@ -19,16 +23,27 @@ import { textHeader } from '../../../queues/message-format.ts'
 import { isDelayEnabled } from '../topics/describe.ts'
 import { Decimal } from '../values.ts'
 import { recordCheckOf } from './record-check.ts'
-import { PartitionIndex } from './schemas.ts'
+import { PartitionIndex, SubjectName } from './schemas.ts'
+import { refusalOf } from './subjects.ts'
 
 const MAX_HEADERS = 1000
 
+const ENCODINGS = ['utf8', 'base64', ...WRITE_FORMATS] as const
+
+export type Content = string | null | ({ encoding: (typeof ENCODINGS)[number]; data: string } & Partial<SchemaChoice>)
+
 /** One schema with several types, because the error of a union would name only its first alternative. */
-const Content = Type.Unsafe<string | null | { encoding: 'utf8' | 'base64'; data: string }>({
+const Content = Type.Unsafe<Content>({
   type: ['string', 'null', 'object'],
-  description: 'Text, null, or data in an encoding',
+  description: 'Text, null, or data in an encoding; with the encoding schema, the data is JSON text',
   required: ['encoding', 'data'],
-  properties: { encoding: { enum: ['utf8', 'base64'] }, data: { type: 'string' } },
+  properties: {
+    encoding: { enum: ENCODINGS },
+    data: { type: 'string' },
+    subject: { ...SubjectName, description: 'By default TOPIC-key or TOPIC-value' },
+    version: { type: 'integer', minimum: 1, maximum: 2 ** 31 - 1, description: 'By default the latest' },
+    message: { type: 'string', maxLength: 1024, description: "By default a Protobuf schema's first" },
+  },
 })
 
 export const SendRequest = Type.Object({
@@ -51,9 +66,12 @@ export async function send(
   kafka: KafkaClient,
   name: string,
   request: Static<typeof SendRequest>,
+  schemas: SchemaFinder,
 ) {
   const { delay_ms: delayMs = 0 } = request
-  const record = recordOf(request)
+  const record = await recordOf(name, request, schemas).catch((error: unknown) => {
+    throw refusalOf(error, 'The message cannot be sent')
+  })
   const fault = (await recordCheckOf(services, kafka, name))(record)
   if (fault !== null) throw invalid(`The message cannot be sent: ${fault}.`)
   if (delayMs > 0 && !isDelayEnabled(services, name)) {
@@ -65,17 +83,26 @@ export async function send(
   return { topic, partition: stored!.partition, offset: String(stored!.offset) }
 }
 
-function recordOf({ key = null, value, headers = [], labels = [], partition }: Static<typeof SendRequest>) {
+async function recordOf(topic: string, request: Static<typeof SendRequest>, schemas: SchemaFinder) {
+  const { key = null, value, headers = [], labels = [], partition } = request
   if (labels.length > MAX_LABELS || labels.some((label) => !LABEL_PATTERN.test(label))) {
     throw invalid(`A message has up to ${MAX_LABELS} labels, each of 1 to 64 letters, digits, _ and -.`)
   }
-  const own = headers.map((header, index) => {
+  let own = headers.map((header, index) => {
     if (!header.name.isWellFormed()) throw notUnicode(`name of header ${index + 1}`)
     return { key: header.name, value: bytesOf(header.value, `value of header ${index + 1}`) }
   })
+  const encode = async (part: Part, content: Content) => {
+    if (typeof content === 'string' || content?.encoding !== 'schema') return bytesOf(content, part)
+    if (!content.data.isWellFormed()) throw notUnicode(part)
+    // Readers would prefer this header to the schema id that the data begins with.
+    own = own.filter((header) => header.key !== schemaHeaderOf(part))
+    const { subject = subjectOf(topic, part), version, message } = content
+    return (await schemaEncoder(schemas, part, { subject, version, message }))(content.data)
+  }
   return {
-    key: bytesOf(key, 'key'),
-    value: bytesOf(value, 'value'),
+    key: await encode('key', key),
+    value: await encode('value', value),
     headers: [...own, ...labels.map((label) => textHeader(LABEL_HEADER, label))],
     partition,
   } satisfies OutgoingRecord
@@ -83,10 +110,12 @@ function recordOf({ key = null, value, headers = [], labels = [], partition }: S
 
 const notUnicode = (what: string) => invalid(`The ${what} has half of a surrogate pair, which UTF-8 cannot encode.`)
 
-function bytesOf(content: Static<typeof Content>, what: string): Uint8Array | null {
+function bytesOf(content: Content, what: string): Uint8Array | null {
   if (content === null) return null
   const { encoding, data } = typeof content === 'string' ? { encoding: 'utf8' as const, data: content } : content
   if (!data.isWellFormed()) throw notUnicode(what)
+  if (encoding === 'schema') throw invalid(`The ${what} cannot have a schema.`)
+  if (encoding !== 'utf8' && encoding !== 'base64') return encodePlain(encoding, data, `the ${what}`)
   const bytes = Buffer.from(data, encoding)
   // Node's decoder skips what is not base64.
   const unpadded = (text: string) => text.replace(/={1,2}$/, '')
