@@ -2,28 +2,36 @@
 
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { Message } from '../../../service/api/milena/messages/schemas.ts'
+import type { DecodedMessage, Message } from '../../../service/api/milena/messages/schemas.ts'
 import { formatBytes } from '../../core/format.ts'
 import { messageOf } from '../../core/http.ts'
 import { here, href, queryParam, setQuery } from '../../core/location.ts'
 import { Button } from '../../ui/button.tsx'
 import { Time } from '../../ui/display.tsx'
+import { Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loading, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { ExportDialog } from './export-dialog.tsx'
+import { FormatFields, FormatNotices, useFormats } from './formats.tsx'
 import { messageId } from './message.ts'
 import { Labels, MessagePanel } from './message-panel.tsx'
+import { lineOf } from './payload.ts'
 import { PayloadLine } from './payload-view.tsx'
 import { MoreButton, ScanStatus } from './scan-status.tsx'
 import { Scanner, type ScanState } from './scanner.ts'
 import { SearchForm } from './search-form.tsx'
 import { clearSelection, isNarrowed, scanRequestOf, selectionInUrl } from './selection.ts'
+import { shortKeys } from './short-keys.ts'
 
-export interface MessageBrowserProps<Shown extends Message> {
+const KEY_LENGTH = 512
+
+export interface MessageBrowserProps<Shown extends DecodedMessage> {
   /** The browser calls POST `url/search`, POST `url/export` and GET `url/{partition}/{offset}`. */
   url: string
   /** More members for the requests that search and export. */
   scope?: object
+  /** Whether the routes take `key_format` and `value_format`, so that the user can choose them. */
+  hasFormats?: boolean
   /** For the names of files. */
   name: string
   partitionCount: number
@@ -39,13 +47,15 @@ export interface MessageBrowserProps<Shown extends Message> {
   selection?: { readonly keys: ReadonlySet<string>; onChange(keys: Set<string>): void }
   /** More content for the panel of a message. */
   extra?(message: Message): ComponentChildren
-  onResend?(message: Message): void
+  onResend?(message: DecodedMessage): void
 }
 
-export function MessageBrowser<Shown extends Message = Message>(props: MessageBrowserProps<Shown>) {
+export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(props: MessageBrowserProps<Shown>) {
   const { url, name, partitionCount, version, extra, onResend } = props
   const selection = selectionInUrl()
-  const request = { ...scanRequestOf(selection), ...props.scope }
+  const choice = useFormats(url)
+  const formats = props.hasFormats ? choice.formats : undefined
+  const request = { ...scanRequestOf(selection), ...formats, ...props.scope }
   const canFollow = request.order === 'newest' && selection.offset === '' && selection.time === ''
   const isLive = canFollow && queryParam('live') !== ''
   const scanner = useMemo(() => new Scanner<Shown>(`${url}/search`, request), [url, JSON.stringify(request), version])
@@ -58,7 +68,7 @@ export function MessageBrowser<Shown extends Message = Message>(props: MessageBr
   const state = scanner.state.value
   const opened = queryParam('message')
   const close = () => setQuery({ message: null })
-  const resend = (message: Message) => {
+  const resend = (message: DecodedMessage) => {
     close()
     onResend?.(message)
   }
@@ -87,9 +97,11 @@ export function MessageBrowser<Shown extends Message = Message>(props: MessageBr
         <Notice tone="danger" action={retry}>
           {messageOf(state.error)}
         </Notice>
-      ) : (
-        <ScanStatus scanner={scanner} isSearch={Object.keys(request.filter).length > 0} />
-      )}
+      ) : null}
+      <Toolbar end={formats && <FormatFields {...choice} />}>
+        {!state.error && <ScanStatus scanner={scanner} isSearch={Object.keys(request.filter).length > 0} />}
+      </Toolbar>
+      {formats && <FormatNotices {...choice} rows={state.rows} />}
       <Table
         label="Messages"
         rows={state.rows}
@@ -100,7 +112,7 @@ export function MessageBrowser<Shown extends Message = Message>(props: MessageBr
         footer={state.hasMore && state.rows.length > 0 && !isLive && <MoreButton scanner={scanner} />}
       />
       {opened !== '' && (
-        <MessagePanel {...{ url, name, extra }} id={opened} onResend={onResend && resend} onClose={close} />
+        <MessagePanel {...{ url, name, formats, extra }} id={opened} onResend={onResend && resend} onClose={close} />
       )}
       {isExporting && (
         <ExportDialog
@@ -114,13 +126,14 @@ export function MessageBrowser<Shown extends Message = Message>(props: MessageBr
   )
 }
 
-function columnsOf<Shown extends Message>(
+function columnsOf<Shown extends DecodedMessage>(
   rows: readonly Shown[],
   partitionCount: number,
   more: readonly Column<Shown>[],
 ): (Column<Shown> | false)[] {
   const { path, query } = here.value
   const linkTo = (message: Message) => href(path, { ...Object.fromEntries(query), message: messageId(message) })
+  const keys = shortKeys(rows.flatMap(({ key, key_decoded }) => (key ? lineOf(key, key_decoded, KEY_LENGTH).text : [])))
   return [
     {
       title: 'Time',
@@ -132,7 +145,9 @@ function columnsOf<Shown extends Message>(
     rows.some(({ key }) => key !== null) && {
       title: 'Key',
       kind: 'narrow',
-      cell: ({ key }) => <PayloadLine payload={key} length={24} />,
+      cell: ({ key, key_decoded }) => (
+        <PayloadLine payload={key} decoded={key_decoded} length={KEY_LENGTH} shorten={(line) => keys.get(line)} />
+      ),
     },
     ...more,
     {
@@ -141,7 +156,7 @@ function columnsOf<Shown extends Message>(
       cell: (message) => (
         <a href={linkTo(message)} title="Open the message">
           <span class="visually-hidden">Open {messageId(message)} </span>
-          <PayloadLine payload={message.value} length={200} />
+          <PayloadLine payload={message.value} decoded={message.value_decoded} length={200} />
         </a>
       ),
     },

@@ -1,7 +1,7 @@
 // One whole message, in a panel at the side.
 
 import type { ComponentChildren } from 'preact'
-import type { Message } from '../../../service/api/milena/messages/schemas.ts'
+import type { DecodedMessage, Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
 import { useResource } from '../../core/resource.ts'
@@ -11,6 +11,7 @@ import { Badge, Facts, Time } from '../../ui/display.tsx'
 import { Row } from '../../ui/layout.tsx'
 import { Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
+import type { Formats } from './formats.tsx'
 import { PayloadBlock, PayloadLine } from './payload-view.tsx'
 
 const MAX_HEADERS = 200
@@ -22,14 +23,17 @@ export interface MessagePanelProps {
   name: string
   /** From `messageId`. */
   id: string
+  formats?: Formats | undefined
   extra?(message: Message): ComponentChildren
-  onResend?(message: Message): void
+  onResend?(message: DecodedMessage): void
   onClose(): void
 }
 
-export function MessagePanel({ url, name, id, extra, onResend, onClose }: MessagePanelProps) {
+export function MessagePanel({ url, name, id, formats, extra, onResend, onClose }: MessagePanelProps) {
   const [partition = '', offset = ''] = id.split(':')
-  const message = useResource((signal) => api<Message>('GET', url + path`/${partition}/${offset}`, { signal }), [id])
+  const load = (signal: AbortSignal) =>
+    api<DecodedMessage>('GET', url + path`/${partition}/${offset}`, { query: { ...formats }, signal })
+  const message = useResource(load, [id, formats])
   const { data } = message
   const footer = onResend && data && (
     <Button icon="edit" onClick={() => onResend(data)}>
@@ -58,7 +62,7 @@ export const Labels = ({ labels }: { labels: readonly string[] }) => (
   </Row>
 )
 
-function Content({ message, fileName }: { message: Message; fileName: string }) {
+function Content({ message, fileName }: { message: DecodedMessage; fileName: string }) {
   const { key, value, headers, labels, timestamp } = message
   return (
     <>
@@ -70,8 +74,10 @@ function Content({ message, fileName }: { message: Message; fileName: string }) 
           value === null && ['Value', <span class="muted">null (a tombstone)</span>],
         ]}
       />
-      {key && <PayloadBlock label="Key" payload={key} fileName={`${fileName}.key`} />}
-      {value && <PayloadBlock label="Value" payload={value} fileName={`${fileName}.value`} />}
+      {key && <PayloadBlock label="Key" payload={key} decoded={message.key_decoded} fileName={`${fileName}.key`} />}
+      {value && (
+        <PayloadBlock label="Value" payload={value} decoded={message.value_decoded} fileName={`${fileName}.value`} />
+      )}
       {headers.length > 0 && (
         <Table
           label="Headers"

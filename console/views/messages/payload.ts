@@ -1,6 +1,7 @@
 // Keys, values and header values as the API gives them, and the ways to display them.
 
-import type { Payload } from '../../../service/api/milena/messages/schemas.ts'
+import { looksBinary } from '../../../client/payloads/formats.ts'
+import type { Decoded, Payload } from '../../../service/api/milena/messages/schemas.ts'
 
 const BYTES_PER_LINE = 16
 /** Deeper JSON is displayed as text, because its indentation would grow with the square of its size. */
@@ -21,8 +22,25 @@ export function base64Of(bytes: Uint8Array): string {
   return btoa(binary)
 }
 
-export const textOf = (payload: Payload): string =>
-  payload.encoding === 'utf8' ? payload.data : new TextDecoder().decode(bytesOf(payload))
+/** null for binary data, which may be valid UTF-8 too. */
+export const plainTextOf = ({ encoding, data }: Payload): string | null =>
+  encoding === 'utf8' && !looksBinary(data) ? data : null
+
+export const readableOf = (decoded: Decoded | undefined) =>
+  decoded !== undefined && 'text' in decoded ? decoded : null
+
+/** As a sentence. */
+export const errorOf = (decoded: Decoded | undefined): string | null =>
+  decoded !== undefined && 'error' in decoded ? `${decoded.error.replace(/^the/, 'The')}.` : null
+
+/** At most `length` characters, and an ellipsis if there is more. */
+export function lineOf(payload: Payload, decoded: Decoded | undefined, length: number) {
+  const readable = readableOf(decoded)
+  const shown = readable?.text ?? plainTextOf(payload)
+  const whole = shown ?? hexOf(bytesOf(payload).subarray(0, length))
+  const isCut = whole.length > length || (readable ?? payload).truncated
+  return { text: whole.slice(0, length).toWellFormed() + (isCut ? '…' : ''), isHex: shown === null }
+}
 
 export const hexOf = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(' ')

@@ -2,14 +2,13 @@
 
 import { useState } from 'preact/hooks'
 import { LABEL_HEADER, LABEL_PATTERN, MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
-import type { Message, Payload } from '../../../service/api/milena/messages/schemas.ts'
+import type { DecodedMessage, Message } from '../../../service/api/milena/messages/schemas.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { type Pair, PairsField, SelectField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
-import { base64Of, isJson } from './payload.ts'
+import { type Content, FormatField, SubjectFields, useContentDraft } from './content-draft.tsx'
+import { base64Of, bytesOf, plainTextOf } from './payload.ts'
 import { partitionOptions } from './search-form.tsx'
-
-type Content = Pick<Payload, 'encoding' | 'data'> | null
 
 export interface OutgoingMessage {
   readonly key: Content
@@ -21,54 +20,33 @@ export interface OutgoingMessage {
 }
 
 export interface SendDialogProps {
-  /** The topic or queue, for the title. */
-  target: string
+  topic: string
+  /** That of the topic's messages. */
+  url: string
   partitionCount: number
   /** null if messages can be delayed; otherwise why not. */
   noDelayReason: string | null
   /** A whole message to start from. */
-  original?: Message
+  original?: DecodedMessage
   /** The dialog shows a rejection. */
   onSend(message: OutgoingMessage): Promise<unknown>
   onClose(): void
-}
-
-interface Draft {
-  readonly format: 'utf8' | 'json' | 'base64' | 'hex' | 'null'
-  readonly text: string
-}
-
-const FORMATS = [
-  { value: 'utf8', label: 'Text' },
-  { value: 'json', label: 'JSON' },
-  { value: 'base64', label: 'Base64' },
-  { value: 'hex', label: 'Hex' },
-  { value: 'null', label: 'Null' },
-] as const
-
-const draftOf = (payload: Payload | null): Draft => ({ format: payload?.encoding ?? 'null', text: payload?.data ?? '' })
-
-function contentOf(noun: string, { format, text }: Draft): Content {
-  if (format === 'null') return null
-  if (format === 'json' && !isJson(text)) throw new Error(`The ${noun} is not valid JSON.`)
-  if (format === 'utf8' || format === 'json') return { encoding: 'utf8', data: text }
-  const digits = text.replace(/\s/g, '')
-  if (format === 'base64') return { encoding: 'base64', data: digits }
-  if (digits.length % 2 === 1 || /[^\da-f]/i.test(digits)) throw new Error(`The ${noun} is not pairs of hex digits.`)
-  const bytes = Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
-  return { encoding: 'base64', data: base64Of(bytes) }
 }
 
 /** A label that the field of labels could not hold stays among the headers. */
 const isPlainLabel = ({ name, value }: Message['headers'][number]): boolean =>
   name === LABEL_HEADER && value?.encoding === 'utf8' && LABEL_PATTERN.test(value.data)
 
-export function SendDialog({ target, partitionCount, noDelayReason, original, onSend, onClose }: SendDialogProps) {
+export function SendDialog(props: SendDialogProps) {
+  const { topic, url, partitionCount, noDelayReason, original, onSend, onClose } = props
   const oldHeaders = original?.headers.filter((header) => !isPlainLabel(header)) ?? []
   const oldLabels = original?.headers.filter(isPlainLabel).map(({ value }) => value?.data) ?? []
-  const pairOf = ({ name, value }: Message['headers'][number]): Pair => ({ name, value: value?.data ?? '' })
-  const [key, setKey] = useState(draftOf(original?.key ?? null))
-  const [value, setValue] = useState(original ? draftOf(original.value) : { format: 'utf8' as const, text: '' })
+  const pairOf = ({ name, value }: Message['headers'][number]): Pair => ({
+    name,
+    value: value === null ? '' : (plainTextOf(value) ?? base64Of(bytesOf(value))),
+  })
+  const key = useContentDraft({ part: 'key', topic, url, original })
+  const value = useContentDraft({ part: 'value', topic, url, original })
   const [headers, setHeaders] = useState<readonly Pair[]>(oldHeaders.map(pairOf))
   const [labels, setLabels] = useState(oldLabels.join(', '))
   const [partition, setPartition] = useState('')
@@ -80,46 +58,39 @@ export function SendDialog({ target, partitionCount, noDelayReason, original, on
       name: pair.name,
       value: { encoding: 'utf8' as const, data: pair.value },
     }
-  const send = () =>
+  const send = async () =>
     onSend({
-      key: contentOf('key', key),
-      value: contentOf('value', value),
+      key: await key.content(),
+      value: await value.content(),
       headers: headers.filter((pair) => pair.name !== '' || pair.value !== '').map(headerOf),
       labels: labels.split(/[\s,]+/).filter((label) => label !== ''),
       ...(partition !== '' && { partition: Number(partition) }),
       ...(Number(delay) > 0 && { delay_ms: Math.round(Number(delay) * 1000) }),
     })
-  const typed = ({ format }: Draft, text: string): Draft => ({ format: format === 'null' ? 'utf8' : format, text })
-  const formatField = (label: string, draft: Draft, set: (draft: Draft) => void) => (
-    <SelectField
-      label={label}
-      options={FORMATS}
-      value={draft.format}
-      onChange={(format) => set({ format, text: format === 'null' ? '' : draft.text })}
-    />
-  )
-  const hasBinaryHeader = oldHeaders.some((header) => header.value?.encoding === 'base64')
+  const hasBinaryHeader = oldHeaders.some((header) => header.value && plainTextOf(header.value) === null)
   return (
-    <FormDialog title={`Send a message to ${target}`} size="wide" submitLabel="Send" onSubmit={send} onClose={onClose}>
+    <FormDialog title={`Send a message to ${topic}`} size="wide" submitLabel="Send" onSubmit={send} onClose={onClose}>
       <TextArea
         label="Value"
         mono
         rows={8}
-        placeholder={value.format === 'null' ? 'null: deletes the key from a compacted topic' : ''}
+        placeholder={value.isAbsent ? 'null: deletes the key from a compacted topic' : ''}
         value={value.text}
-        onChange={(text) => setValue(typed(value, text))}
+        onChange={value.type}
       />
       <Columns>
-        {formatField('Format of the value', value, setValue)}
+        <FormatField draft={value} />
         <TextField
           label="Key"
           mono
-          placeholder={key.format === 'null' ? 'None' : ''}
+          placeholder={key.isAbsent ? 'None' : ''}
           value={key.text}
-          onChange={(text) => setKey(text === '' ? draftOf(null) : typed(key, text))}
+          onChange={(text) => (text === '' ? key.change({ text, format: null }) : key.type(text))}
         />
-        {formatField('Format of the key', key, setKey)}
+        <FormatField draft={key} />
       </Columns>
+      <SubjectFields draft={value} />
+      {!key.isAbsent && <SubjectFields draft={key} />}
       <Columns>
         <TextField label="Labels" mono hint="Separated by commas" value={labels} onChange={setLabels} />
         <SelectField

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Message } from '../../../service/api/milena/messages/schemas.ts'
+import type { DecodedMessage } from '../../../service/api/milena/messages/schemas.ts'
 import type { TopicDetails } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
@@ -22,11 +22,11 @@ export interface Writing {
   readonly version: number
   readonly buttons?: ComponentChildren
   readonly dialog?: ComponentChildren
-  openSend?(original?: Message): void
+  openSend?(original?: DecodedMessage): void
 }
 
 export function useWriting(topic: TopicDetails | undefined, onChange: () => void): Writing {
-  const [sending, setSending] = useState<{ original?: Message } | null>(null)
+  const [sending, setSending] = useState<{ original?: DecodedMessage } | null>(null)
   const [isImporting, setImporting] = useState(false)
   const [version, setVersion] = useState(0)
   if (topic?.kind !== 'topic' || !canInCluster('user')) return { version }
@@ -56,7 +56,8 @@ export function useWriting(topic: TopicDetails | undefined, onChange: () => void
     <>
       {sending && (
         <SendDialog
-          target={topic.name}
+          topic={topic.name}
+          url={url}
           partitionCount={topic.partition_count}
           noDelayReason={topic.delay_enabled ? null : 'Needs the config milena.delay.enable'}
           original={sending.original}
@@ -83,6 +84,7 @@ export function TopicMessages({ topic, writing: { version, openSend } }: { topic
   return (
     <MessageBrowser
       url={`${topicUrl(topic.name)}/messages`}
+      hasFormats
       name={topic.name}
       partitionCount={topic.partition_count}
       version={version + refreshCount}
