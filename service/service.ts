@@ -4,10 +4,12 @@
 import { type IdentityProvider, ListenerError, type ServicePort } from '../broker/api/service-port.ts'
 import { REGISTRY_PREFIX, ServiceListeners } from './api/listeners.ts'
 import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
+import type { ServiceLogins } from './api/registry/service-users.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { Identity } from './identity/identity.ts'
 import { chosenProvider } from './identity/oidc/chosen-provider.ts'
 import { startRoleExpiry } from './identity/oidc/role-expiry.ts'
+import { PasswordChecks } from './identity/password-checks.ts'
 import { PROJECTS } from './identity/user-store.ts'
 import { guardInstances } from './instances/guards.ts'
 import { Keys } from './keys/keys.ts'
@@ -16,10 +18,9 @@ import { sampleOnDemand } from './monitoring/on-demand.ts'
 import { Monitor } from './monitoring/overview/monitor.ts'
 import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
-import { RegistryOnDemand } from './registry/on-demand.ts'
 import { Shares } from './shares/shares.ts'
 
-export interface ServiceOptions extends Omit<ServiceParts, 'registry' | 'userStore' | 'shares' | 'signingKeys'> {
+export interface ServiceOptions extends Omit<ServiceParts, 'userStore' | 'shares' | 'signingKeys'> {
   /** Where a generated password is written. */
   readonly logDir: string
   readonly isSingleNode: boolean
@@ -27,8 +28,15 @@ export interface ServiceOptions extends Omit<ServiceParts, 'registry' | 'userSto
   readonly identityProviders: ReadonlyMap<string, IdentityProvider>
 }
 
-/** Resolves to the URLs that are served. Rejects with ListenerError or NetworkError. */
-export async function openService(options: ServiceOptions): Promise<readonly string[]> {
+export interface OpenService {
+  /** The URLs that are served. */
+  readonly urls: readonly string[]
+  /** With which the service's users log in to the schema registry; null if no URL is served. */
+  readonly logins: ServiceLogins | null
+}
+
+/** Rejects with ListenerError or NetworkError. */
+export async function openService(options: ServiceOptions): Promise<OpenService> {
   const { services, metrics, shutdownHooks } = options
   const { host, config, catalog } = services
   if (host.configDisk !== undefined && config.get('milena.service.admin.password') === null) {
@@ -37,7 +45,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   const listeners = new ServiceListeners(services)
   shutdownHooks.push(() => listeners.close())
   await listeners.open()
-  if (listeners.urls.length === 0) return []
+  if (listeners.urls.length === 0) return { urls: [], logins: null }
 
   const isFirstStart = !catalog.exists
   const identity = new Identity(services, options.logDir, chosenProvider(services, options.identityProviders))
@@ -54,11 +62,8 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   const keys = new Keys(services)
   guardInstances(catalog, identity.userStore, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
-  const registry = new RegistryOnDemand(services, options.localClient)
-  shutdownHooks.push(() => registry.close())
   const queues = startQueues({
     ...options,
-    registry,
     shares,
     userStore: identity.userStore,
     signingKeys: identity.keys,
@@ -66,9 +71,10 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   shutdownHooks.push(sampleOnDemand(queues))
   const monitor = new Monitor(services)
   shutdownHooks.push(() => monitor.stop())
+  const logins = { identity, passwordChecks: new PasswordChecks(identity, shares) }
   listeners.serve({
     rest: async () =>
-      (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues, monitor }),
+      (await import('./api/route-table.ts')).createDispatcher({ ...logins, counts, keys, queues, monitor }),
     sqs: async () => (await import('./api/sqs/table.ts')).createSqsDispatcher(identity, counts, queues),
     registry: async () =>
       (await import('./api/registry/table.ts')).createServiceMount(queues, identity, counts, REGISTRY_PREFIX),
@@ -80,7 +86,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   warnOfExposure(services, listeners.urls)
   // A script may read the password file as soon as the node is up. In a cluster the setup may need later nodes.
   if (isFirstStart && options.isSingleNode) await identity.attempted
-  return listeners.urls
+  return { urls: listeners.urls, logins }
 }
 
 function warnOfExposure({ host: { logger }, config, authorizer }: ServicePort, urls: readonly string[]): void {

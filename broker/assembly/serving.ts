@@ -4,6 +4,7 @@ import type { Family } from '../../host/metrics/exposition.ts'
 import { runInstancesOnDemand } from '../../service/instances/runtime/on-demand.ts'
 import { ClosedQueues } from '../../service/queues/closed-queues.ts'
 import { reconcileOnDemand } from '../../service/queues/reconcile/on-demand.ts'
+import type { RegistryOnDemand } from '../../service/registry/on-demand.ts'
 import { Dispatch } from '../api/dispatch.ts'
 import { clientHandlers, privateHandlers } from '../api/handlers/table.ts'
 import type { LocalClient } from '../api/local-client/local-client.ts'
@@ -119,25 +120,26 @@ export function runInstances(
 export async function openRestService(
   { config, hostOf, sasl, shutdownHooks }: NodeSetup,
   { isAlone }: ControlPlane,
-  { services, localClient }: { services: Services; localClient: LocalClient },
+  { services, localClient, registry }: { services: Services; localClient: LocalClient; registry: RegistryOnDemand },
   logDir: string,
 ) {
   const serviceFamilies: (Family | (() => Promise<Family[]>))[] = []
   if ((config.get('milena.service.listeners') ?? []).length === 0) {
     shutdownHooks.push(reconcileOnDemand({ ...services, host: hostOf('service') }, localClient))
-    return { serviceUrls: [], serviceFamilies }
+    return { serviceUrls: [], serviceFamilies, serviceLogins: null }
   }
   const { openService } = await import('../../service/service.ts')
-  const serviceUrls = await openService({
+  const { urls, logins } = await openService({
     services: { ...services, host: hostOf('service') },
     localClient,
+    registry,
     metrics: serviceFamilies,
     shutdownHooks,
     logDir,
     identityProviders: sasl?.identityProviders ?? new Map(),
     isSingleNode: isAlone && config.get('offsets.topic.replication.factor') === 1,
   })
-  return { serviceUrls, serviceFamilies }
+  return { serviceUrls: urls, serviceFamilies, serviceLogins: logins }
 }
 
 /** /readyz reports ready from here on, and stops doing so before any other part shuts down. */

@@ -6,7 +6,7 @@ import { failureResponse } from '../http/failure.ts'
 import { withOpenApi } from '../http/openapi.ts'
 import { RestRouter } from '../http/router.ts'
 import type { Identity } from '../identity/identity.ts'
-import { PasswordChecks } from '../identity/password-checks.ts'
+import type { PasswordChecks } from '../identity/password-checks.ts'
 import { createInstanceContext } from '../instances/context.ts'
 import type { Keys } from '../keys/keys.ts'
 import type { Monitor } from '../monitoring/overview/monitor.ts'
@@ -49,15 +49,23 @@ import { API_NAMES } from './operation-names.ts'
 /** The parts that run from the node's start, and that routes work with. */
 export interface RunningParts {
   readonly identity: Identity
+  readonly passwordChecks: PasswordChecks
   readonly counts: CallCounts
   readonly keys: Keys
   readonly queues: QueueContext
   readonly monitor: Monitor
 }
 
-export function createDispatcher({ identity, counts, keys, queues, monitor }: RunningParts): RestDispatcher {
+export function createDispatcher({
+  identity,
+  passwordChecks,
+  counts,
+  keys,
+  queues,
+  monitor,
+}: RunningParts): RestDispatcher {
   const authenticator = new Authenticator(identity)
-  const context = { identity, authenticator, passwordChecks: new PasswordChecks(identity, queues.shares) }
+  const context = { identity, authenticator, passwordChecks }
   const admin: AdminContext = queues
   const instances = createInstanceContext(admin)
   const routes = [
