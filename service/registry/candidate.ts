@@ -6,7 +6,15 @@ import type { Schema } from '../../schemas/schema.ts'
 import type { SubjectAccess } from './access.ts'
 import { invalidSchema, notPermitted, RegistryError } from './errors.ts'
 import { asInvalidSchema, missingReference, type Parser, referencesOf, textOf } from './parser.ts'
-import { contentMembers, digestOf, MAX_ID, type SchemaContent, type StoredVersion, schemaRecord } from './records.ts'
+import {
+  contentMembers,
+  digestOf,
+  guidOf,
+  MAX_ID,
+  type SchemaContent,
+  type StoredVersion,
+  schemaRecord,
+} from './records.ts'
 import { checkWritable, configOf, modeOf } from './settings.ts'
 import type { RegistryState, Version } from './state.ts'
 import type { Planned } from './store.ts'
@@ -55,7 +63,7 @@ export class Candidate {
   async find(state: RegistryState, includesDeleted: boolean): Promise<Version | undefined> {
     const parsed = await this.#parse(state, true)
     const versions = state.versionsOf(this.#given.subject, includesDeleted).filter((one) => state.ownsId(one))
-    const exact = versions.findLast((one) => one.schema === parsed.content.schema && hasSameParts(parsed, one))
+    const exact = versions.findLast((one) => one.schema === parsed.content.schema && hasSameParts(parsed.content, one))
     if (exact !== undefined) return exact
     for (const version of versions.reverse()) if (await this.#isSame(state, parsed, version)) return version
     return undefined
@@ -103,9 +111,11 @@ export class Candidate {
     const latest = state.versionsOf(subject).at(-1)
     const content = { ...own, metadata: own.metadata ?? latest?.metadata, ruleSet: own.ruleSet ?? latest?.ruleSet }
     const twin = state.withHash(digestOf(content)).find((one) => state.ownsId(one))
+    // A soft-deleted version of this schema may be stored in another layout.
     const deletedTwin = twin === undefined ? await this.find(state, true) : undefined
-    if (deletedTwin !== undefined) return planned(subject, next, deletedTwin.id, deletedTwin, deletedTwin)
-    return planned(subject, next, twin?.id ?? state.highestId + 1, content, twin)
+    if (deletedTwin?.deleted && hasSameParts(content, deletedTwin))
+      return planned(state, subject, next, deletedTwin.id, deletedTwin)
+    return planned(state, subject, next, twin?.id ?? state.highestId + 1, content)
   }
 
   /** An import is not checked for compatibility. It never changes what an id or a version means. */
@@ -125,7 +135,7 @@ export class Candidate {
       throw notPermitted(`Version ${version} of subject ${subject} already has the id ${existing.id}.`)
     }
     if (existing?.deleted === false) return { records: [], result: existing }
-    return planned(subject, version, id, holder ?? parsed.content, holder)
+    return planned(state, subject, version, id, holder ?? parsed.content)
   }
 
   async #parse(state: RegistryState, isLenient: boolean): Promise<Parsed> {
@@ -153,7 +163,7 @@ export class Candidate {
 
   /** Another registry may have stored the same schema in another layout. */
   async #isSame(state: RegistryState, parsed: Parsed, version: Version): Promise<boolean> {
-    if (!hasSameParts(parsed, version)) return false
+    if (!hasSameParts(parsed.content, version)) return false
     if (version.schema === parsed.content.schema) return true
     let isSame = parsed.sameAs.get(version)
     try {
@@ -191,7 +201,7 @@ export class Candidate {
 const byName = (a: { name: string }, b: { name: string }): number => Number(a.name > b.name) - Number(a.name < b.name)
 
 /** Compares all but the text. A client that sends no metadata or rules matches any. */
-function hasSameParts({ content }: Parsed, stored: Version): boolean {
+function hasSameParts(content: SchemaContent, stored: Version): boolean {
   return (
     stored.schemaType === content.schemaType &&
     isSameJson(stored.references.toSorted(byName), content.references.toSorted(byName)) &&
@@ -203,11 +213,15 @@ function hasSameParts({ content }: Parsed, stored: Version): boolean {
 const nextVersion = (state: RegistryState, subject: string): number =>
   (state.versionsOf(subject, true).at(-1)?.version ?? 0) + 1
 
-/** `twin` already has the id, and may have a GUID from another registry. */
-function planned(subject: string, version: number, id: number, content: SchemaContent, twin?: Version) {
+/** The result is the version that the record will make. */
+function planned(state: RegistryState, subject: string, version: number, id: number, content: SchemaContent) {
   if (id > MAX_ID || version > MAX_ID) throw notPermitted(`The ids or the versions are used up; the last is ${MAX_ID}.`)
-  const members = { subject, version, id, guid: twin?.members['guid'], ...contentMembers(content), deleted: false }
   const digest = digestOf(content)
-  const result = { ...content, subject, version, id, guid: twin?.guid ?? digest, digest, deleted: false }
+  const usual = guidOf(content, digest)
+  // The usual GUID is taken if the same text is a schema of another format.
+  const isTaken = state.withHash(usual).some((other) => other.digest !== digest)
+  const guid = state.schemaOf(id)?.guid ?? (isTaken ? digest : usual)
+  const members = { subject, version, id, ...(guid !== usual && { guid }), ...contentMembers(content), deleted: false }
+  const result = { ...content, subject, version, id, guid, digest, deleted: false }
   return { records: [schemaRecord(subject, version, members)], result }
 }

@@ -1,7 +1,7 @@
 // The records of the registry's topic, in the format that other registries read and write (docs/reference/formats.md).
 // Keys and values are JSON. Compaction compares the bytes of keys, so their members have a fixed order.
 
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { SCHEMA_TYPES, type SchemaType } from '../../schemas/schema.ts'
 
 /** Ids and versions are 32-bit integers. */
@@ -85,14 +85,22 @@ export function contentMembers({ schemaType, references, metadata, ruleSet, sche
   }
 }
 
-/** A hash in the form of a UUID. It is also the GUID of a schema that has no stored one. */
+/** A hash of all the content, in the form of a UUID. */
 export function digestOf({ schemaType, schema, references, metadata, ruleSet }: SchemaContent): string {
-  const hex = createHash('sha256')
-    .update(JSON.stringify([schemaType, references, metadata, ruleSet]))
-    .update(schema)
-    .digest('hex')
-  return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20, 32)].join('-')
+  return uuidOf(hash('sha256', JSON.stringify([schemaType, references, metadata, ruleSet]) + schema))
 }
+
+/**
+ * The GUID of a schema whose record names none. Records can carry it in place of the id. For a schema that is only a
+ * text, Confluent's registry gives the same one, so such records stay readable when a topic changes hands.
+ */
+export function guidOf({ schema, references, metadata, ruleSet }: SchemaContent, digest: string): string {
+  const isOnlyText = references.length === 0 && metadata === undefined && ruleSet === undefined
+  return isOnlyText ? uuidOf(hash('md5', schema)) : digest
+}
+
+const uuidOf = (hex: string): string =>
+  `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20, 32)}`
 
 /** Each context has ids of its own, which would be mistaken for those of the default context. */
 export const isInOtherContext = (subject: string): boolean => /^:\.[^:]+:/.test(subject)
@@ -129,12 +137,13 @@ function versionOf(subject: string, version: number, members: Members): StoredVe
   if (!Array.isArray(listed) || !listed.every(isReference)) return null
   const references = listed.map(({ name, subject, version }) => ({ name, subject, version }))
   const [metadata, ruleSet] = [members['metadata'] ?? undefined, members['ruleSet'] ?? undefined]
-  const digest = digestOf({ schemaType, schema, references, metadata, ruleSet })
+  const content = { schemaType, schema, references, metadata, ruleSet }
+  const digest = digestOf(content)
   return {
     subject,
     version,
     id,
-    guid: typeof guid === 'string' ? guid : digest,
+    guid: typeof guid === 'string' ? guid : guidOf(content, digest),
     digest,
     schemaType,
     schema,

@@ -2,7 +2,7 @@
 // The methods reject with RegistryError, or with CommonError for a denial and for an outage.
 
 import type { AuditedResource, LocalClient, Outcome, Requester, ServicePort } from '../../broker/api/service-port.ts'
-import { ServiceError } from '../errors.ts'
+import { ResourceError, ServiceError } from '../errors.ts'
 import { SubjectAccess } from './access.ts'
 import { Candidate, type Submission } from './candidate.ts'
 import { planSubjectDeletion, planVersionDeletion } from './deletion.ts'
@@ -294,7 +294,7 @@ function existingVersions(state: RegistryState, subject: string, includesDeleted
 
 function outcomeOf(ended: PromiseSettledResult<unknown>): Outcome {
   if (ended.status === 'fulfilled') return { outcome: 'success', errors: [] }
-  const { reason: error } = ended
-  const isRefused = error instanceof ServiceError && !(error instanceof RegistryError && error.reason === 'timeout')
-  return { outcome: isRefused ? 'failure' : 'unknown', errors: [{ message: String(error.message).slice(0, 200) }] }
+  const reason = ended.reason instanceof ResourceError ? String(ended.reason.reason) : null
+  const isRefused = ended.reason instanceof ServiceError && reason !== 'timeout'
+  return { outcome: isRefused ? 'failure' : 'unknown', errors: [{ reason }] }
 }

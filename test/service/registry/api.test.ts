@@ -1,5 +1,6 @@
 // The schema registry's REST API on one simulated node: shapes, error codes and limits.
 
+import { hash } from 'node:crypto'
 import t from 'tap'
 import { Nodes } from '../../harness/nodes.ts'
 import { REGISTRY, RegistryClient, record } from './client.ts'
@@ -44,6 +45,18 @@ t.test('an identical schema has one id in all subjects, and adds no version', as
   const { guid } = await newer.ok('POST', '/subjects/orders-value/versions', second)
   t.strictSame(await registry.get(`/schemas/guids/${guid}`), { guid, ...second })
   t.strictSame(await registry.get(`/schemas/guids/${guid}/ids`), [{ context: '.', id: 2 }])
+})
+
+t.test('a GUID is the MD5 of a plain schema, unless another format has that text', async (t) => {
+  const newer = registry.with({ 'confluent-client-version': 'any' })
+  const guids = []
+  for (const schemaType of ['AVRO', 'JSON']) {
+    const schema = '{"type":"array","items":{"type":"string","title":"a"}}'
+    const { guid } = await newer.ok('POST', `/subjects/z-${schemaType}/versions`, { schema, schemaType })
+    t.equal((await registry.get(`/schemas/guids/${guid}`)).schemaType ?? 'AVRO', schemaType)
+    guids.push(guid.replaceAll('-', '') === hash('md5', schema))
+  }
+  t.strictSame(guids, [true, false])
 })
 
 t.test('each mistake has its code', async (t) => {

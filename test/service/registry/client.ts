@@ -10,8 +10,9 @@ import { buildBatch } from '../../../protocol/records/builder.ts'
 import { parseSchema } from '../../../schemas/parse.ts'
 import type { Client } from '../../harness/broker.ts'
 
-// Loads the format now, because virtual time would race ahead during the import.
+// Loads the formats now, because virtual time would race ahead during the import.
 await parseSchema({ type: 'AVRO', text: '"int"' })
+await parseSchema({ type: 'JSON', text: '{}' })
 
 const PORT = 8081
 export const REGISTRY = { 'milena.registry.listeners': `http://:${PORT}` }
