@@ -38,6 +38,6 @@ ENV HOME=/var/lib/milena
 WORKDIR /var/lib/milena
 VOLUME /var/lib/milena
 USER 1000:1000
-EXPOSE 9092 9292
+EXPOSE 9092 9292 8081
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["/usr/local/bin/milena-health"]
 ENTRYPOINT ["/usr/local/bin/milena-entrypoint"]

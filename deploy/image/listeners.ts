@@ -9,7 +9,7 @@ import type { Settings } from './settings.ts'
 
 const ADVERTISED = 'advertised.listeners'
 const PROTOCOL_MAP = 'listener.security.protocol.map'
-const SERVICE = 'milena.service.listeners'
+const WEB_LISTENERS = { 'milena.service.listeners': 'http://:9292', 'milena.registry.listeners': 'http://:8081' }
 
 export interface Listener {
   /** In capitals. */
@@ -77,14 +77,17 @@ function repairListenerVariables(settings: Settings): void {
   }
 }
 
-/** The listeners of the health check and the console. */
+/** The listeners of the health check, the console and the schema registry. */
 export function addWebListeners(settings: Settings): void {
   settings.fill('milena.http.listeners', DEFAULT_HTTP_LISTENER)
   // A broker that the user has secured or configured in a file gets no second way in that nobody has asked for.
   const isOpen = listenersOf(settings).every(({ protocol, isController }) => isController || protocol === 'PLAINTEXT')
   const isSecured = !isOpen || Boolean(settings.get('authorizer.class.name'))
-  if (settings.has(SERVICE) || isSecured || settings.hasFile || isBrokerOnly(settings.unresolved)) return
-  settings.fill(SERVICE, 'http://:9292')
-  // On the host's network another container may have the port.
-  settings.fill(`${SERVICE}.optional`, 'true')
+  if (isSecured || settings.hasFile || isBrokerOnly(settings.unresolved)) return
+  for (const [property, url] of Object.entries(WEB_LISTENERS)) {
+    if (settings.has(property)) continue
+    settings.fill(property, url)
+    // On the host's network another container may have the port.
+    settings.fill(`${property}.optional`, 'true')
+  }
 }

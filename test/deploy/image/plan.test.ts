@@ -52,6 +52,8 @@ t.test('without settings the broker and the console can be published, and the me
       'milena.http.listeners': 'http://127.0.0.1:9644',
       'milena.service.listeners': 'http://:9292',
       'milena.service.listeners.optional': 'true',
+      'milena.registry.listeners': 'http://:8081',
+      'milena.registry.listeners.optional': 'true',
       'group.initial.rebalance.delay.ms': '0',
     },
     nodeOptions: [],
