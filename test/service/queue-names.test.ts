@@ -10,7 +10,6 @@ import { QueueCluster } from './queues/queue-cluster.ts'
 const cluster = await QueueCluster.start(1, {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:admin;User:ANONYMOUS',
-  'allow.everyone.if.no.acl.found': 'true',
 })
 const { admin, nodes } = cluster
 const get = async (path: string) => (await admin.expect(200, 'GET', `/milena/v1${path}`)).body

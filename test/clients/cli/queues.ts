@@ -57,18 +57,24 @@ export const suite: CliSuite = async (cli, report) => {
   })
 
   await report.check("the tables of topics, groups and ACLs name the queue, and JSON keeps Kafka's names", async () => {
-    for (const noun of ['topics', 'groups', 'acls']) {
-      const { stdout } = await cli.run(`${noun} list`)
-      assert.match(stdout, /^cli-orders +default +\d+$/m)
-      assert.doesNotMatch(stdout, /g-[0-9a-f]{8}-|k-[0-9a-f]{32}/)
-      assert.match(
-        (await cli.run(`${noun} list --queues`)).stdout,
-        /^cli-orders\/default\S* +default .*g-[0-9a-f-]{36}$/m,
-      )
+    assert.match((await cli.run('acls list')).stdout, /^cli-orders +default +\d+$/m)
+    const [, topic] = /^cli-orders +default .* (k-\S+)$/m.exec((await cli.run('acls list --queues')).stdout) ?? []
+    // The queue's own ACLs hide its topics and groups from this client.
+    const grant = '--principal ANONYMOUS --operation describe --topic * --group *'
+    await cli.run(`acls create ${grant}`)
+    try {
+      for (const noun of ['topics', 'groups']) {
+        const { stdout } = await cli.run(`${noun} list`)
+        assert.match(stdout, /^cli-orders +default +\d+$/m)
+        assert.doesNotMatch(stdout, /g-[0-9a-f]{8}-|k-[0-9a-f]{32}/)
+        const unfolded = await cli.run(`${noun} list cli-orders/`)
+        assert.match(unfolded.stdout, /^cli-orders\/default:dead-letters +default .* dlq\.g-[0-9a-f-]{36}$/m)
+      }
+      assert.ok(column(await cli.json('topics list'), 'name').includes(topic))
+      assert.match((await cli.run(`topics describe ${topic}`)).stdout, /^Queue: +cli-orders, in the project default$/m)
+    } finally {
+      await cli.run(`acls delete ${grant}`)
     }
-    const [, topic] = /^cli-orders +default .* (k-\S+)$/m.exec((await cli.run('topics list cli-orders')).stdout) ?? []
-    assert.match((await cli.run(`topics describe ${topic}`)).stdout, /^Queue: +cli-orders, in the project default$/m)
-    assert.ok(column(await cli.json('topics list'), 'name').includes(topic))
   })
 
   await report.check('lines with a BOM, CRLF and blank lines are sent in order, and peek consumes none', async () => {

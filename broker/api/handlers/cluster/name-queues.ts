@@ -14,9 +14,11 @@ export function nameQueues(services: Services, request: MilenaCallRequest, conte
   if (request.callVersion !== 0) return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: 0 }
   const access = new Access(services, context, NAME_QUEUES)
   const { topics, groups } = NameQueuesRequest.decode(request.body, 0)
+  // Whoever may alter the cluster can grant themselves any ACL, and has to recognise the queues in the list of ACLs.
+  const seesAll = access.allowsCluster('alter')
   const allowed = {
-    topics: topics.filter((name) => access.allows('describe', 'topic', name)),
-    groups: groups.filter((name) => access.allows('describe', 'group', name)),
+    topics: topics.filter((name) => seesAll || access.allows('describe', 'topic', name)),
+    groups: groups.filter((name) => seesAll || access.allows('describe', 'group', name)),
   }
   return services.privateCalls.receiveTrusted({ ...request, body: NameQueuesRequest.encodeBytes(allowed, 0) })
 }
