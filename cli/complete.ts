@@ -1,5 +1,5 @@
 // `milena __complete WORD… PARTIAL`, which the scripts of `milena completion` call: prints the candidates for the last
-// word, one a line. A placeholder <topic>, <group>, <queue>, <instance> or <profile> gets live names.
+// word, one a line. A placeholder <topic>, <group>, <queue>, <instance>, <subject> or <profile> gets live names.
 
 import { setTimeout } from 'node:timers/promises'
 import type { Argument, Command, Option } from 'commander'
@@ -60,6 +60,7 @@ async function valuesOf(value: Option | Argument, context: Context, queue: strin
   const kind = placeholder?.replace(/s$/, '')
   if (kind === 'profile') return [...(await readProfiles(() => {})).byName.keys()]
   if (kind === 'instance') return await Promise.race([instanceNames(context), setTimeout(LOOK_UP_TIMEOUT_MS, [])])
+  if (kind === 'subject') return await Promise.race([subjectNames(context), setTimeout(LOOK_UP_TIMEOUT_MS, [])])
   if (kind !== 'topic' && kind !== 'group' && kind !== 'queue') return []
   return await Promise.race([liveNames(kind, context, queue), setTimeout(LOOK_UP_TIMEOUT_MS, [])])
 }
@@ -76,6 +77,11 @@ async function liveNames(kind: 'topic' | 'group' | 'queue', context: Context, qu
   }
   const { listTopics } = await import('../client/admin/topics.ts')
   return (await listTopics(client)).map(({ name }) => name)
+}
+
+async function subjectNames(context: Context): Promise<string[]> {
+  const { openSubjects } = await import('./commands/schemas/arguments.ts')
+  return await (await openSubjects(context)).names()
 }
 
 async function instanceNames(context: Context): Promise<string[]> {

@@ -34,6 +34,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'produce', summary: 'Write lines to a topic', load: () => import('./produce.ts') },
   { name: 'consume', summary: 'Print the records of topics', load: () => import('./consume.ts') },
   { name: 'groups', summary: 'Show the lag of groups, and reset their offsets', load: () => import('./groups.ts') },
+  { name: 'schemas', summary: 'Register, check and compare schemas', load: () => import('./schemas.ts') },
   { name: 'queues', summary: 'Send to queues, receive, and redrive dead letters', load: () => import('./queues.ts') },
   { name: 'sqs-env', summary: 'Print the variables for an AWS SDK', load: () => import('./sqs-env.ts') },
   { name: 'instances', summary: 'Create and delete dedicated Kafka instances', load: () => import('./instances.ts') },

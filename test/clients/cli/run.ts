@@ -16,6 +16,7 @@ import { Cli, type CliSuite } from './cli.ts'
 const suites: Readonly<Record<string, 'both' | 'milena'>> = {
   frame: 'both',
   records: 'both',
+  schemas: 'milena',
   queues: 'milena',
   instances: 'milena',
   doctor: 'milena',
