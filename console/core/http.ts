@@ -19,7 +19,7 @@ export class ApiError extends Error {
   override readonly name = 'ApiError'
   /** 0: no response arrived. */
   readonly status: number
-  /** The DMS error code, or 0. */
+  /** The error code of DMS or of the schema registry, or 0. */
   readonly code: number
 
   constructor(status: number, code: number, message: string) {
@@ -77,7 +77,10 @@ export async function request(method: Method, target: string, options: RequestOp
 async function failureOf(response: Response): Promise<ApiError> {
   // A proxy's error page is not JSON.
   const isJson = response.headers.get('Content-Type')?.startsWith('application/json')
-  const body: { error_code?: string; error_msg?: string } = isJson ? await response.json() : {}
-  const code = Number(body.error_code?.replace('DMS.', '')) || 0
-  return new ApiError(response.status, code, body.error_msg ?? `The request failed with status ${response.status}.`)
+  const body: { error_code?: string | number; error_msg?: string; message?: string } = isJson
+    ? await response.json()
+    : {}
+  const code = Number(String(body.error_code).replace('DMS.', '')) || 0
+  const message = body.error_msg ?? body.message ?? `The request failed with status ${response.status}.`
+  return new ApiError(response.status, code, message)
 }

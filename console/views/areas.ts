@@ -33,15 +33,17 @@ import { groupsArea } from './groups/area.ts'
 import { instancesArea } from './instances/area.ts'
 import { overviewArea } from './overview/area.ts'
 import { queuesArea } from './queues/area.ts'
+import { schemasArea } from './schemas/area.ts'
 import { securityArea } from './security/area.ts'
 import { topicsArea } from './topics/area.ts'
 
 export const AREAS: readonly Area[] = [
   // The home page.
   overviewArea,
-  // Topics and groups.
+  // Topics, groups and schemas.
   topicsArea,
   groupsArea,
+  schemasArea,
 
   // What belongs to a project.
   queuesArea,

@@ -61,7 +61,7 @@ export async function startBroker(more: readonly string[] = []) {
   async function rest(method: string, path: string, body?: unknown) {
     const response = await fetch(admin.url + path.replace('{project}', admin.projectId), {
       method,
-      headers: { 'X-Auth-Token': admin.token },
+      headers: { 'X-Auth-Token': admin.token, 'Content-Type': 'application/json' },
       body: body === undefined ? null : JSON.stringify(body),
     })
     const text = await response.text()
