@@ -7,6 +7,7 @@ import { matchesFilter } from '../../../../client/audit/filter.ts'
 import { AUDIT_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
+import { QUEUES } from '../../../queues/definition.ts'
 import { type AdminContext, authorize } from '../context.ts'
 import { Ownership } from '../topics/ownership.ts'
 import { Decimal } from '../values.ts'
@@ -58,7 +59,7 @@ export const auditRoutes = (context: AdminContext): Route[] => [
       const names = events.flatMap(({ resources: [first = {}] }) => Object.values(first).map(String))
       return jsonResponse(200, {
         events: fold ? folded : events.map((event) => viewOf(context, event)),
-        ...new Ownership(context.services).labelsOf(names),
+        queue_labels: labelsOf(context, names),
         cursor: next === null ? null : String(next),
         remaining_records: String(remaining),
         audit_enabled: context.services.audit.isEnabled,
@@ -66,6 +67,13 @@ export const auditRoutes = (context: AdminContext): Route[] => [
     },
   }),
 ]
+
+/** The routes of queues record a queue by its id, and the Kafka handlers by its topics and groups. */
+function labelsOf({ services }: AdminContext, names: readonly string[]) {
+  const queues = names.flatMap((name) => services.catalog.get(QUEUES, name)?.value ?? [])
+  const byId = Object.fromEntries(queues.map(({ id, name }) => [id, name]))
+  return { ...byId, ...new Ownership(services).labelsOf(names).queue_labels }
+}
 
 function viewOf({ userStore }: AdminContext, event: AuditEvent) {
   const { offset, project, clientHost, clientId, isForwarded, resources, acl, ...same } = event
