@@ -31,6 +31,7 @@ import { auditArea } from './audit/area.ts'
 import { clusterArea } from './cluster/area.ts'
 import { groupsArea } from './groups/area.ts'
 import { instancesArea } from './instances/area.ts'
+import { keysArea } from './keys/area.ts'
 import { overviewArea } from './overview/area.ts'
 import { queuesArea } from './queues/area.ts'
 import { schemasArea } from './schemas/area.ts'
@@ -52,5 +53,6 @@ export const AREAS: readonly Area[] = [
   // Cluster and security.
   clusterArea,
   securityArea,
+  keysArea,
   auditArea,
 ]

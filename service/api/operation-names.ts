@@ -186,6 +186,9 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
   'Instance messages': {
     sendInstanceMessage: `POST ${INSTANCE}/messages/action`,
     searchInstanceMessages: `GET ${INSTANCE}/messages`,
+    browseInstanceMessages: `POST ${INSTANCE}/topics/{topic}/messages/search`,
+    exportInstanceMessages: `POST ${INSTANCE}/topics/{topic}/messages/export`,
+    getInstanceMessageWithHeaders: `GET ${INSTANCE}/topics/{topic}/messages/${RECORD}`,
     listInstanceMessageOffsets: `GET ${INSTANCE}/management/topics/{topic}/messages`,
     getInstanceMessage: `GET ${MANAGED_PARTITION}/message`,
     getFirstInstanceMessage: `GET ${MANAGED_PARTITION}/beginning-message`,

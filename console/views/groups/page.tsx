@@ -121,7 +121,11 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
           { label: 'Members', href: groupHref(id, 'members'), isCurrent: showsMembers, count: members.length },
         ]}
       />
-      {showsMembers ? <MemberTable {...{ members, links }} /> : <PositionTable {...{ group, links }} />}
+      {showsMembers ? (
+        <MemberTable {...{ members, links }} />
+      ) : (
+        <PositionTable positions={partitions} isShare={group.type === 'share'} links={links} />
+      )}
     </>
   )
 }

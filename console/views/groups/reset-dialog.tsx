@@ -14,7 +14,7 @@ import { groupUrl } from './group.ts'
 
 type Move = ResetResponse['partitions'][number]
 
-const TARGETS = [
+export const TARGETS = [
   { value: 'earliest', label: 'The earliest message' },
   { value: 'latest', label: 'The end' },
   { value: 'time', label: 'A time' },

@@ -1,6 +1,5 @@
 // The partitions and the members of a group.
 
-import type { GroupDetails } from '../../../service/api/milena/groups/schemas.ts'
 import { formatCount, formatDuration, formatNumber, NONE } from '../../core/format.ts'
 import type { Query } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
@@ -28,13 +27,8 @@ const SORT_KEYS = {
 export const formatLagTime = (seconds: number | null): string =>
   formatDuration(seconds === null ? null : seconds * 1000)
 
-export function PositionTable({
-  group,
-  links,
-}: {
-  group: Pick<GroupDetails, 'type' | 'partitions'>
-  links: TopicLinks
-}) {
+export function PositionTable(props: { positions: readonly Position[]; isShare: boolean; links: TopicLinks }) {
+  const { positions, isShare, links } = props
   const list = useList({ sort: 'topic' })
   const offset = ({ topic, partition, offset, lag }: Position) => {
     if (offset === null || lag === '0' || links.messages === null) return offset ?? NONE
@@ -50,17 +44,17 @@ export function PositionTable({
   return (
     <Table
       label="Partitions"
-      {...pageLocally(group.partitions, list, ({ topic }) => topic, SORT_KEYS)}
+      {...pageLocally(positions, list, ({ topic }) => topic, SORT_KEYS)}
       rowKey={({ topic, partition }) => `${topic}-${partition}`}
       empty={<EmptyState icon="topic" title="The group has no offsets and no assigned partitions" />}
       columns={[
         { title: 'Topic', sort: 'topic', cell: ({ topic }) => topicLink(topic, links) },
         { title: 'Partition', kind: 'number', cell: ({ partition }) => partition },
         { title: 'Assigned to', cell: readers },
-        { title: group.type === 'share' ? 'Start offset' : 'Committed', kind: 'number', cell: offset },
+        { title: isShare ? 'Start offset' : 'Committed', kind: 'number', cell: offset },
         { title: 'End', kind: 'number', cell: (position) => position.end_offset ?? NONE },
         { title: 'Lag', sort: 'lag', kind: 'number', cell: ({ lag }) => formatNumber(lag) },
-        group.partitions.some((position) => position.lag_seconds !== null) && {
+        positions.some((position) => position.lag_seconds !== null) && {
           title: 'Time behind',
           sort: 'time',
           kind: 'number',
@@ -72,7 +66,7 @@ export function PositionTable({
 }
 
 export function MemberTable({ members, links }: { members: readonly Member[]; links: TopicLinks }) {
-  const list = useList()
+  const list = useList({ prefix: 'members-' })
   const assignment = ({ assignment }: Member) =>
     assignment.length === 0 ? (
       <span class="muted">nothing</span>

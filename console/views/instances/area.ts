@@ -1,4 +1,4 @@
-// Dedicated Kafka instances: their creation, connection details, usage, topics and users.
+// Dedicated Kafka instances: their creation, connection details, usage, topics, messages, groups and users.
 
 import type { Area } from '../../core/area.ts'
 import { instanceHref, listInstances } from './instance.ts'

@@ -3,10 +3,13 @@
 import { useState } from 'preact/hooks'
 import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api, inProject } from '../../core/api.ts'
+import { messageOf } from '../../core/http.ts'
 import { navigate } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Disclosure } from '../../ui/layout.tsx'
+import { isDefault, KEY_STATE, listKeys } from '../keys/key.ts'
 import { instanceHref, NAME_HINT, NAME_PATTERN, RETENTION_POLICIES } from './instance.ts'
 import { LoginFields } from './login-fields.tsx'
 
@@ -28,6 +31,7 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
   const [policy, setPolicy] = useState<Policy>('produce_reject')
   const [createsTopics, setCreatesTopics] = useState(false)
   const [isEncrypted, setEncrypted] = useState(false)
+  const [keyId, setKeyId] = useState('')
   const hasLogins = protocol !== 'PLAINTEXT'
 
   const create = async () => {
@@ -41,6 +45,7 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
       retention_policy: policy,
       enable_auto_topic: createsTopics,
       disk_encrypted_enable: isEncrypted,
+      disk_encrypted_key: (isEncrypted && keyId) || undefined,
       ...(hasLogins && { kafka_security_protocol: protocol, access_user: login.user, password: login.password }),
     }
     const created = await api<{ instance_id: string }>('POST', inProject('/instances'), { body })
@@ -91,7 +96,24 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
           onChange={setCreatesTopics}
         />
         <Checkbox label="Encrypt the records on disk" value={isEncrypted} onChange={setEncrypted} />
+        {isEncrypted && <KeyField value={keyId} onChange={setKeyId} />}
       </Disclosure>
     </FormDialog>
+  )
+}
+
+/** The empty value is the project's default key. */
+function KeyField(props: { value: string; onChange(keyId: string): void }) {
+  const { data: keys = [], error } = useResource(listKeys, [])
+  const usable = keys.filter((key) => key.key_state === KEY_STATE.enabled && !isDefault(key))
+  const options = usable.map((key) => ({ value: key.key_id, label: key.key_alias }))
+  return (
+    <SelectField
+      label="Encryption key"
+      options={[{ value: '', label: "The project's default key" }, ...options]}
+      hint="Keys are created on the page Encryption keys. The choice cannot be changed later."
+      error={error ? messageOf(error) : null}
+      {...props}
+    />
   )
 }

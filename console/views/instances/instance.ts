@@ -2,7 +2,7 @@
 
 import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api, inProject } from '../../core/api.ts'
-import { ApiError, path } from '../../core/http.ts'
+import { ApiError, path, type Query } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 import { isId } from '../queues/queue.ts'
 
@@ -32,8 +32,8 @@ export const isChanging = ({ status }: Instance): boolean => !['RUNNING', 'ERROR
 export const instanceUrl = ({ instance_id: id }: Identified, rest = ''): string =>
   inProject(path`/instances/${id}` + rest)
 
-export const instanceHref = ({ instance_id: id }: Identified, tab = ''): string =>
-  href(tab === '' ? path`/instances/${id}` : path`/instances/${id}/${tab}`)
+export const instanceHref = ({ instance_id: id }: Identified, tab = '', query?: Query): string =>
+  href(tab === '' ? path`/instances/${id}` : path`/instances/${id}/${tab}`, query)
 
 export async function listInstances(signal: AbortSignal): Promise<Instance[]> {
   const all: Instance[] = []

@@ -12,7 +12,9 @@ import { Page, Tabs } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { Connect } from './connect.tsx'
+import { Groups } from './groups.tsx'
 import { type InstanceProps, instanceHref, instanceUrl, isChanging, loadInstance } from './instance.ts'
+import { Messages } from './messages.tsx'
 import { StatusBadge } from './status.tsx'
 import { Topics } from './topics.tsx'
 import { Usage } from './usage.tsx'
@@ -72,6 +74,7 @@ function Content({ instance, current }: InstanceProps & { current: string }) {
     )
   }
   const hasLogins = instance.access_user !== ''
+  const canRead = canInProject('user')
   const tab = (name: string, label: string) => ({
     label,
     href: instanceHref(instance, name),
@@ -81,6 +84,8 @@ function Content({ instance, current }: InstanceProps & { current: string }) {
     if (current === 'connect') return <Connect instance={instance} />
     if (current === 'usage') return <Usage instance={instance} />
     if (current === 'topics') return <Topics instance={instance} />
+    if (current === 'messages' && canRead) return <Messages instance={instance} />
+    if (current === 'groups') return <Groups instance={instance} />
     if (current === 'users' && hasLogins) return <Users instance={instance} />
     return <EmptyState icon="search" title="No such tab" />
   }
@@ -97,6 +102,8 @@ function Content({ instance, current }: InstanceProps & { current: string }) {
           tab('connect', 'Connect'),
           tab('usage', 'Usage'),
           tab('topics', 'Topics'),
+          canRead && tab('messages', 'Messages'),
+          tab('groups', 'Groups'),
           hasLogins && tab('users', 'Users'),
         ]}
       />

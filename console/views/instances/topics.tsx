@@ -16,7 +16,7 @@ import { Columns, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { type InstanceProps, instanceUrl } from './instance.ts'
+import { type InstanceProps, instanceHref, instanceUrl } from './instance.ts'
 
 const POLL_MS = 10_000
 const HOUR_MS = 3_600_000
@@ -60,7 +60,17 @@ export function Topics({ instance }: InstanceProps) {
             rowKey={({ name }) => name}
             empty={<EmptyState icon="topic" title="No topics yet" />}
             columns={[
-              { title: 'Name', sort: 'name', kind: 'fill', cell: ({ name }) => name },
+              {
+                title: 'Name',
+                sort: 'name',
+                kind: 'fill',
+                cell: ({ name }) =>
+                  canInProject('user') ? (
+                    <a href={instanceHref(instance, 'messages', { topic: name })}>{name}</a>
+                  ) : (
+                    name
+                  ),
+              },
               { title: 'Partitions', kind: 'number', cell: (topic) => topic.partition },
               { title: 'Replicas', kind: 'number', cell: (topic) => topic.effective_replication },
               {

@@ -3,7 +3,7 @@
 import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api, inProject } from '../../core/api.ts'
 import { formatBytes, formatCompact, formatNumber, NONE } from '../../core/format.ts'
-import { queryParam, setQuery } from '../../core/location.ts'
+import { href, queryParam, setQuery } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { Chart } from '../../ui/chart.tsx'
 import { Facts, Stat, Stats, Time } from '../../ui/display.tsx'
@@ -61,6 +61,10 @@ function Limit(props: { label: string; used: number | undefined; limit: number; 
   return <Stat label={label} value={used === undefined ? NONE : format(used)} hint={hint} />
 }
 
+const keyLink = ({ disk_encrypted_key: id }: Instance) => (
+  <a href={href('/keys', { search: id })}>{id === '' ? 'With the default key' : 'With a key of the project'}</a>
+)
+
 export function Usage({ instance }: InstanceProps) {
   const { instance_id: id, status } = instance
   const hours = queryParam('hours') === '6' ? '6' : '1'
@@ -92,7 +96,7 @@ export function Usage({ instance }: InstanceProps) {
             ['Brokers', instance.node_num],
             ['Zones', instance.available_zones.join(', ')],
             ['When the storage is full', RETENTION_POLICIES[instance.retention_policy]],
-            ['Encrypted on disk', instance.disk_encrypted ? 'Yes' : 'No'],
+            ['Encrypted on disk', instance.disk_encrypted ? keyLink(instance) : 'No'],
             ['Creates topics on first use', instance.enable_auto_topic ? 'Yes' : 'No'],
             ['Created', <Time key="created" value={instance.created_at} />],
             [

@@ -47,11 +47,43 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await removeInstance('instances-broken')
   })
 
-  await step('creates an instance, and shows its address and its certificate', async () => {
+  const keyAction = async (alias: string, action: string) => {
+    await click(`Actions for ${alias}`)
+    await page.getByRole('menuitem', { name: action }).click()
+  }
+  await step('creates keys, and takes one through its states', async () => {
+    await admin.open('/keys')
+    for (const alias of ['shop-disks', 'spare']) {
+      await click('Create key')
+      await fill('Alias', alias)
+      await fill('Description', 'Orders and payments')
+      await submit('Create')
+    }
+    const spare = page.getByRole('row', { name: 'spare' })
+    await keyAction('spare', 'Delete')
+    await dialog.getByLabel('to confirm').fill('spare')
+    await submit('Schedule deletion')
+    await spare.getByText('To be deleted on').waitFor()
+    await keyAction('spare', 'Cancel the deletion')
+    await spare.getByText('Disabled').waitFor()
+    await keyAction('spare', 'Enable')
+    await spare.getByText('Enabled').waitFor()
+    await keyAction('spare', 'Disable')
+    await submit('Disable')
+    await spare.getByText('Disabled').waitFor()
+    await admin.open('/instances')
+  })
+
+  await step('creates an instance under a key, and shows its address and its certificate', async () => {
     await click('Create instance')
     for (const [label, text] of Object.entries({ Name: NAME, Bandwidth: '5', Storage: '2', Password: PASSWORD })) {
       await fill(label, text)
     }
+    await dialog.getByText('More settings').click()
+    await dialog.getByLabel('Encrypt the records').check()
+    const key = dialog.getByLabel('Encryption key')
+    await key.selectOption({ label: 'shop-disks' })
+    assert.deepEqual(await key.getByRole('option').allInnerTexts(), ["The project's default key", 'shop-disks'])
     await admin.inspect('create')
     await submit('Create')
     await page.getByRole('button', { name: 'Copy the bootstrap servers' }).waitFor()
@@ -98,6 +130,54 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.inspect('usage')
   })
 
+  await step('sends and searches messages, and shows, resets and deletes a group', async () => {
+    await tab('Messages')
+    for (const value of ['{"order":17,"state":"paid"}', '{"order":18,"state":"open"}']) {
+      await click('Send message')
+      await fill('Value', value)
+      await fill('Key', 'customer-4')
+      await submit('Send')
+    }
+    await admin.sees('"open"')
+    await admin.inspect('messages')
+    await page.getByLabel('Search messages').fill('paid')
+    await page.keyboard.press('Enter')
+    await page.getByText('"open"').waitFor({ state: 'detached' })
+    await page.getByRole('link', { name: /paid/ }).click()
+    await dialog.getByText('customer-4').first().waitFor()
+    await submit('Close')
+
+    const url = `/v2/{project}/instances/${(await shown()).instance_id}`
+    await assert.rejects(broker.rest('POST', `${url}/topics/__consumer_offsets/messages/search`, {}), /: 404 /)
+    assert.equal((await broker.rest('POST', `${url}/topics/orders/messages/export`, {})).count, 3)
+    await broker.rest('POST', `${url}/group`, { group_name: 'billing' })
+    await broker.rest('PUT', `${url}/groups/billing/reset-message-offset`, { topic: 'orders', message_offset: 0 })
+    await tab('Groups')
+    await page.getByRole('row', { name: 'billing' }).getByText('3', { exact: true }).waitFor()
+    await admin.inspect('groups')
+    await page.getByRole('link', { name: 'billing' }).click()
+    const lag = page.locator('.stat', { hasText: 'Lag' })
+    await lag.getByText('3', { exact: true }).waitFor()
+    await admin.inspect('group')
+    await click('Reset offsets')
+    await dialog.getByLabel('Move to').selectOption('latest')
+    await dialog.getByLabel('to confirm').fill('billing')
+    await submit('Reset')
+    await lag.getByText('0', { exact: true }).waitFor()
+    // A poll of the group may be in flight.
+    admin.expectStatus(404)
+    await remove('Delete group', 'billing')
+    await admin.sees('No groups yet')
+  })
+
+  await step('the list of keys names the instance', async () => {
+    await admin.open('/keys')
+    const link = page.getByRole('row', { name: 'shop-disks' }).getByRole('link', { name: NAME })
+    await link.waitFor()
+    await admin.inspect('keys')
+    await link.click()
+  })
+
   await step('offers a read-only user no change', async () => {
     await broker.createUser('instances-rita', 'read-only', 'project')
     const rita = await visit('instances-rita', '/instances')
@@ -110,6 +190,16 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       await rita.sees(text)
       assert.equal(await buttons.count(), 0)
     }
+    assert.equal(await rita.page.getByRole('link', { name: 'Messages', exact: true }).count(), 0)
+    await rita.open('/keys')
+    await rita.sees('shop-disks')
+    assert.equal(
+      await rita.page
+        .locator('main')
+        .getByRole('button', { name: /^(Create key|Actions)/ })
+        .count(),
+      0,
+    )
     await rita.page.close()
   })
 

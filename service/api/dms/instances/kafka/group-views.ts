@@ -1,6 +1,6 @@
 // Lists and shows the groups of an instance.
 
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { mapConcurrently } from '../../../../../client/admin/batches.ts'
 import { type GroupLag, groupLag, groupLags } from '../../../../../client/admin/lag.ts'
 import { listTopics } from '../../../../../client/admin/topics.ts'
@@ -27,6 +27,7 @@ const Summary = Type.Object({
   group_desc: Type.String(),
   createdAt: Type.Optional(Type.Integer()),
 })
+export type GroupSummary = Static<typeof Summary>
 
 const Group = Type.Object({
   ...Summary.properties,
@@ -50,6 +51,7 @@ const Group = Type.Object({
     }),
   ),
 })
+export type ShownGroup = Static<typeof Group>
 
 export const groupViewRoutes = (context: InstanceContext): Route[] => [
   route({

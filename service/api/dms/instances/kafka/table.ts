@@ -8,6 +8,7 @@ import { configRoutes } from './configs.ts'
 import { groupViewRoutes } from './group-views.ts'
 import { groupRoutes } from './groups.ts'
 import { InstanceLocks } from './instance-locks.ts'
+import { messageBrowsingRoutes } from './message-browsing.ts'
 import { messageChangeRoutes } from './message-changes.ts'
 import { messageQueryRoutes } from './message-queries.ts'
 import { policyRoutes } from './policies.ts'
@@ -27,6 +28,7 @@ export function kafkaRoutes(context: InstanceContext): Route[] {
     ...groupViewRoutes(context),
     ...groupRoutes(context, locks),
     ...messageQueryRoutes(context),
+    ...messageBrowsingRoutes(context),
     ...messageChangeRoutes(context),
     ...configRoutes(context),
     ...quotaRoutes(context, locks),
