@@ -1,6 +1,7 @@
 // Parses the command lines of `serve` and `cluster`. A mistake is reported in one line that says how to correct it.
 
 import { parseArgs } from 'node:util'
+import { coresFault, MAX_CORES } from '../broker/config/cores.ts'
 import { isNodeCount, MAX_NODE_COUNT } from '../broker/config/local-cluster.ts'
 import { BROKER_OPTIONS } from './option-table.ts'
 
@@ -97,6 +98,11 @@ function parseServe(values: Values, rest: readonly string[]): ServeCommand {
   if (values.service !== undefined) properties['milena.service.listeners'] = parseUrl('--service', values.service, 9292)
   if (values.registry !== undefined) {
     properties['milena.registry.listeners'] = parseUrl('--registry', values.registry, 8081)
+  }
+  if (values.cores !== undefined) {
+    if (coresFault(values.cores) !== null)
+      throw new UsageError(`--cores ${values.cores}: write auto, or a number from 1 to ${MAX_CORES}`)
+    properties['milena.cores'] = values.cores
   }
   if (values.data !== undefined) {
     properties['log.dirs'] = values.data

@@ -31,6 +31,7 @@ milena serve runs a broker:
   --registry HOST:PORT   Address of the schema registry, or its https:// URL. Default: 127.0.0.1:8081
                          if nothing at all is configured, and otherwise none
   --data DIR             Data directory. Default: ./data
+  --cores N              Runs one broker on each of N cores, or of all with auto. Default: 1
   --config FILE          A Kafka server.properties file. Same as FILE.
   --override key=value   Sets a Kafka broker property. Same as key=value.
 

@@ -11,6 +11,7 @@ export const BROKER_OPTIONS = {
   service: { type: 'string' },
   registry: { type: 'string' },
   data: { type: 'string' },
+  cores: { type: 'string' },
   nodes: { type: 'string' },
   metadata: { type: 'string' },
   config: { type: 'string', multiple: true },

@@ -7,8 +7,8 @@ export interface BrokerProcessOptions {
   readonly properties: Readonly<Record<string, string>>
   /** A program and its arguments, which gets the broker's command as further arguments; empty for none. */
   readonly wrapper: readonly string[]
-  /** The limit for V8's old generation, in bytes. */
-  readonly heapSize: number
+  /** The limit for V8's old generation, in bytes. null: a core, which inherits that limit and the environment. */
+  readonly heapSize: number | null
   readonly onLine: (line: string) => void
   readonly onPulse: (pulse: Pulse) => void
   /** Called once, when the broker accepts requests. */

@@ -41,6 +41,8 @@ export interface Host {
   readonly descriptors?: FileDescriptors
   /** The resource usage of the process; absent on a simulated host. */
   readonly usage?: () => Usage
+  /** The CPUs that the process may use. Absent on a simulated host. */
+  readonly countCpus?: () => number
   /** Absent on a simulated host. */
   readonly heap?: Heap
   /** Keeps the process alive until cancelled, for work that must finish and may wait on nothing but timers. */

@@ -21,6 +21,7 @@ import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
+import { planCores, prepareCores } from './cores/on-demand.ts'
 import { createRegistry, openRegistry } from './registry.ts'
 import { createCatalog, createReplicas, freeFullFollowers, register, startReplicas, watchClock } from './replication.ts'
 import { createServices } from './services.ts'
@@ -66,7 +67,8 @@ export async function assemble(
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
-  const node = await setUpNode(machine, properties, shutdownHooks, signal)
+  const layout = await planCores(machine, properties)
+  const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, signal)
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
   const backend = await chooseBackend(node)
@@ -120,10 +122,13 @@ export async function assemble(
   const settingProblems = () => unusableSettings(node.config, control.metadata.image)
   logSettingProblems(node, settingProblems, control.isAlone && ports.controller === null)
   const logDirs = storage.directories.map(({ path }) => path)
+  const cores = layout && (await prepareCores(node, layout, ports, control, { services, localClient }))
   runInstances(node, ports, control, services, logDirs[0]!)
   const parts = { services, localClient, registry: createRegistry(node, services, localClient) }
   const { serviceUrls, serviceFamilies } = await openRestService(node, control, parts, logDirs[0]!)
   const registryUrls = await openRegistry(node, services, parts.registry, null)
+  await cores?.start()
+  http.cores = cores?.reports ?? null
   serveHttp(node, http, {
     serviceFamilies,
     ...services,
@@ -135,6 +140,7 @@ export async function assemble(
     health,
     settingProblems,
   })
+  if (node.config.get('milena.core.role') !== null) await http.reportToFirstCore(services.privateCalls)
   return {
     clusterId: storage.clusterId,
     nodeId: node.nodeId,

@@ -22,6 +22,9 @@ const INHERITED =
   /^(PATH|HOME|TZ|LANG|TMPDIR|TEMP|TMP|SYSTEMROOT|LD_LIBRARY_PATH|NODE_(EXTRA_CA_CERTS|COMPILE_CACHE))$/i
 /** With these, `systemd-run --user` finds its manager. */
 const INHERITED_BY_WRAPPER = /^(XDG_RUNTIME_DIR|DBUS_SESSION_BUS_ADDRESS)$/
+/** A core gets what these say among its properties. */
+const CONFIGURES_NODE = /^(KAFKA_.*|CLUSTER_ID|MILENA_SECRET_ARGUMENTS)$/i
+const HEAP_OPTION = /^--max[-_]old[-_]space[-_]size=/
 const READY = /^milena .* ready in \d+ ms$/
 const FATAL = 'milena: '
 const HEAP_IS_FULL = /^FATAL ERROR: .*JavaScript heap out of memory/
@@ -30,23 +33,24 @@ const MAX_REASON_LENGTH = 1000
 const MEBIBYTE = 1024 * 1024
 
 export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess {
-  const { directory, properties, wrapper, onLine, onPulse, onReady } = options
+  const { directory, properties, wrapper, heapSize, onLine, onPulse, onReady } = options
   const command = commandPath()
   if (!existsSync(command)) {
-    const ended = Promise.resolve(`${command} is missing: instances need the milena package as it is installed`)
+    const ended = Promise.resolve(
+      `${command} is missing: instances and cores need the milena package as it is installed`,
+    )
     return neverStarted(ended)
   }
-  const isInherited = (name: string) => INHERITED.test(name) || (wrapper.length > 0 && INHERITED_BY_WRAPPER.test(name))
+  const isInherited = (name: string) =>
+    heapSize === null
+      ? !CONFIGURES_NODE.test(name)
+      : INHERITED.test(name) || (wrapper.length > 0 && INHERITED_BY_WRAPPER.test(name))
   const inherited = Object.entries(process.env).filter(([name]) => isInherited(name))
-  const heapMb = Math.floor(options.heapSize / MEBIBYTE)
-  const words = [
-    ...wrapper,
-    process.execPath,
-    `--max-old-space-size=${heapMb}`,
-    command,
-    'serve',
-    `--data=${directory}`,
-  ]
+  const heapOptions =
+    heapSize === null
+      ? process.execArgv.filter((word) => HEAP_OPTION.test(word))
+      : [`--max-old-space-size=${Math.floor(heapSize / MEBIBYTE)}`]
+  const words = [...wrapper, process.execPath, ...heapOptions, command, 'serve', `--data=${directory}`]
   const child = spawn(words[0]!, words.slice(1), {
     env: { ...Object.fromEntries(inherited), [SUPERVISED_VARIABLE]: '1' },
     // In a process group of its own, so that Ctrl-C reaches only the node, which stops it in order.
@@ -82,7 +86,7 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   readLines(child.stderr, (line) => {
     onLine(line)
     if (line.startsWith(FATAL)) fatal ??= line.slice(FATAL.length, MAX_REASON_LENGTH)
-    if (HEAP_IS_FULL.test(line)) fatal ??= heapFullReason(options.heapSize)
+    if (HEAP_IS_FULL.test(line)) fatal ??= heapSize === null ? 'its heap was full' : heapFullReason(heapSize)
   })
   const stop = (): void => {
     child.stdin.end()

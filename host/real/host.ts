@@ -48,6 +48,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     logger,
     descriptors: watchDescriptors(),
     usage,
+    countCpus: () => process.getBuiltinModule('node:os').availableParallelism(),
     heap: realHeap,
     hold: holdProcess,
     startBroker: async (options) => (await import('./broker-process.ts')).startBrokerProcess(options),

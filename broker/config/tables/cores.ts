@@ -1,8 +1,18 @@
 // The keys of a node with several cores.
 
-import { boolean, string } from '../config-row.ts'
+import { boolean, int, string } from '../config-row.ts'
+import { coresFault } from '../cores.ts'
 
 export const coresConfigs = {
+  'milena.cores': string('1', {
+    check: coresFault,
+    doc: 'Brokers that this node runs, one for each core; auto for as many as it has CPUs, up to 16. Same as --cores.',
+  }),
+  'milena.cores.port.step': int(10, {
+    min: 1,
+    max: 10_000,
+    doc: "Distance from the ports of one core's listeners, bound and advertised, to those of the next.",
+  }),
   'milena.core.role': string(null, {
     values: ['staying', 'leaving'],
     internal: true,

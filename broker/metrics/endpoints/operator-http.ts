@@ -17,11 +17,13 @@ import {
 import { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
 import type { Address } from '../../../host/network.ts'
 import { ListenerError } from '../../network/listeners.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { brokerFamilies, clientFamilies, serviceFamilies } from '../families.ts'
 import { groupEndOffsets } from '../group-positions.ts'
 import type { MetricSources } from '../sources.ts'
-import { reasonsNotInSync, reasonsNotReady } from './readiness.ts'
-import { Scrapes } from './scrapes.ts'
+import type { CoreReports } from './core-reports.ts'
+import { PROBES, type Probe } from './readiness.ts'
+import { type ScrapeSource, Scrapes } from './scrapes.ts'
 
 const LIMITS: HttpLimits = {
   maxConnections: 128,
@@ -34,18 +36,28 @@ const LISTENER = /^http:\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d{1,5})\/?$/
 
 type Route = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
 
+const scrapeSource = (sources: MetricSources): ScrapeSource => ({
+  brokerFamilies: async () => {
+    const [endOffsetOf, ofService] = await Promise.all([groupEndOffsets(sources), serviceFamilies(sources)])
+    return [...brokerFamilies(sources, endOffsetOf), ...ofService]
+  },
+  clientFamilies: () => clientFamilies(sources),
+})
+
 export class OperatorHttp implements HttpService {
   readonly limits = LIMITS
   /** What a start is waiting for, if that is another node. */
   waitingFor: () => string | null = () => null
+  /** Set before `serve` on a node with further cores. */
+  cores: CoreReports | null = null
   readonly #host: Host
   readonly #log: RateLimitedLog
   readonly #listeners: HttpListener[] = []
   readonly #routes = new Map<string, Route>([
     ['/metrics', (request) => this.#metrics(request)],
     ['/healthz', () => textResponse(200, 'ok\n')],
-    ['/readyz', () => this.#probe('ready', reasonsNotReady)],
-    ['/in-sync', () => this.#probe('in sync', reasonsNotInSync)],
+    ['/readyz', () => this.#probe('ready')],
+    ['/in-sync', () => this.#probe('in sync')],
   ])
   #state: 'starting' | 'stopping' | { readonly sources: MetricSources; readonly scrapes: Scrapes } = 'starting'
 
@@ -69,14 +81,16 @@ export class OperatorHttp implements HttpService {
   }
 
   serve(sources: MetricSources): void {
-    const source = {
-      brokerFamilies: async () => {
-        const [endOffsetOf, ofService] = await Promise.all([groupEndOffsets(sources), serviceFamilies(sources)])
-        return [...brokerFamilies(sources, endOffsetOf), ...ofService]
-      },
-      clientFamilies: () => clientFamilies(sources),
-    }
+    const source = this.cores?.scrapeSource(scrapeSource(sources)) ?? scrapeSource(sources)
     this.#state = { sources, scrapes: new Scrapes(this.#host, this.#log, source) }
+  }
+
+  /** On a further core, which has no listeners: core 0 asks for what they would serve. To be called after `serve`. */
+  async reportToFirstCore(calls: PrivateCalls): Promise<void> {
+    const { serveCoreReports } = await import('./core-reports.ts')
+    if (typeof this.#state === 'string') return
+    const { sources } = this.#state
+    serveCoreReports(this.#host, calls, scrapeSource(sources), (probe) => [...PROBES[probe](sources)])
   }
 
   /** The listeners stay open while the broker stops, so that probes are told. */
@@ -108,12 +122,13 @@ export class OperatorHttp implements HttpService {
     this.#log.write('warn', 'HTTP connection closed', reason, fields)
   }
 
-  #probe(success: string, reasonsAgainst: (sources: MetricSources) => Iterable<string>): HttpResponse {
+  async #probe(probe: Probe): Promise<HttpResponse> {
+    const ofCores = this.cores === null || typeof this.#state === 'string' ? [] : await this.cores.reasons(probe)
     const state = this.#state
-    const reasons = typeof state === 'string' ? [state] : [...reasonsAgainst(state.sources)]
+    const reasons = typeof state === 'string' ? [state] : [...PROBES[probe](state.sources), ...ofCores]
     const waitingFor = this.waitingFor()
     if (waitingFor !== null) reasons.push(waitingFor)
-    return reasons.length === 0 ? textResponse(200, `${success}\n`) : textResponse(503, `${reasons.join('\n')}\n`)
+    return reasons.length === 0 ? textResponse(200, `${probe}\n`) : textResponse(503, `${reasons.join('\n')}\n`)
   }
 
   #metrics(request: HttpRequest): HttpResponse | Promise<HttpResponse> {

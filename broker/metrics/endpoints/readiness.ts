@@ -4,6 +4,10 @@
 
 import type { MetricSources } from '../sources.ts'
 
+/** By the response of a probe that succeeds. */
+export const PROBES = { ready: reasonsNotReady, 'in sync': reasonsNotInSync }
+export type Probe = keyof typeof PROBES
+
 /** Empty when the broker can serve clients. Runs on every probe, so each check has to be cheap. */
 export function* reasonsNotReady(sources: MetricSources): Generator<string> {
   const { host, environment, metadata, nodeId, replicas } = sources

@@ -17,7 +17,8 @@ const MAX_SIZE = 128 * 1024 * 1024
 const CHUNK_LENGTH = 64 * 1024
 
 export interface ScrapeSource {
-  brokerFamilies(): readonly Family[] | Promise<readonly Family[]>
+  /** It may leave out those that are `excluded`. */
+  brokerFamilies(excluded: ReadonlySet<string>): readonly Family[] | Promise<readonly Family[]>
   /** Bounded where they are stored, and not counted here: no client can push a scrape over its limit. */
   clientFamilies(): readonly Family[]
 }
@@ -71,7 +72,7 @@ export class Scrapes {
     const slices = new TimeBudget(this.#host)
     const body: Uint8Array[] = []
     const parts = [
-      { families: await this.#source.brokerFamilies(), maxSize: this.#maxSize },
+      { families: await this.#source.brokerFamilies(excluded), maxSize: this.#maxSize },
       { families: this.#source.clientFamilies(), maxSize: Number.POSITIVE_INFINITY },
     ]
     if (this.#isStopped) return textResponse(503, 'stopping\n')

@@ -207,11 +207,11 @@ export class Sasl {
   }
 
   #addClient(listener: string, key: `sasl.mechanism.${'inter.broker' | 'controller'}.protocol`): void {
-    const { host, listeners } = this.#options
+    const { host, config, listeners } = this.#options
     const settings = this.#settingsOf(listener)
     if (settings === null) return
     // A node that is its own controller may never meet another. It reports missing credentials when it does.
-    const isNeeded = listeners.toControllers !== null
+    const isNeeded = listeners.toControllers !== null || config.get('milena.core.role') !== null
     const isChosen = settings.has(key)
     const mechanism = settings.get(key)
     if (isChosen) settings.of(mechanism, key)

@@ -1,0 +1,151 @@
+// Derives the properties of each core's broker from those of the node. Writes nothing.
+
+import type { Host } from '../../../host/host.ts'
+import { type Address, formatAddress } from '../../../host/network.ts'
+import { brokerIdOf, MAX_NODE_ID } from '../../../protocol/broker-ids.ts'
+import { BrokerConfig } from '../../config/broker-config.ts'
+import { isBrokerOnly } from '../../config/controllers.ts'
+import { CORES_DIRECTORY, coreCount, MAX_CORES } from '../../config/cores.ts'
+import { usesEtcd } from '../../config/etcd.ts'
+import { logDirPaths } from '../../config/log-dir-path.ts'
+import type { Properties } from '../../config/properties.ts'
+import { exists } from '../../controller/backends/marker.ts'
+import { type ListenerSetup, readListeners } from '../../network/listener-setup.ts'
+import type { ListenerAddress, PlannedListener } from '../../network/listeners.ts'
+import { requestMemory } from '../../network/server-limits.ts'
+import { ConfigError } from '../options.ts'
+
+const MAX_PORT = 65_535
+const MEBIBYTE = 1024 * 1024
+/** The memory limits that the cores share, each with the least that one core gets unless the node has less. */
+const BUDGETS = {
+  'queued.max.request.bytes': 8 * MEBIBYTE,
+  'milena.queued.max.response.bytes': 8 * MEBIBYTE,
+  'log.cleaner.dedupe.buffer.size': 2 * MEBIBYTE,
+  'milena.remote.cache.bytes': 8 * MEBIBYTE,
+  'milena.queues.max.deduplication.ids': 100,
+} as const
+const WEB_LISTENERS = ['milena.http.listeners', 'milena.service.listeners', 'milena.registry.listeners']
+/** Only core 0 acts on these. */
+const OF_FIRST_CORE = [
+  ...WEB_LISTENERS,
+  'broker.id',
+  'log.dir',
+  'metadata.log.dir',
+  'milena.cores',
+  'milena.etcd.restore.offset',
+  'milena.instances.dir',
+  'milena.remote.restore',
+  'milena.service.admin.password',
+]
+
+const OF_WEB_LISTENER = /^listener\.name\.(service|registry)\./
+
+export class CoreLayout {
+  readonly wantedCount: number
+  /** The cores beside core 0 that are wanted or have a directory, in ascending order. */
+  readonly further: readonly number[]
+  /** The properties of core 0. */
+  readonly first: Properties
+  readonly #config: BrokerConfig
+  readonly #listeners: ListenerSetup
+  readonly #hasOwnController: boolean
+
+  /** Throws ConfigError and ListenerError. */
+  constructor({ disk, countCpus = () => 1, startBroker }: Host, properties: Properties) {
+    const config = new BrokerConfig(properties)
+    this.#config = config
+    this.#listeners = readListeners(config, isBrokerOnly(properties))
+    this.#hasOwnController = !isBrokerOnly(properties) && !usesEtcd(properties)
+    this.wantedCount = coreCount(config.get('milena.cores'), countCpus)
+    this.further = Array.from({ length: MAX_CORES - 1 }, (_, index) => index + 1).filter(
+      (core) => core < this.wantedCount || this.directoriesOf(core).some((path) => exists(disk, path)),
+    )
+    this.first = this.further.length === 0 ? properties : { ...properties, ...this.#shared() }
+    if (this.further.length === 0) return
+    if (startBroker === undefined) throw new ConfigError('milena.cores needs data on a disk: set log.dirs')
+    if (config.nodeId > MAX_NODE_ID) throw new ConfigError(`with several cores, node.id is at most ${MAX_NODE_ID}`)
+    this.#checkPorts()
+  }
+
+  directoriesOf(core: number, logDirs = this.#config.get('log.dirs')): string[] {
+    return logDirPaths(logDirs).map((path) => `${path}/${CORES_DIRECTORY}/${core}`)
+  }
+
+  /** `controller` is where core 0 takes requests to the controller, if it is the controller for good. */
+  propertiesOf(core: number, clusterId: string, controller: Address): Properties {
+    const config = this.#config
+    const dropped = this.#hasOwnController ? [...OF_FIRST_CORE, 'controller.quorum.voters'] : OF_FIRST_CORE
+    const isKept = (name: string) => !dropped.includes(name) && !OF_WEB_LISTENER.test(name)
+    const planned = this.#listenersOf(core)
+    const text = (all: readonly ListenerAddress[]) => all.map((one) => `${one.name}://${formatAddress(one)}`).join()
+    const cordoned = config.get('cordoned.log.dirs') ?? []
+    return {
+      ...Object.fromEntries(Object.entries(this.first).filter(([name]) => isKept(name))),
+      'node.id': String(brokerIdOf(config.nodeId, core)),
+      'milena.core.role': core < this.wantedCount ? 'staying' : 'leaving',
+      'milena.cluster.id': clusterId,
+      'log.dirs': this.directoriesOf(core).join(),
+      ...(cordoned.length > 0 && {
+        'cordoned.log.dirs': cordoned.includes('*') ? '*' : this.directoriesOf(core, cordoned).join(),
+      }),
+      listeners: text(planned.map(({ listen }) => listen)),
+      'advertised.listeners': text(planned.flatMap(({ advertise }) => advertise ?? [])),
+      // The defaults of these two depend on how a broker is started.
+      'milena.audit.enable': String(config.get('milena.audit.enable')),
+      'group.initial.rebalance.delay.ms': String(config.get('group.initial.rebalance.delay.ms')),
+      'milena.log.format': 'json',
+      ...(this.#hasOwnController && {
+        'process.roles': 'broker',
+        'controller.quorum.bootstrap.servers': formatAddress(controller),
+        ...(this.#listeners.controller && { 'controller.listener.names': this.#listeners.controller.listen.name }),
+      }),
+    }
+  }
+
+  #shared(): Properties {
+    const config = this.#config
+    const shares = Object.entries(BUDGETS).map(([name, least]) => {
+      const whole = name === 'queued.max.request.bytes' ? requestMemory(config) : Number(config.text(name))
+      return [name, String(Math.max(Math.min(whole, least), Math.floor(whole / (this.further.length + 1))))]
+    })
+    const sharesListener = this.#hasOwnController && this.#listeners.controller === null
+    return { ...Object.fromEntries(shares), 'milena.core.shares.listener': String(sharesListener) }
+  }
+
+  /** With etcd, every core may become the controller, and so has that listener too. Port 0 stays 0. */
+  #listenersOf(core: number): PlannedListener[] {
+    const { clients, controller } = this.#listeners
+    const offset = core * this.#config.get('milena.cores.port.step')
+    const shift = (address: ListenerAddress) => ({ ...address, port: address.port && address.port + offset })
+    const planned = controller === null || (this.#hasOwnController && core > 0) ? clients : [...clients, controller]
+    return planned.map((one) => ({
+      ...one,
+      listen: shift(one.listen),
+      advertise: one.advertise && shift(one.advertise),
+    }))
+  }
+
+  #checkPorts(): void {
+    const advice = 'change the ports, or milena.cores.port.step'
+    const owners = new Map<number, { readonly core: number; readonly name: string }>()
+    for (const name of WEB_LISTENERS) {
+      for (const [, port] of (this.#config.text(name) ?? '').matchAll(/:(\d+)\/?\s*(?:,|$)/g)) {
+        owners.set(Number(port), { core: 0, name })
+      }
+    }
+    for (const core of [0, ...this.further]) {
+      for (const { listen, advertise } of this.#listenersOf(core)) {
+        const { name, port } = listen
+        const highest = Math.max(port, advertise?.port ?? 0)
+        if (highest > MAX_PORT) throw new ConfigError(`core ${core} would need port ${highest} for ${name}: ${advice}`)
+        const owner = port === 0 ? undefined : owners.get(port)
+        if (owner !== undefined && owner.core !== core) {
+          const both = `${name} of core ${core} and ${owner.name} of core ${owner.core}`
+          throw new ConfigError(`${both} would both use port ${port}: ${advice}`)
+        }
+        owners.set(port, { core, name })
+      }
+    }
+  }
+}

@@ -1,0 +1,136 @@
+// Core 0 on a simulated machine, with scripted processes in place of its further cores.
+
+import t from 'tap'
+import { checkProperties, type Properties } from '../../../broker/config/properties.ts'
+import type { BrokerProcessOptions } from '../../../host/broker-process.ts'
+import { every } from '../../../host/scheduling/every.ts'
+import { Nodes } from '../../harness/nodes.ts'
+import { FakeBroker } from '../../service/instances/fake-brokers.ts'
+
+// An import takes real time, for which the simulation does not wait.
+await Promise.all(['cores', 'layout'].map((name) => import(`../../../broker/assembly/cores/${name}.ts`)))
+
+class Machine {
+  readonly nodes = new Nodes()
+  readonly started: FakeBroker[] = []
+  /** Why each new process ends at once; null if it becomes ready. */
+  failure: string | null = null
+  readonly host = this.nodes.node(1).host
+
+  constructor() {
+    const startBroker = async (options: BrokerProcessOptions) => {
+      const broker = new FakeBroker(options)
+      this.started.push(broker)
+      every(this.host.timers, 1000, () => broker.pulse())
+      if (this.failure === null) this.host.timers.after(100, options.onReady)
+      else broker.kill(this.failure)
+      return broker
+    }
+    Object.assign(this.host, { startBroker, countCpus: () => 3 })
+  }
+
+  async start(properties: Properties): Promise<this> {
+    await this.nodes.start(1, { 'milena.cores': '2', ...properties })
+    return this
+  }
+
+  run(seconds: number): Promise<void> {
+    return this.nodes.simulation.run(seconds * 1000)
+  }
+}
+
+t.test('each core gets its own id, ports, directories and share of the memory', async (t) => {
+  const { started, nodes } = await new Machine().start({
+    'milena.cores': 'auto',
+    listeners: 'PLAINTEXT://node1:9092,OUTSIDE://node1:0,CONTROLLER://node1:9093',
+    'advertised.listeners': 'PLAINTEXT://node1:9092,OUTSIDE://example.com:30000',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT',
+    'log.dirs': '/data,/more',
+    'cordoned.log.dirs': '/more',
+    'queued.max.request.bytes': '90000000',
+    'milena.http.listeners': 'http://node1:9644',
+  })
+  t.equal(started.length, 2)
+  const { properties } = started[1]!
+  t.has(properties, {
+    'node.id': '1000000102',
+    listeners: 'PLAINTEXT://node1:9112,OUTSIDE://node1:0',
+    'advertised.listeners': 'PLAINTEXT://node1:9112,OUTSIDE://example.com:30020',
+    'controller.quorum.bootstrap.servers': 'node1:9093',
+    'log.dirs': '/data/milena-cores/2,/more/milena-cores/2',
+    'cordoned.log.dirs': '/more/milena-cores/2',
+    'queued.max.request.bytes': '30000000',
+  })
+  t.equal(properties['milena.http.listeners'], undefined)
+  t.strictSame(checkProperties(properties), { errors: [], warnings: [] })
+  t.equal(nodes.services(1).config.get('queued.max.request.bytes'), 30_000_000)
+  await nodes.stop(1)
+  t.notOk(started.some(({ isRunning }) => isRunning))
+})
+
+t.test('numbers, ids and ports that cannot work are refused', async (t) => {
+  for (const text of ['0', '65', '2.5', 'all']) t.match(checkProperties({ 'milena.cores': text }).errors[0], /1 to 64/)
+  t.match(checkProperties({ 'node.id': '1000000101' }).errors[0], /further cores of other nodes/)
+  t.strictSame(checkProperties({ 'node.id': '1000000101' }, () => true).errors, [])
+  await t.rejects(new Machine().start({ 'node.id': '1000000' }), /node.id is at most 999999/)
+  await t.rejects(new Machine().start({ 'milena.cores.port.step': '1' }), /core 1 and CONTROLLER of core 0.* port 9093/)
+  await t.rejects(new Machine().start({ listeners: 'PLAINTEXT://node1:65530' }), /would need port 65540/)
+})
+
+t.test('a core that cannot start fails the start of the node, with its reason', async (t) => {
+  const machine = new Machine()
+  machine.failure = 'its port is in use'
+  await t.rejects(machine.start({}), /core 1 cannot start: its port is in use/)
+})
+
+t.test('a core that ends is restarted with back-off, and one that hangs is killed', async (t) => {
+  const machine = await new Machine().start({})
+  machine.failure = 'it is broken'
+  machine.started[0]!.kill()
+  await machine.run(60)
+  t.equal(machine.started.length, 8, 'after 0.25, 0.5, 1, 2, 4, 8 and 16 s')
+  machine.failure = null
+  await machine.run(10)
+  machine.started.at(-1)!.behaviour = 'blocked'
+  await machine.run(95)
+  t.match(machine.nodes.log(1), /it has hung for 90 s/)
+  t.ok(machine.started.at(-1)!.isRunning)
+})
+
+t.test('a directory with logs that the metadata does not know is served as leaving, and then kept', async (t) => {
+  const machine = new Machine()
+  for (const path of ['/data/milena-cores/1/t-0', '/data/milena-cores/2']) machine.host.disk.makeDirectory(path)
+  await machine.start({ 'milena.cores': '1' })
+  await machine.run(5)
+  const roles = machine.started.map(({ properties, isRunning }) => [properties['milena.core.role'], isRunning])
+  t.strictSame(roles, [['leaving', false]])
+  t.strictSame(
+    machine.host.disk.list('/data/milena-cores').map(({ name }) => name),
+    ['1'],
+  )
+  t.match(machine.nodes.log(1), /directory of a former core is kept/)
+})
+
+t.test('a new core waits until no node of an earlier release could be the controller', async (t) => {
+  const machine = new Machine()
+  const { nodes } = machine
+  await machine.start({ 'milena.cores': '1' })
+  const { controller, clusterId, metadata } = nodes.services(1)
+  const features = metadata.image.brokers
+    .get(1)!
+    .features.map((one) => (one.name === 'milena.version' ? { ...one, maxSupportedVersion: 1 } : one))
+  const [incarnationId, directoryId] = ['Id0000000000000000001A', 'Id0000000000000000002A']
+  const old = { brokerId: 2, clusterId, incarnationId, features, listeners: [], rack: null, logDirs: [directoryId] }
+  await nodes.simulation.complete(controller.send('BrokerRegistration', { ...old, previousBrokerEpoch: -1n }))
+  await nodes.stop(1)
+  const node = nodes.node(1)
+  const restart = node.restart.bind(node)
+  node.restart = () => Object.assign(restart(), { startBroker: machine.host.startBroker })
+  await machine.start({})
+  await machine.run(3)
+  t.equal(machine.started.length, 0)
+  t.match(nodes.log(1), /waits for the upgrade of these nodes: 2/)
+  await nodes.start(2, {})
+  await machine.run(2)
+  t.equal(machine.started.length, 1)
+})
