@@ -1,7 +1,9 @@
 // Sizes the heap and the memory budgets from the container's limit, so that the broker slows its clients down before
 // the kernel kills it. docs/reference/limits.md lists the budgets.
 
+import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
+import { CORES_DIRECTORY, coreCount, coresFault, MAX_CORES } from '../../broker/config/cores.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles } from './container-files.ts'
 import type { Settings } from './settings.ts'
@@ -23,6 +25,7 @@ const HEAP_SHARE = 3 / 8
 const MIN_SIZE = 128 * MIB
 /** cgroup v1 shows a number near 2^63 if there is no limit. */
 const NO_LIMIT = 2 ** 60
+const CORES = 'milena.cores'
 const UNITS = ['', 'k', 'm', 'g', 't']
 
 /** Returns the options for Node. */
@@ -33,13 +36,32 @@ export function fitMemory(settings: Settings, files: ContainerFiles): string[] {
   if (limit < MIN_SIZE) throw new UsageError(`${described} is too low; allow at least ${ADVISED_SIZE / MIB} MiB`)
   if (limit < ADVISED_SIZE)
     settings.warn(`${described} is enough only for light loads; allow ${ADVISED_SIZE / MIB} MiB`)
+  const cores = fitCores(settings, files, limit)
   if (limit < FULL_SIZE) {
     for (const [name, size] of Object.entries(BUDGETS)) settings.fill(name, Math.floor(size * (limit / FULL_SIZE)))
   }
   if (/--max[-_]old[-_]space[-_]size/.test(settings.variable('NODE_OPTIONS') ?? '')) return []
-  const heapMb = Math.floor((limit * HEAP_SHARE) / MIB)
-  settings.info(`${described} allows a heap of ${heapMb} MiB`)
+  const heapMb = Math.floor((limit * HEAP_SHARE) / cores / MIB)
+  settings.info(`${described} allows a heap of ${heapMb} MiB${cores > 1 ? ` for each of ${cores} cores` : ''}`)
   return [`--max-old-space-size=${heapMb}`]
+}
+
+/** The number of brokers that will run, with those of cores that are leaving. Each of them inherits the heap's limit. */
+function fitCores(settings: Settings, files: ContainerFiles, limit: number): number {
+  const text = settings.get(CORES)?.trim() ?? '1'
+  // The broker reports a mistake.
+  if (coresFault(text) !== null) return 1
+  const most = Math.max(1, Math.floor(limit / ADVISED_SIZE))
+  const wanted = coreCount(text, availableParallelism)
+  if (wanted > most) {
+    const advice = `allow ${ADVISED_SIZE / MIB} MiB for each, or lower ${CORES}`
+    const problem = `a memory limit of ${Math.floor(limit / MIB)} MiB is too low for ${wanted} cores; ${advice}`
+    if (limit / wanted < MIN_SIZE) throw new UsageError(problem)
+    settings.warn(problem)
+  }
+  const logDirs = settings.list(settings.get('log.dirs') === undefined ? 'log.dir' : 'log.dirs')
+  const isOnDisk = (core: number) => logDirs.some((path) => files.exists(`${path}/${CORES_DIRECTORY}/${core}`))
+  return Array.from({ length: MAX_CORES }, (_, core) => core).filter((core) => core < wanted || isOnDisk(core)).length
 }
 
 function givenLimit(settings: Settings): number | null {

@@ -14,6 +14,9 @@ imagePullSecrets: []
 # The number of brokers. An upgrade that lowers it first moves the replicas off the brokers that leave.
 replicas: 3
 
+# The cores that each pod uses, with one broker on each. Give the pod that many CPUs, and 512Mi or more for each.
+cores: 1
+
 # Broker properties, such as log.retention.hours: 24. A change restarts the brokers one by one.
 config: {}
 

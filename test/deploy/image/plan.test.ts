@@ -196,6 +196,14 @@ t.test('budgets shrink below 2 GiB, and what the user has set stays', async (t) 
   t.throws(() => start({ MILENA_MEMORY_LIMIT: 'much' }), refusal(/write a size/))
 })
 
+t.test('the heap is divided among the cores, also those that are leaving', async (t) => {
+  const heapOf = (options) => start({ MILENA_MEMORY_LIMIT: '8g' }, options).nodeOptions
+  t.strictSame(heapOf({ words: ['--cores', '4'] }), ['--max-old-space-size=768'])
+  t.strictSame(heapOf({ files: { '/var/lib/milena/data/milena-cores/1/.lock': '' } }), ['--max-old-space-size=1536'])
+  t.match(start({ MILENA_MEMORY_LIMIT: '1g', KAFKA_MILENA_CORES: '4' }).warnings.join(), /too low for 4 cores/)
+  t.throws(() => start({ MILENA_MEMORY_LIMIT: '1g', KAFKA_MILENA_CORES: '16' }), refusal(/too low for 16 cores/))
+})
+
 t.test('a cluster that Milena cannot form is refused with the cure', async (t) => {
   const zooKeeper = { KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' }
   t.throws(() => start({ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1,3@c:1' }), refusal(/3 voters.*etcd.*to 1@a:1 on/))

@@ -198,6 +198,15 @@ await variant('cert-manager, SASL and a load balancer for each broker', SECURED,
   assert.deepEqual(service.spec.loadBalancerSourceRanges, ['192.0.2.0/24'])
 })
 
+const CORES = { cores: 3, outside: { enabled: true, allowInsecure: true } }
+await variant("several cores, each with a port on its pod's load balancer", CORES, async (namespace, properties) => {
+  assert.equal(properties['milena.cores'], '3')
+  const portsOf = async (name: string) =>
+    (await plane.get(namespace, 'services', name)).spec.ports.map(({ port, targetPort }) => `${port}>${targetPort}`)
+  assert.deepEqual(await portsOf('milena-1-outside'), ['9094>outside', '9104>9104', '9114>9114'])
+  assert.deepEqual(await portsOf('milena-outside'), ['9094>outside'])
+})
+
 const SMALL = {
   replicas: 1,
   etcd: { replicas: 1 },
@@ -270,6 +279,7 @@ await report.check('a release with the longest name has valid objects', async ()
 
 for (const [values, message] of [
   ['replica=3', /additional properties 'replica' not allowed/],
+  ['cores=2,outside.enabled=true,outside.allowInsecure=true,outside.type=NodePort', /use the type LoadBalancer/],
   ['etcd.replicas=2', /etcd\/replicas/],
   ['config.listeners=PLAINTEXT://:1', /the chart sets listeners/],
   ['outside.enabled=true,tls.enabled=true', /needs tls.enabled and sasl.enabled/],

@@ -17,6 +17,9 @@
 {{- if and $outside.loadBalancerSourceRanges (ne $outside.type "LoadBalancer") }}
 {{- fail "outside.loadBalancerSourceRanges restricts only the type LoadBalancer" }}
 {{- end }}
+{{- if and $outside.enabled (eq $outside.type "NodePort") (gt (int .Values.cores) 1) }}
+{{- fail "several cores need evenly spaced ports, which Kubernetes does not give a NodePort: use the type LoadBalancer" }}
+{{- end }}
 
 {{- /* The internal ports and etcd give full access to every certificate from the internal CA. */}}
 {{- with .Values.internalTls.existingSecret }}

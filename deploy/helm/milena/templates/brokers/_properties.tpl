@@ -34,6 +34,9 @@ config.providers.file.class: org.apache.kafka.common.config.provider.FileConfigP
 
 node.id: ${env:POD_INDEX}
 log.dirs: /var/lib/milena/data
+{{- if gt (int .Values.cores) 1 }}
+milena.cores: {{ .Values.cores }}
+{{- end }}
 {{- if eq .Values.rack.source "node" }}
 broker.rack: ${file:/etc/milena/pod/placement.properties:rack}
 {{- else if eq .Values.rack.source "pod" }}
@@ -122,6 +125,7 @@ ssl.allow.san.changes: true
 {{- with $fixed.Error }}{{ fail . }}{{ end -}}
 {{- $all := include "milena.defaultProperties" . | fromYaml -}}
 {{- range $name, $value := .Values.config -}}
+{{- if hasPrefix "milena.cores" $name }}{{ fail (printf "config: %s follows from the value cores" $name) }}{{ end -}}
 {{- if hasKey $fixed $name }}{{ fail (printf "config: the chart sets %s from its other values" $name) }}{{ end -}}
 {{- $_ := set $all $name $value -}}
 {{- end -}}

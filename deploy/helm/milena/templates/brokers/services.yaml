@@ -60,5 +60,9 @@ spec:
     {{- end }}
   ports:
     - { name: kafka, port: {{ $outside.port }}, targetPort: outside }
+    {{- /* Each further core listens and advertises 10 ports above the one before it. */}}
+    {{- range $core := untilStep 1 (int (empty $suffix | ternary 1 $.Values.cores)) 1 }}
+    - { name: kafka-{{ $core }}, port: {{ add $outside.port (mul 10 $core) }}, targetPort: {{ add 9094 (mul 10 $core) }} }
+    {{- end }}
 {{- end }}
 {{- end }}
