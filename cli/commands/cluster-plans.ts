@@ -11,6 +11,7 @@ import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { byTopic, partitionKey } from '../../client/partitions.ts'
 import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../client/planner/layout.ts'
+import { isNamedBy } from '../../protocol/broker-ids.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, examples, integer, repeated } from '../options.ts'
@@ -218,14 +219,15 @@ async function plan(client: KafkaClient, options: PlanOptions, goal: Goal): Prom
   const { partitions, automatic } = await settledPartitions(client, options)
   const holders = new Set(partitions.flatMap(({ replicas }) => replicas))
   const excluded = options.exclude ?? []
+  const isExcluded = (id: number) => excluded.some((named) => isNamedBy(id, named))
   const isUp = (id: number) => registered.some((broker) => broker.id === id && !broker.isFenced)
   const brokers = [...new Set([...registered.map(({ id }) => id), ...holders])].map((id) => {
     const rack = registered.find((broker) => broker.id === id)?.rack ?? null
-    return { id, rack, isTarget: isUp(id) && !excluded.includes(id) }
+    return { id, rack, isTarget: isUp(id) && !isExcluded(id) }
   })
   const layout = { brokers, partitions }
   for (const id of excluded) requireBroker(layout, id)
-  const downIds = [...holders].filter((id) => !isUp(id) && !excluded.includes(id))
+  const downIds = [...holders].filter((id) => !isUp(id) && !isExcluded(id))
   const planned = plannedMoves(() => goal.plan(layout, downIds))
   // The command takes over the controller's moves in progress, so that its goal is reached when it ends.
   const adopted = new Map<string, Move>(automatic)
