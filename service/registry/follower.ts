@@ -52,6 +52,11 @@ export class Follower {
     return this.#next
   }
 
+  /** Rejects unless the last pull has read from the true leader. Only then is what the state lacks really absent. */
+  async confirm(): Promise<void> {
+    if (this.#term !== null) await this.#topic.confirm(this.#term)
+  }
+
   close(): void {
     this.#log.flush()
   }
@@ -80,6 +85,7 @@ export class Follower {
     const known = this.state
     const isSameTopic = term?.topicId === this.#term?.topicId
     if (known !== null && isSameTopic && term?.leaderEpoch === this.#term?.leaderEpoch) {
+      this.#term = term
       if (term === null || (await this.#read(known, term, endOffset))) return known
     }
     const loaded = new RegistryState()

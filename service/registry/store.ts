@@ -23,8 +23,8 @@ import { SchemasTopic } from './topic.ts'
 
 /** Longer than a failover, and shorter than the 30 s after which clients commonly give up. */
 const TIMEOUT_MS = 20_000
-/** How long a read waits for the leader before it uses the state that it has. */
-const READ_TIMEOUT_MS = 2_000
+/** How long a read waits for the leader before it uses the state that it has. It outlasts one lost request. */
+const READ_TIMEOUT_MS = 4_000
 /** An id never changes its schema, so only a permanent deletion can be missed for this long. */
 const MAX_AGE_BY_ID_MS = 1_000
 const RETRY = { firstMs: 5, maxMs: 250 }
@@ -50,6 +50,9 @@ interface Collision {
 
 const isUnavailable = (error: unknown): error is CommonError =>
   error instanceof CommonError && error.reason === 'unavailable'
+
+/** Clients do not retry these errors, so an outdated state must not cause one. */
+const isAbsence = (error: unknown): boolean => error instanceof RegistryError && /^(unknown|no)-/.test(error.reason)
 
 export class RegistryStore {
   readonly #services: ServicePort
@@ -82,23 +85,26 @@ export class RegistryStore {
   async read<Result>(look: Look<Result>): Promise<Result> {
     const { state, failingSinceMs } = this.#follower
     const deadline = state === null ? this.#nowMs() + TIMEOUT_MS : (failingSinceMs ?? this.#nowMs()) + READ_TIMEOUT_MS
-    let current: RegistryState
     try {
-      current = await this.#retry(deadline, () => this.#follower.pull())
+      return await this.#retry(deadline, () => this.#lookAtCurrent(look))
     } catch (outage) {
       if (!isUnavailable(outage) || this.#follower.state === null) throw outage
       try {
         return await look(this.#follower.state)
       } catch (error) {
-        throw error instanceof RegistryError ? outage : error
+        throw isAbsence(error) ? outage : error
       }
     }
-    return await look(current)
   }
 
   /** What `plan` would do to a current state. */
-  async preview<Result>(plan: Plan<Result>): Promise<Planned<Result>> {
-    return await plan(await this.#retry(this.#nowMs() + TIMEOUT_MS, () => this.#follower.pull()))
+  preview<Result>(plan: Plan<Result>): Promise<Planned<Result>> {
+    return this.#retry(this.#nowMs() + TIMEOUT_MS, async () => {
+      const planned = await this.#lookAtCurrent(plan)
+      // No write will show that the state was current.
+      if (planned.records.length === 0) await this.#follower.confirm()
+      return planned
+    })
   }
 
   /** Resolves once the planned records are committed, and in this node's state. `plan` may run several times. */
@@ -114,6 +120,16 @@ export class RegistryStore {
   close(): void {
     this.#isClosed = true
     this.#follower.close()
+  }
+
+  async #lookAtCurrent<Result>(look: Look<Result>): Promise<Result> {
+    const state = await this.#follower.pull()
+    try {
+      return await look(state)
+    } catch (error) {
+      if (isAbsence(error)) await this.#follower.confirm()
+      throw error
+    }
   }
 
   async #commit<Result>(plan: Plan<Result>, deadline: number): Promise<Result> {

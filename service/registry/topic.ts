@@ -7,7 +7,7 @@ import { createTopic } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { FetchedPartition } from '../../client/records/decode.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
-import { countNodes } from '../../protocol/broker-ids.ts'
+import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { unavailable } from '../errors.ts'
@@ -32,11 +32,15 @@ const DECIDED: ReadonlySet<number> = new Set([
   ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
 ])
 
+/** A replica's responses to a request for the leader, if it knows of no later epoch. */
+const FOLLOWING: ReadonlySet<number> = new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_LEADER_EPOCH])
+
 /** The partition under one leader. Offsets that were read in one term may mean other records in the next. */
 export interface Term {
   readonly topicId: string
   readonly leader: number
   readonly leaderEpoch: number
+  readonly isr: readonly number[]
 }
 
 /** Its methods make one attempt, and reject with the CommonError `unavailable` if that fails. */
@@ -60,13 +64,24 @@ export class SchemasTopic {
     }
     const topic = metadata.image.topics.byName(this.name)
     if (topic === undefined) return null
-    const { leader, leaderEpoch } = topic.partitions[0]!
-    return { topicId: topic.id, leader, leaderEpoch }
+    const { leader, leaderEpoch, isr } = topic.partitions[0]!
+    return { topicId: topic.id, leader, leaderEpoch, isr }
   }
 
   /** A new leader refuses this until its high watermark covers every acknowledged record (KIP-207). */
   async endOffset(term: Term): Promise<number> {
-    return await this.#offsetAt(term, LATEST)
+    return Number(this.#checked(await this.#listOffset(term, LATEST)).offset)
+  }
+
+  /**
+   * Rejects unless the term's leader still leads. One that is cut off does not know that it has been replaced, but its
+   * successor is one of the in-sync replicas, and would refuse the old epoch.
+   */
+  async confirm(term: Term): Promise<void> {
+    const followers = term.isr.filter((id) => id !== term.leader)
+    const results = await Promise.all(followers.map((leader) => this.#listOffset({ ...term, leader }, LATEST)))
+    if (results.every((result) => result !== undefined && FOLLOWING.has(result.errorCode))) return
+    throw this.#problem('its leader may have been replaced')
   }
 
   /** Resolves to the log's start offset instead if the records at `offset` have been deleted. */
@@ -83,7 +98,7 @@ export class SchemasTopic {
     })
     const fetched = response?.responses[0]?.partitions[0]
     if (fetched?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return this.#checked(fetched)
-    return await this.#offsetAt(term, EARLIEST)
+    return Number(this.#checked(await this.#listOffset(term, EARLIEST)).offset)
   }
 
   /**
@@ -133,17 +148,16 @@ export class SchemasTopic {
     if (this.losesRecords) throw this.#problem('retention would delete schemas; set its cleanup.policy to compact')
   }
 
-  async #offsetAt(term: Term, timestamp: bigint): Promise<number> {
+  async #listOffset(term: Term, timestamp: bigint) {
     const partitions = [{ partitionIndex: 0, currentLeaderEpoch: term.leaderEpoch, timestamp }]
     const request = { replicaId: -1, timeoutMs: TIMEOUT_MS, topics: [{ name: this.name, partitions }] }
     const response = await this.#send(term, 'ListOffsets', request)
-    return Number(this.#checked(response?.topics[0]?.partitions[0]).offset)
+    return response?.topics[0]?.partitions[0]
   }
 
   async #create(): Promise<void> {
     const { config, metadata } = this.#services
-    const nodeCount = countNodes(Array.from(metadata.image.brokers.values(), ({ id }) => id))
-    const wanted = Math.min(WANTED_REPLICAS, nodeCount)
+    const wanted = Math.min(WANTED_REPLICAS, countNodesOf(metadata.image.brokers))
     const replicationFactor = Math.max(config.get('offsets.topic.replication.factor'), wanted)
     const configs = {
       'cleanup.policy': 'compact',
