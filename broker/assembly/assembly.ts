@@ -125,8 +125,8 @@ export async function assemble(
   const cores = layout && (await prepareCores(node, layout, ports, control, { services, localClient }))
   runInstances(node, ports, control, services, logDirs[0]!)
   const parts = { services, localClient, registry: createRegistry(node, services, localClient) }
-  const { serviceUrls, serviceFamilies } = await openRestService(node, control, parts, logDirs[0]!)
-  const registryUrls = await openRegistry(node, services, parts.registry, null)
+  const { serviceUrls, serviceFamilies, serviceLogins } = await openRestService(node, control, parts, logDirs[0]!)
+  const registryUrls = await openRegistry(node, services, parts.registry, serviceLogins)
   await cores?.start()
   http.cores = cores?.reports ?? null
   serveHttp(node, http, {
