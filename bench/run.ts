@@ -20,6 +20,7 @@ npm run bench -- starved …           false fencings of both clusters beside bu
 npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
 npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
+npm run bench -- registry            look-ups by id beside a bare node:http server, and the load of 10,000 schemas
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
 npm run bench -- limits              what the machine itself can do
@@ -113,6 +114,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)
   else if (command === 'sqs') await (await import('./queues/sqs.ts')).sqs(args)
+  else if (command === 'registry') await (await import('./registry.ts')).registry()
   else if (command === 'instances') await (await import('./instances.ts')).instances()
   else if (command === 'growth') await (await import('./growth/run.ts')).growth(args)
   else if (command === 'limits') await (await import('./limits.ts')).limits()

@@ -5,6 +5,7 @@ import type { HttpRequest, HttpResponse, HttpService } from '../../../host/http.
 import { CallCounts } from '../../http/call-counts.ts'
 import { ApiFailure } from '../../http/failure.ts'
 import type { RegistryOf, RegistryOnDemand } from '../../registry/on-demand.ts'
+import type { StoredSchema } from '../../registry/records.ts'
 import { Shares } from '../../shares/shares.ts'
 import { browserRefusal } from './browsers.ts'
 import { RegistryLogins } from './logins.ts'
@@ -17,6 +18,11 @@ import { createRegistryApi } from './table.ts'
 const BY_ID = /^\/schemas\/ids\/(\d{1,10})$/
 /** A larger response has to be charged to its client's share. */
 const MAX_DIRECT_SIZE = 8 * 1024
+
+const responses = {
+  withGuid: new WeakMap<StoredSchema, HttpResponse>(),
+  withoutGuid: new WeakMap<StoredSchema, HttpResponse>(),
+}
 
 export interface RegistryOptions {
   readonly services: ServicePort
@@ -60,5 +66,9 @@ function directResponse(request: HttpRequest, logins: RegistryLogins, registryOf
   const caller = responseTypeOf(request) === MEDIA_TYPE ? logins.anonymous(request) : null
   const stored = caller === null ? undefined : registryOf(caller).knownSchema(Number(id))
   if (stored === undefined || stored.schema.length > MAX_DIRECT_SIZE || stored.metadata || stored.ruleSet) return null
-  return ok(schemaView(stored, acceptsNewMembers(request)))
+  const hasGuid = acceptsNewMembers(request)
+  const encoded = hasGuid ? responses.withGuid : responses.withoutGuid
+  const response = encoded.get(stored) ?? ok(schemaView(stored, hasGuid))
+  encoded.set(stored, response)
+  return response
 }
