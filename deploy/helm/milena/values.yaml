@@ -51,6 +51,10 @@ scaleDown:
 console:
   enabled: true
 
+# The schema registry. It needs a login only with sasl.enabled.
+registry:
+  enabled: false
+
 credentials:
   # A Secret with the keys admin-password and master-key. By default the chart generates one.
   existingSecret: ""

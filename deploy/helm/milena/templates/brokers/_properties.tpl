@@ -65,6 +65,10 @@ milena.http.listeners: http://:9644
 milena.service.listeners: {{ .Values.tls.enabled | ternary "https" "http" }}://:9292
 milena.service.admin.password: {{ $password }}
 {{- end }}
+{{- if .Values.registry.enabled }}
+milena.registry.listeners: {{ .Values.tls.enabled | ternary "https" "http" }}://:8081
+milena.registry.anonymous.enable: {{ not .Values.sasl.enabled | quote }}
+{{- end }}
 
 {{- /* Only a cluster's first start creates SCRAM users, so admin is created even while SASL is off. */}}
 {{- $admin := printf "[name=admin,password=%s]" $password }}

@@ -11,6 +11,9 @@ spec:
     {{- if .Values.console.enabled }}
     - { name: console, port: 9292, targetPort: console }
     {{- end }}
+    {{- if .Values.registry.enabled }}
+    - { name: registry, port: 8081, targetPort: registry }
+    {{- end }}
 ---
 # Gives each broker its DNS name, which the others need before it can become ready.
 apiVersion: v1

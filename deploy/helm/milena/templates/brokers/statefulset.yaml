@@ -100,6 +100,9 @@ spec:
             {{- if .Values.console.enabled }}
             - { name: console, containerPort: 9292 }
             {{- end }}
+            {{- if .Values.registry.enabled }}
+            - { name: registry, containerPort: 8081 }
+            {{- end }}
             - { name: metrics, containerPort: 9644 }
           # A pod is not ready, and a rolling update does not go on, until its replicas have caught up. As a readiness
           # probe, this check could take all brokers out of the Service when each lags a little. The limit is a week,
