@@ -142,6 +142,7 @@ function columnsOf<Shown extends DecodedMessage>(
     },
     partitionCount > 1 && { title: 'Partition', kind: 'number', cell: ({ partition }) => partition },
     { title: 'Offset', kind: 'number', cell: ({ offset }) => offset },
+    { title: 'Size', kind: 'number', cell: ({ value }) => formatBytes(value?.size) },
     rows.some(({ key }) => key !== null) && {
       title: 'Key',
       kind: 'narrow',
@@ -163,9 +164,9 @@ function columnsOf<Shown extends DecodedMessage>(
     rows.some(({ labels }) => labels.length > 0) && {
       title: 'Labels',
       kind: 'narrow',
-      cell: ({ labels }) => <Labels labels={labels.slice(0, 3).map((label) => label.slice(0, 24))} />,
+      cell: ({ labels }) =>
+        labels.length > 0 && <Labels labels={labels.slice(0, 3).map((label) => label.slice(0, 24))} />,
     },
-    { title: 'Size', kind: 'number', cell: ({ value }) => formatBytes(value?.size) },
   ]
 }
 

@@ -33,7 +33,7 @@ interface Draft {
   readonly format: Format | null
   readonly text: string
   readonly subject: string
-  /** Of a Protobuf schema; empty for its first. */
+  /** Of a Protobuf schema; empty for the one that the JSON names, or else the first. */
   readonly message: string
 }
 
@@ -137,8 +137,8 @@ export function SubjectFields({ draft }: { draft: ContentDraft }) {
         {schema && schema.messages.length > 1 && (
           <SelectField
             label={`Message type of the ${part}`}
-            options={schema.messages}
-            value={draft.message || schema.messages[0]!}
+            options={[{ value: '', label: `As "@type" says, or ${schema.messages[0]}` }, ...schema.messages]}
+            value={draft.message}
             onChange={(message) => draft.change({ message })}
           />
         )}

@@ -19,14 +19,14 @@ export interface FormatChoice {
 }
 
 export const FORMAT_LABELS: Readonly<Record<ReadFormat, string>> = {
-  auto: 'Automatic',
+  auto: 'Auto',
   schema: 'Schema',
   text: 'Text',
   json: 'JSON',
   hex: 'Hex',
-  int16: '16-bit integer',
-  int32: '32-bit integer',
-  int64: '64-bit integer',
+  int16: 'Int16',
+  int32: 'Int32',
+  int64: 'Int64',
   double: 'Double',
   uuid: 'UUID',
 }
