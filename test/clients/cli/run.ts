@@ -17,6 +17,7 @@ const suites: Readonly<Record<string, 'both' | 'milena'>> = {
   frame: 'both',
   records: 'both',
   schemas: 'milena',
+  formats: 'milena',
   queues: 'milena',
   instances: 'milena',
   doctor: 'milena',
