@@ -1,4 +1,4 @@
-// Makes the README's picture of the overview, from a real broker under 80 seconds of made-up traffic.
+// Makes the guide's picture of the overview, from a real broker under 80 seconds of made-up traffic.
 //
 //   node test/console/screenshot.ts docs/console.png
 //
