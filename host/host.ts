@@ -8,6 +8,7 @@ import type { Http } from './http.ts'
 import type { SlabPool } from './memory/slab.ts'
 import type { Network } from './network.ts'
 import type { ObjectStore } from './object-store.ts'
+import type { StartThread } from './thread.ts'
 
 export interface Host {
   readonly clock: Clock
@@ -36,6 +37,8 @@ export interface Host {
    * works in pieces and awaits `nextTurn` between them. The simulated host calls `inline`.
    */
   readonly offload: <T>(inPool: (nextTurn: () => Promise<void>) => Promise<T>, inline: () => T) => Promise<T>
+  /** Absent on a simulated host, where the caller does the thread's work inline. */
+  readonly startThread?: StartThread | undefined
   readonly logger: Logger
   /** Absent where open files have no limit. */
   readonly descriptors?: FileDescriptors

@@ -45,6 +45,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     environment: process.env,
     slabs,
     offload: (inPool) => inPool(nextTurn),
+    startThread: async (options) => (await import('./thread.ts')).startThread(options),
     logger,
     descriptors: watchDescriptors(),
     usage,

@@ -4,6 +4,7 @@
 import type { Host, Timer } from '../host.ts'
 import type { Connection, Network } from '../network.ts'
 import { sleep } from '../scheduling/sleep.ts'
+import type { StartThread, Thread, ThreadOptions } from '../thread.ts'
 import type { SimulatedDisk } from './disk.ts'
 
 export interface KillableHost {
@@ -58,7 +59,7 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
   }
   const endOfTurn = (run: () => void) => real.timers.endOfTurn(whileAlive(run))
   // The subscription to a shortage of descriptors would outlive the kill, and files in memory take none.
-  const { descriptors: _, hold, ...shared } = real
+  const { descriptors: _, hold, startThread, ...shared } = real
   const host: Host = {
     ...shared,
     timers: {
@@ -82,6 +83,7 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
     },
     offload: (inPool, inline) => resources.settle(real.offload(inPool, inline)),
     ...(hold && { hold: () => timer(hold) }),
+    startThread: startThread && killableThreads(startThread, resources),
   }
   const kill = async (): Promise<void> => {
     const held = hold?.()
@@ -92,6 +94,21 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
     held?.cancel()
   }
   return { host, kill }
+}
+
+function killableThreads(start: StartThread, resources: Resources): StartThread {
+  return async <Request, Response>(options: ThreadOptions): Promise<Thread<Request, Response>> => {
+    const kill = (thread: Thread<Request, Response>) => thread.stop(new Error('the process was killed'))
+    const thread = await resources.settle(start<Request, Response>(options), kill)
+    const forget = resources.add(() => kill(thread))
+    return {
+      get isAlive() {
+        return thread.isAlive
+      },
+      call: (request) => resources.settle(thread.call(request).finally(() => thread.isAlive || forget())),
+      stop: (reason) => resources.settle(thread.stop(reason).finally(forget)),
+    }
+  }
 }
 
 function killableNetwork(real: Network, resources: Resources): Network {
