@@ -1,4 +1,5 @@
-// The limits on schemas and records. Both are untrusted, and both are handled on the main thread.
+// The limits on schemas and records. Both are untrusted. A broker also limits the time and memory of its thread for
+// schemas (client/registry/schema-worker.ts).
 
 /** In characters. A registry stores a schema as one record, and records are at most 1 MiB by default. */
 export const MAX_SCHEMA_SIZE = 1 << 20

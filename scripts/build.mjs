@@ -4,10 +4,11 @@
 // `npm start` runs this script every time, so its bundle is never older than the source. Files are replaced atomically
 // and only if they differ, so a broker that starts during a build never reads a partial file.
 //
-//   dist/cli/milena.js      the command
-//   dist/cli/program.cjs    its client commands
-//   dist/broker/index.js    the library
-//   dist/chunks/            the code that both share, and the parts that are loaded on first use
+//   dist/cli/milena.js             the command
+//   dist/cli/program.cjs           its client commands
+//   dist/broker/index.js           the library
+//   dist/chunks/                   the code that both share, and the parts that are loaded on first use
+//   dist/chunks/schema-tasks.cjs   what runs in the thread for schemas
 //
 // With --package, it also builds the library as CommonJS with matching types. Jest needs that, because by default it
 // cannot load ES modules.
@@ -113,6 +114,11 @@ const programBuild = build({
   entryPoints: { 'cli/program': 'cli/program.ts' },
   alias: { commander: fileURLToPath(import.meta.resolve('commander')) },
 })
+const threadBuild = build({
+  ...options,
+  ...commonJs,
+  entryPoints: { 'chunks/schema-tasks': 'client/registry/schema-tasks.ts' },
+})
 const brokerBuild = build({
   ...options,
   plugins: [...options.plugins, requireProgram, keepCoreWhole],
@@ -123,7 +129,7 @@ const brokerBuild = build({
   sourcemap: 'linked',
   sourcesContent: false,
 })
-const results = await Promise.all([programBuild, brokerBuild]).catch(() => process.exit(1)) // said by then
+const results = await Promise.all([programBuild, threadBuild, brokerBuild]).catch(() => process.exit(1)) // said by then
 const outputFiles = results.flatMap((result) => result.outputFiles)
 
 for (const { path, text } of outputFiles) {

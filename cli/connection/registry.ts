@@ -3,7 +3,8 @@
 
 import { RegistryClient, RegistryError, type RegistryTarget } from '../../client/registry/registry-client.ts'
 import { RemoteSchemas } from '../../client/registry/remote-schemas.ts'
-import { parseStored, type SchemaFinder } from '../../client/registry/schema-finder.ts'
+import type { SchemaFinder } from '../../client/registry/schema-finder.ts'
+import { SchemaWorker } from '../../client/registry/schema-worker.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -40,8 +41,11 @@ export async function optionalRegistryClient(context: Context): Promise<Registry
 }
 
 export async function schemaFinder(client: RegistryClient, context: Context): Promise<SchemaFinder> {
-  const schemas = new RemoteSchemas(client, (await context.host()).clock)
-  return { find: (name) => schemas.find(name, context.interruption()), parse: parseStored }
+  const host = await context.host()
+  const schemas = new RemoteSchemas(client, host.clock)
+  // A command serves nobody else, so it saves the start of a thread.
+  const worker = new SchemaWorker({ ...host, startThread: undefined })
+  return { find: (name) => schemas.find(name, context.interruption()), worker }
 }
 
 const isLocal = ({ bootstrap, service = DEFAULT_SERVICE, 'command-config': file }: Settings): boolean =>

@@ -18,8 +18,6 @@ export type Decoding = (records: readonly ConsumedRecord[]) => AsyncGenerator<De
 
 /** A topic in the wrong format would otherwise get a warning for each record. */
 const MAX_WARNINGS = 10
-/** Characters. A few bytes can decode to megabytes, so the output is written in pieces. */
-const MAX_PIECE_SIZE = 1024 * 1024
 
 /** `showsKeys` is false if the output has no keys, which are then not worth a look-up or a warning. */
 export async function openDecoding(options: DecodingOptions, showsKeys: boolean, context: Context): Promise<Decoding> {
@@ -42,21 +40,17 @@ export async function openDecoding(options: DecodingOptions, showsKeys: boolean,
     context.output.warn(isLast ? 'more records cannot be decoded; --json gives each reason' : `${place}: ${reason}`)
   }
   return async function* (records) {
-    let piece: DecodedRecord[] = []
-    let size = 0
-    for (const record of records) {
-      const result = await decoder.decode(record)
-      piece.push(result)
-      for (const part of [result.decoded?.key, result.decoded?.value]) {
-        if (part !== undefined && 'error' in part) report(record, part.error)
-        else size += part?.text.length ?? 0
+    let index = 0
+    do {
+      const piece = await decoder.decodeSome(records, index)
+      index += piece.length
+      for (const record of piece) {
+        for (const part of [record.decoded?.key, record.decoded?.value]) {
+          if (part !== undefined && 'error' in part) report(record, part.error)
+        }
       }
-      if (size < MAX_PIECE_SIZE) continue
       yield piece
-      piece = []
-      size = 0
-    }
-    yield piece
+    } while (index < records.length)
   }
 }
 

@@ -2,11 +2,12 @@
 
 import type { Clock } from '../../host/host.ts'
 import { unframe } from '../../schemas/framing.ts'
-import { type Schema, SchemaError, type SchemaType } from '../../schemas/schema.ts'
+import { SchemaError, type SchemaSource, type SchemaType } from '../../schemas/schema.ts'
 import type { ConsumedRecord } from '../records/record.ts'
 import { BoundedCache } from '../registry/bounded-cache.ts'
 import { RegistryError } from '../registry/registry-client.ts'
-import { MAX_PARSED_SIZE, type SchemaFinder, sizeOfSource } from '../registry/schema-finder.ts'
+import { type SchemaFinder, sizeOfSource } from '../registry/schema-finder.ts'
+import { type SchemaWorker, WorkerUnavailable } from '../registry/schema-worker.ts'
 import { type Part, type ReadFormat, schemaHeaderOf, type WriteFormat } from './formats.ts'
 import { decodePlain, onOneLine, uuidOf } from './plain.ts'
 
@@ -36,10 +37,31 @@ export interface DecoderOptions {
 }
 
 type Reference = { readonly id: number } | { readonly guid: string }
-type Loaded = { readonly id: number | null; readonly schema: Schema } | { readonly error: string }
+interface Usable {
+  readonly id: number | null
+  readonly source: SchemaSource
+  readonly worker: SchemaWorker
+}
+type Loaded = Usable | { readonly error: string }
+type Parts = Record<Part, Decoded | undefined>
+
+/** A key or value that awaits the worker. The result goes into `parts`, which belong to the record at `index`. */
+interface Pending extends Usable {
+  readonly index: number
+  readonly parts: Parts
+  readonly part: Part
+  readonly name: string
+  readonly body: Uint8Array
+}
 
 /** A read that follows a topic tries the registry again after this time. */
 const FAILURE_LIFETIME_MS = 10_000
+/** Characters of the schemas that one read remembers. */
+const MAX_LOADED_SIZE = 4 * 1024 * 1024
+/** One call takes no further record after any of these. Waiting for the registry counts as time. */
+const MAX_PIECE_RECORDS = 100
+const MAX_PIECE_SIZE = 256 * 1024
+const MAX_PIECE_MS = 5
 const [GUID_MAGIC, GUID_END] = [1, 17]
 
 export const readableOf = (decoded: Decoded | undefined): Readable | null =>
@@ -51,37 +73,56 @@ export class Decoder {
 
   constructor(options: DecoderOptions) {
     this.#options = options
-    this.#loaded = new BoundedCache(options.clock, MAX_PARSED_SIZE)
+    this.#loaded = new BoundedCache(options.clock, MAX_LOADED_SIZE)
   }
 
-  async decode(record: ConsumedRecord): Promise<DecodedRecord> {
-    return { ...record, decoded: { key: await this.#part(record, 'key'), value: await this.#part(record, 'value') } }
+  /** Decodes a piece of the records that begins at `start` and has at least one, usually in one job of the worker. */
+  async decodeSome(records: readonly ConsumedRecord[], start: number): Promise<DecodedRecord[]> {
+    const { clock } = this.#options
+    const endMs = clock.monotonic() + MAX_PIECE_MS
+    const piece: DecodedRecord[] = []
+    let pending: Pending[] = []
+    let size = 0
+    for (const record of records.slice(start, start + MAX_PIECE_RECORDS)) {
+      const parts: Parts = { key: undefined, value: undefined }
+      for (const part of ['key', 'value'] as const) {
+        size += record[part]?.length ?? 0
+        const found = this.#withoutSchema(record, part)
+        if (found === undefined || !('reference' in found)) {
+          parts[part] = found
+          continue
+        }
+        const { reference, body } = found
+        const name = `schema ${'id' in reference ? reference.id : reference.guid}`
+        const loaded = this.#loaded.get(name) ?? (await this.#load(name, reference))
+        if ('error' in loaded) parts[part] = { error: `the ${part} names ${name}, but ${loaded.error}` }
+        else pending.push({ ...loaded, index: piece.length, parts, part, name, body })
+      }
+      piece.push({ ...record, decoded: parts })
+      if (size >= MAX_PIECE_SIZE || clock.monotonic() >= endMs) break
+    }
+    if (pending.length > 0) pending = await decodeFirst(pending)
+    // The job may have ended between a record's key and its value.
+    const [next] = pending
+    if (next?.part === 'value' && next.parts.key !== undefined) {
+      await decodeFirst([next])
+      return piece.slice(0, next.index + 1)
+    }
+    return piece.slice(0, next?.index)
   }
 
-  #part(record: ConsumedRecord, part: Part): Decoded | undefined | Promise<Decoded> {
+  /** Returns the framing if a schema is needed. */
+  #withoutSchema(record: ConsumedRecord, part: Part): Decoded | { reference: Reference; body: Uint8Array } | undefined {
     const { formats, maxSize = Number.POSITIVE_INFINITY } = this.#options
     const [format, bytes] = [formats[part], record[part]]
     if (bytes === null || format === undefined) return undefined
     const framed = format === 'auto' || format === 'schema' ? framingOf(record, part, bytes) : undefined
     if (format === 'auto' && framed === undefined) return undefined
     if (bytes.length > maxSize) return { error: `the ${part} has more than ${maxSize} bytes` }
-    if (framed !== undefined) return this.#bySchema(part, framed.reference, framed.body)
+    if (framed !== undefined) return framed
     if (format === 'auto' || format === 'schema') return { error: `the ${part} names no schema` }
     const text = decodePlain(format, bytes)
     return typeof text === 'string' ? { format, text } : { error: `the ${part} ${text.error}` }
-  }
-
-  async #bySchema(part: Part, reference: Reference, body: Uint8Array): Promise<Decoded> {
-    const name = `schema ${'id' in reference ? reference.id : reference.guid}`
-    const loaded = this.#loaded.get(name) ?? (await this.#load(name, reference))
-    if ('error' in loaded) return { error: `the ${part} names ${name}, but ${loaded.error}` }
-    const { id, schema } = loaded
-    try {
-      return { format: 'schema', text: onOneLine(schema.decode(body)), schema: { id, type: schema.type } }
-    } catch (error) {
-      if (!(error instanceof SchemaError)) throw error
-      return { error: `the ${part} cannot be read with ${name}: ${clauseOf(error)}` }
-    }
   }
 
   async #load(name: string, reference: Reference): Promise<Loaded> {
@@ -89,7 +130,9 @@ export class Decoder {
     if (typeof schemas === 'string') return { error: schemas }
     try {
       const { id, source } = await schemas.find(reference)
-      const loaded = { id, schema: await schemas.parse(source) }
+      const { worker } = schemas
+      await worker.run({ kind: 'parse', schema: source })
+      const loaded = { id, source, worker }
       this.#loaded.set(name, loaded, sizeOfSource(source))
       return loaded
     } catch (error) {
@@ -98,6 +141,23 @@ export class Decoder {
       return failure
     }
   }
+}
+
+/** Decodes at least the first, and returns those that are left. */
+async function decodeFirst(pending: readonly Pending[]): Promise<Pending[]> {
+  const tasks = pending.map(({ source, body }) => ({ kind: 'decode' as const, schema: source, body }))
+  const results = await pending[0]!.worker.runSome(tasks).catch((error: unknown) => {
+    if (!(error instanceof WorkerUnavailable)) throw error
+    return tasks.map(() => error)
+  })
+  for (const [index, result] of results.entries()) {
+    const { parts, part, name, id, source } = pending[index]!
+    parts[part] =
+      typeof result === 'string'
+        ? { format: 'schema', text: onOneLine(result), schema: { id, type: source.type } }
+        : { error: `the ${part} cannot be read with ${name}: ${clauseOf(result)}` }
+  }
+  return pending.slice(results.length)
 }
 
 /** A header has the prefix that the data would have, or the byte 1 and a GUID. Protobuf's message indexes follow. */
@@ -117,6 +177,7 @@ export const clauseOf = ({ message }: Error): string => message.replace(/\.$/, '
 
 /** Throws any other error on. */
 function reasonOf(error: unknown): string {
+  if (error instanceof WorkerUnavailable) return `that schema cannot be used now: ${clauseOf(error)}`
   if (error instanceof SchemaError) return `that schema cannot be used: ${clauseOf(error)}`
   if (!(error instanceof RegistryError)) throw error
   if (error.reason === 'not-found') return 'the registry has no such schema, or none that you may read'

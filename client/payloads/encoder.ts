@@ -1,10 +1,12 @@
 // Encodes the keys or values that a user has written as text.
 
 import { frame } from '../../schemas/framing.ts'
+import { parseSchema } from '../../schemas/parse.ts'
 import { SchemaError } from '../../schemas/schema.ts'
 import { invalidArgument } from '../errors.ts'
 import { RegistryError } from '../registry/registry-client.ts'
 import type { SchemaFinder } from '../registry/schema-finder.ts'
+import { encodeInput } from '../registry/schema-tasks.ts'
 import { clauseOf } from './decoder.ts'
 import type { Part } from './formats.ts'
 
@@ -19,41 +21,50 @@ export interface SchemaChoice {
   readonly message?: string | undefined
 }
 
-/** Rejects with RegistryError, or with ClientError of the kind `invalid`. */
+/** Rejects with RegistryError, WorkerUnavailable, or ClientError of the kind `invalid`. */
 export async function loadVersion(schemas: SchemaFinder, { subject, version: wanted }: SchemaChoice) {
   try {
     const { id, version, source } = await schemas.find({ subject, version: wanted ?? 'latest' })
     if (id === null || version === null) throw new RegistryError('refused', `the registry gives no id for ${subject}`)
-    return { id, version, schema: await schemas.parse(source) }
+    return { id, version, source, schema: await schemas.worker.run({ kind: 'parse', schema: source }) }
   } catch (error) {
     if (!(error instanceof SchemaError)) throw error
     throw invalidArgument(`the schema of ${subject} cannot be used: ${clauseOf(error)}`)
   }
 }
 
-/** Rejects as `loadVersion` does. */
+/** Encodes one text in the worker. Rejects as `loadVersion` does. */
+export async function encodeBySchema(schemas: SchemaFinder, part: Part, choice: SchemaChoice, text: string) {
+  const { id, source, refuse } = await loadChoice(schemas, part, choice)
+  return frame(
+    id,
+    await schemas.worker.run({ kind: 'encode', schema: source, text, message: choice.message }).catch(refuse),
+  )
+}
+
+/** For a command, which encodes many texts on its own thread. Rejects as `loadVersion` does. */
 export async function schemaEncoder(schemas: SchemaFinder, part: Part, choice: SchemaChoice): Promise<Encode> {
-  const { id, version, schema } = await loadVersion(schemas, choice)
+  const { id, source, refuse } = await loadChoice(schemas, part, choice)
+  const schema = await parseSchema(source, { stored: true })
+  return (text) => {
+    try {
+      return frame(id, encodeInput(schema, text, choice.message))
+    } catch (error) {
+      return refuse(error)
+    }
+  }
+}
+
+async function loadChoice(schemas: SchemaFinder, part: Part, choice: SchemaChoice) {
+  const { id, version, source, schema } = await loadVersion(schemas, choice)
   const { subject, message } = choice
   const name = `version ${version} of ${subject}`
   if (message !== undefined && !schema.messages.includes(message)) {
     const known = schema.messages.length === 0 ? 'it is not a Protobuf schema' : `it has ${schema.messages.join(', ')}`
     throw invalidArgument(`${name} has no message ${message}; ${known}`)
   }
-  const attempt = (json: string): Uint8Array | SchemaError => {
-    try {
-      return schema.encode(json, message)
-    } catch (error) {
-      if (error instanceof SchemaError) return error
-      throw error
-    }
+  const refuse = (error: unknown): never => {
+    throw error instanceof SchemaError ? invalidArgument(`the ${part} does not fit ${name}: ${clauseOf(error)}`) : error
   }
-  return (text) => {
-    const body = attempt(text)
-    if (!(body instanceof SchemaError)) return frame(id, body)
-    // Under the schema of a string, which many keys have, people write the text without quotes.
-    const asString = /^\s*["[{]/.test(text) ? body : attempt(JSON.stringify(text))
-    if (!(asString instanceof SchemaError)) return frame(id, asString)
-    throw invalidArgument(`the ${part} does not fit ${name}: ${clauseOf(body)}`)
-  }
+  return { id, source, refuse }
 }

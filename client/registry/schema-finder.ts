@@ -1,6 +1,7 @@
 // How the readers and writers of records get a schema, wherever the registry is.
 
-import type { Schema, SchemaSource } from '../../schemas/schema.ts'
+import type { SchemaSource } from '../../schemas/schema.ts'
+import type { SchemaWorker } from './schema-worker.ts'
 
 export type SchemaName =
   | { readonly id: number }
@@ -18,15 +19,8 @@ export interface FoundSchema {
 export interface SchemaFinder {
   /** Rejects with RegistryError or SchemaError. */
   find(name: SchemaName): Promise<FoundSchema>
-  /** Rejects with SchemaError. */
-  parse(source: SchemaSource): Promise<Schema>
+  readonly worker: SchemaWorker
 }
-
-/** Characters of source text in a cache of parsed schemas. A parsed schema takes about twenty times its text. */
-export const MAX_PARSED_SIZE = 4 * 1024 * 1024
-
-export const parseStored = async (source: SchemaSource): Promise<Schema> =>
-  (await import('../../schemas/parse.ts')).parseSchema(source, { stored: true })
 
 /** In characters. */
 export const sizeOfSource = ({ text, references = new Map() }: SchemaSource): number =>

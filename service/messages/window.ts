@@ -41,9 +41,6 @@ const RECORD_COST = 64
 const MIN_CHUNK_COST = 64 * 1024
 const MAX_GROWTH = 8
 const MAX_WINDOW = 100_000_000
-/** Other requests get a turn after this much decoding, and a read that has its matches decodes no further. */
-const PIECE_MS = 5
-const PIECE_RECORDS = 100
 /** Time for decoding and for the registry counts too, so that a slow schema makes the windows small. */
 const COST_PER_MS = 4 * 1024
 
@@ -107,21 +104,22 @@ async function* chunksOf(reading: Reading<unknown>, partition: number, from: big
   }
 }
 
-/** The decoded text counts too, because a few bytes can decode to megabytes. */
+/**
+ * Other requests get a turn after each piece, and a read that has its matches decodes no further. The decoded text
+ * counts too, because a few bytes can decode to megabytes.
+ */
 async function* decodedPieces(reading: Reading<unknown>, decoder: Decoder, chunk: RecordChunk, recordCost: number) {
   const { clock, timers } = reading.kafka.host
   const all = chunk.records
   for (let index = 0; index < all.length; ) {
     const startMs = clock.monotonic()
-    const records: DecodedRecord[] = []
-    let [cost, elapsedMs] = [0, 0]
-    while (index < all.length && records.length < PIECE_RECORDS && cost < FETCH_SIZE && elapsedMs < PIECE_MS) {
-      const record = await decoder.decode(all[index++]!)
-      records.push(record)
-      cost += recordCost
-      for (const part of Object.values(record.decoded ?? {})) cost += readableOf(part)?.text.length ?? 0
-      elapsedMs = clock.monotonic() - startMs
+    const records = await decoder.decodeSome(all, index)
+    index += records.length
+    let cost = records.length * recordCost
+    for (const { decoded = {} } of records) {
+      for (const part of Object.values(decoded)) cost += readableOf(part)?.text.length ?? 0
     }
+    const elapsedMs = clock.monotonic() - startMs
     yield { records, nextOffset: all[index]?.offset ?? chunk.nextOffset, cost: cost + elapsedMs * COST_PER_MS }
     await new Promise<void>((resolve) => timers.endOfTurn(resolve))
     reading.signal?.throwIfAborted()

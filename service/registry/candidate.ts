@@ -1,11 +1,10 @@
 // A schema that a client has sent for a subject: finds it among the versions, compares it with them, and plans its
 // registration. A plan is repeated when another change gets in first, so the results of slow steps are remembered.
 
-import type { Host } from '../../host/host.ts'
-import type { Schema } from '../../schemas/schema.ts'
+import type { TaskSchema } from '../../client/registry/schema-tasks.ts'
 import type { SubjectAccess } from './access.ts'
 import { invalidSchema, notPermitted, RegistryError } from './errors.ts'
-import { asInvalidSchema, missingReference, type Parser, referencesOf, textOf } from './parser.ts'
+import { missingReference, type Parser, referencesOf, sourceOf } from './parser.ts'
 import {
   contentMembers,
   digestOf,
@@ -18,7 +17,6 @@ import {
 import { checkWritable, configOf, modeOf } from './settings.ts'
 import type { RegistryState, Version } from './state.ts'
 import type { Planned } from './store.ts'
-import { nextTurn } from './turns.ts'
 
 /** Comparisons end at the first version that brings their messages to this number. */
 const MAX_PROBLEMS = 20
@@ -33,7 +31,7 @@ export interface Submission extends SchemaContent {
 }
 
 interface Parsed {
-  readonly schema: Schema
+  readonly schema: TaskSchema
   /** With the text to store, and with a number for each reference to a latest version. */
   readonly content: SchemaContent
   readonly isNormalized: boolean
@@ -45,15 +43,13 @@ interface Parsed {
 const isSameJson = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
 
 export class Candidate {
-  readonly #host: Host
   readonly #parser: Parser
   readonly #access: SubjectAccess
   readonly #given: Submission
   /** By all that the result depends on beside the submission. */
   readonly #parsed = new Map<string, Parsed>()
 
-  constructor(host: Host, parser: Parser, access: SubjectAccess, given: Submission) {
-    this.#host = host
+  constructor(parser: Parser, access: SubjectAccess, given: Submission) {
     this.#parser = parser
     this.#access = access
     this.#given = given
@@ -153,9 +149,10 @@ export class Candidate {
     const key = JSON.stringify([isLenient, isNormalized, resolved])
     const known = this.#parsed.get(key)
     if (known !== undefined) return known
-    const schema = await this.#parser.given(state, { ...given, references }, isLenient)
+    const schema = sourceOf(state, { ...given, references }, !isLenient)
+    const text = await this.#parser.textOf(schema, isNormalized)
     const { schemaType, metadata, ruleSet } = given
-    const content = { schemaType, schema: textOf(schema, isNormalized), references, metadata, ruleSet }
+    const content = { schemaType, schema: text, references, metadata, ruleSet }
     const parsed = { schema, content, isNormalized, sameAs: new Map(), problems: new Map() }
     this.#parsed.set(key, parsed)
     return parsed
@@ -167,7 +164,7 @@ export class Candidate {
     if (version.schema === parsed.content.schema) return true
     let isSame = parsed.sameAs.get(version)
     try {
-      isSame ??= (await this.#parser.textOf(state, version, parsed.isNormalized)) === parsed.content.schema
+      isSame ??= (await this.#parser.storedTextOf(state, version, parsed.isNormalized)) === parsed.content.schema
     } catch (error) {
       // A stored schema that cannot be parsed differs from one that can.
       if (!(error instanceof RegistryError)) throw error
@@ -177,24 +174,22 @@ export class Candidate {
     return isSame
   }
 
-  async #compare(state: RegistryState, next: Schema, stored: Version, level: string): Promise<string[]> {
+  async #compare(state: RegistryState, next: TaskSchema, stored: Version, level: string): Promise<string[]> {
     const name = `version ${stored.version}`
-    await nextTurn(this.#host)
-    const previous = await this.#parser.stored(state, stored).catch((error: unknown) => {
-      if (!(error instanceof RegistryError)) throw error
-      return `The stored ${name} cannot be compared; delete it, or set the level NONE. ${error.message}`
-    })
-    if (typeof previous === 'string') return [previous]
+    let previous: TaskSchema
     try {
-      const backward = level.startsWith('FORWARD') ? [] : next.problemsReading(previous)
-      const forward = level.startsWith('BACKWARD') ? [] : previous.problemsReading(next)
-      return [
-        ...backward.map((problem) => `The new schema cannot read data of ${name}: ${problem}`),
-        ...forward.map((problem) => `The schema of ${name} cannot read new data: ${problem}`),
-      ]
+      previous = sourceOf(state, stored)
+      await this.#parser.storedTextOf(state, stored, false)
     } catch (error) {
-      return asInvalidSchema(error)
+      if (!(error instanceof RegistryError)) throw error
+      return [`The stored ${name} cannot be compared; delete it, or set the level NONE. ${error.message}`]
     }
+    const backward = level.startsWith('FORWARD') ? [] : await this.#parser.problems(next, previous)
+    const forward = level.startsWith('BACKWARD') ? [] : await this.#parser.problems(previous, next)
+    return [
+      ...backward.map((problem) => `The new schema cannot read data of ${name}: ${problem}`),
+      ...forward.map((problem) => `The schema of ${name} cannot read new data: ${problem}`),
+    ]
   }
 }
 

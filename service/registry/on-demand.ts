@@ -1,12 +1,15 @@
 // The schema registry of a node. Its code is loaded, and its topic is read, by the first call.
 
 import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
+import { SchemaWorker } from '../../client/registry/schema-worker.ts'
 import type { Registry, RegistryCaller } from './registry.ts'
 import type { RegistryStore } from './store.ts'
 
 export type RegistryOf = (caller: RegistryCaller) => Registry
 
 export class RegistryOnDemand {
+  /** Does all the node's work on schemas, also on those of an external registry. */
+  readonly worker: SchemaWorker
   readonly #services: ServicePort
   readonly #client: LocalClient
   #loaded: RegistryOf | null = null
@@ -16,6 +19,7 @@ export class RegistryOnDemand {
   constructor(services: ServicePort, client: LocalClient) {
     this.#services = services
     this.#client = client
+    this.worker = new SchemaWorker(services.host)
   }
 
   async as(caller: RegistryCaller): Promise<Registry> {
@@ -25,15 +29,16 @@ export class RegistryOnDemand {
   async load(): Promise<RegistryOf> {
     const { Registry, createParts } = await import('./registry.ts')
     if (this.#loaded !== null) return this.#loaded
-    const parts = createParts(this.#services, this.#client)
+    const parts = createParts(this.#services, this.#client, this.worker)
     this.#store = parts.store
     if (this.#isClosed) parts.store.close()
     this.#loaded = (caller) => new Registry(parts, caller)
     return this.#loaded
   }
 
-  close(): void {
+  async close(): Promise<void> {
     this.#isClosed = true
     this.#store?.close()
+    await this.worker.close()
   }
 }

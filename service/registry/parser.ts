@@ -1,17 +1,13 @@
-// Parses schemas together with their references, and keeps the stored ones that were parsed last.
+// Has the node's worker parse and compare schemas, together with their references.
 
-import type { Host } from '../../host/host.ts'
+import type { Results, Task, TaskSchema } from '../../client/registry/schema-tasks.ts'
+import { type SchemaWorker, WorkerUnavailable } from '../../client/registry/schema-worker.ts'
 import { MAX_REFERENCES } from '../../schemas/limits.ts'
-import { parseSchema } from '../../schemas/parse.ts'
-import { type Schema, SchemaError } from '../../schemas/schema.ts'
+import { SchemaError } from '../../schemas/schema.ts'
+import { unavailable } from '../errors.ts'
 import { invalidSchema } from './errors.ts'
 import type { SchemaContent, StoredSchema, StoredVersion } from './records.ts'
 import type { RegistryState } from './state.ts'
-import { nextTurn } from './turns.ts'
-
-/** Characters of schemas and their references. A parsed schema takes about twenty times its text. */
-const MAX_CACHED_SIZE = 2 * 1024 * 1024
-const MIN_SIZE = 512
 
 export interface Resolved {
   readonly name: string
@@ -41,63 +37,49 @@ export function referencesOf(state: RegistryState, content: SchemaContent): Reso
 export const missingReference = (subject: string, version: number) =>
   invalidSchema(`Invalid schema: No schema reference found for subject "${subject}" and version ${version}`)
 
-/** Turns the errors of the formats into the registry's. */
-export function asInvalidSchema(error: unknown): never {
-  throw error instanceof SchemaError ? invalidSchema(`Invalid schema: ${error.message}`) : error
+/** Throws RegistryError. `isNew` applies the checks that only new schemas must pass. */
+export function sourceOf(state: RegistryState, content: SchemaContent, isNew = false): TaskSchema {
+  const references = new Map(referencesOf(state, content).map(({ name, schema }) => [name, schema.schema]))
+  return { type: content.schemaType, text: content.schema, references, isNew }
 }
 
-export function textOf(schema: Schema, isNormalized: boolean): string {
-  try {
-    return isNormalized ? schema.normalized() : schema.text
-  } catch (error) {
-    return asInvalidSchema(error)
-  }
-}
-
+/** Its methods reject with RegistryError, or with CommonError if the worker is unavailable. */
 export class Parser {
-  readonly #host: Host
-  /** The oldest first. */
-  readonly #cache = new Map<StoredSchema, { readonly schema: Schema; readonly size: number }>()
-  #cachedSize = 0
-  /** Stored schemas whose text is known to be canonical. A subject may have more versions than the cache holds. */
+  readonly #worker: SchemaWorker
+  /** Stored schemas whose text is known to be canonical. A subject may have more versions than the worker caches. */
   readonly #canonical = new WeakSet<StoredSchema>()
 
-  constructor(host: Host) {
-    this.#host = host
+  constructor(worker: SchemaWorker) {
+    this.#worker = worker
   }
 
-  /** A schema that a client has sent. `isLenient` skips the checks that only new schemas must pass. */
-  async given(state: RegistryState, content: SchemaContent, isLenient: boolean): Promise<Schema> {
-    return await parse(content, referencesOf(state, content), isLenient)
+  /** The canonical or the normalized text. */
+  async textOf(schema: TaskSchema, isNormalized: boolean): Promise<string> {
+    if (isNormalized) return await this.#run({ kind: 'normalize', schema })
+    return (await this.#run({ kind: 'parse', schema })).text
   }
 
-  /** The canonical or the normalized text of a stored schema. */
-  async textOf(state: RegistryState, stored: StoredSchema, isNormalized: boolean): Promise<string> {
+  async storedTextOf(state: RegistryState, stored: StoredSchema, isNormalized: boolean): Promise<string> {
     if (!isNormalized && this.#canonical.has(stored)) return stored.schema
-    return textOf(await this.stored(state, stored), isNormalized)
+    const text = await this.textOf(sourceOf(state, stored), isNormalized)
+    if (!isNormalized && text === stored.schema) this.#canonical.add(stored)
+    return text
   }
 
-  async stored(state: RegistryState, stored: StoredSchema): Promise<Schema> {
-    const cached = this.#cache.get(stored)
-    if (cached !== undefined) return cached.schema
-    const references = referencesOf(state, stored)
-    await nextTurn(this.#host)
-    const schema = await parse(stored, references, true)
-    if (schema.text === stored.schema) this.#canonical.add(stored)
-    if (this.#cache.has(stored)) return schema
-    const size = references.reduce((sum, one) => sum + one.schema.schema.length, stored.schema.length + MIN_SIZE)
-    this.#cache.set(stored, { schema, size })
-    this.#cachedSize += size
-    for (const [oldest, entry] of this.#cache) {
-      if (this.#cachedSize <= MAX_CACHED_SIZE) break
-      this.#cache.delete(oldest)
-      this.#cachedSize -= entry.size
+  async serialized(state: RegistryState, stored: StoredSchema): Promise<string> {
+    return await this.#run({ kind: 'serialize', schema: sourceOf(state, stored) })
+  }
+
+  problems(reader: TaskSchema, writer: TaskSchema): Promise<string[]> {
+    return this.#run({ kind: 'compare', schema: reader, writer })
+  }
+
+  async #run<Given extends Task>(task: Given): Promise<Results[Given['kind']]> {
+    try {
+      return await this.#worker.run(task)
+    } catch (error) {
+      if (error instanceof WorkerUnavailable) throw unavailable(error.message)
+      throw error instanceof SchemaError ? invalidSchema(`Invalid schema: ${error.message}`) : error
     }
-    return schema
   }
-}
-
-function parse({ schemaType, schema }: SchemaContent, resolved: readonly Resolved[], stored: boolean): Promise<Schema> {
-  const references = new Map(resolved.map(({ name, schema }) => [name, schema.schema]))
-  return parseSchema({ type: schemaType, text: schema, references }, { stored }).catch(asInvalidSchema)
 }

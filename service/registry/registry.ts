@@ -2,12 +2,13 @@
 // The methods reject with RegistryError, or with CommonError for a denial and for an outage.
 
 import type { AuditedResource, LocalClient, Outcome, Requester, ServicePort } from '../../broker/api/service-port.ts'
+import type { SchemaWorker } from '../../client/registry/schema-worker.ts'
 import { ResourceError, ServiceError } from '../errors.ts'
 import { SubjectAccess } from './access.ts'
 import { Candidate, type Submission } from './candidate.ts'
 import { planSubjectDeletion, planVersionDeletion } from './deletion.ts'
 import { RegistryError, unknownSchema, unknownSubject, unknownVersion } from './errors.ts'
-import { asInvalidSchema, Parser, type Resolved, referencesOf } from './parser.ts'
+import { Parser, type Resolved, referencesOf } from './parser.ts'
 import type { Members, SettingKind, StoredSchema, StoredVersion } from './records.ts'
 import * as settings from './settings.ts'
 import type { RegistryState, Version } from './state.ts'
@@ -20,10 +21,10 @@ export interface RegistryParts {
   readonly parser: Parser
 }
 
-export const createParts = (services: ServicePort, client: LocalClient): RegistryParts => ({
+export const createParts = (services: ServicePort, client: LocalClient, worker: SchemaWorker): RegistryParts => ({
   services,
   store: new RegistryStore(services, client),
-  parser: new Parser(services.host),
+  parser: new Parser(worker),
 })
 
 /** `confirm` throws if the caller's credentials have ended. */
@@ -89,8 +90,7 @@ export class Registry {
   /** For a schema that this registry has returned: a Protobuf schema as a base64 FileDescriptorProto. */
   async serialized(schema: StoredSchema): Promise<string> {
     if (schema.schemaType !== 'PROTOBUF') return schema.schema
-    const parsed = this.#parts.parser.stored(await this.#anyState(), schema)
-    return await parsed.then((one) => one.serialized()).catch(asInvalidSchema)
+    return await this.#parts.parser.serialized(await this.#anyState(), schema)
   }
 
   subjects(prefix = '', deleted: Deleted = 'without'): Promise<string[]> {
@@ -259,7 +259,7 @@ export class Registry {
   }
 
   #candidate(given: Submission): Candidate {
-    return new Candidate(this.#parts.services.host, this.#parts.parser, this.#access, given)
+    return new Candidate(this.#parts.parser, this.#access, given)
   }
 
   async #anyState(): Promise<RegistryState> {

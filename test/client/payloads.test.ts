@@ -9,7 +9,7 @@ import { formatRecord, parseRecord } from '../../client/records/json-lines.ts'
 import { BoundedCache } from '../../client/registry/bounded-cache.ts'
 import { RegistryClient } from '../../client/registry/registry-client.ts'
 import { RemoteSchemas } from '../../client/registry/remote-schemas.ts'
-import { parseStored } from '../../client/registry/schema-finder.ts'
+import { SchemaWorker } from '../../client/registry/schema-worker.ts'
 import { NetworkError } from '../../host/network.ts'
 
 const hex = (digits: string) => Buffer.from(digits.replaceAll(' ', ''), 'hex')
@@ -39,10 +39,19 @@ function setUp() {
     return { status: path in BODIES ? 200 : 404, body: Buffer.from(JSON.stringify(body)) }
   }
   const remote = new RemoteSchemas(new RegistryClient({ send }, { url: 'http://registry' }), clock)
-  const schemas = { find: (name) => remote.find(name), parse: parseStored }
+  const schemas = { find: (name) => remote.find(name), worker: new SchemaWorker({ clock }) }
   const decoder = new Decoder({ formats: { key: 'int64', value: 'auto' }, schemas, clock })
-  const decode = (value, more = {}) =>
-    decoder.decode({ topic: 't', partition: 0, offset: 0n, timestamp: 0n, key: null, value, headers: [], ...more })
+  const recordOf = (value, more = {}) => ({
+    topic: 't',
+    partition: 0,
+    offset: 0n,
+    timestamp: 0n,
+    key: null,
+    value,
+    headers: [],
+    ...more,
+  })
+  const decode = async (value, more?) => (await decoder.decodeSome([recordOf(value, more)], 0))[0]
   return { world, clock, schemas, decode, valueIn: async (value, more?) => (await decode(value, more)).decoded.value }
 }
 

@@ -32,10 +32,13 @@ vm.compileFunction(readFileSync(path, 'utf8'), parameters, options)(module_.expo
 
 const { Broker, Cluster } = module_.exports
 const properties = { 'log.dirs': __dirname + '/data' }
-Broker.start({ properties: { ...properties, 'milena.service.listeners': 'http://127.0.0.1:0' } })
+Broker.start({ registry: true, properties: { ...properties, 'milena.service.listeners': 'http://127.0.0.1:0' } })
   .then(async (broker) => {
     const script = await fetch(broker.serviceUrls[0] + '/console/main.js')
     if ((await script.text()).includes('Log in to Milena')) console.log('served the console')
+    const body = JSON.stringify({ schemaType: 'PROTOBUF', schema: 'syntax = "proto3"; message M {}' })
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
+    if ((await fetch(broker.registryUrls[0] + '/subjects/s/versions', request)).ok) console.log('registered a schema')
     return broker
   })
   .then((broker) => broker.stop())
@@ -125,7 +128,8 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
   })
   await report.check(`${source}: is required by CommonJS, as Jest does it`, async () => {
     writeFileSync(join(cwd, 'required.cjs'), REQUIRED)
-    expect(await run(node, [join(cwd, 'required.cjs')], { cwd }), /^served the console$/m, /^started twice$/m)
+    const output = await run(node, [join(cwd, 'required.cjs')], { cwd })
+    expect(output, /^served the console$/m, /^registered a schema$/m, /^started twice$/m)
   })
   await report.check(`${source}: runs a dedicated instance, unless it is in memory`, async () => {
     writeFileSync(join(cwd, 'instance.cjs'), WITH_INSTANCE)

@@ -24,7 +24,7 @@ interface Options extends Pick<ScanOptions<unknown>, 'accepts' | 'signal'> {
 const MAX_EXPORT_STEP = 10_000
 /** A line is JSON inside a JSON string, where a quote takes four bytes. Larger values are exported as base64. */
 const MAX_EXPORTED_TEXT_SIZE = 2 * 1024 * 1024
-/** Decoding one key or value holds the main thread. */
+/** The main thread copies, searches and presents the decoded text. */
 const MAX_DECODED_SIZE = 2 * 1024 * 1024
 
 function decoderOf(kafka: KafkaClient, { key_format: key, value_format: value }: Formats, { schemas }: Options) {

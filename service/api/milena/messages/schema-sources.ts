@@ -2,21 +2,12 @@
 // a caller gets only the schemas of subjects whose topics it may describe.
 
 import type { ServicePort } from '../../../../broker/api/service-port.ts'
-import { BoundedCache } from '../../../../client/registry/bounded-cache.ts'
 import { RegistryClient, RegistryError } from '../../../../client/registry/registry-client.ts'
 import { RemoteSchemas } from '../../../../client/registry/remote-schemas.ts'
-import {
-  type FoundSchema,
-  MAX_PARSED_SIZE,
-  parseStored,
-  type SchemaFinder,
-  type SchemaName,
-  sizeOfSource,
-} from '../../../../client/registry/schema-finder.ts'
+import type { FoundSchema, SchemaFinder, SchemaName } from '../../../../client/registry/schema-finder.ts'
 import { readConfigFile } from '../../../../host/config-file.ts'
 import { DiskError } from '../../../../host/disk.ts'
 import { trustingOnly } from '../../../../host/tls.ts'
-import type { Schema, SchemaSource } from '../../../../schemas/schema.ts'
 import { CommonError } from '../../../errors.ts'
 import { SubjectAccess } from '../../../registry/access.ts'
 import { RegistryError as OwnRegistryError } from '../../../registry/errors.ts'
@@ -32,14 +23,11 @@ const MAX_CA_FILE_SIZE = 1024 * 1024
 export class SchemaSources {
   readonly #services: ServicePort
   readonly #own: RegistryOnDemand
-  /** By their texts, so that an entry says nothing about who may use it, and cannot go stale. */
-  readonly #parsed: BoundedCache<Schema>
   #external: RemoteSchemas | undefined
 
   constructor(services: ServicePort, own: RegistryOnDemand) {
     this.#services = services
     this.#own = own
-    this.#parsed = new BoundedCache(services.host.clock, MAX_PARSED_SIZE)
   }
 
   /** For one request. */
@@ -47,7 +35,7 @@ export class SchemaSources {
     const url = this.#services.config.get('milena.service.registry.url')
     const find = async (name: SchemaName) =>
       url === null ? findOwn(await this.#own.as(caller), name) : this.#findExternal(url, caller, name, signal)
-    return { find: (name) => find(name).catch(asRegistryError), parse: (source) => this.#parse(source) }
+    return { find: (name) => find(name).catch(asRegistryError), worker: this.#own.worker }
   }
 
   /** That registry sees the operator's login and not the caller, so the caller's ACLs are applied here. */
@@ -59,15 +47,6 @@ export class SchemaSources {
       throw new RegistryError('not-found', 'Schema not found')
     }
     return this.#external.find(name, signal)
-  }
-
-  async #parse(source: SchemaSource): Promise<Schema> {
-    const key = JSON.stringify([source.type, source.text, ...(source.references ?? [])])
-    const known = this.#parsed.get(key)
-    if (known !== undefined) return known
-    const schema = await parseStored(source)
-    this.#parsed.set(key, schema, sizeOfSource(source))
-    return schema
   }
 }
 

@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox'
 import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, inletName } from '../../../../broker/metadata/derived-topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { type SchemaChoice, schemaEncoder } from '../../../../client/payloads/encoder.ts'
+import { encodeBySchema, type SchemaChoice } from '../../../../client/payloads/encoder.ts'
 import { type Part, schemaHeaderOf, subjectOf, WRITE_FORMATS } from '../../../../client/payloads/formats.ts'
 import { encodePlain } from '../../../../client/payloads/plain.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
@@ -98,7 +98,7 @@ async function recordOf(topic: string, request: Static<typeof SendRequest>, sche
     // Readers would prefer this header to the schema id that the data begins with.
     own = own.filter((header) => header.key !== schemaHeaderOf(part))
     const { subject = subjectOf(topic, part), version, message } = content
-    return (await schemaEncoder(schemas, part, { subject, version, message }))(content.data)
+    return await encodeBySchema(schemas, part, { subject, version, message }, content.data)
   }
   return {
     key: await encode('key', key),

@@ -6,6 +6,7 @@ import { clauseOf } from '../../../../client/payloads/decoder.ts'
 import { loadVersion } from '../../../../client/payloads/encoder.ts'
 import { RegistryError } from '../../../../client/registry/registry-client.ts'
 import type { SchemaFinder } from '../../../../client/registry/schema-finder.ts'
+import { WorkerUnavailable } from '../../../../client/registry/schema-worker.ts'
 import { CommonError, invalid, unavailable } from '../../../errors.ts'
 import { nullable } from '../values.ts'
 import { SubjectName, SubjectSchema } from './schemas.ts'
@@ -27,6 +28,7 @@ export async function latestSchema(schemas: SchemaFinder, subject: string): Prom
 /** Returns any other error as it is. */
 export function refusalOf(error: unknown, outcome: string): unknown {
   if (error instanceof ClientError && error.kind === 'invalid') return invalid(`${outcome}: ${clauseOf(error)}.`)
+  if (error instanceof WorkerUnavailable) return unavailable(error.message)
   if (!(error instanceof RegistryError)) return error
   const message = `${outcome}: ${clauseOf(error)}.`
   if (error.reason === 'denied') return new CommonError('denied', message)
