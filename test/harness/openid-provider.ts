@@ -14,7 +14,8 @@ const TOKEN_SECONDS = 50 * 365 * 86_400
 const PAGE = `<!doctype html><html lang="en"><title>Provider</title><link rel="icon" href="data:,">
 <form><label>Account <input name="account"></label><button>Sign in</button></form>`
 
-export async function startOpenIdProvider(consoleUrl: string) {
+/** `authMethod` is the only way in which a client can authenticate at the provider. */
+export async function startOpenIdProvider(consoleUrl: string, authMethod = 'client_secret_basic') {
   /** The claims of each account, by its id. An unknown id cancels the login. */
   const accounts = new Map<string, object>()
   const { privateKey } = await generateKeyPair('ES256', { extractable: true })
@@ -25,11 +26,13 @@ export async function startOpenIdProvider(consoleUrl: string) {
     clients: [
       {
         client_id: CLIENT_ID,
-        client_secret: CLIENT_SECRET,
+        ...(authMethod !== 'none' && { client_secret: CLIENT_SECRET }),
+        token_endpoint_auth_method: authMethod,
         redirect_uris: [`${consoleUrl}/`],
         id_token_signed_response_alg: 'ES256',
       },
     ],
+    clientAuthMethods: [authMethod],
     jwks: { keys: [await exportJWK(privateKey)] },
     cookies: { keys: ['key of the cookies'] },
     pkce: { required: () => true },

@@ -7,9 +7,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { decodeJwt, generateKeyPair } from 'jose'
 import t from 'tap'
 import { checkProperties } from '../../broker/config/properties.ts'
+import { MILENA_FEATURE } from '../../broker/metadata/features.ts'
 import { NetworkError } from '../../host/network.ts'
 import { realHost } from '../../host/real/host.ts'
 import { chosenProvider } from '../../service/identity/oidc/chosen-provider.ts'
+import { accountOf } from '../../service/identity/oidc/provider-users.ts'
+import { RelyingParty } from '../../service/identity/oidc/relying-party.ts'
 import { Nodes } from '../harness/nodes.ts'
 import { CLIENT_SECRET, startOpenIdProvider } from '../harness/openid-provider.ts'
 import { RestClient, SERVICE } from './rest-client.ts'
@@ -198,13 +201,59 @@ t.test("an ID token must be this login's, and be signed with a key that SASL tru
   }
 })
 
-t.test('failures are limited for each address', async (t) => {
-  const statuses = []
+t.test("a stranger's failures do not lock out the users who share its address", async (t) => {
   for (let count = 0; count < 32; count++) {
-    statuses.push((await finish({ ticket: (await begin()).body.ticket, callback: '' }, '10.2.0.1')).status)
+    const { ticket, authorization_url: url } = (await begin()).body
+    const state = new URL(url).searchParams.get('state')!
+    const callback = String(new URLSearchParams({ state, code: 'wrong', iss: provider.issuer }))
+    t.match(refusalOf(await finish({ ticket, callback }, '10.2.0.1')), /^401 .*\(invalid_grant\)/)
   }
-  t.strictSame([statuses[0], statuses.at(-1)], [401, 429])
-  t.equal((await logIn('eve', ['shop'])).status, 201)
+  t.equal((await finish(await authorize('id-eve'), '10.2.0.1')).status, 201)
+})
+
+t.test('no login begins or ends while a node of the release 898b9a1e is registered', async (t) => {
+  const login = await authorize('id-eve')
+  const features = [1, 2].map((id) =>
+    nodes
+      .services(id)
+      .metadata.image.brokers.get(1)
+      .features.find(({ name }) => name === MILENA_FEATURE.name),
+  )
+  for (const feature of features) feature.maxSupportedVersion = 1
+  for (const response of [await begin(), await finish(login)]) t.match(refusalOf(response), /^503 .*been upgraded/)
+  for (const feature of features) feature.maxSupportedVersion = MILENA_FEATURE.max
+  t.equal((await finish(login)).status, 201)
+})
+
+t.test('groups may be in a nested claim, and an address must not be marked as unverified', async (t) => {
+  const groupsOf = (path: string, claims: object) => {
+    const services = { config: new Map([['milena.service.oidc.groups.claim.name', path]]) }
+    return accountOf({ services }, { nameClaim: 'email' }, { email: 'ada@example.com', ...claims }).groups
+  }
+  t.strictSame(groupsOf('realm_access.roles', { realm_access: { roles: ['ops'] } }), ['ops'])
+  t.strictSame(groupsOf('https://example.com/groups', { 'https://example.com/groups': ['ops'] }), ['ops'])
+  t.strictSame(groupsOf('realm_access.roles', { realm_access: null, roles: ['ops'] }).filter(Boolean), [])
+  t.strictSame(groupsOf('groups', { groups: ['ops'], email_verified: true }), ['ops'])
+  for (const email_verified of [false, 'false']) t.throws(() => groupsOf('groups', { email_verified }), /not verified/)
+})
+
+t.test('a client may be public, or send its secret in the body', async (t) => {
+  for (const method of ['none', 'client_secret_post']) {
+    const other = await startOpenIdProvider(CONSOLE_URL, method)
+    t.teardown(() => other.close())
+    other.accounts.set('id-ada', {})
+    const config = new Map(Object.entries({ ...other.properties, 'milena.service.oidc.scopes': [] }))
+    if (method === 'none') config.delete('milena.service.oidc.client.secret')
+    const trusted = {
+      issuer: other.issuer,
+      send: (request) => http.send({ ...request, timeoutMs: 60_000, maxSize: 1_000_000 }),
+      claimsOf: async (token) => decodeJwt(token),
+    }
+    const party = new RelyingParty({ host: nodes.services(1).host, config }, trusted, `${CONSOLE_URL}/`)
+    const secrets = { state: 'state', nonce: 'nonce', codeVerifier: 'v'.repeat(43) }
+    const callback = await other.authorize(await party.authorizationUrl(secrets), 'id-ada')
+    t.equal((await party.redeem(new URLSearchParams(callback), secrets)).claims.sub, 'id-ada', method)
+  }
 })
 
 t.test('even an administrator can create no password or key, and nobody can give such a user one', async (t) => {

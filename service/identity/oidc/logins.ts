@@ -20,9 +20,7 @@ import { isSameSecret } from '../../../client/connection/sasl/scram-keys.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 import { LISTENER_NAME } from '../../caller.ts'
 import { CommonError, unavailable } from '../../errors.ts'
-import { networkOf } from '../../shares/client-network.ts'
 import type { Identity } from '../identity.ts'
-import { LoginFailures } from '../login-failures.ts'
 import { auditFailedLogin } from '../password-checks.ts'
 import { newId, principalOf, type User } from '../user-store.ts'
 import { accountOf, admit, checkName, grantsOf, type ProviderAccount } from './provider-users.ts'
@@ -45,13 +43,11 @@ export class ProviderLogins {
   readonly #identity: Identity
   readonly #provider: IdentityProvider
   readonly #party: RelyingParty
-  readonly #failures: LoginFailures
 
   constructor(identity: Identity, provider: IdentityProvider, consoleUrl: string) {
     this.#identity = identity
     this.#provider = provider
     this.#party = new RelyingParty(identity.services, provider, consoleUrl)
-    this.#failures = new LoginFailures(identity.services.host.clock)
   }
 
   /** Rejects with CommonError. */
@@ -71,7 +67,7 @@ export class ProviderLogins {
     const { config, host } = this.#identity.services
     let account: ProviderAccount | null = null
     try {
-      const login = await this.#redeem(networkOf(request.peer.host), ticket, callback)
+      const login = await this.#redeem(ticket, callback)
       account = accountOf(this.#identity, this.#provider, login.claims)
       await checkName(this.#identity, this.#provider, account, login)
       const lifetimeMs = Math.min(
@@ -96,21 +92,18 @@ export class ProviderLogins {
     }
   }
 
-  /** Failures are limited for each ticket and each address, because each may cost a request to the provider. */
-  async #redeem(network: string, ticket: string, callback: URLSearchParams): Promise<ProvenLogin> {
+  /**
+   * Failures block no address: a code cannot be guessed, and behind a proxy a stranger could lock all users out. The
+   * route's pool limits the concurrent requests to the provider.
+   */
+  async #redeem(ticket: string, callback: URLSearchParams): Promise<ProvenLogin> {
     const { keys, services } = this.#identity
     const [id = '', expiry, mac = ''] = ticket.split('.')
     const text = `${id}.${expiry}`
     const signer = keys.accepted(PURPOSE).find(({ key }) => isSameSecret(mac, macOf(key, 'ticket', text)))
     if (signer === undefined) throw refusal('This login was not started here. Log in again.')
     if (services.host.clock.now() >= Number(expiry)) throw refusal('The login has taken too long. Log in again.')
-    this.#failures.admit(network, id)
-    try {
-      return await this.#party.redeem(callback, secretsOf(signer.key, text))
-    } catch (error) {
-      if (error instanceof CommonError && error.reason === 'unauthenticated') this.#failures.fail(network, id)
-      throw error
-    }
+    return await this.#party.redeem(callback, secretsOf(signer.key, text))
   }
 
   /** A login changes roles, so it is audited as a management operation. */
