@@ -357,6 +357,7 @@ const TAKES_LINES = { body: { 'application/octet-stream': { schema: { type: 'str
 
 const BY_HANDLER = {
   logIn: { responseHeader: SUBJECT_TOKEN },
+  finishSingleSignOn: { responseHeader: SUBJECT_TOKEN },
   validateToken: TAKES_TOKEN,
   revokeToken: TAKES_TOKEN,
   importMessages: TAKES_LINES,

@@ -54,6 +54,8 @@ t.test('shared shapes are named, and each name is used', async (t) => {
   t.strictSame(responseOf('getQueue'), reference('Queue'))
   t.strictSame(responseOf('listQueues').properties.queues.items, reference('Queue'))
   t.strictSame(responseOf('receiveMessages').items, reference('ReceivedMessage'))
+  const { user, project } = schemas.Token.properties
+  t.strictSame([user, project], [reference('NamedResource'), reference('NamedResource')])
   const used = new Set(Array.from(named.text.matchAll(/"#\/components\/schemas\/(\w+)"/g), ([, name]) => name))
   t.strictSame([...used].sort(), [...Object.keys(SHAPES), 'Error'].sort(), `no two SHAPES in ${TABLE} are equal`)
   t.strictSame(schemas.ReceivedMessage.properties.timestamp, { type: 'integer', format: 'int64' })
@@ -61,7 +63,9 @@ t.test('shared shapes are named, and each name is used', async (t) => {
 })
 
 t.test('headers, bodies and signatures that a handler reads itself are described', async (t) => {
-  t.strictSame(Object.keys(operation('logIn').responses[201].headers), ['X-Subject-Token'])
+  for (const id of ['logIn', 'finishSingleSignOn']) {
+    t.strictSame(Object.keys(operation(id).responses[201].headers), ['X-Subject-Token'])
+  }
   t.match(operation('revokeToken').parameters, [{ name: 'X-Subject-Token', in: 'header', required: true }])
   t.strictSame(Object.keys(operation('importMessages').requestBody.content), ['application/octet-stream'])
   t.strictSame(operation('sendAsInstanceUser').security, [{ signature: [] }])

@@ -21,7 +21,6 @@ import {
   type IdentityContext,
   NamedView,
   notFound,
-  ProviderName,
   RoleView,
   Text,
 } from './common.ts'
@@ -53,7 +52,8 @@ type Auth = Type.Static<typeof Auth>
 export const TokenView = Type.Object({
   token: Type.Object({
     expires_at: Type.String(),
-    user: Type.Object({ ...NamedView.properties, identity_provider: ProviderName }),
+    // Generated clients have one type for the user and the project, so the schema leaves out the further member.
+    user: Type.Unsafe<NamedView & { identity_provider?: string }>(NamedView),
     project: Type.Optional(NamedView),
     roles: Type.Array(RoleView),
     catalog: ServiceCatalog,
