@@ -47,6 +47,9 @@ export const canInProject = (role: Role): boolean => includes(session.value?.rol
 /** Whether the user has at least this role on the domain. */
 export const canInCluster = (role: Role): boolean => includes(session.value?.domainRole, role)
 
+/** A user of single sign-on can set no password and create no access key, whatever the role. */
+export const canCreateCredentials = (): boolean => session.value?.user.identity_provider === undefined
+
 /** For views, which are shown only after a login. */
 export function currentSession(): ConsoleSession {
   if (session.value === null) throw new ApiError(401, 0, 'You are logged out.')

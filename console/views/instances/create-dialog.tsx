@@ -6,9 +6,11 @@ import { api, inProject } from '../../core/api.ts'
 import { messageOf } from '../../core/http.ts'
 import { navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
+import { canCreateCredentials } from '../../core/session.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Disclosure } from '../../ui/layout.tsx'
+import { Notice } from '../../ui/states.tsx'
 import { isDefault, KEY_STATE, listKeys } from '../keys/key.ts'
 import { instanceHref, NAME_HINT, NAME_PATTERN, RETENTION_POLICIES } from './instance.ts'
 import { LoginFields } from './login-fields.tsx'
@@ -33,6 +35,7 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
   const [isEncrypted, setEncrypted] = useState(false)
   const [keyId, setKeyId] = useState('')
   const hasLogins = protocol !== 'PLAINTEXT'
+  const isRefused = hasLogins && !canCreateCredentials()
 
   const create = async () => {
     const body = {
@@ -59,7 +62,14 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
       onChange: (text: string) => setSizes({ ...sizes, [key]: text }),
     }) as const
   return (
-    <FormDialog title="Create an instance" size="wide" submitLabel="Create" onSubmit={create} onClose={onClose}>
+    <FormDialog
+      title="Create an instance"
+      size="wide"
+      submitLabel="Create"
+      canSubmit={!isRefused}
+      onSubmit={create}
+      onClose={onClose}
+    >
       <TextField
         label="Name"
         required
@@ -82,7 +92,8 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
         value={protocol}
         onChange={setProtocol}
       />
-      {hasLogins && <LoginFields value={login} onChange={setLogin} />}
+      {isRefused && <Notice>Log in as a local user to order an instance with logins.</Notice>}
+      {hasLogins && !isRefused && <LoginFields value={login} onChange={setLogin} />}
       <Disclosure summary="More settings">
         <TextField label="Description" maxLength={1024} value={description} onChange={setDescription} />
         <Columns>

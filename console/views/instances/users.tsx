@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import type { User } from '../../../service/api/dms/instances/kafka/users.ts'
 import { api } from '../../core/api.ts'
 import { useResource } from '../../core/resource.ts'
-import { canInProject } from '../../core/session.ts'
+import { canCreateCredentials, canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Badge, Time } from '../../ui/display.tsx'
@@ -27,7 +27,7 @@ export function Users({ instance }: InstanceProps) {
     toast(`Deleted the user ${name}`)
     users.reload()
   }
-  const create = canChange && (
+  const create = canChange && canCreateCredentials() && (
     <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
       Create user
     </Button>

@@ -5,7 +5,7 @@ import type { KeyView, NewKey } from '../../../service/api/keystone/access-keys.
 import { api } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
 import { useResource } from '../../core/resource.ts'
-import { currentSession, type Named } from '../../core/session.ts'
+import { canCreateCredentials, currentSession, type Named } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { ConfirmByName, Dialog, FormDialog } from '../../ui/dialog.tsx'
 import { CodeBlock, Time } from '../../ui/display.tsx'
@@ -20,7 +20,7 @@ const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
 
 export const OwnAccessKeys = () => (
   <Page title="Access keys" description="Programs sign their REST requests with a key, and then have your roles.">
-    {currentSession().user.identity_provider === undefined ? (
+    {canCreateCredentials() ? (
       <AccessKeysCard user={currentSession().user} />
     ) : (
       <Notice>
@@ -65,7 +65,7 @@ export function AccessKeysCard({ user }: { user: Named }) {
       ]}
     />
   )
-  const add = (
+  const add = canCreateCredentials() && (
     <Button small icon="plus" onClick={() => setDescription('')}>
       Create access key
     </Button>
@@ -80,7 +80,9 @@ export function AccessKeysCard({ user }: { user: Named }) {
             rowKey={({ access }) => access}
             empty={
               <EmptyState icon="key" title="No access keys">
-                Create one for each program, so that each can be revoked alone.
+                {canCreateCredentials()
+                  ? 'Create one for each program, so that each can be revoked alone.'
+                  : 'Log in as a local user to create one.'}
               </EmptyState>
             }
             columns={[

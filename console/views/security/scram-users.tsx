@@ -8,6 +8,7 @@ import { path } from '../../core/http.ts'
 import { useList } from '../../core/list.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
+import { canCreateCredentials } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Badge } from '../../ui/display.tsx'
@@ -40,7 +41,7 @@ export function ScramUsers() {
     <Menu
       label={`Actions for ${user.name}`}
       items={[
-        { label: 'Set password', icon: 'edit', onSelect: () => setEdited(user) },
+        canCreateCredentials() && { label: 'Set password', icon: 'edit', onSelect: () => setEdited(user) },
         { label: 'ACLs', icon: 'shield', onSelect: () => navigate(href('/acls', { search: `User:${user.name}` })) },
         { label: 'Delete', icon: 'trash', danger: true, onSelect: () => setDeleted(user.name) },
       ]}
@@ -60,9 +61,13 @@ export function ScramUsers() {
       title="SCRAM users"
       description="The logins of Kafka clients on SASL listeners. They are separate from the console's users."
       actions={
-        <Button kind="primary" icon="plus" onClick={() => setEdited('new')}>
-          Create SCRAM user
-        </Button>
+        canCreateCredentials() ? (
+          <Button kind="primary" icon="plus" onClick={() => setEdited('new')}>
+            Create SCRAM user
+          </Button>
+        ) : (
+          <span class="muted">Log in as a local user to create one.</span>
+        )
       }
     >
       <Toolbar>

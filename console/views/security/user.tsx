@@ -6,7 +6,7 @@ import type { ViewProps } from '../../core/area.ts'
 import { path } from '../../core/http.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
-import { currentSession, refreshSession } from '../../core/session.ts'
+import { canCreateCredentials, currentSession, refreshSession } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Facts } from '../../ui/display.tsx'
@@ -103,7 +103,7 @@ function EditUser(props: { user: UserView; isSelf: boolean; onSaved(): void; onC
   return (
     <FormDialog title={`Edit ${user.name}`} submitLabel="Save" onSubmit={save} onClose={onClose}>
       <DescriptionField value={description} onChange={setDescription} />
-      {user.identity_provider === undefined && (
+      {user.identity_provider === undefined && canCreateCredentials() && (
         <PasswordField
           value={password}
           onChange={setPassword}

@@ -6,6 +6,7 @@ import { messageOf, path } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
+import { canCreateCredentials } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Badge } from '../../ui/display.tsx'
@@ -122,11 +123,13 @@ function CreateUser({ onClose }: { onClose(): void }) {
     >
       <NameField value={name} onChange={setName} />
       <DescriptionField value={description} onChange={setDescription} />
-      <PasswordField
-        value={password}
-        onChange={setPassword}
-        hint="At least 8 characters. Leave it empty for a program that uses only access keys."
-      />
+      {canCreateCredentials() && (
+        <PasswordField
+          value={password}
+          onChange={setPassword}
+          hint="At least 8 characters. Leave it empty for a program that uses only access keys."
+        />
+      )}
       <GrantFields value={grant} onChange={setGrant} />
     </FormDialog>
   )

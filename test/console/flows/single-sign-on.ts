@@ -58,6 +58,8 @@ async function logIn(
     await grace.inspect('user')
     await grace.open('/access-keys')
     await grace.sees('Users of single sign-on have no access keys.')
+    await grace.open('/scram-users')
+    await grace.sees('Log in as a local user to create one.')
   })
 
   await step('a callback that this tab has not asked for logs nobody in', async () => {
