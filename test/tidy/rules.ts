@@ -128,6 +128,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'node:url': ['broker/security/sasl'],
   kafkajs: ['test', 'bench'],
   '@aws-sdk/client-sqs': ['test/clients/sqs'],
+  '@kafkajs/confluent-schema-registry': ['test/clients/registry'],
   'sqs-consumer': ['test/clients/sqs'],
   '@platformatic/kafka': ['test', 'bench'],
   milena: ['test', 'bench'],
