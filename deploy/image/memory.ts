@@ -46,7 +46,7 @@ export function fitMemory(settings: Settings, files: ContainerFiles): string[] {
   return [`--max-old-space-size=${heapMb}`]
 }
 
-/** The number of brokers that will run, with those of cores that are leaving. Each of them inherits the heap's limit. */
+/** The number of brokers that will run, with those of leaving cores. Each of them inherits the heap's limit. */
 function fitCores(settings: Settings, files: ContainerFiles, limit: number): number {
   const text = settings.get(CORES)?.trim() ?? '1'
   // The broker reports a mistake.

@@ -81,7 +81,7 @@ export class CoreProcess {
     let stores = this.#currentStores()
     let lastTurnCount = -1
     let stillTicks = 0
-    const process = await this.#start({
+    const child = await this.#start({
       directory: this.#directory,
       properties: { ...this.#properties, ...stores },
       wrapper: [],
@@ -97,16 +97,16 @@ export class CoreProcess {
         this.failureCount = 0
       },
     })
-    this.#process = process
-    if (signal.aborted) process.stop()
+    this.#process = child
+    if (signal.aborted) child.stop()
     const watch = every(this.#host.timers, PULSE_INTERVAL_MS, () => {
       // The recovery of logs may hold up a starting broker for any length of time.
-      if (this.isReady && ++stillTicks >= MAX_STILL_TICKS) process.kill()
+      if (this.isReady && ++stillTicks >= MAX_STILL_TICKS) child.kill()
       const current = this.#currentStores()
-      if (JSON.stringify(current) !== JSON.stringify(stores)) process.renew(current)
+      if (JSON.stringify(current) !== JSON.stringify(stores)) child.renew(current)
       stores = current
     })
-    const reason = await process.ended
+    const reason = await child.ended
     watch.cancel()
     this.#process = null
     return stillTicks >= MAX_STILL_TICKS ? `it has hung for ${(MAX_STILL_TICKS * PULSE_INTERVAL_MS) / 1000} s` : reason

@@ -67,9 +67,9 @@ export class Cores {
   /** Resolves when the cores are ready, except those that are held. Rejects with ConfigError if one cannot start. */
   async start(): Promise<void> {
     const { node, layout } = this.#options
-    for (const process of this.#processes) {
-      if (process.core < layout.wantedCount) void this.#admit(process)
-      else if (this.#isRegistered(process.core) || !(await this.#remove(process.core))) void this.#retire(process)
+    for (const child of this.#processes) {
+      if (child.core < layout.wantedCount) void this.#admit(child)
+      else if (this.#isRegistered(child.core) || !(await this.#remove(child.core))) void this.#retire(child)
     }
     const awaited = () => this.#processes.find(({ isStarted, isReady }) => isStarted && !isReady)
     const run = async () => {
@@ -84,18 +84,18 @@ export class Cores {
 
   async stop(): Promise<void> {
     this.#isStopped = true
-    await Promise.all(this.#processes.map((process) => process.stop()))
+    await Promise.all(this.#processes.map((child) => child.stop()))
   }
 
-  async #admit(process: CoreProcess): Promise<void> {
+  async #admit(child: CoreProcess): Promise<void> {
     const { node, layout } = this.#options
-    const { core } = process
+    const { core } = child
     const isKnown = this.#isRegistered(core) || layout.directoriesOf(core).some((path) => exists(node.host.disk, path))
     for (let polls = 0; !isKnown && this.#objection !== null; polls++) {
       if (polls === 0) node.host.logger.warn('a new core is not started', { core, reason: this.#objection })
       if (!(await this.#pause())) return
     }
-    process.start()
+    child.start()
   }
 
   /** Any registered Milena may be the controller, or become it. */
@@ -106,11 +106,11 @@ export class Cores {
     return earlier.length === 0 ? null : `it waits for the upgrade of these nodes: ${earlier.join(', ')}`
   }
 
-  async #retire(process: CoreProcess): Promise<void> {
+  async #retire(child: CoreProcess): Promise<void> {
     const { logger } = this.#options.node.host
-    const { core } = process
+    const { core } = child
     do {
-      process.start()
+      child.start()
       // The second look gives the core the time to delete its last replica.
       for (let polls = 0, emptyPolls = 0; emptyPolls < 2; polls++) {
         const replicas = this.#count(core)
@@ -119,9 +119,9 @@ export class Cores {
           logger.warn('a core beyond milena.cores runs until its replicas have moved to the others', fields)
         }
         if (!(await this.#pause())) return
-        emptyPolls = process.isReady && replicas === 0 ? emptyPolls + 1 : 0
+        emptyPolls = child.isReady && replicas === 0 ? emptyPolls + 1 : 0
       }
-      await process.stop()
+      await child.stop()
       while (!(await this.#unregister(core))) if (!(await this.#pause())) return
       if (this.#isStopped) return
       // A user may have given it a replica since. No assignment can name it any more.

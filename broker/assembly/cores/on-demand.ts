@@ -25,7 +25,7 @@ export async function planCores(host: Host, properties: Properties): Promise<Cor
   return layout.further.length === 0 ? null : layout
 }
 
-/** The further cores stop after the REST API, which uses them, and before this broker, which may be their controller. */
+/** Further cores stop after the REST API, which uses them, and before this broker, which may be their controller. */
 export async function prepareCores(
   node: NodeSetup,
   layout: CoreLayout,
