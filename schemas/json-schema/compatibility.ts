@@ -118,6 +118,7 @@ class Comparison {
     }
     for (const keyword of COUNT_KEYWORDS) {
       const [limit, isMin] = [reader[keyword], keyword.startsWith('min')]
+      if (keyword.endsWith('Contains')) continue
       if (limit === undefined || !types.includes(COUNTS[keyword]) || (isMin && limit === 0)) continue
       need(`${keyword} ${limit}`, ({ [keyword]: own }) => own !== undefined && (isMin ? own >= limit : own <= limit))
     }
@@ -126,7 +127,14 @@ class Comparison {
     }
     if (reader.uniqueItems && types.includes('array')) need('unique items', (rules) => rules.uniqueItems)
     if (contains !== undefined && types.includes('array')) {
-      need('an item of "contains"', (rules) => rules.contains && this.#covers(contains, [rules.contains], place))
+      const { minContains: min = 1, maxContains: max } = reader
+      const hasEnough = ({ contains: own, minContains = 1 }: Rules) =>
+        own && minContains >= min && this.#covers(contains, [own], place)
+      // For a maximum, every item that the reader counts must be one that the writer counts.
+      const hasFew = ({ contains: own, maxContains = Number.POSITIVE_INFINITY }: Rules) =>
+        own && maxContains <= max! && this.#covers(own, [contains], place)
+      if (min > 0) need(`at least ${min} items of "contains"`, hasEnough)
+      if (max !== undefined) need(`at most ${max} items of "contains"`, hasFew)
     }
     if (propertyNames !== undefined && types.includes('object')) {
       const names = [ONLY.get('string')!, ...writer.flatMap((rules) => rules.propertyNames ?? [])]

@@ -31,6 +31,11 @@ export function protobufProblems(readerFile: ProtoFile, writerFile: ProtoFile): 
       const written = writer.byNumber.get(field.number)
       const inner = place.at(field.name)
       if (written !== undefined) compareFields(field, written, inner)
+      if (written !== undefined && messageOf(field) !== undefined && messageOf(written) !== undefined) {
+        if (traitsOf(field, reader.file, place).isGroup !== traitsOf(written, writer.file, place).isGroup) {
+          problems.add(inner, 'the message is encoded as a group in only one of the schemas (FIELD_KIND_CHANGED)')
+        }
+      }
       if (isRequired(field, reader) && !isRequired(written, writer)) {
         problems.add(inner, 'the reader requires the field, and the writer does not (REQUIRED_FIELD_ADDED)')
       }
@@ -86,7 +91,6 @@ function typeChange(reader: Field, writer: Field): string | undefined {
   const [a, b] = [reader.type, writer.type]
   if (typeof a !== 'string' && typeof b !== 'string' && a.kind === b.kind) {
     if (messageOf(reader)?.isMapEntry && messageOf(writer)?.isMapEntry) return undefined
-    if ((reader.shorthand === 'group') !== (writer.shorthand === 'group')) return 'FIELD_KIND_CHANGED'
     return a.fullName === b.fullName ? undefined : 'FIELD_NAMED_TYPE_CHANGED'
   }
   if (messageOf(reader) !== undefined || messageOf(writer) !== undefined) return 'FIELD_KIND_CHANGED'

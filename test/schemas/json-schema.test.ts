@@ -131,6 +131,14 @@ t.test('a reader is compatible if it accepts all that the writer does', async (t
     [{ type: ['string', 'null'] }, { oneOf: [nothing, string] }],
     [string, { anyOf: [nothing, string] }, "the writer's null"],
     [{ oneOf: [nothing, open({ a: integer })] }, { oneOf: [nothing, open({ a: string })] }, '$.a: '],
+    [{ contains: number }, { contains: integer, minContains: 2 }],
+    [{ contains: number, maxContains: 1 }, { contains: integer, maxContains: 1 }, 'at most 1 items'],
+    [
+      { contains: string, minContains: 2 },
+      { allOf: [{ contains: string }, { contains: integer, minContains: 2 }] },
+      'at least 2 items',
+    ],
+    Array(2).fill({ contains: string, maxContains: 1 }),
     [{ not: integer }, { not: number }],
     [
       { if: string, else: number },

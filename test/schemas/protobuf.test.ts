@@ -223,7 +223,9 @@ t.test('values and records that do not fit are refused with their place', async 
 t.test('compatibility goes by field numbers and wire types', async (t) => {
   const [a, b] = ['int32 a = 1;', 'int32 b = 2;']
   const required = proto2('message M { required int32 a = 1; }')
+  const edition = (options) => `edition = "2023"; message M { M m = 1 ${options}; }`
   for (const [reader, writer, expected] of [
+    [edition('[features.message_encoding = DELIMITED]'), edition(''), 'as a group in only one'],
     [message(b), message(a)],
     [message('uint64 renamed = 1;'), message(a)],
     [message('sint32 a = 1;'), message(a), "$.M.a: the reader's sint32 cannot read the writer's int32"],
