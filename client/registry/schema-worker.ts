@@ -20,6 +20,10 @@ export const IDLE_MS = 60_000
 
 /** scripts/build.mjs makes the second file, and puts every bundle in a folder beside it. */
 const MODULE = import.meta.url.endsWith('.ts') ? './schema-tasks.ts' : '../chunks/schema-tasks.cjs'
+const THREAD = { base: import.meta.url, module: MODULE, maxHeapSize: MAX_HEAP_SIZE }
+const OVERRUN = new Error(`a job has run for more than ${JOB_DEADLINE_MS} ms`)
+
+type SchemaThread = Thread<readonly Task[], Outcome[]>
 
 /** Unlike a SchemaError, it says nothing about the schema, and a later attempt may succeed. */
 export class WorkerUnavailable extends Error {
@@ -30,7 +34,7 @@ export class SchemaWorker {
   readonly #host: WorkerHost
   readonly #queue = new Semaphore(1)
   #inline: ReturnType<typeof serve> | undefined
-  #thread: Thread<readonly Task[], Outcome[]> | undefined
+  #thread: SchemaThread | undefined
   #idle: Timer | undefined
   #isClosed = false
 
@@ -86,23 +90,22 @@ export class SchemaWorker {
     }
     this.#idle?.cancel()
     const held = hold?.()
+    const used = this.#thread?.isAlive ? this.#thread : undefined
     try {
-      if (!this.#thread?.isAlive) {
-        this.#thread = await startThread({ base: import.meta.url, module: MODULE, maxHeapSize: MAX_HEAP_SIZE })
-      }
-      const thread = this.#thread
+      const thread: SchemaThread = used ?? (await startThread(THREAD))
+      this.#thread = thread
       if (this.#isClosed) await thread.stop(stopping())
-      const overrun = () => void thread.stop(new Error(`it has run for more than ${JOB_DEADLINE_MS} ms`))
-      const deadline = timers.after(JOB_DEADLINE_MS, overrun)
+      const deadline = timers.after(JOB_DEADLINE_MS, () => void thread.stop(OVERRUN))
       try {
-        return await thread.call(tasks.map(withOwnBytes))
+        const outcomes = await thread.call(tasks.map(withOwnBytes)).finally(() => deadline.cancel())
+        if (!this.#isClosed) this.#idle = timers.after(IDLE_MS, () => void thread.stop(new Error('it is idle')))
+        return outcomes
       } catch (error) {
         if (this.#isClosed) throw stopping()
-        logger.warn('A job has ended the thread for schemas, which will be replaced', { kind: tasks[0]?.kind, error })
+        logger.warn('the thread for schemas has ended and is replaced', { task: tasks[0]?.kind, error })
+        // The schemas that earlier jobs left in the cache may have filled the heap, so the job gets a new thread.
+        if (used !== undefined && error !== OVERRUN && !thread.isAlive) return await this.#runJob(tasks)
         return new SchemaError('limit', 'The schema or the value takes too much time or memory.')
-      } finally {
-        deadline.cancel()
-        if (thread.isAlive) this.#idle = timers.after(IDLE_MS, () => void thread.stop(new Error('it is idle')))
       }
     } finally {
       held?.cancel()

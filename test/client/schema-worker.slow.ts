@@ -64,7 +64,7 @@ await t.test('a task that overruns or ends the thread fails alone', async (t) =>
   const crashing = { kind: 'parse', schema: { type: 'no such type', text: '' } }
   const jobs = [costly, small(1), crashing, small(2)].map((task) => worker.run(task).catch(({ reason }) => reason))
   t.strictSame(await Promise.all(jobs), ['limit', '1', 'limit', '2'])
-  t.strictSame(alive(), [false, false, true])
+  t.strictSame(alive(), [false, false, false, true], 'the crash of a used thread is tried again on a new one')
   const results = await worker.runSome([small(3), costly, small(4)])
   t.strictSame([results.length, results[0], results[1].reason], [2, '3', 'limit'])
 })
