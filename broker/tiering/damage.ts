@@ -9,6 +9,9 @@ import type { Damage } from '../../storage/segment/segment-damage.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 
+/** A short upload delay is chosen to lose less, and must not make a passing fault of the disk a loss for good. */
+export const MIN_PATIENCE_MS = 300_000
+
 /** When an upload first found each stretch in its log, on the monotonic clock. */
 const knownSinceMs = new WeakMap<Damage, number>()
 
@@ -40,7 +43,8 @@ export async function buildAroundDamage(
 
 /** A follower that has not fetched from this leader yet may have the records. A new one stops where they begin. */
 function isGivenUp({ host, config }: TieringContext, { topic, leader }: Partition, damage: Damage): boolean {
-  const patienceMs = config.topicValues(config.topicConfigs(topic))['milena.remote.max.delay.ms']
+  const delayMs = config.topicValues(config.topicConfigs(topic))['milena.remote.max.delay.ms']
+  const patienceMs = Math.max(MIN_PATIENCE_MS, delayMs)
   if (leader === null || host.clock.monotonic() - knownSinceMs.get(damage)! < patienceMs) return false
   return leader.isr.followers.every(({ endOffset }) => endOffset >= 0 && endOffset <= damage.offset)
 }

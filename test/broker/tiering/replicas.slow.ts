@@ -1,15 +1,15 @@
 // Tiered partitions whose replicas are damaged, new, or on brokers that cannot read the bucket.
 
 import t from 'tap'
+import { MIN_PATIENCE_MS } from '../../../broker/tiering/damage.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { createReplicated, KEY_PATH, masterKey } from '../../harness/nodes.ts'
 import * as transactions from '../../harness/transactional-client.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
 
-const PATIENCE_MS = 20_000
 const HELD = { 'remote.log.copy.disable': 'true', 'retention.ms': '-1', 'segment.ms': '1000' }
-const RELEASED = { ...EAGER, 'remote.log.copy.disable': 'false', 'milena.remote.max.delay.ms': String(PATIENCE_MS) }
+const RELEASED = { ...EAGER, 'remote.log.copy.disable': 'false' }
 const segmentAt = (offset: number) => `/data/${TOPIC}-0/${String(offset).padStart(20, '0')}.log`
 
 /** Three segments of three batches each, none of them uploaded. `damage` is done to the stopped node 1. */
@@ -35,8 +35,9 @@ const DAMAGES = [
 for (const [name, damage, offset, nextOffset] of DAMAGES) {
   t.test(`the uploads of a single replica go on after ${name}, which stays an error`, async (t) => {
     const cluster = await damaged([1], damage)
-    await cluster.run(PATIENCE_MS / 2)
-    t.equal(cluster.manifest?.endOffset, offset, 'the records are not given up at once')
+    await cluster.run(MIN_PATIENCE_MS - 10_000)
+    t.equal(cluster.manifest?.endOffset, offset, 'the records are not given up early, though the upload delay is 0')
+    await cluster.run(60_000)
     await cluster.evicted()
     await t.rejects(cluster.consume(), new RegExp(`fetch of ${offset}: CORRUPT_MESSAGE`))
     t.strictSame(await cluster.consume(nextOffset), cluster.written.slice(nextOffset))
@@ -46,7 +47,7 @@ for (const [name, damage, offset, nextOffset] of DAMAGES) {
 
 t.test('damaged records are not given up while a replica that may have them is away', async (t) => {
   const cluster = await damaged([1, 2], flip)
-  await cluster.run(3 * PATIENCE_MS)
+  await cluster.run(MIN_PATIENCE_MS + 120_000)
   t.equal(cluster.manifest?.endOffset, 4)
   await cluster.restart(2)
   await cluster.evicted()
