@@ -20,6 +20,8 @@ t.test('the first look at any node shows the last minutes, and a slow producer s
     await nodes.simulation.run(10_000)
     await cluster.complete(produceRecords(kafka, 'orders', Array(10).fill({ value: Buffer.from('x') })))
   }
+  // A look reuses a sample that is less than a second old.
+  await nodes.simulation.run(1000)
 
   for (const node of [1, 2]) {
     const { lag_history: lags } = await get(node, '/groups/billing?history=true')
