@@ -22,6 +22,9 @@ const PROTOCOLS = [
   { value: 'SASL_PLAINTEXT', label: 'Login without TLS' },
   { value: 'PLAINTEXT', label: 'No login' },
 ]
+/** The other choices of encryption are ids of keys. */
+const NO_KEY = 'none'
+const DEFAULT_KEY = 'default'
 const POLICIES = Object.entries(RETENTION_POLICIES).map(([value, label]) => ({ value: value as Policy, label }))
 
 export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
@@ -32,8 +35,7 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
   const [login, setLogin] = useState({ user: 'root', password: '' })
   const [policy, setPolicy] = useState<Policy>('produce_reject')
   const [createsTopics, setCreatesTopics] = useState(false)
-  const [isEncrypted, setEncrypted] = useState(false)
-  const [keyId, setKeyId] = useState('')
+  const [key, setKey] = useState(NO_KEY)
   const hasLogins = protocol !== 'PLAINTEXT'
   const isRefused = hasLogins && !canCreateCredentials()
 
@@ -47,8 +49,8 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
       broker_num: Number(sizes.brokers) || undefined,
       retention_policy: policy,
       enable_auto_topic: createsTopics,
-      disk_encrypted_enable: isEncrypted,
-      disk_encrypted_key: (isEncrypted && keyId) || undefined,
+      disk_encrypted_enable: key !== NO_KEY,
+      disk_encrypted_key: key === NO_KEY || key === DEFAULT_KEY ? undefined : key,
       ...(hasLogins && { kafka_security_protocol: protocol, access_user: login.user, password: login.password }),
     }
     const created = await api<{ instance_id: string }>('POST', inProject('/instances'), { body })
@@ -94,6 +96,7 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
       />
       {isRefused && <Notice>Log in as a local user to order an instance with logins.</Notice>}
       {hasLogins && !isRefused && <LoginFields value={login} onChange={setLogin} />}
+      <KeyField value={key} onChange={setKey} />
       <Disclosure summary="More settings">
         <TextField label="Description" maxLength={1024} value={description} onChange={setDescription} />
         <Columns>
@@ -106,23 +109,24 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
           value={createsTopics}
           onChange={setCreatesTopics}
         />
-        <Checkbox label="Encrypt the records on disk" value={isEncrypted} onChange={setEncrypted} />
-        {isEncrypted && <KeyField value={keyId} onChange={setKeyId} />}
       </Disclosure>
     </FormDialog>
   )
 }
 
-/** The empty value is the project's default key. */
-function KeyField(props: { value: string; onChange(keyId: string): void }) {
+function KeyField(props: { value: string; onChange(key: string): void }) {
   const { data: keys = [], error } = useResource(listKeys, [])
   const usable = keys.filter((key) => key.key_state === KEY_STATE.enabled && !isDefault(key))
-  const options = usable.map((key) => ({ value: key.key_id, label: key.key_alias }))
+  const options = usable.map((key) => ({ value: key.key_id, label: `With the key ${key.key_alias}` }))
   return (
     <SelectField
-      label="Encryption key"
-      options={[{ value: '', label: "The project's default key" }, ...options]}
-      hint="Keys are created on the page Encryption keys. The choice cannot be changed later."
+      label="Encryption on disk"
+      options={[
+        { value: NO_KEY, label: 'None' },
+        { value: DEFAULT_KEY, label: "With the project's default key" },
+        ...options,
+      ]}
+      hint="It cannot be changed later. Create keys on the page Encryption keys."
       error={error ? messageOf(error) : null}
       {...props}
     />

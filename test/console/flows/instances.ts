@@ -79,11 +79,9 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     for (const [label, text] of Object.entries({ Name: NAME, Bandwidth: '5', Storage: '2', Password: PASSWORD })) {
       await fill(label, text)
     }
-    await dialog.getByText('More settings').click()
-    await dialog.getByLabel('Encrypt the records').check()
-    const key = dialog.getByLabel('Encryption key')
-    await key.selectOption({ label: 'shop-disks' })
-    assert.deepEqual(await key.getByRole('option').allInnerTexts(), ["The project's default key", 'shop-disks'])
+    const key = dialog.getByLabel('Encryption on disk')
+    await key.selectOption({ label: 'With the key shop-disks' })
+    assert.doesNotMatch(await key.innerText(), /spare/)
     await admin.inspect('create')
     await submit('Create')
     await page.getByRole('button', { name: 'Copy the bootstrap servers' }).waitFor()
