@@ -24,7 +24,7 @@ const ONLY = new Map(VALUE_TYPES.map((type): [ValueType, Rules] => [type, { type
 const STEPS_PER_COMPARISON = 20
 
 export function jsonSchemaProblems(reader: Rules, writer: Rules): string[] {
-  const problems = new Comparison().compare(reader, [writer], Place.start('invalid-schema'))
+  const problems = new Comparison(true).compare(reader, [writer], Place.start('invalid-schema'))
   return [...new Set(problems.map(({ place, what }) => place.say(what)))]
 }
 
@@ -35,6 +35,14 @@ class Comparison {
   readonly #results = new Map<string, readonly Violation[]>()
   /** The pairs found compatible, in order. They may rest on a pair that was still open, and are dropped if it fails. */
   readonly #assumed: string[] = []
+  /** A reader fills in the default of a required property. Within `not` and `if`, a default changes nothing. */
+  readonly #usesDefaults: boolean
+  readonly #withoutDefaults: Comparison
+
+  constructor(usesDefaults: boolean) {
+    this.#usesDefaults = usesDefaults
+    this.#withoutDefaults = usesDefaults ? new Comparison(false) : this
+  }
 
   compare(reader: Rules, parts: Writer, outer: Place): readonly Violation[] {
     const place = outer.at()
@@ -140,16 +148,18 @@ class Comparison {
       const names = [ONLY.get('string')!, ...writer.flatMap((rules) => rules.propertyNames ?? [])]
       need('the names of "propertyNames"', () => this.#covers(propertyNames, names, place))
     }
-    if (not !== undefined) need('a value outside "not"', (rules) => rules.not && this.#covers(rules.not, [not], place))
+    if (not !== undefined) {
+      need('a value outside "not"', (rules) => rules.not && this.#withoutDefaults.#covers(rules.not, [not], place))
+    }
     if (reader.if !== undefined) need('its "then" or "else"', (rules) => this.#keepsCondition(reader, rules, place))
     return problems
   }
 
   #keepsCondition(reader: Rules, writer: Rules, place: Place): boolean {
     if (writer.if === undefined) return false
+    const exact = this.#withoutDefaults
+    if (!exact.#covers(reader.if!, [writer.if], place) || !exact.#covers(writer.if, [reader.if!], place)) return false
     const pairs = [
-      [reader.if, writer.if],
-      [writer.if, reader.if],
       [reader.then, writer.then],
       [reader.else, writer.else],
     ]
@@ -175,7 +185,8 @@ class Comparison {
     const problems: (readonly Violation[])[] = []
     for (const name of reader.required ?? []) {
       place.spend(writer.length)
-      if (writer.some((rules) => rules.required?.has(name)) || reader.properties?.get(name)?.hasDefault) continue
+      if (this.#usesDefaults && reader.properties?.get(name)?.hasDefault) continue
+      if (writer.some((rules) => rules.required?.has(name))) continue
       const what = 'the reader requires the property and has no default for it (REQUIRED_ATTRIBUTE_ADDED)'
       problems.push([{ place: place.at(name), what }])
     }

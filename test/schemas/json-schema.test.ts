@@ -140,6 +140,7 @@ t.test('a reader is compatible if it accepts all that the writer does', async (t
     ],
     Array(2).fill({ contains: string, maxContains: 1 }),
     [{ not: integer }, { not: number }],
+    [{ not: open({}) }, { not: open({ a: { default: 1 } }, { required: ['a'] }) }, 'outside "not"'],
     [
       { if: string, else: number },
       { if: string, else: integer },
