@@ -33,6 +33,8 @@ const GROWN_BY = 32 * 1024 * 1024
 /** A second counts as idle if the event loop was busy for less than this share of it. */
 const MAX_IDLE_UTILIZATION = 0.05
 const IDLE_SECONDS_AFTER_LOAD = 60
+/** A second that is busier than this begins the idle minute anew. Periodic work stays below it. */
+const MIN_LOAD_UTILIZATION = 0.5
 /** Not --no-parallel-marking: V8 ends the process over that one when it is set while it runs. */
 const ONE_THREAD_COLLECTS = [
   '--no-parallel-scavenge',
@@ -94,8 +96,9 @@ function fitGrowth(before = 0) {
 function collectWhenIdle(collectFrom = 0, idleSeconds = 0) {
   const before = performance.eventLoopUtilization()
   const look = () => {
-    const isIdle = performance.eventLoopUtilization(before).utilization < MAX_IDLE_UTILIZATION
-    if (!isIdle) return collectWhenIdle(collectFrom)
+    const { utilization } = performance.eventLoopUtilization(before)
+    if (utilization > MIN_LOAD_UTILIZATION) return collectWhenIdle(collectFrom)
+    if (utilization >= MAX_IDLE_UTILIZATION) return collectWhenIdle(collectFrom, idleSeconds)
     const isDue = collectFrom === 0 || (idleSeconds >= IDLE_SECONDS_AFTER_LOAD && heapSize() >= collectFrom)
     if (!isDue) return collectWhenIdle(collectFrom, idleSeconds + 1)
     collect()
