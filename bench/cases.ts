@@ -7,7 +7,7 @@
 //   tail-consume/SIZE/PARTITIONS/CODEC             what was appended last, read again and again
 //   encrypted/SIZE/PARTITIONS                      produce and consume on an encrypted topic, beside a clear one
 //   acls/COUNT                                     produce and consume under so many ACLs, beside no authorizer
-//   cores/SIZE/CODEC                               raw-produce with acks=all on --cores 2, beside --cores 1
+//   cores/SIZE/CODEC/BATCH                         raw-produce with acks=all on --cores 2, beside --cores 1
 //   scrub/SIZE                                     a default producer while the scrub reads, beside no scrub
 //   groups/COUNT                                   consumer groups at the end of one log
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
@@ -97,8 +97,8 @@ const families: Readonly<Record<string, Family>> = {
         return besideNoAcls(plain.subject, secured.subject, scale)
       }),
     ),
-  cores: (_subject, scale, [size, codec]) =>
-    twoCoresBesideOne({ ...shape(scale / 2, size, 'p12'), codec: codecOf(codec) }),
+  cores: (_subject, scale, [size, codec, batch = '']) =>
+    twoCoresBesideOne({ ...shape(scale / 2, size, 'p12'), codec: codecOf(codec), batchSize: known(batchSizes, batch) }),
   scrub: (_subject, scale, [size]) => besideNoScrub(Number(size), scale, producing),
   groups: (subject, scale, [count]) =>
     withTopic(subject, 12, {}, (topic) =>

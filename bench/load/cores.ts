@@ -6,7 +6,7 @@ import { Admin } from './admin.ts'
 import { BrokerProcess } from './broker.ts'
 import { type ProduceOptions, produce } from './produce.ts'
 
-type Options = Omit<ProduceOptions, 'topic' | 'acks' | 'batchSize'>
+type Options = Omit<ProduceOptions, 'topic' | 'acks'>
 
 const TOPIC = 'cores'
 const ROUNDS = 3
@@ -15,7 +15,7 @@ const FLOOR = 1.4
 /** Medians of alternating rounds, after one that warms up. */
 export async function twoCoresBesideOne(options: Options): Promise<Figures> {
   const nodes = [await startNode(1, options), await startNode(2, options)]
-  const load = { ...options, topic: TOPIC, acks: -1, batchSize: 131_072 }
+  const load = { ...options, topic: TOPIC, acks: -1 }
   const rates: number[][] = [[], []]
   for (let round = 0; round <= ROUNDS; round++) {
     for (const [index, { addresses }] of nodes.entries()) {
