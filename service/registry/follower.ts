@@ -52,8 +52,9 @@ export class Follower {
     return this.#next
   }
 
-  /** Rejects unless the last pull has read from the true leader. Only then is what the state lacks really absent. */
-  async confirm(): Promise<void> {
+  /** Rejects unless `state` was read from the true leader. Only then is what it lacks really absent. */
+  async confirm(state: RegistryState): Promise<void> {
+    if (state !== this.state) throw unavailable(`The leader of ${this.#topic.name} has changed.`)
     if (this.#term !== null) await this.#topic.confirm(this.#term)
   }
 

@@ -99,12 +99,13 @@ export class RegistryStore {
 
   /** What `plan` would do to a current state. */
   preview<Result>(plan: Plan<Result>): Promise<Planned<Result>> {
-    return this.#retry(this.#nowMs() + TIMEOUT_MS, async () => {
-      const planned = await this.#lookAtCurrent(plan)
+    const confirmed = async (state: RegistryState) => {
+      const planned = await plan(state)
       // No write will show that the state was current.
-      if (planned.records.length === 0) await this.#follower.confirm()
+      if (planned.records.length === 0) await this.#follower.confirm(state)
       return planned
-    })
+    }
+    return this.#retry(this.#nowMs() + TIMEOUT_MS, () => this.#lookAtCurrent(confirmed))
   }
 
   /** Resolves once the planned records are committed, and in this node's state. `plan` may run several times. */
@@ -127,7 +128,7 @@ export class RegistryStore {
     try {
       return await look(state)
     } catch (error) {
-      if (isAbsence(error)) await this.#follower.confirm()
+      if (isAbsence(error)) await this.#follower.confirm(state)
       throw error
     }
   }
