@@ -41,6 +41,7 @@ const PAGES = [
   'docs/guides/monitor.md',
   'docs/guides/queues-over-rest.md',
   'docs/guides/sasl.md',
+  'docs/guides/schema-registry.md',
   'docs/guides/security.md',
   'docs/guides/tiered-storage.md',
 ]
