@@ -119,6 +119,20 @@ export class Registry {
     return this.#store.read((state) => this.#versionOf(state, subject, version, includesDeleted))
   }
 
+  /** The latest version whose metadata has all these properties. */
+  latestWith(
+    subject: string,
+    properties: readonly [string, string][],
+    includesDeleted: boolean,
+  ): Promise<StoredVersion> {
+    const matches = ({ metadata }: StoredVersion) =>
+      properties.every(([name, value]) => Object(metadata).properties?.[name] === value)
+    return this.#store.read((state) => {
+      this.#access.check('describe', subject)
+      return existingVersions(state, subject, includesDeleted).findLast(matches) ?? fail(unknownSchema())
+    })
+  }
+
   /** The ids of the schemas that refer to a version. */
   referrers(subject: string, version: VersionName): Promise<number[]> {
     return this.#store.read((state) => {

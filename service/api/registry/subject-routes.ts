@@ -79,6 +79,21 @@ export const subjectRoutes = (registryOf: RegistryOf): Route[] => [
       ok(pageOf(await registryOf(caller).referrers(subjectOf(params.subject), versionOf(params.version)), query)),
   }),
   route({
+    ...READ,
+    paths: ['/subjects/{subject}/metadata'],
+    summary: 'Returns the latest version that has the given properties in its metadata',
+    params: SubjectPath,
+    query: VersionQuery,
+    handle: async ({ caller, params, query, request }) => {
+      // The parsed query drops empty values, which would shift the pairs.
+      const values = request.query.getAll('value')
+      const properties = request.query.getAll('key').map((key, index): [string, string] => [key, values[index] ?? ''])
+      const registry = registryOf(caller)
+      const found = await registry.latestWith(subjectOf(params.subject), properties, query.deleted === true)
+      return ok(versionView(request, found, await schemaText(registry, found, query.format)))
+    },
+  }),
+  route({
     ...WITH_SCHEMA,
     paths: ['/subjects/{subject}'],
     summary: 'Finds the version that has a schema',

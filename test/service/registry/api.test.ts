@@ -190,6 +190,28 @@ t.test('a new version inherits the rules that its client leaves out', async (t) 
   t.not(await registry.register('unruled', record('Ruled')), id)
 })
 
+t.test('a version is found by the properties of its metadata', async (t) => {
+  const register = (field: string, major: string) =>
+    registry.register('tagged', { ...record('Tagged', field), metadata: { properties: { major, note: '' } } })
+  const [, second, third] = [await register('a', '1'), await register('b', '1'), await register('c', '2')]
+  const path = '/subjects/tagged/metadata?key=note&value=&key=major&value='
+  t.strictSame([(await registry.get(`${path}1`)).id, (await registry.get(`${path}2`)).id], [second, third])
+  await registry.ok('DELETE', '/subjects/tagged/versions/3')
+  t.equal(await registry.code('GET', `${path}2`), 40403)
+  t.equal((await registry.get(`${path}2&deleted=true`)).id, third)
+})
+
+t.test('metadata is either refused for its depth, or stored', async (t) => {
+  const codes = []
+  for (const depth of [62, 63, 64, 65]) {
+    const metadata = JSON.parse(`${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`)
+    const code = await registry.code('POST', `/subjects/deep${depth}/versions`, { ...record('Deep'), metadata })
+    t.equal(await registry.code('GET', `/subjects/deep${depth}/versions/1`), code === 200 ? 200 : 40401)
+    codes.push(code)
+  }
+  t.strictSame(codes, [200, 200, 400, 400])
+})
+
 t.test('read-only refuses changes, and an import keeps ids and versions', async (t) => {
   await registry.ok('PUT', '/mode', { mode: 'READONLY' })
   t.equal(await registry.register('orders-value', record('Order', 'a')), 1)
