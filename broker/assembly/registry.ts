@@ -28,7 +28,7 @@ export async function openRegistry(
   const listeners = new RegistryListeners({
     services: { ...services, host: node.hostOf('service') },
     registry,
-    isOpen: !services.authorizer.isEnabled && !asksForLogins(node),
+    isOpen: () => !services.authorizer.isEnabled && !asksForLogins(node),
     sasl: saslListener === null ? null : node.sasl!.httpLogins(saslListener),
     serviceLogins,
   })

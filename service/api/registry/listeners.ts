@@ -49,7 +49,7 @@ export class RegistryListeners implements HttpService {
     await this.#bound.open(wanted, this, config.get('milena.registry.listeners.optional') ? optional : null)
     for (const at of this.#bound.urls) {
       host.logger.info('the schema registry is served', { at })
-      if (isOpen) continue
+      if (isOpen()) continue
       if (sasl === null && serviceLogins === null && !config.get('milena.registry.anonymous.enable')) {
         host.logger.warn('nobody can log in to the schema registry; see milena.registry.sasl.listener', { at })
       } else if (at.startsWith('http:') && !isLocal(at)) {

@@ -23,7 +23,7 @@ export interface LoginOptions {
   readonly services: ServicePort
   readonly shares: Shares
   /** No Kafka listener asks who a client is, and there is no authorizer. Credentials are then ignored. */
-  readonly isOpen: boolean
+  readonly isOpen: () => boolean
   readonly sasl: HttpLogins | null
   readonly users: ServiceUsers | null
 }
@@ -70,7 +70,7 @@ export class RegistryLogins implements Authentication {
   anonymous(request: HttpRequest): Caller | null {
     const { isOpen, services } = this.#options
     const isAnonymous =
-      isOpen || (!request.headers['authorization'] && services.config.get('milena.registry.anonymous.enable'))
+      isOpen() || (!request.headers['authorization'] && services.config.get('milena.registry.anonymous.enable'))
     return isAnonymous ? kafkaCaller(ANONYMOUS, request) : null
   }
 

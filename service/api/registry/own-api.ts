@@ -27,8 +27,8 @@ const responses = {
 export interface RegistryOptions {
   readonly services: ServicePort
   readonly registry: RegistryOnDemand
-  /** No Kafka listener asks who a client is, and there is no authorizer. */
-  readonly isOpen: boolean
+  /** No Kafka listener asks who a client is, and there is no authorizer. `ssl.client.auth` can change at run time. */
+  readonly isOpen: () => boolean
   /** null if no listener for clients uses SASL. */
   readonly sasl: HttpLogins | null
   /** null on a node without the REST service. */
@@ -47,10 +47,10 @@ export async function createOwnApi(
   const logins = new RegistryLogins({ services, shares, isOpen, sasl, users })
   const counts = new CallCounts()
   const api = createRegistryApi({ services, shares, registryOf, authentication: logins, counts, prefix: '' })
-  const isPrivate = isOnLoopback && (isOpen || services.config.get('milena.registry.anonymous.enable'))
+  const isPrivate = () => isOnLoopback && (isOpen() || services.config.get('milena.registry.anonymous.enable'))
   return {
     handle(request) {
-      const refusal = browserRefusal(request, isPrivate)
+      const refusal = browserRefusal(request, isPrivate())
       if (refusal !== null) return Promise.resolve(errorResponse(new ApiFailure(403, 40301, refusal)))
       const direct = directResponse(request, logins, registryOf)
       return direct === null ? api.handle(request) : Promise.resolve(direct)

@@ -5,7 +5,9 @@ import '../../../broker/security/sasl/jwt-validator.ts'
 import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { type AclEntry, createAcls } from '../../../client/admin/acls.ts'
+import { alterConfigs } from '../../../client/admin/configs.ts'
 import { deleteScramUser, setScramPassword } from '../../../client/admin/scram.ts'
+import { Authority, pemProperties } from '../../harness/certificates.ts'
 import { Nodes } from '../../harness/nodes.ts'
 import { plainListener } from '../../harness/sasl-client.ts'
 import { ADMIN_PASSWORD, RestClient, SERVICE } from '../rest-client.ts'
@@ -58,6 +60,7 @@ t.test('a subject has the ACLs of its topic, also in lists and by id', async (t)
   const refused: [RegistryClient, string, string, unknown?][] = [
     [nobody, 'GET', '/subjects/orders-value/versions/1'],
     [nobody, 'GET', '/subjects/absent/versions/1'],
+    [nobody, 'GET', '/subjects/orders-value/metadata'],
     [nobody, 'GET', '/config/orders-value'],
     [nobody, 'POST', '/subjects/orders-value', record('Order')],
     [nobody, 'POST', '/compatibility/subjects/orders-value/versions', record('Order')],
@@ -152,4 +155,20 @@ t.test("the registry fails closed, and does not accept the brokers' own logins",
   t.strictSame(await codesWith(internal), [401, 401])
   t.strictSame(await codesWith({ ...internal, 'milena.registry.sasl.listener': 'plaintext' }), [401, 200])
   await t.rejects(codesWith({ ...internal, 'milena.registry.sasl.listener': 'OUTSIDE' }), /no SASL listener/)
+})
+
+t.test('the registry closes when a listener begins to ask for certificates', async (t) => {
+  const own = await Nodes.start(1, {
+    ...REGISTRY,
+    ...pemProperties(new Authority().issue('CN=broker')),
+    listeners: 'PLAINTEXT://node1:9092,SSL://node1:9094,CONTROLLER://node1:9093',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+  })
+  const registry = new RegistryClient(own)
+  const path = `/schemas/ids/${await registry.register('a', record('A'))}`
+  t.equal(await registry.code('GET', path), 200)
+  const changes = { 'listener.name.ssl.ssl.client.auth': 'required' }
+  await own.simulation.complete(alterConfigs(own.localClient(1).as(BROKER), { type: 'broker', name: '1' }, changes))
+  await own.simulation.run(500)
+  t.strictSame([await registry.code('GET', path), await registry.code('GET', '/subjects')], [401, 401])
 })
