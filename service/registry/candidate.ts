@@ -93,7 +93,7 @@ export class Candidate {
     checkWritable(state, subject)
     if (id !== undefined) throw notPermitted(`Subject ${subject} is not in import mode`)
     if (mode === 'IMPORT') throw notPermitted(`Subject ${subject} is not in read-write mode`)
-    const next = nextVersion(state, subject)
+    const next = state.nextVersion(subject)
     if ((version ?? next) !== next) throw invalidSchema('Version is not one more than previous version')
     const problems = await this.problems(state)
     if (problems.length > 0) {
@@ -125,7 +125,7 @@ export class Candidate {
       throw notPermitted(`Overwrite new schema with id ${id} is not permitted.`)
     }
     const withId = state.versionsOf(subject).findLast((one) => one.id === id)
-    const version = this.#given.version ?? withId?.version ?? nextVersion(state, subject)
+    const version = this.#given.version ?? withId?.version ?? state.nextVersion(subject)
     const existing = state.version(subject, version)
     if (existing !== undefined && existing.id !== id) {
       throw notPermitted(`Version ${version} of subject ${subject} already has the id ${existing.id}.`)
@@ -204,9 +204,6 @@ function hasSameParts(content: SchemaContent, stored: Version): boolean {
     isSameJson(stored.ruleSet, content.ruleSet ?? stored.ruleSet)
   )
 }
-
-const nextVersion = (state: RegistryState, subject: string): number =>
-  (state.versionsOf(subject, true).at(-1)?.version ?? 0) + 1
 
 /** The result is the version that the record will make. */
 function planned(state: RegistryState, subject: string, version: number, id: number, content: SchemaContent) {

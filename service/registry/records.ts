@@ -53,6 +53,7 @@ export type Event =
   | { kind: SettingKind; subject: string | null; members: Members | null }
   | { kind: 'DELETE_SUBJECT'; subject: string; version: number }
   | { kind: 'HIGHEST_ID'; id: number }
+  | { kind: 'OTHER_FORMAT'; subject: string; version: number; id: number }
   | { kind: 'OTHER' | 'OTHER_CONTEXT' | 'MALFORMED' }
 
 const record = (key: Members, value: Members | null): TopicRecord => ({
@@ -126,7 +127,10 @@ export function eventOf({ key: keyText, value }: TopicRecord): Event {
   }
   if (!isId(version)) return { kind: 'MALFORMED' }
   const stored = members && versionOf(subject, version, members)
-  return members !== null && stored === null ? { kind: 'MALFORMED' } : { kind, subject, version, stored, members }
+  if (members === null || stored !== null) return { kind, subject, version, stored, members }
+  // Other registries have plug-ins for further formats, and records in use carry the ids of those schemas.
+  const { id, schema } = members
+  return isId(id) && typeof schema === 'string' ? { kind: 'OTHER_FORMAT', subject, version, id } : { kind: 'MALFORMED' }
 }
 
 function versionOf(subject: string, version: number, members: Members): StoredVersion | null {

@@ -58,6 +58,8 @@ export class RegistryState {
   /** By digest, and by GUID where that differs. */
   readonly #byHash = new Index<string>()
   readonly #referrers = new Index<string>()
+  /** By subject, the last version whose format this registry does not know. */
+  readonly #lastUnserved = new Map<string, number>()
   readonly #settings = { CONFIG: new Map<string | null, Entry>(), MODE: new Map<string | null, Entry>() }
 
   /** Sorted, and with those that have only soft-deleted versions. */
@@ -73,6 +75,10 @@ export class RegistryState {
 
   version(subject: string, version: number): Version | undefined {
     return this.#subjects.get(subject)?.get(version)
+  }
+
+  nextVersion(subject: string): number {
+    return Math.max(this.versionsOf(subject, true).at(-1)?.version ?? 0, this.#lastUnserved.get(subject) ?? 0) + 1
   }
 
   withId(id: number): readonly Version[] {
@@ -125,6 +131,13 @@ export class RegistryState {
       case 'DELETE_SUBJECT':
         for (const one of this.versionsOf(event.subject)) one.deleted = one.version <= event.version
         return
+      case 'OTHER_FORMAT': {
+        const last = this.#lastUnserved.get(event.subject)
+        if (last === undefined) this.size += sizeOf({ key: record.key, value: null })
+        this.#lastUnserved.set(event.subject, Math.max(last ?? 0, event.version))
+        this.highestId = Math.max(this.highestId, event.id)
+        return
+      }
       case 'HIGHEST_ID':
         this.highestId = Math.max(this.highestId, event.id)
     }

@@ -11,7 +11,7 @@ import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { unavailable } from '../errors.ts'
-import { RegistryError } from './errors.ts'
+import { notPermitted, RegistryError } from './errors.ts'
 import type { TopicRecord } from './records.ts'
 
 const TIMEOUT_MS = 3_000
@@ -146,10 +146,25 @@ export class SchemasTopic {
     }
     if ((await this.term()) === null) throw this.#problem('it is being created')
     if (this.losesRecords) throw this.#problem('retention would delete schemas; set its cleanup.policy to compact')
+    await this.#checkOtherPartitions()
   }
 
-  async #listOffset(term: Term, timestamp: bigint) {
-    const partitions = [{ partitionIndex: 0, currentLeaderEpoch: term.leaderEpoch, timestamp }]
+  /** A copy into an automatically created topic spreads the schemas, and the ids of most would be issued again. */
+  async #checkOtherPartitions(): Promise<void> {
+    const topic = this.#services.metadata.image.topics.byName(this.name)
+    if (topic === undefined) return
+    for (const [index, partition] of topic.partitions.entries()) {
+      if (index === 0) continue
+      const term = { ...partition, topicId: topic.id }
+      const offsetAt = async (at: bigint) => this.#checked(await this.#listOffset(term, at, index)).offset
+      if ((await offsetAt(EARLIEST)) === (await offsetAt(LATEST))) continue
+      const advice = 'copy all schemas to partition 0, and delete the other records'
+      throw notPermitted(`Partition ${index} of ${this.name} has records, which the registry does not read; ${advice}.`)
+    }
+  }
+
+  async #listOffset(term: Term, timestamp: bigint, partitionIndex = 0) {
+    const partitions = [{ partitionIndex, currentLeaderEpoch: term.leaderEpoch, timestamp }]
     const request = { replicaId: -1, timeoutMs: TIMEOUT_MS, topics: [{ name: this.name, partitions }] }
     const response = await this.#send(term, 'ListOffsets', request)
     return response?.topics[0]?.partitions[0]

@@ -60,6 +60,25 @@ t.test("another registry's topic is served with its ids, and written in its form
   ])
 })
 
+t.test('a schema of an unknown format keeps its id and its version', async (t) => {
+  const { kafka, registry } = await start()
+  await kafka.produce('_schemas', foreignBatch(foreignVersion('a', 1, 7, { schemaType: 'XML', schema: '<a/>' })))
+  t.equal(await registry.register('a', record('A')), 8)
+  t.strictSame(await registry.get('/subjects/a/versions'), [2])
+})
+
+t.test('no id is issued while schemas lie in another partition', async (t) => {
+  const nodes = await Nodes.start(1, PROPERTIES)
+  const [kafka, registry] = [await nodes.connect(1), new RegistryClient(nodes)]
+  await kafka.createTopic('_schemas', 3)
+  t.equal(await registry.register('a', record('A')), 1)
+  const records = foreignBatch(foreignVersion('restored', 1, 2, record('Restored')))
+  const topicData = [{ name: '_schemas', partitionData: [{ index: 2, records }] }]
+  await kafka.request('Produce', 9, { acks: -1, timeoutMs: 10_000, topicData })
+  const { body } = await registry.call('POST', '/subjects/b/versions', record('B'))
+  t.match(body, { error_code: 42205, message: 'Partition 2 of _schemas has records' })
+})
+
 t.test('a topic with retention is made compacted before the first write', async (t) => {
   const { nodes, registry } = await start({})
   await registry.get('/subjects')
