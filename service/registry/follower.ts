@@ -41,6 +41,11 @@ export class Follower {
     this.#log = new RateLimitedLog(services.host.logger, services.host.timers)
   }
 
+  /** The term in which `state` was read; null if there was no topic. */
+  get term(): Term | null {
+    return this.#term
+  }
+
   /** Resolves to a state with every write that was acknowledged before the call. Concurrent calls share one read. */
   pull(): Promise<RegistryState> {
     if (this.#next !== null) return this.#next
@@ -91,7 +96,9 @@ export class Follower {
     }
     const loaded = new RegistryState()
     if (term !== null) await this.#read(loaded, term, endOffset)
-    if (known !== null && isSameTopic) loaded.highestId = Math.max(loaded.highestId, known.highestId)
+    // Records and clients keep their ids, also if the topic has been deleted.
+    loaded.highestId = Math.max(loaded.highestId, known?.highestId ?? 0)
+    if (this.#term !== null && !isSameTopic) this.#warn('the topic has been deleted, and with it all schemas')
     if (term !== null && this.#topic.losesRecords) this.#warn('retention can delete schemas until the next change')
     this.#term = term
     this.state = loaded
@@ -145,6 +152,7 @@ export class Follower {
     const event = eventOf(record)
     this.watcher?.(record, offset, event, state)
     if (event.kind === 'MALFORMED') this.#warn('a malformed record is skipped', { offset })
+    if (event.kind === 'OTHER_FORMAT') this.#warn('a schema of an unknown format is not served', { offset })
     if (event.kind === 'OTHER_CONTEXT') this.#warn('only the subjects of the default context are served', { offset })
     const stored = event.kind === 'SCHEMA' ? event.stored : null
     const holder = stored === null || stored.deleted ? undefined : state.schemaOf(stored.id)

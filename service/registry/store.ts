@@ -158,6 +158,7 @@ export class RegistryStore {
   }
 
   async #write(records: readonly TopicRecord[], endOffset: number, deadline: number) {
+    const { term } = this.#follower
     const missing = new Map(records.map(({ key, value }) => [key, value]))
     // Assigned in a closure, which type narrowing does not follow.
     let collision = null as Collision | null
@@ -167,7 +168,7 @@ export class RegistryStore {
       if (event.kind === 'SCHEMA' && event.stored !== null) collision ??= collisionOf(event.stored, state, endOffset)
     }
     try {
-      await this.#retry(deadline, () => this.#topic.appendAt(endOffset, records))
+      await this.#retry(deadline, () => this.#topic.appendAt(term, endOffset, records))
       await this.#retry(deadline, () => this.#follower.pull())
     } catch (error) {
       if (!isUnavailable(error)) throw error

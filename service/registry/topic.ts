@@ -105,10 +105,13 @@ export class SchemasTopic {
    * Appends the records unless another node has appended some for the same `endOffset`. The batch's producer id is
    * derived from that offset and its sequence is 0, so the leader's check for duplicates admits only the first such
    * batch. Resolves once the leader has decided; only the log shows whose batch it took. Can be repeated safely.
+   *
+   * Does nothing once the term has ended in which the offset was read. The log may be shorter now, and a batch below
+   * its own offset would keep out every batch for that offset.
    */
-  async appendAt(endOffset: number, records: readonly TopicRecord[]): Promise<void> {
+  async appendAt(readIn: Term | null, endOffset: number, records: readonly TopicRecord[]): Promise<void> {
     const term = await this.term()
-    if (term === null) throw this.#problem('it has been deleted')
+    if (term === null || term.topicId !== readIn?.topicId || term.leaderEpoch !== readIn.leaderEpoch) return
     const batch = buildBatch({
       records: records.map(({ key, value }) => ({
         key: Buffer.from(key),

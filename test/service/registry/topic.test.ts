@@ -146,6 +146,25 @@ t.test('an id that another registry issues again is reported, and no longer give
   t.match(nodes.log(1), 'an id has two schemas')
 })
 
+t.test('a topic that is replaced during a write frees no id, and takes further writes', async (t) => {
+  const { nodes, kafka, registry } = await start()
+  await registry.register('a', record('A'))
+  const local = nodes.localClient(1)
+  const send = local.toBroker.bind(local)
+  local.toBroker = async (...request) => {
+    if (request[2] !== 'Produce') return send(...request)
+    local.toBroker = send
+    await kafka.send('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
+    const topics = [{ name: '_schemas', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
+    await kafka.send('CreateTopics', 7, { topics, timeoutMs: 10_000 })
+    return null
+  }
+  t.strictSame([await registry.register('b', record('B')), await registry.register('c', record('C'))], [2, 3])
+  t.match(nodes.log(1), 'the topic has been deleted')
+  await kafka.request('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
+  t.equal(await registry.register('d', record('D')), 4)
+})
+
 t.test('without a leader, known schemas are served and unknown ones are not denied', async (t) => {
   const { nodes, registry } = await start()
   await nodes.start(2, PROPERTIES)
