@@ -1,14 +1,18 @@
 // Which brokers run on one node. A node with several cores runs a broker on each. That of core 0 has the node's id, and
 // the ids of the others follow from it, so that controllers, leaders and clients all know a broker's node:
 //
-//   1,000,000,000 + 100 × node.id + core        core 2 of node 7 is broker 1000000702
+//   2,140,000,000 + 100 × node.id + core        core 2 of node 7 is broker 2140000702
+//
+// Operators derive node ids from IP addresses, and no private address gives an id in this range: as 32 bits it lies in
+// 127.0.0.0/8, and as digits it begins with 214. It ends well below 2^31 - 1, from which Java clients count down the
+// ids of their connections to coordinators.
 
 import { CATALOG_TOPIC } from './internal-topics.ts'
 
-const FIRST_CORE_ID = 1_000_000_000
+const FIRST_CORE_ID = 2_140_000_000
 const IDS_PER_NODE = 100
 /** Of a node with several cores. */
-export const MAX_NODE_ID = 999_999
+export const MAX_NODE_ID = 69_999
 
 export const brokerIdOf = (nodeId: number, core: number): number =>
   core === 0 ? nodeId : FIRST_CORE_ID + IDS_PER_NODE * nodeId + core

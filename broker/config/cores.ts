@@ -18,8 +18,8 @@ export function coreCount(text: string, countCpus: () => number): number {
   return text === 'auto' ? Math.min(MAX_AUTO_CORES, countCpus()) : Number(text)
 }
 
-/** Why a node must not take this id, if it is that of another node's core. */
+/** Why a node should not take this id, if it is that of another node's core. */
 export function reservedIdFault(nodeId: number): string | null {
   if (!isFurtherCore(nodeId)) return null
-  return `node.id ${nodeId} is among the ids from 1000000001 to 1099999999, which name the further cores of other nodes`
+  return `node.id ${nodeId} is among the ids from 2140000001 to 2146999999, which name the further cores of other nodes`
 }

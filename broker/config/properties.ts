@@ -8,7 +8,7 @@ import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
 import { reservedIdFault } from './cores.ts'
 import { etcdErrors, usesEtcd } from './etcd.ts'
 import { actsOfListener, baseOfListener, saslRowOfListener } from './listener-configs.ts'
-import { logDirPath, logDirPaths } from './log-dir-path.ts'
+import { logDirPath } from './log-dir-path.ts'
 import { oidcErrors } from './tables/oidc.ts'
 import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
 import { URL_ENCODE } from './tables/sasl.ts'
@@ -40,7 +40,7 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
     ...keysAndValues(properties),
     ...directories(properties, exists),
     ...nodeId(properties),
-    ...reservedId(properties, exists),
+    ...reservedId(properties),
     ...[...combinations(properties), ...oidcErrors(properties), ...backendErrors(properties)].map(error),
   ]
   const lines = (isError: boolean) =>
@@ -133,12 +133,10 @@ function* nodeId(properties: Properties): Iterable<Finding> {
   if (node >= 0 && broker >= 0 && node !== broker) yield warning(`broker.id=${broker} is ignored: node.id is ${node}`)
 }
 
-/** A directory that was formatted with such an id before the ids were reserved is still served. */
-function* reservedId(properties: Properties, exists: Exists): Iterable<Finding> {
+/** Only a warning, because Kafka and the release 898b9a1e take any id. */
+function* reservedId(properties: Properties): Iterable<Finding> {
   const fault = properties['milena.core.role'] === undefined ? reservedIdFault(nodeIdOf(properties)) : null
-  if (fault === null) return
-  const isFormatted = logDirPaths(splitList(logDirsOf(properties))).some((path) => exists(`${path}/meta.properties`))
-  yield isFormatted ? warning(`${fault}: replace this node by one with another id`) : error(`${fault}: choose another`)
+  if (fault !== null) yield warning(`${fault}, so it gets no replica of the catalog and no instance: prefer another id`)
 }
 
 const logDirsOf = (properties: Properties): string =>

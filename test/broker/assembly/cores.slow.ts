@@ -53,7 +53,7 @@ t.test('each core gets its own id, ports, directories and share of the memory', 
   t.equal(started.length, 2)
   const { properties } = started[1]!
   t.has(properties, {
-    'node.id': '1000000102',
+    'node.id': '2140000102',
     listeners: 'PLAINTEXT://node1:9112,OUTSIDE://node1:0',
     'advertised.listeners': 'PLAINTEXT://node1:9112,OUTSIDE://example.com:30020',
     'controller.quorum.bootstrap.servers': 'node1:9093',
@@ -70,9 +70,7 @@ t.test('each core gets its own id, ports, directories and share of the memory', 
 
 t.test('numbers, ids and ports that cannot work are refused', async (t) => {
   for (const text of ['0', '65', '2.5', 'all']) t.match(checkProperties({ 'milena.cores': text }).errors[0], /1 to 64/)
-  t.match(checkProperties({ 'node.id': '1000000101' }).errors[0], /further cores of other nodes/)
-  t.strictSame(checkProperties({ 'node.id': '1000000101' }, () => true).errors, [])
-  await t.rejects(new Machine().start({ 'node.id': '1000000' }), /node.id is at most 999999/)
+  await t.rejects(new Machine().start({ 'node.id': '70000' }), /node.id is at most 69999/)
   await t.rejects(new Machine().start({ 'milena.cores.port.step': '1' }), /core 1 and CONTROLLER of core 0.* port 9093/)
   await t.rejects(new Machine().start({ listeners: 'PLAINTEXT://node1:65530' }), /would need port 65540/)
 })

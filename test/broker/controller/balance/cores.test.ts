@@ -1,6 +1,7 @@
 // The brokers of further cores run on simulated machines of their own here. Only their ids say which node they are of.
 
 import t from 'tap'
+import { checkProperties } from '../../../../broker/config/properties.ts'
 import { placeReplicas } from '../../../../broker/controller/placement.ts'
 import { planDrain, planRebalance, planReplicationFactor } from '../../../../client/admin/plans.ts'
 import { partitionsNeeding } from '../../../../client/admin/stopping.ts'
@@ -15,9 +16,18 @@ const [A2, B2, C2] = [1, 2, 3].map((node) => brokerIdOf(node, 1)) as [number, nu
 const nodesOf = (ids: readonly number[]) => ids.map(nodeOf).sort().join()
 
 t.test("a broker's id names its node and its core, and other ids are nodes of their own", async (t) => {
-  t.strictSame([brokerIdOf(7, 0), brokerIdOf(7, 2), brokerIdOf(0, 1)], [7, 1_000_000_702, 1_000_000_001])
-  t.strictSame([nodeOf(1_000_000_702), coreOf(1_000_000_702), nodeOf(brokerIdOf(999_999, 63))], [7, 2, 999_999])
-  for (const id of [0, 702, 999_999_999, 1_000_000_700, 1_100_000_001]) t.strictSame([nodeOf(id), coreOf(id)], [id, 0])
+  t.strictSame([brokerIdOf(7, 0), brokerIdOf(7, 2), brokerIdOf(0, 1)], [7, 2_140_000_702, 2_140_000_001])
+  t.strictSame([nodeOf(2_140_000_702), coreOf(2_140_000_702), nodeOf(brokerIdOf(69_999, 63))], [7, 2, 69_999])
+  for (const id of [0, 702, 2_139_999_999, 2_140_000_700, 2 ** 31 - 1]) t.strictSame([nodeOf(id), coreOf(id)], [id, 0])
+})
+
+t.test('ids that come from IP addresses are nodes of their own, and no id is refused', async (t) => {
+  const ids = [1_000_000_011, 1_000_000_012, 1_010_100_200, 1_721_610_100, 1_921_681_100, 167_772_171, 2_130_706_433]
+  t.strictSame(ids.map(nodeOf), ids)
+  for (const id of ids) t.strictSame(checkProperties({ 'node.id': String(id) }), { errors: [], warnings: [] })
+  const { errors, warnings } = checkProperties({ 'node.id': String(A2) })
+  t.strictSame(errors, [])
+  t.match(warnings[0], /further cores of other nodes/)
 })
 
 t.test('new partitions get one replica on each node, and every core the same share', async (t) => {
