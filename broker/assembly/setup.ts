@@ -44,7 +44,7 @@ export async function setUpNode(
   const clock = new ClusterClock(machine.clock)
   const host: Host = { ...machine, clock }
   const config = new BrokerConfig(properties)
-  const listeners = readListeners(config, isBrokerOnly(properties) && !config.get('milena.core.shares.listener'))
+  const listeners = readListeners(config, isBrokerOnly(properties) && config.get('milena.core.listener.key') === null)
   const loggers = createLoggers(host.logger, config.get('milena.log.levels'))
   shutdownHooks.push(() => loggers.close())
   const hostOf: NodeContext['hostOf'] = (part) => ({ ...host, logger: loggers.named(LOGGERS[part]) })

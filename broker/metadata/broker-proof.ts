@@ -13,9 +13,12 @@ export function brokerProof({ brokers }: MetadataImage, nodeId: number): string 
 
 export function isBrokerProof(image: MetadataImage, text: string | null): boolean {
   if (text === null || !text.startsWith(PREFIX)) return false
-  const expected = brokerProof(image, Number.parseInt(text.slice(PREFIX.length), 10))
+  return isSameSecret(brokerProof(image, Number.parseInt(text.slice(PREFIX.length), 10)), text)
+}
+
+/** The comparison takes constant time. */
+export function isSameSecret(expected: string | null, text: string): boolean {
   if (expected?.length !== text.length) return false
-  // The comparison takes constant time.
   let difference = 0
   for (let index = 0; index < text.length; index++) difference |= text.charCodeAt(index) ^ expected.charCodeAt(index)
   return difference === 0

@@ -31,6 +31,9 @@ export interface ResponseAllowance {
   elementCount: number
 }
 
+/** The client id of all requests, or of those of each API. */
+export type ClientId = string | ((api: string) => string)
+
 interface InFlight {
   readonly allowance: ResponseAllowance | undefined
   readonly slabs: SlabPool | null
@@ -44,7 +47,7 @@ export class PeerConnection implements ConnectionEvents {
   /** From this monotonic time on the connection takes no request, because its SASL session is about to expire. */
   retiresAtMs = Number.POSITIVE_INFINITY
   readonly #socket: Connection
-  readonly #clientId: string
+  readonly #clientId: ClientId
   readonly #onClosed: (connection: PeerConnection) => void
   readonly #size = Buffer.alloc(SIZE_LENGTH)
   /** null while the size prefix is being read. */
@@ -57,7 +60,7 @@ export class PeerConnection implements ConnectionEvents {
   #inFlight: InFlight | null = null
   #error: PeerError | null = null
 
-  constructor(socket: Connection, clientId: string, onClosed: (connection: PeerConnection) => void) {
+  constructor(socket: Connection, clientId: ClientId, onClosed: (connection: PeerConnection) => void) {
     this.#socket = socket
     this.#clientId = clientId
     this.#onClosed = onClosed
@@ -176,7 +179,7 @@ export class PeerConnection implements ConnectionEvents {
       requestApiKey: api.key,
       requestApiVersion: version,
       correlationId: this.#correlationId,
-      clientId: this.#clientId,
+      clientId: typeof this.#clientId === 'string' ? this.#clientId : this.#clientId(api.name),
     }
     writer.int32(0)
     RequestHeader.encodeTo(writer, header, api.requestHeaderVersion(version))

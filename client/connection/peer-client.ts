@@ -9,7 +9,7 @@ import type { SlabPool } from '../../host/memory/slab.ts'
 import { type Address, type Connection, NetworkError } from '../../host/network.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { PeerConnection, type Received, type ResponseAllowance } from './connection.ts'
+import { type ClientId, PeerConnection, type Received, type ResponseAllowance } from './connection.ts'
 import { PeerError } from './peer-error.ts'
 import type { PeerSecurity } from './peer-security.ts'
 import { logIn, type SaslClient, SaslClientError } from './sasl-login.ts'
@@ -59,7 +59,7 @@ interface Attempt {
 export class PeerClient {
   readonly address: Address
   readonly #host: PeerHost
-  readonly #clientId: string
+  readonly #clientId: ClientId
   readonly #security: PeerSecurity
   readonly #lanes = new Map<string, Lane>()
   readonly #attempts = new Set<Attempt>()
@@ -70,7 +70,7 @@ export class PeerClient {
   #versions: PeerConnection['versions'] | null = null
   #isClosed = false
 
-  constructor(host: PeerHost, address: Address, clientId: string, security: PeerSecurity = {}) {
+  constructor(host: PeerHost, address: Address, clientId: ClientId, security: PeerSecurity = {}) {
     this.#host = host
     this.#security = security
     this.address = address

@@ -1,6 +1,6 @@
 // Derives the properties of each core's broker from those of the node. Writes nothing.
 
-import type { Host } from '../../../host/host.ts'
+import type { Host, Random } from '../../../host/host.ts'
 import { type Address, formatAddress } from '../../../host/network.ts'
 import { brokerIdOf, MAX_NODE_ID } from '../../../protocol/broker-ids.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
@@ -16,6 +16,7 @@ import { requestMemory } from '../../network/server-limits.ts'
 import { ConfigError } from '../options.ts'
 
 const MAX_PORT = 65_535
+const KEY_SIZE = 16
 const MEBIBYTE = 1024 * 1024
 /** The memory limits that the cores share, each with the least that one core gets unless the node has less. */
 const BUDGETS = {
@@ -52,7 +53,7 @@ export class CoreLayout {
   readonly #hasOwnController: boolean
 
   /** Throws ConfigError and ListenerError. */
-  constructor({ disk, countCpus = () => 1, startBroker }: Host, properties: Properties) {
+  constructor({ disk, random, countCpus = () => 1, startBroker }: Host, properties: Properties) {
     const config = new BrokerConfig(properties)
     this.#config = config
     this.#listeners = readListeners(config, isBrokerOnly(properties))
@@ -61,7 +62,7 @@ export class CoreLayout {
     this.further = Array.from({ length: MAX_CORES - 1 }, (_, index) => index + 1).filter(
       (core) => core < this.wantedCount || this.directoriesOf(core).some((path) => exists(disk, path)),
     )
-    this.first = this.further.length === 0 ? properties : { ...properties, ...this.#shared() }
+    this.first = this.further.length === 0 ? properties : { ...properties, ...this.#shared(random) }
     if (this.further.length === 0) return
     if (startBroker === undefined) throw new ConfigError('milena.cores needs data on a disk: set log.dirs')
     if (config.nodeId > MAX_NODE_ID) throw new ConfigError(`with several cores, node.id is at most ${MAX_NODE_ID}`)
@@ -103,14 +104,17 @@ export class CoreLayout {
     }
   }
 
-  #shared(): Properties {
+  #shared(random: Random): Properties {
     const config = this.#config
     const shares = Object.entries(BUDGETS).map(([name, least]) => {
       const whole = name === 'queued.max.request.bytes' ? requestMemory(config) : Number(config.text(name))
       return [name, String(Math.max(Math.min(whole, least), Math.floor(whole / (this.further.length + 1))))]
     })
     const sharesListener = this.#hasOwnController && this.#listeners.controller === null
-    return { ...Object.fromEntries(shares), 'milena.core.shares.listener': String(sharesListener) }
+    const key = sharesListener && {
+      'milena.core.listener.key': Buffer.from(random.fill(new Uint8Array(KEY_SIZE))).toString('hex'),
+    }
+    return { ...Object.fromEntries(shares), ...key }
   }
 
   /** With etcd, every core may become the controller, and so has that listener too. Port 0 stays 0. */

@@ -1,6 +1,6 @@
 // The keys of a node with several cores.
 
-import { boolean, int, string } from '../config-row.ts'
+import { int, password, string } from '../config-row.ts'
 import { coresFault } from '../cores.ts'
 
 export const coresConfigs = {
@@ -18,8 +18,8 @@ export const coresConfigs = {
     internal: true,
     doc: 'Set by a node for the broker of a further core.',
   }),
-  'milena.core.shares.listener': boolean(false, {
+  'milena.core.listener.key': password(null, {
     internal: true,
-    doc: 'Set by a node whose cores reach its controller at the inter-broker listener.',
+    doc: 'Set by a node whose cores reach its controller at the inter-broker listener, which they do with this secret.',
   }),
 }

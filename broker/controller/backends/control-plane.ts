@@ -52,8 +52,8 @@ export class ControlPlane {
     this.#backend = backend
     this.channel = channel
     this.activeController = backend.activeController
-    const ofCores =
-      this.#hasOwnController && config.get('milena.core.shares.listener') ? node.listeners.interBroker : null
+    const hasKey = config.get('milena.core.listener.key') !== null
+    const ofCores = this.#hasOwnController && hasKey ? node.listeners.interBroker : null
     this.sharedListener = controllerListener === null ? (elected?.listenerName ?? ofCores) : null
     this.metadata = new MetadataLoader({
       host: hostOf('metadata'),

@@ -23,7 +23,8 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
   // Only a controller's own listener tells the cluster's id. A core that does without one is told by its node.
   const toldId = toControllers === null ? config.get('milena.cluster.id') : null
   const known = toldId === null ? undefined : { clusterId: toldId, leaderEpoch: 0 }
-  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs, security, known })
+  const key = config.get('milena.core.listener.key')
+  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs, security, key, known })
   shutdownHooks.push(() => channel.close())
   let asked = known && Promise.resolve(known.clusterId)
   const clusterId = () => {

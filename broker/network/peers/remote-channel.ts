@@ -11,6 +11,7 @@ import type { Address } from '../../../host/network.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import {
   type Api,
+  type ApiName,
   apis,
   type RequestInputOf,
   type RequestOf,
@@ -55,6 +56,17 @@ const RETRY_MS = 20
 const MAX_REDIRECTS = 3
 /** DescribeCluster's endpoint type. */
 const CONTROLLERS = 2
+/** The requests that only a controller takes. The others must not carry a key, because their client id is audited. */
+const KEYED_APIS: ReadonlySet<string> = new Set<ApiName>([
+  'AllocateProducerIds',
+  'AlterPartition',
+  'AssignReplicasToDirs',
+  'BrokerHeartbeat',
+  'BrokerRegistration',
+  'Envelope',
+  'Fetch',
+  'FetchSnapshot',
+])
 
 export interface ControllerAddress extends Address {
   /** Known for the entries of controller.quorum.voters. */
@@ -69,6 +81,8 @@ export interface RemoteChannelOptions {
   /** For one attempt of a fetch, beyond the time that it asks the controller to wait. */
   readonly requestTimeoutMs: number
   readonly security?: PeerSecurity
+  /** The client id for which the controller takes requests on a listener for clients (shared-listener.ts). */
+  readonly key?: string | null
   /** What an election has already told about the controller. */
   readonly known?: { readonly clusterId: string; readonly leaderEpoch: number }
 }
@@ -261,7 +275,9 @@ export class RemoteChannel implements ControllerChannel {
   }
 
   #clientOf({ host, port }: Address): PeerClient {
-    return new PeerClient(this.#options.host, { host, port }, `broker-${this.#options.nodeId}`, this.#options.security)
+    const { nodeId, key, security } = this.#options
+    const clientId = (api: string) => (key && KEYED_APIS.has(api) ? key : `broker-${nodeId}`)
+    return new PeerClient(this.#options.host, { host, port }, clientId, security)
   }
 }
 

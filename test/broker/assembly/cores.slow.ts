@@ -1,10 +1,13 @@
 // Core 0 on a simulated machine, with scripted processes in place of its further cores.
 
 import t from 'tap'
+import { assemble } from '../../../broker/assembly/assembly.ts'
 import { checkProperties, type Properties } from '../../../broker/config/properties.ts'
 import type { BrokerProcessOptions } from '../../../host/broker-process.ts'
 import { every } from '../../../host/scheduling/every.ts'
-import { Nodes } from '../../harness/nodes.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
+import { createReplicated, Nodes } from '../../harness/nodes.ts'
 import { FakeBroker } from '../../service/instances/fake-brokers.ts'
 
 // An import takes real time, for which the simulation does not wait.
@@ -131,4 +134,29 @@ t.test('a new core waits until no node of an earlier release could be the contro
   await nodes.start(2, {})
   await machine.run(2)
   t.equal(machine.started.length, 1)
+})
+
+t.test('a listener for clients takes requests to the controller only from the cores of its node', async (t) => {
+  const { started, nodes } = await new Machine().start({ listeners: 'PLAINTEXT://node1:9092' })
+  const { properties } = started[0]!
+  const listeners = 'PLAINTEXT://node2:9092'
+  const own = { ...properties, listeners, 'advertised.listeners': listeners }
+  const core = await nodes.simulation.complete(assemble(nodes.node(2).host, own, []))
+  await createReplicated(await nodes.connect(2), 'forwarded', [core.nodeId])
+
+  const topics = [{ topicId: METADATA_TOPIC_ID, partitions: [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 9 }] }]
+  const answersTo = async (clientId: string) => {
+    const client = await nodes.connect(1, clientId)
+    const fetched = await client.request('Fetch', 13, { maxWaitMs: 0, minBytes: 0, isolationLevel: 0, topics })
+    const ids = await client.request('AllocateProducerIds', 0, { brokerId: 1, brokerEpoch: -1n })
+    return [fetched.responses[0]?.partitions[0]?.errorCode, ids.errorCode]
+  }
+  const refused = [ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.NOT_CONTROLLER]
+  t.strictSame(await answersTo(`broker-${core.nodeId}`), refused)
+  const key = properties['milena.core.listener.key']!
+  t.strictSame(await answersTo(key), [ErrorCode.NONE, ErrorCode.STALE_BROKER_EPOCH])
+  const resources = [{ resourceType: 4, resourceName: '1', configurationKeys: null }]
+  const { results } = await (await nodes.connect(1)).request('DescribeConfigs', 4, { resources, includeSynonyms: true })
+  t.ok(results[0]!.configs.length > 0)
+  t.notMatch(JSON.stringify(results), key)
 })

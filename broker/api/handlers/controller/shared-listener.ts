@@ -1,9 +1,13 @@
 // The requests of brokers to the controller on a listener that also serves clients: the inter-broker listener of a node
 // on etcd that has no controller listener. Fetch is both, and is routed by its topic id. On the other listeners, these
 // requests get the response of a node that is not the controller.
+//
+// A node that shares the listener only with its own cores takes them only with its key as the client id. Without an
+// authorizer, any client could otherwise read the metadata log, which holds secrets and the brokers' proofs.
 
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { METADATA_TOPIC_ID } from '../../../../protocol/internal-topics.ts'
+import { isSameSecret } from '../../../metadata/broker-proof.ts'
 import type { ControlServices, Services } from '../../services.ts'
 import type { Call, HandlerRow, RequestContext } from '../handler.ts'
 
@@ -12,11 +16,15 @@ export function withControllerRequests(
   controllerRows: readonly HandlerRow<ControlServices>[],
   listener: string,
 ): HandlerRow[] {
+  const isAdmitted = ({ config }: Services, caller: Pick<RequestContext, 'listener' | 'clientId'>): boolean => {
+    const key = config.get('milena.core.listener.key')
+    return caller.listener === listener && (key === null || isSameSecret(key, caller.clientId ?? ''))
+  }
   const restricted = controllerRows.map((row) => ({
     ...row,
     handle: (services: Services, request: never, context: RequestContext) =>
       row.handle!(
-        context.listener === listener ? services : { ...services, activeController: () => null },
+        isAdmitted(services, context) ? services : { ...services, activeController: () => null },
         request,
         context,
       ),
@@ -26,7 +34,7 @@ export function withControllerRequests(
     ...row,
     handleDeferred(services, request: RequestOf<'Fetch'>, call: Call<'Fetch'>) {
       // A row's type ties its request to its name; behind the table that tie is `never`.
-      if (call.listener !== listener || request.topics[0]?.topicId !== METADATA_TOPIC_ID) {
+      if (request.topics[0]?.topicId !== METADATA_TOPIC_ID || !isAdmitted(services, call)) {
         return row.handleDeferred!(services, request as never, call as never)
       }
       call.exemptFromQuotas()
