@@ -5,6 +5,7 @@
 //
 // Source: KafkaConfig, DynamicBrokerConfig.
 
+import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
@@ -34,6 +35,8 @@ import type { ReplicationRateName } from './replication-quotas.ts'
 /** Topics whose log config may have changed; null: all. */
 export type LogConfigListener = (topics: readonly string[] | null) => void
 
+const SECURITY_KEY = /(^|\.)(ssl|sasl|reauth)\./
+
 export class BrokerConfig {
   readonly nodeId: number
   readonly #staticValues: Map<string, string>
@@ -42,6 +45,7 @@ export class BrokerConfig {
   readonly #values = new Map<string, unknown>()
   readonly #logConfigs = new Map<string, LogConfig>()
   #defaultLogConfig: LogConfig | undefined
+  #dynamicValues: ReadonlyMap<string, string> | undefined
   readonly #logConfigListeners: LogConfigListener[] = []
 
   /** `properties` have passed checkProperties. */
@@ -117,7 +121,16 @@ export class BrokerConfig {
 
   /** Set for this broker while running. */
   dynamicValues(): ReadonlyMap<string, string> {
-    return this.#configs.of(RESOURCE.broker, String(this.nodeId))
+    this.#dynamicValues ??= this.dynamicValuesIn(this.#configs)
+    return this.#dynamicValues
+  }
+
+  /** A further core also has its node's TLS and SASL settings, so that its ports admit nobody whom the node refuses. */
+  dynamicValuesIn(configs: ConfigsImage): ReadonlyMap<string, string> {
+    const own = configs.of(RESOURCE.broker, String(this.nodeId))
+    if (!this.#staticValues.has('milena.core.role')) return own
+    const ofNode = [...configs.of(RESOURCE.broker, String(nodeOf(this.nodeId)))]
+    return new Map([...ofNode.filter(([key]) => SECURITY_KEY.test(key)), ...own])
   }
 
   /** Set for all brokers while running. */
@@ -206,6 +219,7 @@ export class BrokerConfig {
   }
 
   #changeBroker(): void {
+    this.#dynamicValues = undefined
     this.#values.clear()
     this.#logConfigs.clear()
     this.#defaultLogConfig = undefined

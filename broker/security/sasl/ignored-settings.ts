@@ -13,8 +13,7 @@ export function ignoredSettings(
   image: MetadataImage,
   applied: ReadonlyMap<string, string>,
 ): string[] {
-  const valuesOf = (name: string) => image.configs.of(RESOURCE.broker, name)
-  const stored = dynamicSaslValues(valuesOf(String(config.nodeId)), valuesOf(''))
+  const stored = dynamicSaslValues(config.dynamicValuesIn(image.configs), image.configs.of(RESOURCE.broker, ''))
   const lines = [...new Set([...stored.keys(), ...applied.keys()])]
     .filter((key) => stored.get(key) !== applied.get(key))
     .map((key) => `the change of ${key} takes effect at the next start`)
