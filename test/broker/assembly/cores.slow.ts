@@ -2,11 +2,15 @@
 
 import t from 'tap'
 import { assemble } from '../../../broker/assembly/assembly.ts'
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { checkProperties, type Properties } from '../../../broker/config/properties.ts'
+import { fetchRequest } from '../../../broker/metadata/fetch-messages.ts'
+import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { PeerClient } from '../../../client/connection/peer-client.ts'
 import type { BrokerProcessOptions } from '../../../host/broker-process.ts'
+import type { Host } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
 import { createReplicated, Nodes } from '../../harness/nodes.ts'
 import { FakeBroker } from '../../service/instances/fake-brokers.ts'
 
@@ -18,9 +22,12 @@ class Machine {
   readonly started: FakeBroker[] = []
   /** Why each new process ends at once; null if it becomes ready. */
   failure: string | null = null
-  readonly host = this.nodes.node(1).host
+  readonly id: number
+  readonly host: Host
 
-  constructor() {
+  constructor(id = 1) {
+    this.id = id
+    this.host = this.nodes.node(id).host
     const startBroker = async (options: BrokerProcessOptions) => {
       const broker = new FakeBroker(options)
       this.started.push(broker)
@@ -33,7 +40,7 @@ class Machine {
   }
 
   async start(properties: Properties): Promise<this> {
-    await this.nodes.start(1, { 'milena.cores': '2', ...properties })
+    await this.nodes.start(this.id, { 'milena.cores': '2', ...properties })
     return this
   }
 
@@ -144,10 +151,13 @@ t.test('a listener for clients takes requests to the controller only from the co
   const core = await nodes.simulation.complete(assemble(nodes.node(2).host, own, []))
   await createReplicated(await nodes.connect(2), 'forwarded', [core.nodeId])
 
-  const topics = [{ topicId: METADATA_TOPIC_ID, partitions: [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 9 }] }]
+  const fetcher = { nodeId: core.nodeId, clusterId: core.clusterId, leaderEpoch: 1, maxBytes: 1000 }
   const answersTo = async (clientId: string) => {
     const client = await nodes.connect(1, clientId)
-    const fetched = await client.request('Fetch', 13, { maxWaitMs: 0, minBytes: 0, isolationLevel: 0, topics })
+    const fetched = await client.request('Fetch', 13, {
+      ...fetchRequest(fetcher, { endOffset: 0, epoch: 0 }, -1, 0),
+      replicaId: -1,
+    })
     const ids = await client.request('AllocateProducerIds', 0, { brokerId: 1, brokerEpoch: -1n })
     return [fetched.responses[0]?.partitions[0]?.errorCode, ids.errorCode]
   }
@@ -159,4 +169,39 @@ t.test('a listener for clients takes requests to the controller only from the co
   const { results } = await (await nodes.connect(1)).request('DescribeConfigs', 4, { resources, includeSynonyms: true })
   t.ok(results[0]!.configs.length > 0)
   t.notMatch(JSON.stringify(results), key)
+})
+
+t.test('a core has the TLS and SASL settings that are stored for its node, and no others', async (t) => {
+  const { started, nodes } = await new Machine().start({})
+  const core = new BrokerConfig(started[0]!.properties)
+  const { controller, metadata } = nodes.services(1)
+  metadata.subscribe((image, delta) => core.apply(image.configs, delta.changedConfigs))
+  t.equal(core.dynamicValues().size, 0)
+  const security = { 'listener.name.ssl.ssl.client.auth': 'required', 'sasl.enabled.mechanisms': 'SCRAM-SHA-512' }
+  const stored = Object.entries({ ...security, 'cordoned.log.dirs': '/data' })
+  const configs = stored.map(([name, value]) => ({ name, value, configOperation: 0 }))
+  const resources = [{ resourceType: RESOURCE.broker, resourceName: '1', configs }]
+  await nodes.simulation.complete(controller.send('IncrementalAlterConfigs', { resources, validateOnly: false }))
+  await nodes.simulation.run(100)
+  t.equal(nodes.services(1).config.dynamicValues().size, 3)
+  t.strictSame(Object.fromEntries(core.dynamicValues()), security)
+})
+
+t.test("no new core starts under Kafka's controllers, but one that has a directory does", async (t) => {
+  // Only Kafka's controllers serve Vote.
+  const { serves } = PeerClient.prototype
+  PeerClient.prototype.serves = function (name) {
+    return name === 'Vote' || serves.call(this, name)
+  }
+  t.teardown(() => Object.assign(PeerClient.prototype, { serves }))
+  const machine = new Machine(2)
+  await machine.nodes.start(1, {})
+  machine.host.disk.makeDirectory('/data/milena-cores/1')
+  await machine.start({ 'milena.cores': '3' })
+  await machine.run(5)
+  t.strictSame(
+    machine.started.map(({ options }) => options.directory),
+    ['/data/milena-cores/1'],
+  )
+  t.match(machine.nodes.log(2), /a new core is not started core=2 .*Kafka's controllers/)
 })

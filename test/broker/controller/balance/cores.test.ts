@@ -3,12 +3,18 @@
 import t from 'tap'
 import { checkProperties } from '../../../../broker/config/properties.ts'
 import { placeReplicas } from '../../../../broker/controller/placement.ts'
+import { PRODUCTION_METADATA_VERSION } from '../../../../broker/metadata/features.ts'
+import { DIRECTORY } from '../../../../broker/metadata/image.ts'
+import { newRecord } from '../../../../broker/metadata/records.ts'
 import { planDrain, planRebalance, planReplicationFactor } from '../../../../client/admin/plans.ts'
 import { partitionsNeeding } from '../../../../client/admin/stopping.ts'
 import { createTopic } from '../../../../client/admin/topics.ts'
+import { WireClient } from '../../../../client/connection/wire-client.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
+import { readRecords } from '../../../../client/records/reader.ts'
 import { brokerIdOf, coreOf, nodeOf } from '../../../../protocol/broker-ids.ts'
 import { CATALOG_TOPIC } from '../../../../protocol/internal-topics.ts'
+import { createReplicated, Nodes } from '../../../harness/nodes.ts'
 import { ControllerModel } from '../model.ts'
 import { Balanced, RECORD_COUNT } from './balanced.ts'
 
@@ -104,4 +110,24 @@ t.test('two cores of a node count as one in-sync replica, for writes and for can
   await cluster.reaches(() => isrOf('t'), [1, A2])
   const written = produceRecords(cluster.client, 't', [{ partition: 0, value: new Uint8Array(1) }])
   await t.rejects(cluster.runUntilSettled(written), /NOT_ENOUGH_REPLICAS|in-sync/)
+})
+
+t.test('two replicas that an old controller has put on one node are separated, and keep their records', async (t) => {
+  const nodes = await Nodes.start(2, { 'milena.auto.balance.delay.ms': '2000' })
+  const { simulation } = nodes
+  await nodes.start(A2, { 'milena.core.role': 'staying' })
+  const topicId = await createReplicated(await nodes.connect(1), 't', [1])
+  const client = new WireClient(simulation.node('client').host, { bootstrap: [{ host: 'node1', port: 9092 }] })
+  await simulation.complete(produceRecords(client, 't', [{ partition: 0, value: new Uint8Array(1) }]))
+  const controller = nodes.services(1).activeController()!
+  const partition = () => controller.image.topics.partition('t', 0)!
+  const directories = [...partition().directories, DIRECTORY.unassigned]
+  const change = { topicId, partitionId: 0, replicas: [1, A2], directories }
+  const record = newRecord('PartitionChangeRecord', PRODUCTION_METADATA_VERSION, change)
+  await simulation.complete(controller.appendRestored([record]))
+  t.strictSame(partition().replicas, [1, A2])
+  await simulation.run(20_000)
+  t.strictSame(partition().replicas, [1, 2])
+  t.strictSame(partition().isr.toSorted(), [1, 2])
+  t.equal((await simulation.complete(Array.fromAsync(readRecords(client, 't')))).length, 1)
 })
