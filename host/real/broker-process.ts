@@ -1,7 +1,7 @@
 // Runs `milena serve` of this installation. The operating system closes the child's standard input however this process
 // ends, and the child then shuts down (cli/parent.ts).
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -51,14 +51,21 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
       ? process.execArgv.filter((word) => HEAP_OPTION.test(word))
       : [`--max-old-space-size=${Math.floor(heapSize / MEBIBYTE)}`]
   const words = [...wrapper, process.execPath, ...heapOptions, command, 'serve', `--data=${directory}`]
-  const child = spawn(words[0]!, words.slice(1), {
-    env: { ...Object.fromEntries(inherited), [SUPERVISED_VARIABLE]: '1' },
-    // In a process group of its own, so that Ctrl-C reaches only the node, which stops it in order.
-    detached: process.platform !== 'win32',
-  })
+  let child: ChildProcessWithoutNullStreams
+  try {
+    child = spawn(words[0]!, words.slice(1), {
+      env: { ...Object.fromEntries(inherited), [SUPERVISED_VARIABLE]: '1' },
+      // In a process group of its own, so that Ctrl-C reaches only the node, which stops it in order.
+      detached: process.platform !== 'win32',
+    })
+  } catch (error) {
+    // Node throws most errors of the system call, such as ENOMEM, and emits only a few.
+    if ((error as NodeJS.ErrnoException).syscall !== 'spawn') throw error
+    return neverStarted(Promise.resolve(startFailure(error as Error)))
+  }
   let fatal: string | undefined
   const ended = new Promise<string>((resolve) => {
-    child.on('error', (error) => resolve(`its process cannot be started: ${error.message}`))
+    child.on('error', (error) => resolve(startFailure(error)))
     child.on('close', (code, signal) => resolve(fatal ?? `its process ended with ${signal ?? `exit code ${code}`}`))
   })
   // Without a pid the process was not created, and it may have no pipes.
@@ -95,6 +102,8 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   }
   return { ended, renew: send, stop, kill }
 }
+
+const startFailure = ({ message }: Error): string => `its process cannot be started: ${message}`
 
 const neverStarted = (ended: Promise<string>): BrokerProcess => ({ ended, renew() {}, stop() {}, kill() {} })
 
