@@ -12,7 +12,7 @@ const SCHEMA_COUNT = 10_000
 const CONNECTIONS = 32
 const WARM_UP_ROUNDS = 2
 const ROUNDS = 5
-const ROUND_MS = 1000
+const ROUND_MS = 3000
 const RESTARTS = 3
 
 /** It responds with its argument, and prints its port. */
