@@ -10,6 +10,7 @@ import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { Collector } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { CLAIM_KEY, CLAIMS, type Ownership, renewalMs } from './ownership.ts'
+import { SchemaSaver } from './restore/saved-schemas.ts'
 import { type Snapshot, savedGroups, snapshotOf } from './restore/snapshot.ts'
 import { type KeyWrapper, SnapshotStore } from './restore/snapshot-store.ts'
 
@@ -22,6 +23,7 @@ export class BucketKeeper {
   readonly #client: KafkaClient
   readonly #master: KeyWrapper
   readonly #snapshots: SnapshotStore
+  readonly #schemas: SchemaSaver
   readonly #collector: Collector
   readonly #task: LeaderTask
   /** The last snapshot that this node has written, and the marker that it has confirmed last. */
@@ -37,6 +39,7 @@ export class BucketKeeper {
     this.#client = client
     this.#master = master
     this.#snapshots = new SnapshotStore(host, store, master)
+    this.#schemas = new SchemaSaver(client, config.get('milena.registry.topic'), host.logger)
     this.#collector = new Collector(context)
     this.#task = new LeaderTask(context, {
       // A restore takes a cluster whose marker is not renewed for dead.
@@ -80,7 +83,10 @@ export class BucketKeeper {
     const { previous, marker } = await this.#renew()
     // Another keeper has had a round since the state was noted, and may have deleted objects that it refers to.
     if (previous !== noted) return 0
-    const json = JSON.stringify({ ...state, groups: await savedGroups(this.#client, image) } satisfies Snapshot)
+    const groups = await savedGroups(this.#client, image)
+    // The schemas are read after the manifests, so they include that of every record which the snapshot refers to.
+    const schemas = await this.#schemas.save(image)
+    const json = JSON.stringify({ ...state, groups, schemas } satisfies Snapshot)
     // After a rotation the old master key is given up, so an unchanged state is written again too.
     const keyVersion = this.#master.isConfigured ? await this.#master.currentVersion() : ''
     if (json !== this.#saved?.json || keyVersion !== this.#saved.keyVersion) {

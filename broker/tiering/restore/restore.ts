@@ -3,7 +3,7 @@
 //
 //   first start of the node's parts     read the snapshot ─▶ see that the old cluster is silent ─▶ write the metadata
 //   (nothing that reads the catalog)    ─▶ take the bucket over ─▶ write the catalog
-//   second start                        write the groups' offsets ─▶ open the listeners
+//   second start                        write the groups' offsets and the schemas ─▶ open the listeners
 //
 // The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart resumes it.
 
@@ -31,6 +31,7 @@ import { MANIFESTS } from '../context.ts'
 import { openStore } from '../open-store.ts'
 import { CLAIM_KEY, CLAIMS, Ownership, RENEWAL_MS } from '../ownership.ts'
 import { restoredRecords } from './restored-metadata.ts'
+import { writeSchemas } from './saved-schemas.ts'
 import type { SavedGroup, Snapshot } from './snapshot.ts'
 import { type KeyWrapper, SnapshotStore } from './snapshot-store.ts'
 
@@ -96,10 +97,15 @@ export class Restore {
 
   /** The second start. `client` acts as the broker. */
   async writeGroups(client: KafkaClient): Promise<void> {
-    const { catalog, metadata } = this.#options
+    const { host, catalog, metadata } = this.#options
     const { snapshot, timeMs } = await this.#read(restoreProgress(metadata.image)!.key)
     await catalog.sync()
     await mapInWindows(snapshot.groups, (group) => this.#writeGroup(client, group), OUTER_WINDOW_SIZE)
+    try {
+      if (snapshot.schemas) await writeSchemas(client, snapshot.schemas, host.logger)
+    } catch (error) {
+      throw error instanceof ClientError ? new RestoreError(`the schemas cannot be written: ${error.message}`) : error
+    }
     await this.#note(null, '')
     this.#report(snapshot, timeMs)
   }
@@ -202,10 +208,11 @@ export class Restore {
     }
   }
 
-  #report({ topics, groups, omitted }: Snapshot, timeMs: number): void {
+  #report({ topics, groups, schemas, omitted }: Snapshot, timeMs: number): void {
     const { host, config } = this.#options
     const empty = topics
       .map(({ name }) => name)
+      .filter((name) => name !== schemas?.topic || schemas.records === null)
       .filter((name) => !isInternalTopic(name) && !isReservedTopic(name) && !config.logConfigFor(name).isTiered)
     const counts = { topics: topics.length, groups: groups.length }
     host.logger.info('restore: the cluster is restored', { ...counts, asOf: new Date(timeMs).toISOString() })

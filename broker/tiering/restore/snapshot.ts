@@ -1,5 +1,5 @@
 // The state of a cluster that a restore needs besides the records: topics, configs, ACLs, users, the catalog with its
-// manifests and keys, and the groups' offsets.
+// manifests and keys, the groups' offsets and the schemas.
 
 import { groupOffsets } from '../../../client/admin/group-offsets.ts'
 import { listGroups } from '../../../client/admin/groups.ts'
@@ -15,6 +15,7 @@ import { finalReplicas } from '../../controller/balance/assignments.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
 import { type ConfigResource, type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
+import type { SavedSchemas } from './saved-schemas.ts'
 
 /** These describe processes and work in progress, which end with the cluster. */
 const UNRESTORED_KINDS = /^(instance(-.*)?|queue-move-tasks|reassignment-throttle|tiered-bucket)$/
@@ -48,6 +49,8 @@ export interface Snapshot {
   /** How many things of each kind were left out. */
   readonly omitted: Readonly<Record<string, number>>
   readonly groups: readonly SavedGroup[]
+  /** null if the registry has no topic. */
+  readonly schemas?: SavedSchemas | null
 }
 
 /** `isSealed`: the snapshot will be encrypted, so it may hold secrets. */

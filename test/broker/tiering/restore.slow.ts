@@ -4,7 +4,11 @@ import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { credentialsOf } from '../../../broker/metadata/keyed-records.ts'
+import { alterTopicConfigs } from '../../../client/admin/configs.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { createTopic } from '../../../client/admin/topics.ts'
+import { produceRecords } from '../../../client/records/producer.ts'
+import { readRecords } from '../../../client/records/reader.ts'
 import { masterKey } from '../../harness/nodes.ts'
 import { EAGER, EARLIEST_LOCAL, TieredCluster, TOPIC } from './harness.ts'
 
@@ -77,6 +81,39 @@ t.test('without a master key, secrets stay out of the bucket, and the restore sa
   await cluster.until(() => cluster.partition?.isLeader === true)
   t.strictSame(await cluster.consume(), lost.written.slice(0, 3))
   t.match(cluster.nodes.log(1), /the snapshot has left these out access-key=1/)
+})
+
+t.test("the registry's topic comes back as compaction would leave it", async (t) => {
+  const lost = await TieredCluster.start(EAGER, [1, 2, 3])
+  await lost.tier(1)
+  const admin = lost.nodes.localClient(1).as(BROKER)
+  const write = async (...pairs: [string, string | null][]) => {
+    const records = pairs.map(([key, value]) => ({ key: Buffer.from(key), value: value ? Buffer.from(value) : null }))
+    await lost.nodes.simulation.complete(produceRecords(admin, '_schemas', records))
+    await lost.run(2000)
+  }
+  const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' }
+  await lost.nodes.simulation.complete(
+    createTopic(admin, { name: '_schemas', partitions: 1, replicationFactor: 3, configs }),
+  )
+  await write(['a', 'first'], ['b', 'deleted'], ['large', 'x'.repeat(5000)], ['c', 'kept'])
+  await lost.nodes.simulation.complete(
+    alterTopicConfigs(admin, new Map([['_schemas', { 'max.message.bytes': '999' }]])),
+  )
+  await write(['b', null], ['a', 'second'])
+
+  const cluster = lost.afterDisaster()
+  await cluster.restart(1, RESTORE)
+  const read = async () => {
+    const pairs = []
+    for await (const { key, value } of readRecords(cluster.nodes.localClient(1).as(BROKER), '_schemas')) {
+      pairs.push(`${Buffer.from(key!)}=${value && Buffer.from(value)}`)
+    }
+    return pairs
+  }
+  t.strictSame(await cluster.nodes.simulation.complete(read()), ['c=kept', 'b=null', 'a=second'])
+  t.match(cluster.nodes.log(1), /a schema is too large for its topic topic=_schemas key=large/)
+  t.notMatch(cluster.nodes.log(1), /restored without their records/)
 })
 
 t.test('a restore that cannot work stops the start, and changes nothing in the bucket', async (t) => {
