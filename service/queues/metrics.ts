@@ -3,6 +3,7 @@
 
 import { type Family, family, type Labels } from '../../host/metrics/exposition.ts'
 import { mapInWindows } from '../../host/scheduling/in-windows.ts'
+import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { QueueContext } from './context.ts'
 import { type GroupCounters, groupCounters, type QueueCounters, queueCounters } from './counters.ts'
 import { type Queue, topicOf } from './definition.ts'
@@ -23,7 +24,8 @@ export async function countQueues(context: QueueContext): Promise<Counted> {
   const deadline = host.clock.monotonic() + TIME_LIMIT_MS
   const projectLabels = (id: string) => ({ project_id: id, project: userStore.project(id)?.value.name ?? '' })
   const all = store.all()
-  const own = all.filter((queue) => router.leaderOf(topicOf(queue), 0) === nodeId)
+  // Only core 0 runs the service, so it also reports the queues that the node's other cores lead.
+  const own = all.filter((queue) => nodeOf(router.leaderOf(topicOf(queue), 0)) === nodeId)
   const count = async (queue: Queue) => {
     if (host.clock.monotonic() >= deadline) return { queues: [], groups: [] }
     const labels = { ...projectLabels(queue.projectId), queue: queue.name }

@@ -3,7 +3,9 @@ import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { ANY_REVISION, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { Access } from '../../../broker/security/acl/access.ts'
+import { startReassignments } from '../../../client/admin/reassignments.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
+import { brokerIdOf } from '../../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
@@ -545,4 +547,16 @@ await t.test('a node without a service listener reconciles the queues when it le
   const { queue, group } = await cluster.createQueue({}, undefined, { node: 2 })
   await cluster.send(queue, [1], { node: 2 })
   t.strictSame(bodies(await cluster.receive(group, '', { node: 2 })), [1])
+})
+
+await t.test('a node reports the queues that its further cores lead', async (t) => {
+  const cluster = await QueueCluster.start(1)
+  const core = brokerIdOf(1, 1)
+  await cluster.nodes.start(2, { 'node.id': String(core), 'milena.core.role': 'staying' })
+  const { topic } = await cluster.createQueue({ ...FIFO, name: 'moved' })
+  const move = { topic, partition: 0, from: [1], to: [core] }
+  await cluster.complete(startReassignments(cluster.nodes.localClient(1).as(BROKER), [move]))
+  await cluster.nodes.simulation.runUntil(() => cluster.nodes.services(1).router.leaderOf(topic, 0) === core, 60_000)
+  await cluster.nodes.simulation.run(1000)
+  t.match((await cluster.metrics()).join('\n'), /^milena_queue_produced_messages_total{.*queue="moved"} 0$/m)
 })
