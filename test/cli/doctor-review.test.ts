@@ -12,6 +12,7 @@ import { reviewEtcd, reviewListeners } from '../../cli/doctor/review/ports.ts'
 import { review } from '../../cli/doctor/review/review.ts'
 import { reviewSettings } from '../../cli/doctor/review/settings.ts'
 import { realHost } from '../../host/real/host.ts'
+import { brokerIdOf } from '../../protocol/broker-ids.ts'
 import { freePorts } from '../clients/brokers.ts'
 import { Authority, pemProperties } from '../harness/certificates.ts'
 
@@ -94,12 +95,21 @@ t.test('a port that is open to the network is a problem, and one that cannot be 
   const broker = configured({
     listeners: `SASL_PLAINTEXT://:9092,SSL://127.0.0.1:${(closing.address() as AddressInfo).port}`,
     'milena.service.listeners': 'http://0.0.0.0:9292',
+    'milena.registry.listeners': 'http://0.0.0.0:8081',
   })
   t.strictSame(faultsOf(await reviewListeners(broker, examiner)), [
     'problem open-listener: listener SASL_PLAINTEXT',
     'unknown not-checked: listener SSL',
     'problem open-listener: REST API',
+    'problem open-listener: schema registry',
   ])
+})
+
+t.test('only the first core of a node has to serve metrics', async (t) => {
+  const metricsOf = (id: number) =>
+    reviewSettings({ ...configured({ 'milena.http.listeners': '' }), id }, 1).find((one) => one.subject === 'metrics')
+  t.equal(metricsOf(1)?.status, 'warning')
+  t.equal(metricsOf(brokerIdOf(1, 1))?.status, 'ok')
 })
 
 t.test('etcd must refuse a stranger', async (t) => {

@@ -89,19 +89,24 @@ export async function reviewListeners(broker: ConfiguredBroker, examiner: Examin
     if (found === null) return [unreachable(subject, address)]
     return [reviewLogin(listener, protocol, found), reviewCertificate(subject, found, examiner)]
   })
-  const rest = endpointsOf(broker, 'milena.service.listeners').map(async (listener): Promise<Finding[]> => {
-    const subject = 'the REST API'
-    if (listener.name === 'HTTP') {
-      const verdict = textOf(broker, 'milena.service.url').startsWith('https:') ? warning : exposed(listener)
-      const cure = 'Use https:// in milena.service.listeners, unless only a proxy with TLS can reach the port.'
-      return [verdict('REST API', 'open-listener', 'passwords and tokens are not encrypted', cure)]
-    }
-    const address = reachedAt(listener, broker)
-    const found = await knock(address, broker, examiner)
-    return [found ? reviewCertificate(subject, found, examiner) : unreachable(`certificate of ${subject}`, address)]
-  })
+  const reviewWeb = (name: string, property: string, hasProxy: boolean) =>
+    endpointsOf(broker, property).map(async (listener): Promise<Finding[]> => {
+      const subject = `the ${name}`
+      if (listener.name === 'HTTP') {
+        const verdict = hasProxy ? warning : exposed(listener)
+        const cure = `Use https:// in ${property}, unless only a proxy with TLS can reach the port.`
+        return [verdict(name, 'open-listener', 'passwords and tokens are not encrypted', cure)]
+      }
+      const address = reachedAt(listener, broker)
+      const found = await knock(address, broker, examiner)
+      return [found ? reviewCertificate(subject, found, examiner) : unreachable(`certificate of ${subject}`, address)]
+    })
+  const web = [
+    ...reviewWeb('REST API', 'milena.service.listeners', textOf(broker, 'milena.service.url').startsWith('https:')),
+    ...reviewWeb('schema registry', 'milena.registry.listeners', false),
+  ]
   const none = unknown('listeners', 'they are not reported', "Look at the broker's properties yourself.")
-  return [...(kafka.length === 0 ? [none] : []), ...(await Promise.all([...kafka, ...rest])).flat()]
+  return [...(kafka.length === 0 ? [none] : []), ...(await Promise.all([...kafka, ...web])).flat()]
 }
 
 function reviewLogin(listener: Endpoint, protocol: string, found: Probe): Finding {

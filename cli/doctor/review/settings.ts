@@ -2,6 +2,7 @@
 
 import type { BrokerDescription } from '../../../client/admin/cluster.ts'
 import type { ConfigEntry } from '../../../client/admin/configs.ts'
+import { isFurtherCore } from '../../../protocol/broker-ids.ts'
 import type { Finding } from '../finding.ts'
 import { ok, problem, unknown, warning } from './verdicts.ts'
 
@@ -87,6 +88,7 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       return warning(subject, 'no-audit', 'changes and denials are not recorded', 'Set milena.audit.enable=true.')
     }),
     given('metrics', ['milena.http.listeners'], (subject) => {
+      if (isFurtherCore(broker.id)) return ok(subject, "they are part of the node's")
       if (text('milena.http.listeners')) return ok(subject, 'they are served, without a login')
       const cure = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
       return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', cure)
