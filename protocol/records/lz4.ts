@@ -30,15 +30,46 @@ const BLOCK_SIZE_MASK = 0x7fffffff
 const MAX_RATIO = 255
 /** A part ends with the block that may bring its output to this size. */
 const PART_SIZE = 1024 * 1024
+/** The block descriptors for blocks of up to 64 KiB, 256 KiB, 1 MiB and 4 MiB. */
+const DESCRIPTORS = [0x40, 0x50, 0x60, 0x70]
+/** LZ4 rarely compresses records better than this. */
+const EXPECTED_RATIO = 4
+
+/** The positions in a frame at which some consecutive blocks begin and end. */
+interface Blocks {
+  readonly start: number
+  readonly end: number
+}
 
 export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
-  const lz4 = lz4Package()
-  for (const part of partsOf(frame, limit)) {
-    const plain = lz4.decompressFrameSync(part)
+  for (const blocks of blocksOfParts(frame, limit)) {
+    const plain = decode(frame, blocks)
     limit.addOutput(plain.length)
     yield plain
   }
 }
+
+/**
+ * The package clears a buffer of the block size that a frame declares. Go clients declare 4 MiB for every batch, and
+ * clearing that takes five times as long as decoding 16 KiB. So smaller sizes are declared first. The package refuses
+ * a block that does not fit.
+ */
+function decode(frame: Uint8Array, blocks: Blocks): Uint8Array {
+  const lz4 = lz4Package()
+  const declared = frame[BLOCK_DESCRIPTOR]!
+  const expectedSize = EXPECTED_RATIO * (blocks.end - blocks.start)
+  for (const descriptor of DESCRIPTORS) {
+    if (descriptor >= declared || blockMaxSizeOf(descriptor) < expectedSize) continue
+    try {
+      return lz4.decompressFrameSync(part(frame, blocks, descriptor))
+    } catch {
+      // A block is larger or damaged. The attempt with the declared size reports damage.
+    }
+  }
+  return lz4.decompressFrameSync(part(frame, blocks, declared))
+}
+
+const blockMaxSizeOf = (descriptor: number): number => 1 << (8 + 2 * (descriptor >> 4))
 
 /** One frame with the blocks of `frames`, which the package has made of consecutive pieces, the largest first. */
 export function joinLz4Frames(frames: readonly Uint8Array[]): Uint8Array {
@@ -52,7 +83,7 @@ export function hasLinkedBlocks(frame: Uint8Array): boolean {
   return frame.length > FLAGS && (frame[FLAGS]! & INDEPENDENT_BLOCKS_FLAG) === 0
 }
 
-function* partsOf(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
+function* blocksOfParts(frame: Uint8Array, limit: OutputLimit): Generator<Blocks> {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
   let position = headerSizeOf(frame)
   if (frame[position - 1] !== headerChecksum(frame, position)) throw new CorruptBatch('a wrong lz4 header checksum')
@@ -61,7 +92,7 @@ function* partsOf(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> 
   if ((flags & RESERVED_FLAGS) !== 0 || (descriptor & RESERVED_DESCRIPTOR_BITS) !== 0) {
     throw new CorruptBatch('an lz4 frame with a dictionary or reserved bits')
   }
-  const blockMaxSize = 1 << (8 + 2 * (descriptor >> 4))
+  const blockMaxSize = blockMaxSizeOf(descriptor)
   const isLinked = hasLinkedBlocks(frame)
   let partStart = position
   let partOutputSize = 0
@@ -82,22 +113,24 @@ function* partsOf(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> 
     // Linked blocks cannot be decoded apart.
     if (isLinked && partOutputSize > limit.left) throw limit.exceeded()
     if (isLinked || partOutputSize < PART_SIZE) continue
-    yield part(frame, partStart, position)
+    yield { start: partStart, end: position }
     partStart = position
     partOutputSize = 0
   }
   const end = position + END_MARK_SIZE + ((flags & CONTENT_CHECKSUM_FLAG) !== 0 ? 4 : 0)
   if (end > frame.length) throw new CorruptBatch('an lz4 frame without its content checksum')
-  const isOwnPart = partStart === SHORT_HEADER_SIZE && end === position + END_MARK_SIZE && uint32(frame, position) === 0
-  if (position > partStart) yield isOwnPart ? frame.subarray(0, end) : part(frame, partStart, position)
+  if (position > partStart) yield { start: partStart, end: position }
 }
 
-/** A frame of the blocks between `start` and `end`. */
-function part(frame: Uint8Array, start: number, end: number): Uint8Array {
+/** A frame of the blocks, with the given block descriptor. */
+function part(frame: Uint8Array, { start, end }: Blocks, descriptor: number): Uint8Array {
+  const flags = frame[FLAGS]! & ~(CONTENT_SIZE_FLAG | CONTENT_CHECKSUM_FLAG)
+  const isWhole = start === SHORT_HEADER_SIZE && end + END_MARK_SIZE === frame.length && uint32(frame, end) === 0
+  if (isWhole && flags === frame[FLAGS] && descriptor === frame[BLOCK_DESCRIPTOR]) return frame
   const bytes = Buffer.allocUnsafe(SHORT_HEADER_SIZE + end - start + END_MARK_SIZE)
   bytes.writeUInt32LE(FRAME_MAGIC)
-  bytes[FLAGS] = frame[FLAGS]! & ~(CONTENT_SIZE_FLAG | CONTENT_CHECKSUM_FLAG)
-  bytes[BLOCK_DESCRIPTOR] = frame[BLOCK_DESCRIPTOR]!
+  bytes[FLAGS] = flags
+  bytes[BLOCK_DESCRIPTOR] = descriptor
   bytes[SHORT_HEADER_SIZE - 1] = headerChecksum(bytes, SHORT_HEADER_SIZE)
   bytes.set(frame.subarray(start, end), SHORT_HEADER_SIZE)
   bytes.writeUInt32LE(0, bytes.length - END_MARK_SIZE)
