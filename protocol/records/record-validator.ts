@@ -9,7 +9,7 @@ import { batchBaseTimestamp, batchRecordCount } from './batch.ts'
 import { CorruptBatch } from './errors.ts'
 import { MIN_RECORD_SIZE, NO_TIMESTAMP } from './layout.ts'
 import { skipHeaders } from './record.ts'
-import { RecordReader } from './varint.ts'
+import { NOT_SHORT, RecordReader, shortVarint, shortVarintEnd } from './varint.ts'
 
 /** Returns why a record is refused, or null. `headers` is positioned at the header count of a well-formed record. */
 export type RecordCheck = (headers: RecordReader, isKeyNull: boolean, now: number) => string | null
@@ -102,7 +102,7 @@ export class RecordValidator {
 
   /** Validates the records that lie wholly between two positions, and returns where they end. */
   #validateWhole(bytes: Uint8Array, start: number, end: number): number {
-    const reader = new RecordReader(bytes, start, end)
+    const reader = new RecordReader(bytes, this.#acceptSimple(bytes, start, end), end)
     const { maxRecordSize } = this.#rules
     while (reader.position < end) {
       const { position } = reader
@@ -123,6 +123,49 @@ export class RecordValidator {
       this.#validateRecord(reader, reader.position + size)
     }
     return end
+  }
+
+  /**
+   * A fast path for small records, which takes a third of the time of #validateRecord. It accepts records without
+   * headers whose numbers all take one or two bytes, and returns the position of the first record that is different,
+   * incomplete or invalid. It reports nothing, and must accept only what #validateRecord would.
+   *
+   * `position` only grows, so if the fields end where the record does, every byte that was read belongs to the record.
+   */
+  #acceptSimple(bytes: Uint8Array, start: number, end: number): number {
+    const { keysRequired, maxRecordSize, oldestTimestamp, newestTimestamp, check } = this.#rules
+    if (check) return start
+    const baseTimestamp = this.#baseTimestamp
+    const count = this.#count
+    let index = this.#index
+    let { maxTimestampDelta } = this
+    let recordStart = start
+    for (; index < count && recordStart + MIN_RECORD_SIZE <= end; index++) {
+      const size = shortVarint(bytes, recordStart)
+      let position = shortVarintEnd(bytes, recordStart)
+      const recordEnd = position + size
+      if (size > maxRecordSize || recordEnd > end) break
+      position++ // attributes: unused
+      const timestampDelta = shortVarint(bytes, position)
+      const timestamp = baseTimestamp + timestampDelta
+      if (timestampDelta === NOT_SHORT || timestamp > newestTimestamp || timestamp < oldestTimestamp) break
+      position = shortVarintEnd(bytes, position)
+      if (shortVarint(bytes, position) !== index) break
+      position = shortVarintEnd(bytes, position)
+      const keySize = shortVarint(bytes, position)
+      if (keySize === NOT_SHORT || (keySize < 0 && keysRequired)) break
+      position = shortVarintEnd(bytes, position) + Math.max(0, keySize)
+      const valueSize = shortVarint(bytes, position)
+      if (valueSize === NOT_SHORT) break
+      position = shortVarintEnd(bytes, position) + Math.max(0, valueSize)
+      const endsWithoutHeaders = position + 1 === recordEnd && bytes[position] === 0
+      if (!endsWithoutHeaders) break
+      if (timestampDelta > maxTimestampDelta) maxTimestampDelta = timestampDelta
+      recordStart = recordEnd
+    }
+    this.#index = index
+    this.maxTimestampDelta = maxTimestampDelta
+    return recordStart
   }
 
   #validateRecord(reader: RecordReader, end: number): void {

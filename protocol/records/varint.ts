@@ -95,6 +95,21 @@ export class RecordReader {
   }
 }
 
+/** What `shortVarint` returns for a longer number. It is below every number of two bytes. */
+export const NOT_SHORT = -0x4000
+
+/** The number at `position` if it takes one or two bytes, otherwise NOT_SHORT. The caller checks the bounds. */
+export function shortVarint(bytes: Uint8Array, position: number): number {
+  let raw = bytes[position]!
+  if (raw >= 0x80) raw = (raw & 0x7f) | (bytes[position + 1]! << 7)
+  return raw >= 0x4000 ? NOT_SHORT : (raw >> 1) ^ -(raw & 1)
+}
+
+/** The position after a number of one or two bytes. */
+export function shortVarintEnd(bytes: Uint8Array, position: number): number {
+  return position + 1 + (bytes[position]! >> 7)
+}
+
 export function varintSize(value: number): number {
   let raw = ((value << 1) ^ (value >> 31)) >>> 0
   let size = 1

@@ -54,3 +54,43 @@ t.test('the result does not depend on where chunks end', async (t) => {
     t.strictSame(chunked, whole, `chunks of ${chunkSize} bytes`)
   }
 })
+
+t.test('the fast path for simple records agrees with the general one, whatever byte is changed', async (t) => {
+  const records: RecordInput[] = [
+    { key: Buffer.from('k'), value: Buffer.from('v'), timestamp: BASE_TIME },
+    { key: Buffer.from('k'), value: null, timestamp: BASE_TIME - 70 },
+    { key: null, value: new Uint8Array(64), timestamp: BASE_TIME + 8191 },
+    { key: new Uint8Array(0), value: new Uint8Array(0), timestamp: BASE_TIME + 3 },
+  ]
+  const intact = buildBatch({ timestamp: BASE_TIME, records })
+  const outcome = (batch: Uint8Array, rules: Partial<RecordRules>): string => {
+    try {
+      const { faults, maxTimestampDelta } = validate(batch, rules)
+      return JSON.stringify([faults, maxTimestampDelta])
+    } catch (error) {
+      if (error instanceof CorruptBatch) return error.message
+      throw error
+    }
+  }
+  t.equal(outcome(intact, {}), '[[],8191]')
+  const ruleSets = [
+    {},
+    { keysRequired: true },
+    { maxRecordSize: 64 },
+    { oldestTimestamp: BASE_TIME - 69 },
+    { newestTimestamp: BASE_TIME + 8190 },
+  ]
+  const differences = []
+  // The header ends with the record count.
+  for (let position = RECORDS - 1; position < intact.length; position++) {
+    for (const byte of [0, 1, 2, 3, 4, 5, 12, 14, 16, 18, 0x7e, 0x7f, 0x80, 0x81, 0x82, 0xff]) {
+      const batch = intact.with(position, byte)
+      for (const rules of ruleSets) {
+        // A check turns the fast path off.
+        const [fast, general] = [outcome(batch, rules), outcome(batch, { ...rules, check: () => null })]
+        if (fast !== general) differences.push({ position, byte, rules, fast, general })
+      }
+    }
+  }
+  t.strictSame(differences, [])
+})
