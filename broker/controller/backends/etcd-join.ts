@@ -121,7 +121,10 @@ export class EtcdJoin {
     await this.#untilSettled(async (state) => {
       const { cluster, head } = state
       const create = async (snapshot: Snapshot | null) => {
-        await store.create(clusterId, randomUuid(host.random), snapshot, head, ownId ?? cluster?.importedFrom)
+        // The snapshot may have a tiered topic. If it has none, the controller's first append removes the mark.
+        const isTiered = snapshot !== null && config.get('remote.log.storage.system.enable')
+        const importedFrom = ownId ?? cluster?.importedFrom
+        await store.create(clusterId, randomUuid(host.random), snapshot, head, { importedFrom, isTiered })
         return null
       }
       // A write of this import that is still in flight cannot succeed any more.

@@ -12,6 +12,7 @@ import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { BrokersImage } from '../../../metadata/image.ts'
 import { OutageLog } from '../../../metadata/outage-log.ts'
+import { firstTieredTopic } from '../../../metadata/unsupported-features.ts'
 import type { Controller, Tenure } from '../../controller.ts'
 import { Probe } from '../../probes.ts'
 import type { EtcdChannel } from './channel.ts'
@@ -275,6 +276,8 @@ export class Election {
         lease: lease.id,
         listenerName: endpoint.name,
         slowdown: () => slowdown.factor,
+        isTiered: () =>
+          leadership.active === null || firstTieredTopic(leadership.active.controller.image.configs) !== null,
         onFailed: (error) => onLost(error.message),
       })
       if (quorum !== null && this.#leadership === leadership) this.#activate(leadership, quorum)

@@ -32,6 +32,8 @@ export interface EtcdQuorumOptions {
   readonly listenerName: string
   /** Stretches the limit on a write. */
   readonly slowdown: () => number
+  /** Whether a topic is tiered after all records that have been appended, committed or not. */
+  readonly isTiered: () => boolean
   /** Called once if the log accepts no further writes, unless it was closed first. */
   readonly onFailed: (error: Error) => void
 }
@@ -60,7 +62,7 @@ export class EtcdQuorum implements Quorum {
     const stored = await store.load()
     if (stored === null) return null
     const { epoch, endOffset } = stored.head
-    const head = { epoch: epoch + 1, endOffset: endOffset + 1, writer: claim.writer }
+    const head = { ...stored.head, epoch: epoch + 1, endOffset: endOffset + 1, writer: claim.writer }
     const bytes = buildBatch({
       baseOffset: endOffset,
       leaderEpoch: head.epoch,
@@ -189,7 +191,7 @@ export class EtcdQuorum implements Quorum {
   async #flush(): Promise<void> {
     this.#isFlushQueued = false
     const head = this.#head
-    const next = { ...head, endOffset: this.logEndOffset }
+    const next = { ...head, endOffset: this.logEndOffset, isTiered: this.#options.isTiered() }
     const parts = partsOf(Buffer.concat(this.#log.read(head.endOffset, next.endOffset)))
     for (const [part, value] of parts.entries()) {
       await this.#persist(() =>

@@ -4,7 +4,7 @@
 //                 /leader                        JSON: the controller and its address; bound to a lease
 //                 /complaints/<node id>          the writer of a controller that the node cannot reach; with a lease
 //                 /survivors/<node id>           a running node whose metadata etcd has lost; with a lease
-//                 /head                          epoch:endOffset:writer
+//                 /head                          epoch:endOffset:writer, and in layout 2 also :tiered
 //                 /log/<offset>/<epoch>/<part>   the KRaft batches of one append; numbers padded to 20 digits
 //                 /snapshot                      JSON: the newest complete snapshot, and where the log starts
 //                 /snapshot-parts/<id>/<part>    a KRaft snapshot
@@ -15,7 +15,10 @@ import { EtcdError } from './etcd-error.ts'
 import { parseObject } from './response.ts'
 
 /** To be raised with any change that an older release would misread. */
-export const LAYOUT_VERSION = 1
+const LAYOUT_VERSION = 2
+
+/** A cluster without a tiered topic keeps layout 1, so that the release 898b9a1e can take part in it. */
+export const layoutOf = ({ isTiered }: Head): number => (isTiered ? 2 : 1)
 
 export interface ClusterRecord {
   readonly layout: number
@@ -39,6 +42,12 @@ export interface LeaderRecord {
 /** The end of the committed log. Every write compares it. */
 export interface Head extends LogPosition {
   readonly writer: string
+  /**
+   * Some topic is tiered. The release 898b9a1e looks for such a topic only when it starts. As the controller it would
+   * register itself, and as a leader hide the records in the bucket. It cannot parse a head with this mark, and a
+   * take-over parses the head that it replaces, so not even a take-over that has already begun can succeed.
+   */
+  readonly isTiered?: boolean
 }
 
 export interface SnapshotRecord extends LogPosition {
@@ -100,12 +109,15 @@ export class Keys {
 /** The first key after all that begin with `folder`, which ends in a slash. */
 export const endOf = (folder: string): string => `${folder.slice(0, -1)}0`
 
-export const headText = ({ epoch, endOffset, writer }: Head): string => `${epoch}:${endOffset}:${writer}`
+export function headText({ epoch, endOffset, writer, isTiered }: Head): string {
+  return `${epoch}:${endOffset}:${writer}${isTiered ? ':tiered' : ''}`
+}
 
 export function parseHead({ key, value }: KeyValue): Head {
-  const [, epoch, endOffset, writer] = /^(0|[1-9]\d{0,9}):(0|[1-9]\d{0,14}):([\w-]+)$/.exec(value.toString()) ?? []
+  const pattern = /^(0|[1-9]\d{0,9}):(0|[1-9]\d{0,14}):([\w-]+)(:tiered)?$/
+  const [, epoch, endOffset, writer, mark] = pattern.exec(value.toString()) ?? []
   if (writer === undefined) throw damaged(key)
-  return { epoch: Number(epoch), endOffset: Number(endOffset), writer }
+  return { epoch: Number(epoch), endOffset: Number(endOffset), writer, ...(mark ? { isTiered: true } : {}) }
 }
 
 /** A newer layout may have changed everything but the field `layout`. */

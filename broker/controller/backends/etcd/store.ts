@@ -14,8 +14,8 @@ import {
   type Head,
   headText,
   Keys,
-  LAYOUT_VERSION,
   type LeaderRecord,
+  layoutOf,
   parseCluster,
   parseHead,
   parseLeader,
@@ -79,16 +79,17 @@ export class LogStore {
     writer: string,
     snapshot: Snapshot | null,
     replaced: Head | null,
-    importedFrom?: string,
+    { importedFrom, isTiered = false }: Pick<ClusterRecord, 'importedFrom'> & Pick<Head, 'isTiered'> = {},
   ): Promise<void> {
     const { keys } = this
-    const cluster: ClusterRecord = { layout: LAYOUT_VERSION, clusterId, importedFrom }
     const unchanged = replaced === null ? { key: keys.head, modRevision: ABSENT } : this.#headIs(replaced)
     const endOffset = snapshot?.endOffset ?? 0
     const epoch = Math.max(snapshot?.epoch ?? 0, replaced?.epoch ?? 0)
+    const head = { epoch, endOffset, writer, isTiered }
+    const cluster: ClusterRecord = { layout: layoutOf(head), clusterId, importedFrom }
     const operations: Operation[] = [
       { put: keys.cluster, value: JSON.stringify(cluster) },
-      { put: keys.head, value: headText({ epoch, endOffset, writer }) },
+      { put: keys.head, value: headText(head) },
       { deleteFrom: keys.leader, to: `${keys.leader}\0` },
       { deleteFrom: keys.log, to: endOf(keys.log) },
     ]
@@ -155,7 +156,16 @@ export class LogStore {
   async appendPart(head: Head, part: number, value: Uint8Array, next: Head | null): Promise<boolean> {
     const put = { put: this.keys.logPart(head.endOffset, head.epoch, part), value }
     if (next === null) return this.#ifHeadIs(head, [put])
-    return this.#write([this.#headIs(head)], [put], { put: this.keys.head, value: headText(next) })
+    const operations = layoutOf(next) === layoutOf(head) ? [put] : [put, await this.#layoutChange(layoutOf(next))]
+    return this.#write([this.#headIs(head)], operations, { put: this.keys.head, value: headText(next) })
+  }
+
+  /** The key `cluster` changes only together with `head`, so the compare of `head` covers this read. */
+  async #layoutChange(layout: number): Promise<Operation> {
+    const { cluster } = this.keys
+    const [entry] = await this.#get(cluster)
+    if (entry === undefined) throw damaged(cluster, 'is missing')
+    return { put: cluster, value: JSON.stringify({ ...parseCluster(entry), layout }) }
   }
 
   /** Whether nobody has taken over. */

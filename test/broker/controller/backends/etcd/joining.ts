@@ -267,8 +267,8 @@ t.test('a damaged copy is replaced; a damaged log or a newer layout is refused',
   abort.abort(new Error('enough'))
   await t.rejects(cluster.simulation.complete(starting), /enough/)
   store.restore(backup)
-  store.set('/milena/default/cluster', '{"layout":2}')
-  const message = /has layout version 2, and this release knows 1: upgrade this node/
+  store.set('/milena/default/cluster', '{"layout":3}')
+  const message = /has layout version 3, and this release knows 2: upgrade this node/
   for (const id of [1, 2]) await t.rejects(cluster.start(id), { name: 'ConfigError', message })
 })
 
