@@ -51,6 +51,11 @@ export class SimulatedDisk implements Medium {
     this.file(path).flipBit(position, bit)
   }
 
+  /** From now on, every read of this file that includes the position fails. */
+  makeUnreadable(path: string, position: number): void {
+    this.file(path).unreadablePositions.push(position)
+  }
+
   /** Another process removes the file, durably. A handle that is open can still read it. */
   unlink(path: string): void {
     const separator = path.lastIndexOf('/')

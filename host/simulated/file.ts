@@ -30,6 +30,7 @@ export interface SyncSnapshot {
 }
 
 export class FileContent {
+  readonly unreadablePositions: number[] = []
   #size = 0
   #pages = new Map<number, Page>()
   #durableSize = 0

@@ -48,13 +48,20 @@ export class OpenFile implements DiskFile {
   readSync(target: Uint8Array, position: number): number {
     this.#checkOpen()
     this.#session.check('read', this.path)
+    const error = this.#sectorError(position, target.length)
+    if (error !== null) throw error
     return this.#content.read(target, position)
+  }
+
+  #sectorError(position: number, size: number): DiskError | null {
+    const isHit = this.#content.unreadablePositions.some((bad) => bad >= position && bad < position + size)
+    return isHit ? diskError('failed', this.path) : null
   }
 
   read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void {
     this.#checkOpen()
     this.#later('read', () => {
-      const error = this.#session.attempt('read', this.path)
+      const error = this.#session.attempt('read', this.path) ?? this.#sectorError(position, target.length)
       done(error, error === null ? this.#content.read(target, position) : 0)
     })
   }

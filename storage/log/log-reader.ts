@@ -391,6 +391,8 @@ class ColdRead {
   #hasTransactions = false
   /** The position of `#slice` in the file. */
   #slicePosition = 0
+  /** The position of the last read that was shortened to end at known damage. Repeating it would bring nothing. */
+  #shortenedAt = -1
 
   constructor(slabs: SlabPool, log: ReadableLog, offset: number, maxSize: number, bound: number, minOneBatch: boolean) {
     this.#slabs = slabs
@@ -436,8 +438,18 @@ class ColdRead {
   /** The buffer to fill from `position` before calling `absorb`. */
   target(): Uint8Array {
     this.release()
-    this.#target = this.#slabs.take(Math.min(this.#readSize, this.segment.writtenSize - this.position))
+    this.#target = this.#slabs.take(Math.min(this.#readSize, this.#readableEnd() - this.position))
     return this.#target
+  }
+
+  /** A read that reached into an unreadable sector would also fail for the sound batches before it. */
+  #readableEnd(): number {
+    const { segment, position } = this
+    if (segment.damage.length === 0 || position === this.#shortenedAt) return segment.writtenSize
+    const next = segment.damage.find((damage) => damage.isUnreadable && damage.position > position)
+    if (next === undefined || next.position >= position + this.#readSize) return segment.writtenSize
+    this.#shortenedAt = position
+    return Math.min(next.position, segment.writtenSize)
   }
 
   release(): void {

@@ -38,7 +38,8 @@ export function* patchSegment({ segment, damage }: SegmentDamage, batches: Uint8
 /** Replicas compact at different times, so only the same size shows that the batches are the same. Throws DiskError. */
 export function fitsInPlace(log: LogState, { segment, damage }: SegmentDamage, batches: Uint8Array): boolean {
   const isCurrent = !segment.isReleased && segment.damage.includes(damage) && !log.isOffline && !log.gate.isClosing
-  if (!isCurrent || isHole(damage) || batches.length !== damage.endPosition - damage.position) return false
+  if (!isCurrent || isHole(damage) || damage.isUnreadable) return false
+  if (batches.length !== damage.endPosition - damage.position) return false
   const endOffset = endOfBatches(batches, damage.offset, segment.areEpochsUnknown ? [] : log.epochs.entries, true)
   return endOffset !== null && endOffset <= damage.nextOffset && fileFault(log.local, segment) === null
 }

@@ -9,7 +9,7 @@ import { LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
-import { type Boundary, findSound, scanSound, showsCompaction } from '../segment/batch-checks.ts'
+import { type Boundary, findReadable, findSound, scanSound, showsCompaction } from '../segment/batch-checks.ts'
 import { checkMaxTimestamp } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type Damage, hole, isSameDamage, isUnreadable, reportDamage } from '../segment/segment-damage.ts'
@@ -145,8 +145,10 @@ function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Corouti
   const segmentEnd = { position: segment.writtenSize, offset: endOffset }
   const shortage = fileFault(log, segment)
   const endPosition = shortage === null ? segmentEnd.position : Math.max(scan.end.position, storedSize(log, segment))
+  const startPosition = scan.end.position
   let reason = shortage
   let sound: Boundary | null = null
+  let hasReadFailed = false
   try {
     if (scan.end.position < endPosition) {
       const end = yield* scanSound(segment, { from: scan.end, endPosition, endOffset }, (batch) =>
@@ -156,13 +158,20 @@ function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Corouti
       if (end.reason !== null) sound = yield* findSound(segment, end, endPosition, endOffset - 1)
     }
   } catch (error) {
-    // Where sound batches resume behind an unreadable sector is not known.
     if (!isUnreadable(error)) throw error
+    // The next scan begins with a small read, which may still end before the unreadable sector.
+    if (scan.end.position > startPosition) return
     reason = error.message
+    hasReadFailed = true
+    sound = yield* findReadable(segment, scan.end, endPosition, endOffset - 1)
   }
   if (reason === null) return
   const { position: resumePosition, offset: nextOffset } = sound ?? segmentEnd
-  scan.damage.push({ ...scan.end, reason, endPosition: resumePosition, nextOffset })
+  // A repair copies the rest of the file around one stretch, so all unreadable places have to be in the same one.
+  const earlier = hasReadFailed ? scan.damage.findIndex((damage) => damage.isUnreadable) : -1
+  const { position, offset } = earlier < 0 ? scan.end : scan.damage.splice(earlier)[0]!
+  const damage = { position, offset, reason, endPosition: resumePosition, nextOffset }
+  scan.damage.push(hasReadFailed ? { ...damage, isUnreadable: true, isOpenEnded: sound === null } : damage)
   scan.end = sound ?? segmentEnd
 }
 
@@ -220,9 +229,11 @@ function installIndexes(segment: Segment, scan: SegmentScan): void {
   }
   // Without a damaged marker the scan takes two transactions for one, so it knows only those that end before damage.
   const knownEnd = scan.damage[0]?.offset ?? (segment.unwrittenSize > 0 ? scan.end.offset : Number.POSITIVE_INFINITY)
+  // The old index may be what cannot be read.
+  const old = knownEnd === Number.POSITIVE_INFINITY ? [] : transactions.entries
   const aborted = [
     ...scan.aborted.filter(({ lastOffset }) => lastOffset < knownEnd),
-    ...transactions.entries.filter(({ lastOffset }) => lastOffset >= knownEnd),
+    ...old.filter(({ lastOffset }) => lastOffset >= knownEnd),
   ]
   transactions.reset()
   for (const entry of aborted) transactions.append(entry)

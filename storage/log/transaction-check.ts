@@ -86,7 +86,12 @@ export class TransactionCheck {
       if (segment.isReleased) return false
       if (segment.writtenSize === 0) continue
       const from = segment === this.#segment ? this.#end : { position: 0, offset: segment.baseOffset }
-      const range = { from, endPosition: segment.writtenSize, endOffset: Number.POSITIVE_INFINITY }
+      const unreadable = segment.damage.find((damage) => damage.isUnreadable && damage.position >= from.position)
+      const range = {
+        from,
+        endPosition: unreadable?.position ?? segment.writtenSize,
+        endOffset: Number.POSITIVE_INFINITY,
+      }
       const scan = scanSound(segment, range, ({ magic, bytes, view, at }) => {
         if (magic === 2 && batch.isControl(view, at)) this.#noteMarker(bytes, view, at)
         return this.#open.size > 0
@@ -94,7 +99,7 @@ export class TransactionCheck {
       const end = yield* visit(segment, scan)
       if (end === CANCELLED) return false
       // A marker may be lost in the damage, which the read that reaches it reports.
-      if (end.reason !== null) break
+      if (end.reason !== null || unreadable !== undefined) break
     }
     return true
   }

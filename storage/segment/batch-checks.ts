@@ -18,10 +18,13 @@ import {
 } from '../../protocol/records/batch.ts'
 import { MAGIC, RECORDS } from '../../protocol/records/layout.ts'
 import type { Segment } from './segment.ts'
+import { isUnreadable } from './segment-damage.ts'
 import { reading, SegmentScanner } from './segment-scanner.ts'
 
 /** Bytes read at a time in the search for a sound batch. */
 const SEARCH_SIZE = 1024 * 1024
+/** The first step past an unreadable place. Each further one is twice as long, because a failing read is slow. */
+const SKIP_SIZE = 128 * 1024
 export const OFFSET_SIZE = 8
 
 /** A batch boundary. */
@@ -139,4 +142,21 @@ export function* findSound(
   } finally {
     segment.unpin()
   }
+}
+
+/** As `findSound`, behind a place at or after `from` that cannot be read. Throws DiskError. */
+export function* findReadable(
+  segment: Segment,
+  from: Boundary,
+  endPosition: number,
+  maxOffset: number,
+): Coroutine<Boundary | null> {
+  for (let skipped = SKIP_SIZE; from.position + skipped + RECORDS <= endPosition; skipped *= 2) {
+    try {
+      return yield* findSound(segment, { ...from, position: from.position + skipped }, endPosition, maxOffset)
+    } catch (error) {
+      if (!isUnreadable(error)) throw error
+    }
+  }
+  return null
 }

@@ -12,6 +12,10 @@ export interface Damage {
   /** The first offset that can be read again. */
   readonly nextOffset: number
   readonly reason: string
+  /** The medium has refused a read here, so the bytes can be neither copied nor relied on to take a patch. */
+  readonly isUnreadable?: boolean
+  /** Nothing behind the unreadable place could be read either, as when the whole device fails for a while. */
+  readonly isOpenEnded?: boolean
 }
 
 export const RECORDS_MISSING = 'records are missing before the next segment'
