@@ -22,6 +22,13 @@ const NO_SESSION = -1
 /** The replica could not be reached, lacks some of the batches, or has damaged ones. */
 export class ReplicaUnavailable extends Error {
   override readonly name = 'ReplicaUnavailable'
+  /** The replica has answered that the batch is damaged, or is not in its log. */
+  readonly isLacking: boolean
+
+  constructor(message: string, isLacking = false) {
+    super(message)
+    this.isLacking = isLacking
+  }
 }
 
 export interface OffsetRange {
@@ -46,7 +53,7 @@ export async function* readReplica(client: PeerClient, range: OffsetRange): Asyn
     let size = 0
     cursor.reset(records, view, 0, records.length)
     while (offset < endOffset && cursor.next()) {
-      if (!cursor.verifyCrc()) throw new ReplicaUnavailable(`its batch at offset ${offset} is damaged`)
+      if (!cursor.verifyCrc()) throw new ReplicaUnavailable(`its batch at offset ${offset} is damaged`, true)
       offset = cursor.lastOffset + 1
       if (batchBaseOffset(view, cursor.position) < endOffset) size = cursor.position + cursor.size
     }
@@ -71,8 +78,11 @@ async function fetchFrom(client: PeerClient, { topicId, index }: OffsetRange, of
   try {
     const response = await client.send('Fetch', request, { minVersion: MIN_FETCH_VERSION, timeoutMs: TIMEOUT_MS })
     const data = response.responses[0]?.partitions[0]
-    if (data?.errorCode !== ErrorCode.NONE)
-      throw new ReplicaUnavailable(errorName(data?.errorCode ?? response.errorCode))
+    if (data?.errorCode !== ErrorCode.NONE) {
+      const errorCode = data?.errorCode ?? response.errorCode
+      const isLacking = errorCode === ErrorCode.CORRUPT_MESSAGE || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
+      throw new ReplicaUnavailable(errorName(errorCode), isLacking)
+    }
     return { records: data.records ?? new Uint8Array(0), highWatermark: Number(data.highWatermark) }
   } catch (error) {
     throw error instanceof PeerError ? new ReplicaUnavailable(error.message) : error

@@ -51,6 +51,7 @@ export class ReplicaManager {
   readonly fetchers: ReplicaFetchers
   readonly isrChanges: IsrChanges
   readonly recovery: LeaderRecovery
+  readonly repairs: ReplicaRepairs
   readonly leaderThrottle: ReplicationThrottle
   /** Called when a log directory has failed, which the controller has to learn. */
   onDirectoryOffline: (() => void) | null = null
@@ -85,6 +86,7 @@ export class ReplicaManager {
     this.placement = placement
     this.fetchers = fetchers
     this.isrChanges = isrChanges
+    this.repairs = options.repairs
     this.recovery = options.recovery
     this.recovery.onRecovered = (partition, state) => this.#takeRole(partition, state)
     this.tiers = withoutTiering(host.logger)

@@ -3,25 +3,27 @@
 //
 //   1. Patch: the batches are fetched and written in place.
 //   2. Rewrite: a new segment is written and swapped in (storage/scrub/segment-rewrite.ts).
-//   3. Copy again: for damage above the high watermark, or too much for one segment. Only this costs the replica its
-//      role.
+//   3. Copy again: for damage above the high watermark, too much for one segment, or a tiered leader whose disk fails
+//      the other two. Only this costs the replica its role.
 //
 //        the leader, or its successor, ──▶ leave leadership, ──▶ truncate, ──▶ become eligible,
 //        serves all of that range          ISR and ELR           fetch         rejoin the ISR
 //
 // Nothing is discarded unless another replica has just served it with valid checksums. A repair that fails is tried
-// again, with a growing delay.
+// again, with a growing delay. Tiered storage asks what the last attempt has found, before it gives records up.
 
 import type { PeerClient } from '../../client/connection/peer-client.ts'
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
+import { checkSegment } from '../../storage/cleaner/checked-cleaning.ts'
 import { CleaningAborted, Pace } from '../../storage/cleaner/pace.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import { type BatchSource, copyClosedSegments, fillDamage } from '../../storage/scrub/segment-rewrite.ts'
+import type { Segment } from '../../storage/segment/segment.ts'
 import type { Damage } from '../../storage/segment/segment-damage.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
@@ -57,7 +59,16 @@ interface Repair {
   readonly pace: Pace
   /** Why each replica has been of no use, for the operator. */
   readonly reasons: Map<number, string>
+  /** The replicas that have served at least one batch. */
+  readonly served: Set<number>
+  readonly refusals: Map<number, ReplicaUnavailable>
 }
+
+/**
+ * What the other replicas have of a damaged stretch. `sound`: one of them serves it, and the repair has failed here.
+ * `doubtful`: one of them cannot be asked, or has only a part. `none`: each of them is known to lack it.
+ */
+export type Copies = 'sound' | 'doubtful' | 'none'
 
 type Outcome = 'repaired' | 'does not fit' | 'unavailable'
 
@@ -66,6 +77,7 @@ export class ReplicaRepairs {
   readonly #damaged = new Set<Partition>()
   /** The damage for which a log has been rolled: a repair that keeps failing must not roll it each time. */
   readonly #rolledFor = new WeakSet<Damage>()
+  readonly #copies = new WeakMap<Damage, Copies>()
   readonly #warnings: LogRateLimiter
   readonly #backoff = new Backoff(RETRY)
   #isRunning = false
@@ -84,6 +96,21 @@ export class ReplicaRepairs {
     this.#damaged.add(partition)
     this.#backoff.reset()
     if (!this.#isRunning) this.#schedule(0)
+  }
+
+  /** The finding of the last attempt, which is made only by a tiered leader. Undefined before the first. */
+  copiesOf(partition: Partition, damage: Damage): Copies | undefined {
+    return this.#stateOf(partition)?.replicas.length === 1 ? 'none' : this.#copies.get(damage)
+  }
+
+  /** Runs the scrub's check of one segment now. What it finds is repaired as usual. Rejects with DiskError. */
+  async check(partition: Partition, segment: Segment): Promise<void> {
+    const work = this.#workOn(partition)
+    try {
+      if (work?.log.segments.includes(segment)) await checkSegment(work.log, segment, work.pace, () => {})
+    } catch (error) {
+      if (!(error instanceof CleaningAborted)) throw error
+    }
   }
 
   stop(): void {
@@ -121,29 +148,74 @@ export class ReplicaRepairs {
     return (this.#stateOf(partition)?.replicas.length ?? 0) > 1
   }
 
+  #workOn({ topic, index, log: shown }: Partition): Pick<Repair, 'directory' | 'log' | 'pace'> | null {
+    const { host, directories, maxBytesPerSecond } = this.#options
+    const directory = directories.find((each) => each.log(topic, index) === shown)
+    const log = directory?.log(topic, index)
+    if (!directory || !log) return null
+    return { directory, log, pace: new Pace(host, maxBytesPerSecond, () => this.#isStopped || log.isEnding) }
+  }
+
   /** Resolves to true if the damage's first offset can be read again. */
   async #attempt(partition: Partition, found: SegmentDamage): Promise<boolean> {
-    const { host, directories, maxBytesPerSecond } = this.#options
-    const directory = directories.find((each) => each.log(partition.topic, partition.index) === partition.log)
-    const log = directory?.log(partition.topic, partition.index)
-    if (!directory || !log) return false
-    const pace = new Pace(host, maxBytesPerSecond, () => this.#isStopped || log.isEnding)
-    const repair = { partition, directory, log, found, pace, reasons: new Map<number, string>() }
+    const { host } = this.#options
+    const work = this.#workOn(partition)
+    if (work === null) return false
+    const { log } = work
+    const answers = { reasons: new Map(), served: new Set<number>(), refusals: new Map() }
+    const repair: Repair = { partition, found, ...work, ...answers }
     const { offset: firstOffset, nextOffset } = found.damage
     try {
-      await this.#repair(repair)
+      await this.#repair(repair).catch((error: unknown) => {
+        // This disk has failed a second attempt. If it is full, only uploads free it, and they wait for the repair.
+        if (!(error instanceof DiskError && this.#copies.get(found.damage) === 'sound')) throw error
+        repair.reasons.set(this.#options.nodeId, error.message)
+        return this.#copyWhatIsLeft(repair)
+      })
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof CleaningAborted)) throw error
       if (error instanceof DiskError) repair.reasons.set(this.#options.nodeId, error.message)
     }
     if (this.#isStopped || log.isEnding) return false
-    if (!log.damage.some(({ damage }) => damage.offset === firstOffset)) return true
+    const left = log.damage.find(({ damage }) => damage.offset === firstOffset)?.damage
+    if (left === undefined) return true
+    if (log.remote !== null && left.nextOffset === nextOffset) this.#copies.set(left, await this.#copiesAfter(repair))
+    else this.#copies.delete(left)
     if (this.#backoff.failureCount > 0 && this.#warnings.take()) {
       const error = Array.from(repair.reasons, ([id, reason]) => `broker ${id}: ${reason}`).join('; ')
       const fields = { ...about(partition), firstOffset, lastOffset: nextOffset - 1, error }
       host.logger.warn('a damaged replica cannot be repaired', fields)
     }
     return false
+  }
+
+  /** A broker that the operator has unregistered is not expected back. */
+  async #copiesAfter(repair: Repair): Promise<Copies> {
+    const { partition, served, refusals } = repair
+    const { nodeId, metadata } = this.#options
+    if ([...served].some((id) => !refusals.has(id))) return 'sound'
+    if (served.size > 0) return 'doubtful'
+    for (const id of this.#stateOf(partition)?.replicas ?? []) {
+      if (id !== nodeId && metadata.image.brokers.has(id) && !(await this.#lacks(id, repair))) return 'doubtful'
+    }
+    return 'none'
+  }
+
+  /** Whether the replica has neither the first batch of the stretch, which the attempt has asked for, nor the last. */
+  async #lacks(id: number, repair: Repair): Promise<boolean> {
+    const { offset, nextOffset } = repair.found.damage
+    const endOffset = repair.partition.leader?.isr.followers.find(({ brokerId }) => brokerId === id)?.endOffset ?? -1
+    // A follower that has stopped may have stored the response to its last fetch.
+    if (this.#isUp(id) && endOffset >= 0 && endOffset <= offset) return true
+    if (repair.refusals.get(id)?.isLacking !== true) return false
+    try {
+      for await (const _batches of this.#read(id, repair, { fromOffset: nextOffset - 1, toOffset: nextOffset }));
+      repair.reasons.set(id, 'it has only a part of the records')
+      return false
+    } catch (error) {
+      if (!(error instanceof ReplicaUnavailable || error instanceof CleaningAborted)) throw error
+      return error instanceof ReplicaUnavailable && error.isLacking
+    }
   }
 
   async #repair(repair: Repair): Promise<void> {
@@ -163,11 +235,14 @@ export class ReplicaRepairs {
       if (outcome === 'repaired') return
       mustCopy ||= outcome === 'does not fit'
     }
+    if (mustCopy) await this.#copyWhatIsLeft(repair)
+  }
+
+  async #copyWhatIsLeft(repair: Repair): Promise<void> {
+    const { partition, found } = repair
     const [sourceId] = this.#inSyncOthers(partition)
-    if (!mustCopy || sourceId === undefined) return
-    const { offset } = found.damage
-    const left = partition.log.damage.find(({ damage }) => damage.offset === offset)
-    if (left !== undefined) await this.#copyAgain({ ...repair, found: left }, sourceId)
+    const left = partition.log.damage.find(({ damage }) => damage.offset === found.damage.offset)
+    if (sourceId !== undefined && left !== undefined) await this.#copyAgain({ ...repair, found: left }, sourceId)
   }
 
   /** Records at the start of a leader's log that all its followers have deleted are not missing. */
@@ -186,9 +261,11 @@ export class ReplicaRepairs {
     const firstOffset = Math.max(found.damage.offset, log.logStartOffset)
     const hasEpochs = !found.segment.areEpochsUnknown && log.epochForOffset(firstOffset) >= 0
     const others = hasEpochs && !log.integrity.mayHaveGaps ? (this.#stateOf(partition)?.replicas ?? []) : []
-    const { nodeId, metadata } = this.#options
-    const isUp = (id: number): boolean => id !== nodeId && metadata.image.brokers.get(id)?.fenced === false
-    return [...new Set([...inSync, ...others.filter(isUp)])]
+    return [...new Set([...inSync, ...others.filter((id) => id !== this.#options.nodeId && this.#isUp(id))])]
+  }
+
+  #isUp(id: number): boolean {
+    return this.#options.metadata.image.brokers.get(id)?.fenced === false
   }
 
   /** The controller elects in the order of the replicas, so the first of these is the leader or its successor. */
@@ -244,6 +321,7 @@ export class ReplicaRepairs {
     } catch (error) {
       if (!(error instanceof ReplicaUnavailable)) throw error
       reasons.set(sourceId, error.message)
+      repair.refusals.set(sourceId, error)
       return 'unavailable'
     }
     const { offset: firstOffset, nextOffset } = found.damage
@@ -290,12 +368,13 @@ export class ReplicaRepairs {
     } catch (error) {
       if (!(error instanceof ReplicaUnavailable)) throw error
       repair.reasons.set(sourceId, error.message)
+      if (error.isLacking) repair.refusals.set(sourceId, error)
       return false
     }
   }
 
   /** Throws ReplicaUnavailable and CleaningAborted. */
-  async *#read(sourceId: number, { partition, pace }: Repair, range: Omit<OffsetRange, 'topicId' | 'index'>) {
+  async *#read(sourceId: number, { partition, pace, served }: Repair, range: Omit<OffsetRange, 'topicId' | 'index'>) {
     const { router, nodeId } = this.#options
     pace.check()
     const client = router.newClient(sourceId, `broker-${nodeId}-repair`)
@@ -307,6 +386,7 @@ export class ReplicaRepairs {
         topicId: partition.topicId,
         index: partition.index,
       })) {
+        served.add(sourceId)
         await pace.throttle(batches.length)
         pace.check()
         yield batches

@@ -10,6 +10,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import { catalogKind } from '../coordinator/catalog/entries.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
+import type { ReplicaRepairs } from '../replication/replica-repairs.ts'
 import type { Ownership } from './ownership.ts'
 
 /** By `partitionKey`. An entry is written before its partition's first upload, and is removed only with its topic. */
@@ -22,6 +23,7 @@ export interface TieringContext {
   readonly catalog: Catalog
   /** As `catalog.sync`, for thousands of callers at once. */
   readonly syncCatalog: () => Promise<void>
+  readonly repairs: Pick<ReplicaRepairs, 'copiesOf' | 'check'>
   readonly store: ObjectStore
   readonly reader: BucketReader
   readonly ownership: Ownership

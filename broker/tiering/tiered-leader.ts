@@ -16,6 +16,7 @@ import { hasTiering } from '../metadata/features.ts'
 import type { Partition } from '../replication/partition.ts'
 import { alignmentOf } from './alignment.ts'
 import { messageOf, type TieringContext } from './context.ts'
+import { findDamage, UnreadableLog } from './damage.ts'
 import { ManifestWriter } from './manifest-writer.ts'
 import { PartitionTier } from './partition-tier.ts'
 import { applyRetention } from './retention.ts'
@@ -219,7 +220,13 @@ export class TieredLeader {
     // Kafka's controller admits such a broker. As a leader it would hide the records that have left the disk.
     const unable = [...metadata.image.brokers.values()].find((broker) => !hasTiering(broker))
     if (unable !== undefined) throw new Error(`broker ${unable.id} cannot read the bucket; upgrade or unregister it`)
-    return await uploads.run(() => this.#uploadLocalSegment(limitOffset))
+    try {
+      return await uploads.run(() => this.#uploadLocalSegment(limitOffset))
+    } catch (error) {
+      // The search is slow, so other partitions upload meanwhile.
+      if (error instanceof UnreadableLog) await findDamage(this.#context, partition, error.offset)
+      throw error
+    }
   }
 
   /**

@@ -38,7 +38,7 @@ const RECOVERING = 1
 
 export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog'> {
   readonly clusterId: string
-  readonly replicas: Pick<ReplicaManager, 'partitionById' | 'retakeRole'>
+  readonly replicas: Pick<ReplicaManager, 'partitionById' | 'retakeRole' | 'repairs'>
 }
 
 export class Tiering implements TierGate, TieringStatus {
@@ -66,6 +66,7 @@ export class Tiering implements TierGate, TieringStatus {
     this.#context = {
       ...{ host, config, metadata, catalog, store, reader },
       syncCatalog: sharedRuns(() => catalog.sync()),
+      repairs: replicas.repairs,
       ownership: new Ownership({ host, config, catalog, store, clusterId, adopted: config.get('milena.remote.adopt') }),
       uploads: new Semaphore(PARALLEL_UPLOADS),
       uploadQuota: new TokenBucket(1),

@@ -112,6 +112,11 @@ export const remoteStorageConfigs = {
     nonEmpty: true,
     doc: 'Takes a bucket over from a cluster that is gone, by the name of its last marker, and deletes its records.',
   }),
+  'milena.remote.damage.wait.ms': long(86_400_000, {
+    min: -1,
+    dynamic: 'cluster',
+    doc: 'How long uploads wait at damaged records of which another replica may still have a copy. -1 means no limit.',
+  }),
   'milena.remote.cache.bytes': long(67_108_864, {
     min: 8_388_608,
     dynamic: 'cluster',

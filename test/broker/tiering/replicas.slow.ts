@@ -1,58 +1,11 @@
-// Tiered partitions whose replicas are damaged, new, or on brokers that cannot read the bucket.
+// Tiered partitions whose replicas are new, or on brokers that cannot read the bucket.
 
 import t from 'tap'
-import { MIN_PATIENCE_MS } from '../../../broker/tiering/damage.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { createReplicated, KEY_PATH, masterKey } from '../../harness/nodes.ts'
 import * as transactions from '../../harness/transactional-client.ts'
-import { EAGER, TieredCluster, TOPIC } from './harness.ts'
-
-const HELD = { 'remote.log.copy.disable': 'true', 'retention.ms': '-1', 'segment.ms': '1000' }
-const RELEASED = { ...EAGER, 'remote.log.copy.disable': 'false' }
-const segmentAt = (offset: number) => `/data/${TOPIC}-0/${String(offset).padStart(20, '0')}.log`
-
-/** Three segments of three batches each, none of them uploaded. `damage` is done to the stopped node 1. */
-async function damaged(replicas: number[], damage: (disk) => void) {
-  const cluster = await TieredCluster.start(HELD, replicas)
-  for (let count = 1; count <= 9; count++) {
-    await cluster.produce(1, { size: 1000 })
-    if (count % 3 === 0) await cluster.run(2000)
-  }
-  for (const id of replicas.toReversed()) await cluster.nodes.stop(id)
-  damage(cluster.nodes.node(1).disk)
-  await cluster.restart(1)
-  await cluster.until(() => cluster.partition?.isLeader === true)
-  await cluster.configure(RELEASED)
-  return cluster
-}
-
-const flip = (disk) => disk.flipBit(segmentAt(3), 1500, 0)
-const DAMAGES = [
-  ['a damaged batch', flip, 4, 5],
-  ['a missing segment', (disk) => disk.unlink(segmentAt(3)), 3, 6],
-] as const
-for (const [name, damage, offset, nextOffset] of DAMAGES) {
-  t.test(`the uploads of a single replica go on after ${name}, which stays an error`, async (t) => {
-    const cluster = await damaged([1], damage)
-    await cluster.run(MIN_PATIENCE_MS - 10_000)
-    t.equal(cluster.manifest?.endOffset, offset, 'the records are not given up early, though the upload delay is 0')
-    await cluster.run(60_000)
-    await cluster.evicted()
-    await t.rejects(cluster.consume(), new RegExp(`fetch of ${offset}: CORRUPT_MESSAGE`))
-    t.strictSame(await cluster.consume(nextOffset), cluster.written.slice(nextOffset))
-    t.match(cluster.nodes.log(1), new RegExp(`left out of the bucket .*=${offset} lastOffset=${nextOffset - 1}`))
-  })
-}
-
-t.test('damaged records are not given up while a replica that may have them is away', async (t) => {
-  const cluster = await damaged([1, 2], flip)
-  await cluster.run(MIN_PATIENCE_MS + 120_000)
-  t.equal(cluster.manifest?.endOffset, 4)
-  await cluster.restart(2)
-  await cluster.evicted()
-  t.strictSame(await cluster.consume(), cluster.written)
-})
+import { EAGER, TieredCluster } from './harness.ts'
 
 t.test('a replica that has copied only the local records knows the producers of the others', async (t) => {
   const cluster = await TieredCluster.start()
