@@ -1,5 +1,5 @@
-// Every cure that docs/guides/deploy.md gives for a full disk works, also after restarts and while another program
-// takes each byte that is freed; /readyz reports the disk as full until then.
+// Every cure that docs/guides/troubleshoot.md gives for a full disk works, also after restarts and while another
+// program takes each byte that is freed; /readyz reports the disk as full until then.
 
 import t, { type Test } from 'tap'
 import { ErrorCode } from '../../protocol/error-codes.ts'
