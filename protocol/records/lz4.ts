@@ -56,17 +56,28 @@ export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit): Generator<Uin
  */
 function decode(frame: Uint8Array, blocks: Blocks): Uint8Array {
   const lz4 = lz4Package()
+  const decodeAs = (descriptor: number): Uint8Array => {
+    const bytes = part(frame, blocks, descriptor)
+    const plain = lz4.decompressFrameSync(bytes)
+    if (bytes !== frame) freeCopy(bytes)
+    return plain
+  }
   const declared = frame[BLOCK_DESCRIPTOR]!
   const expectedSize = EXPECTED_RATIO * (blocks.end - blocks.start)
   for (const descriptor of DESCRIPTORS) {
     if (descriptor >= declared || blockMaxSizeOf(descriptor) < expectedSize) continue
     try {
-      return lz4.decompressFrameSync(part(frame, blocks, descriptor))
+      return decodeAs(descriptor)
     } catch {
       // A block is larger or damaged. The attempt with the declared size reports damage.
     }
   }
-  return lz4.decompressFrameSync(part(frame, blocks, declared))
+  return decodeAs(declared)
+}
+
+/** Lets the next copy reuse the memory instead of touching fresh pages, unless it is from Node's buffer pool. */
+function freeCopy({ buffer, length }: Uint8Array): void {
+  if (buffer instanceof ArrayBuffer && length === buffer.byteLength) buffer.transfer(0)
 }
 
 const blockMaxSizeOf = (descriptor: number): number => 1 << (8 + 2 * (descriptor >> 4))

@@ -1,5 +1,6 @@
 // LZ4 frames that declare larger blocks than they have, as those of Go clients do.
 
+import { createHash } from 'node:crypto'
 import t from 'tap'
 import { lz4Package } from '../../../protocol/records/codec-packages.ts'
 import { decompress } from '../../../protocol/records/compression.ts'
@@ -30,4 +31,13 @@ t.test('a block beyond the declared size is refused, and so is a damaged one', a
   t.throws(() => decompress('lz4', frameOf(Buffer.alloc(262_145), UP_TO_256_KIB), MAX_SIZE), CorruptBatch)
   const frame = frameOf(Buffer.alloc(1000, 'text'), UP_TO_4_MIB, { blockChecksums: true })
   t.throws(() => decompress('lz4', frame.with(12, 0), MAX_SIZE), CorruptBatch)
+})
+
+t.test('a large frame stays usable, whether or not it had to be copied', async (t) => {
+  const plain = createHash('shake128', { outputLength: 100_000 }).digest()
+  for (const contentChecksum of [false, true]) {
+    const frame = frameOf(plain, UP_TO_256_KIB, { contentChecksum })
+    t.ok(plain.equals(decompress('lz4', frame, MAX_SIZE)))
+    t.ok(plain.equals(decompress('lz4', frame, MAX_SIZE)), 'again')
+  }
 })
