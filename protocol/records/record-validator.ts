@@ -126,7 +126,7 @@ export class RecordValidator {
   }
 
   /**
-   * A fast path for small records, which takes a third of the time of #validateRecord. It accepts records without
+   * A fast path for small records, which takes half the time of #validateRecord. It accepts records without
    * headers whose numbers all take one or two bytes, and returns the position of the first record that is different,
    * incomplete or invalid. It reports nothing, and must accept only what #validateRecord would.
    *
