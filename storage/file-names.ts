@@ -26,6 +26,8 @@ export const CLEANED_SUFFIX = '.cleaned'
 export const SWAP_SUFFIX = '.swap'
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
+/** A folder in a log directory while writes are deferred. Apache Kafka's refusal to start quotes the name. */
+export const DEFERRAL_MARKER = 'milena-must-start-first'
 export const PARTITION_METADATA = 'partition.metadata'
 export const META_PROPERTIES = 'meta.properties'
 export const LOCK = '.lock'

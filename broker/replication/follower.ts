@@ -87,7 +87,7 @@ export class Follower implements LogListener {
 
   get #settledEndOffset(): number {
     const { log } = this.#replica
-    return log.config.flushOnAcksAll ? log.durableEndOffset : log.writtenEndOffset
+    return log.config.flushOnAcksAll ? log.durableEndOffset : log.undeferredEndOffset
   }
 
   /** Calls `done` once: with true when the follower is settled, with false when a write fails or the follower ends. */
@@ -212,6 +212,10 @@ export class Follower implements LogListener {
   /** Only an unclean election makes a follower truncate below its high watermark. */
   get highWatermark(): number {
     return this.#replica.log.highWatermark
+  }
+
+  mayDefer(): boolean {
+    return this.#replica.log.config.flushOnAcksAll
   }
 
   onWritten(): void {

@@ -134,7 +134,7 @@ export class Leader implements LogListener, IsrProposer {
   }
 
   whenWritten(endOffset: number, waiter: OffsetWaiter): void {
-    if (this.#replica.log.writtenEndOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
+    if (this.#replica.log.undeferredEndOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
     else {
       this.#awaitingWrite ??= new OffsetQueue()
       this.#awaitingWrite.push(endOffset, waiter)
@@ -212,8 +212,12 @@ export class Leader implements LogListener, IsrProposer {
     this.#isr.onNoResponse(proposal)
   }
 
+  mayDefer(): boolean {
+    return this.#awaitingWrite === null && this.#visibleOnceWritten <= this.#replica.log.undeferredEndOffset
+  }
+
   onWritten(): void {
-    complete(this.#awaitingWrite, this.#replica.log.writtenEndOffset)
+    complete(this.#awaitingWrite, this.#replica.log.undeferredEndOffset)
     if (this.#awaitingWrite?.isBare) this.#awaitingWrite = null
     this.#advance()
   }
@@ -240,7 +244,7 @@ export class Leader implements LogListener, IsrProposer {
   #advance(): void {
     if (this.#hasResigned) return
     const { log } = this.#replica
-    const own = Math.max(log.durableEndOffset, Math.min(log.writtenEndOffset, this.#visibleOnceWritten))
+    const own = Math.max(log.durableEndOffset, Math.min(log.undeferredEndOffset, this.#visibleOnceWritten))
     this.#replica.raiseHighWatermark(this.#isr.replicatedOffset(own, log.config.minInsyncReplicas))
     complete(this.#awaitingCommit, this.committedOffset)
     if (this.#awaitingCommit?.isBare) this.#awaitingCommit = null

@@ -299,6 +299,10 @@ export class Partition implements LogListener {
     watchers?.remove(watcher)
   }
 
+  mayDefer(): boolean {
+    return this.#role?.mayDefer() ?? false
+  }
+
   onWritten(): void {
     this.#replica.followers?.notify()
     this.#role?.onWritten()

@@ -22,11 +22,13 @@ import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, PARTITION_METADATA, parentOf } from '../file-names.ts'
+import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Tail } from '../read/tail-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import { sideFiles } from '../segment/segment-files.ts'
 import type { Syncable } from './commit/group-commit.ts'
+import { EntriesInFlight } from './journal/entries-in-flight.ts'
 import type { Journal } from './journal/journal.ts'
 import type { JournalRecord } from './journal/journal-record.ts'
 import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journal/journaled-log.ts'
@@ -40,9 +42,6 @@ const RETRY_AFTER_MS = 100
  * Write-behind starts at this many dirty bytes, a millisecond of disk time (docs/internals/decisions/write-behind.md).
  */
 const WRITE_BEHIND_SIZE = 512 * 1024
-/** A busy log collects up to this much if its last fsync started less than WRITE_BEHIND_INTERVAL_MS ago. */
-const MAX_WRITE_BEHIND_SIZE = 2 * 1024 * 1024
-const WRITE_BEHIND_INTERVAL_MS = 200
 /** Write-behind also requires this many awaited fsyncs since the log's last one. Rare offset commits stay below it. */
 const WRITE_BEHIND_AFTER_SYNCS = 10
 
@@ -90,19 +89,16 @@ export class LogSync implements Syncable, JournaledLog {
   #isRetryDue = false
   #retryLogLimiter: LogRateLimiter | null = null
   readonly #journal: Journal | null
-  /** The log waits for a journal record, or is in one that is in flight. */
-  #isJournaling = false
-  /** The end offset of the log's latest journal entry. */
-  #journaledEndOffset = 0
-  #hasJournaled = false
+  /** The log waits for the next journal record. */
+  #isWaitingForRecord = false
+  /** null until the log first uses the journal. */
+  #entries: EntriesInFlight | null = null
   /** A background fsync is due: the log must stop depending on the journal, or an fsync has to be retried. */
   #isOwnFileDue = false
   /** Bytes written since the last fsync of the log's own files started. */
   #unsyncedSize = 0
   #lastWriteSize = 0
   #awaitedCountAtLastSync: number
-  /** When the last fsync of the log's own files started, in monotonic milliseconds. */
-  #syncStartMs = 0
   #run: SyncRun | null = null
   /** The segments written or rolled since their last fsync, oldest first. */
   #segments: Segment[] = NO_SEGMENTS
@@ -230,8 +226,8 @@ export class LogSync implements Syncable, JournaledLog {
     })
     switch (choice) {
       case 'journal':
-        this.#isJournaling = true
-        this.#hasJournaled = true
+        this.#isWaitingForRecord = true
+        this.#entries ??= new EntriesInFlight()
         this.#journal?.add(this, entrySize)
         this.queue()
         break
@@ -251,14 +247,11 @@ export class LogSync implements Syncable, JournaledLog {
 
   get #isWriteBehindDue(): boolean {
     if (this.#unsyncedSize < WRITE_BEHIND_SIZE) return false
-    const { commits, host } = this.#environment
-    if (commits.awaitedCount - this.#awaitedCountAtLastSync < WRITE_BEHIND_AFTER_SYNCS) return false
-    if (this.#unsyncedSize >= MAX_WRITE_BEHIND_SIZE) return true
-    return host.clock.monotonic() - this.#syncStartMs >= WRITE_BEHIND_INTERVAL_MS
+    return this.#environment.commits.awaitedCount - this.#awaitedCountAtLastSync >= WRITE_BEHIND_AFTER_SYNCS
   }
 
   get #hasWantedBytes(): boolean {
-    return Math.min(this.#wanted, this.#log.writtenEndOffset) > this.#durableEndOffset
+    return Math.min(this.#wanted, this.#log.writtenEndOffset) > this.#nextEntryOffset
   }
 
   get #hasNewEntries(): boolean {
@@ -293,13 +286,37 @@ export class LogSync implements Syncable, JournaledLog {
 
   // For the journal
 
+  get #isJournaling(): boolean {
+    return this.#isWaitingForRecord || (this.#entries?.count ?? 0) > 0
+  }
+
+  /** A new log waits for its entry in flight: recovery would take a second entry alone for the start of the log. */
+  get #isWaitingForJournal(): boolean {
+    return this.#hasNewEntries ? this.#isJournaling : this.#isWaitingForRecord
+  }
+
+  get #mayJournal(): boolean {
+    return !this.#isTruncating && this.#entries?.hasGap(this.#durableEndOffset) !== true
+  }
+
+  get #nextEntryOffset(): number {
+    return this.#entries?.nextOffset(this.#durableEndOffset) ?? this.#durableEndOffset
+  }
+
+  /** Where a write of `size` bytes may be deferred; null unless it is likely to become durable through the journal. */
+  deferralBuffersFor(size: number): DeferralBuffers | null {
+    const journal = this.#journal
+    if (this.#entries === null || journal?.state !== 'open' || size > journal.entrySizeLimit) return null
+    return journal.deferralBuffers
+  }
+
   /** The size of the log's next journal entry, or NOT_JOURNALED. An idle journal counts the call as missed fsyncs. */
   #journalEntrySize(): number {
     const journal = this.#journal
-    if (journal === null || this.#isTruncating) return NOT_JOURNALED
+    if (journal === null || !this.#mayJournal) return NOT_JOURNALED
     if (this.#hasNewEntries && this.#log.segments.length > 1) return NOT_JOURNALED
     const { tail, writtenEndOffset } = this.#log
-    const index = tail.indexOf(this.#durableEndOffset)
+    const index = tail.indexOf(this.#nextEntryOffset)
     const limit = journal.entrySizeLimit
     // A miss grows the tail cache, which is of no use for a write that is too large for the journal.
     if (index < 0 && this.#lastWriteSize <= limit) tail.noteMiss()
@@ -313,33 +330,43 @@ export class LogSync implements Syncable, JournaledLog {
   fillEntry(record: JournalRecord): number {
     const { tail, topicId, partition, writtenEndOffset } = this.#log
     const { maxEntrySize } = this.#journal ?? { maxEntrySize: 0 }
-    let index = this.#isStopped || this.#isTruncating ? -1 : tail.indexOf(this.#durableEndOffset)
-    if (index < 0 || topicId === null || this.#durableEndOffset >= writtenEndOffset) return NO_ENTRY
+    const baseOffset = this.#nextEntryOffset
+    let index = this.#isStopped || !this.#mayJournal ? -1 : tail.indexOf(baseOffset)
+    if (index < 0 || topicId === null || baseOffset >= writtenEndOffset) return NO_ENTRY
     const room = Math.min(maxEntrySize, record.room)
     let chunk = tail.chunkAt(index)
     if (chunk === undefined || tail.endOffsetAt(index) > writtenEndOffset) return NO_ENTRY
     if (chunk.length > room) return record.isEmpty ? NO_ENTRY : NO_ROOM
-    record.beginEntry(topicId, partition, this.#durableEndOffset)
+    record.beginEntry(topicId, partition, baseOffset)
     let size = 0
+    let endOffset = baseOffset
     while (chunk !== undefined && size + chunk.length <= room && tail.endOffsetAt(index) <= writtenEndOffset) {
       record.append(chunk)
       size += chunk.length
-      this.#journaledEndOffset = tail.endOffsetAt(index)
+      endOffset = tail.endOffsetAt(index)
       chunk = tail.chunkAt(++index)
     }
     record.endEntry()
-    return this.#journaledEndOffset
+    this.#isWaitingForRecord = false
+    this.#entries!.added(endOffset)
+    return endOffset
   }
 
   onJournaled(): void {
-    this.#isJournaling = false
+    const entries = this.#entries!
+    const endOffset = entries.succeeded()
     if (this.#isStopped) return
-    this.#advance(this.#journaledEndOffset)
+    if (!entries.hasGap(this.#durableEndOffset)) this.#advance(endOffset)
+    this.queue()
+  }
+
+  onEntryFailed(): void {
+    this.#entries!.failed()
     this.queue()
   }
 
   onLeftOut(): void {
-    this.#isJournaling = false
+    this.#isWaitingForRecord = false
     this.queue()
   }
 
@@ -357,14 +384,14 @@ export class LogSync implements Syncable, JournaledLog {
     const { topicId, partition } = this.#log
     const journal = this.#journal
     if (journal === null || topicId === null) return
-    if (this.#journaledEndOffset <= offset && !journal.mayHaveEarlierRuns) return
+    if ((this.#entries?.endOffset ?? 0) <= offset && !journal.mayHaveEarlierRuns) return
     yield* journal.truncate(this, topicId, partition, offset)
   }
 
   // For GroupCommit
 
   get isAwaited(): boolean {
-    return !this.#isJournaling && this.#hasWantedBytes
+    return !this.#isWaitingForJournal && this.#hasWantedBytes
   }
 
   startSync(ended: (log: Syncable) => void): void {
@@ -386,7 +413,6 @@ export class LogSync implements Syncable, JournaledLog {
     this.#hasRolledSegment = false
     this.#isOwnFileDue = false
     this.#unsyncedSize = 0
-    this.#syncStartMs = Math.floor(this.#environment.host.clock.monotonic())
     this.#awaitedCountAtLastSync = this.#environment.commits.awaitedCount
     this.#isTopicIdInFlight = this.#isTopicIdWritten
     this.#isTopicIdWritten = false
@@ -487,7 +513,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#run?.cap(offset)
     this.#durableEndOffset = Math.min(this.#durableEndOffset, offset)
     this.#fileEndOffset = Math.min(this.#fileEndOffset, offset)
-    this.#journaledEndOffset = Math.min(this.#journaledEndOffset, offset)
+    this.#entries?.truncated(offset)
     if (!this.#isStopped) this.#assertOffsets()
     this.#journal?.synced(this, this.#fileEndOffset)
     this.#wanted = Math.min(this.#wanted, offset)
@@ -511,7 +537,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#isStopped = true
     this.#isAbandoned = true
     this.#run?.dropEpochs()
-    if (this.#hasJournaled) this.#journal?.forget(this, this.#log.topicId, this.#log.partition)
+    if (this.#entries !== null) this.#journal?.forget(this, this.#log.topicId, this.#log.partition)
   }
 
   /** A close has fsynced everything. */

@@ -5,6 +5,7 @@
 import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
+import { isDiskFailure } from '../limits/disk-space.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { DirectorySyncs } from './commit/directory-syncs.ts'
@@ -75,12 +76,25 @@ export class SyncRun {
   }
 
   #syncSegment(segment: Segment): void {
-    const file = this.#segmentFile(segment)
+    const file = this.#writeDeferred(segment) ? this.#segmentFile(segment) : null
     if (file === null) return
     segment.pin()
     this.#pinned.push(segment)
     this.#pendingCount++
     file.sync(this.#onEnded)
+  }
+
+  /** Bytes that cannot be written stay in memory, so the run is retried unless the disk is broken. */
+  #writeDeferred(segment: Segment): boolean {
+    try {
+      segment.writeDeferred()
+      return true
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      if (isDiskFailure(error)) this.#recordError(error)
+      else this.postpone(error)
+      return false
+    }
   }
 
   #segmentFile(segment: Segment): DiskFile | null {
@@ -139,7 +153,7 @@ export class SyncRun {
     }
   }
 
-  /** A failed write or rename of the checkpoint has lost no data, so the whole run is retried. */
+  /** For a failure that has lost no data, such as that of the checkpoint's write: the whole run is retried. */
   postpone(error: DiskError): void {
     this.#recordError(new DiskError('exhausted', error.path, error.message))
   }

@@ -33,6 +33,7 @@ const LARGEST_DISK = 2 ** 50
 /** Assumed where a file system reports no sizes: there only failed writes show that it is full. */
 const UNKNOWN_SPACE: Space = { freeSize: LARGEST_DISK, totalSize: LARGEST_DISK, isOutOfInodes: false }
 const CHECK_MS = 1000
+const FREE_SIZE_VALID_MS = 50
 /** A failed write marks the disk as full for at least this long: an exceeded quota does not show in the free space. */
 const FULL_AFTER_FAILURE_MS = 3000
 
@@ -53,6 +54,8 @@ export class DiskReserve {
   #isStopped = false
   #timer: Timer | null = null
   #lastFailureMs: number | null = null
+  #recentFreeSize = 0
+  #freeSizeValidUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(host: Host, directory: string, hasCatalogPart: boolean) {
     this.#host = host
@@ -84,9 +87,19 @@ export class DiskReserve {
     return !this.isDiskFull && this.#space().freeSize >= AMPLE_SIZE
   }
 
+  /** The free bytes a moment ago, or 0 if the disk counted as full. It is cheap enough to ask at every write. */
+  recentFreeSize(nowMs: number): number {
+    if (nowMs >= this.#freeSizeValidUntilMs) {
+      this.#recentFreeSize = this.isDiskFull ? 0 : this.#space().freeSize
+      this.#freeSizeValidUntilMs = nowMs + FREE_SIZE_VALID_MS
+    }
+    return this.#recentFreeSize
+  }
+
   /** A write or a sync in the directory has failed for lack of space. */
   noteFull(): void {
     this.#lastFailureMs = this.#host.clock.monotonic()
+    this.#recentFreeSize = 0
   }
 
   /** Frees space for a write that has failed `failureCount` times. False: the reserve has nothing left for this use. */

@@ -9,6 +9,11 @@ export function isNoSpace(error: unknown): error is DiskError {
   return error instanceof DiskError && error.reason === 'full'
 }
 
+/** The disk is broken or read-only. A full disk or a lack of file descriptors is transient, and does not count. */
+export function isDiskFailure(error: Error): error is DiskError {
+  return error instanceof DiskError && (error.reason === 'failed' || error.reason === 'denied')
+}
+
 export class DiskSpace {
   /** Directories of the logs that are offline because an fsync found no space: they need a restart. */
   readonly offlineLogs = new Set<string>()

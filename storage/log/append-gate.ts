@@ -104,11 +104,6 @@ export class AppendGate {
   }
 }
 
-/** The disk is broken or read-only. A full disk or a lack of file descriptors is transient, and does not count. */
-export function isDiskFailure(error: Error): error is DiskError {
-  return error instanceof DiskError && (error.reason === 'failed' || error.reason === 'denied')
-}
-
 function refused(message: string): AppendResult {
   return appendError(ErrorCode.KAFKA_STORAGE_ERROR, message)
 }

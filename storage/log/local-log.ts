@@ -11,6 +11,9 @@
 //   segments   [ 0 ……… ][ 1200 ……… ████ ][ 2400 ██████ ][ 3600 ██ active ]     █ not written
 //              in files             │      └─── #pendingSegments ────┘
 //                                   └ written first: on the event loop, or in the thread pool while the device is slow
+//
+// The last written bytes may be deferred (storage/segment/deferred-bytes.ts). They reach the file before it is fsynced,
+// rolled or closed.
 
 import { DiskError } from '../../host/disk.ts'
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
@@ -78,6 +81,8 @@ export class LocalLog implements SyncedLog {
   #hasDirectory: boolean
   #hasTopicId: boolean
   #rollJitterMs = 0
+  /** Where the deferred records begin, if there are any. */
+  #deferredFromOffset = 0
   #isAbandoned = false
   #segmentList: SegmentList | null = null
   /** The suffix of `segments` that has no files yet, oldest first. */
@@ -181,6 +186,11 @@ export class LocalLog implements SyncedLog {
     return this.segments[this.segments.length - 1 - this.#pendingSegments.length]!
   }
 
+  /** As writtenEndOffset, without deferred records: these survive a kill -9 only once they are durable. */
+  get undeferredEndOffset(): number {
+    return this.writing.hasDeferred ? this.#deferredFromOffset : this.writtenEndOffset
+  }
+
   /** The bytes that are appended but not written. */
   get unwrittenSize(): number {
     let size = this.writing.unwrittenSize
@@ -264,7 +274,22 @@ export class LocalLog implements SyncedLog {
       segment.writePending()
       this.sync.written(segment, size)
     }
+    segment.writeDeferred()
     this.writtenEndOffset = this.#pendingSegments[0]?.segment.baseOffset ?? this.logEndOffset
+  }
+
+  /** As `write`, but the bytes stay in memory. Returns false if they must be written now. */
+  defer(): boolean {
+    const { active, undeferredEndOffset } = this
+    const size = active.unwrittenSize
+    // The first write creates the files, and a roll needs them complete.
+    if (size === 0 || active.writtenSize === 0 || this.#pendingSegments.length > 0) return false
+    const buffers = this.sync.deferralBuffersFor(size)
+    if (buffers === null || !active.deferPending(buffers)) return false
+    this.#deferredFromOffset = undeferredEndOffset
+    this.sync.written(active, size)
+    this.writtenEndOffset = this.logEndOffset
+    return true
   }
 
   /**
@@ -342,6 +367,7 @@ export class LocalLog implements SyncedLog {
       const next = this.#pendingSegments[0]
       const ended = this.writing
       if (next === undefined || ended.unwrittenSize > 0) return
+      ended.writeDeferred()
       ended.flushIndexes(false)
       this.sync.ended(ended)
       next.writeSnapshot()

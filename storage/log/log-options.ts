@@ -62,12 +62,14 @@ export interface DirectoryListener {
 export interface LogListener {
   /** The log's older records, while this replica leads a tiered partition. */
   readonly remote?: RemoteTier | null
-  /** writtenEndOffset has moved. */
+  /** writtenEndOffset or undeferredEndOffset has moved. */
   onWritten(): void
   /** durableEndOffset has moved. */
   onDurable(): void
   /** A write or fsync failed, and offsets from writtenEndOffset on are rolled back. The log may be offline. */
   onFailed(error: Error): void
+  /** Nobody waits for the unwritten records until they are durable, so their write may be deferred. */
+  mayDefer?(): boolean
   /** A read has found damaged batches. */
   onDamaged?(): void
   /** Whether compaction may remove tombstones and transaction markers now. It may if the log has no replicas. */

@@ -7,10 +7,11 @@
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
-import { isNoSpace } from '../limits/disk-space.ts'
+import type { DiskReserve } from '../limits/disk-reserve.ts'
+import { isDiskFailure, isNoSpace } from '../limits/disk-space.ts'
 import type { LogCipher } from '../log-cipher.ts'
 import type { Segment } from '../segment/segment.ts'
-import { AppendGate, type GatedLog, isDiskFailure } from './append-gate.ts'
+import { AppendGate, type GatedLog } from './append-gate.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 import { LocalLog, type SyncOwner } from './local-log.ts'
 import type { LogConfig } from './log-config.ts'
@@ -20,6 +21,9 @@ import { PartitionProducers } from './partition-producers.ts'
 import type { LoadedLog, RecoveryReport } from './recovery.ts'
 import { TruncationRun } from './truncation-run.ts'
 import { VisibleRange } from './visible-range.ts'
+
+/** A deferred write cannot be refused any more, so the disk must be far from full. */
+const DEFER_FROM_FREE_SIZE = 512 * 1024 * 1024
 
 export class LogState implements SyncOwner, WrittenLog, GatedLog {
   readonly environment: StorageEnvironment
@@ -44,6 +48,8 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   cutCount = 0
   /** The segment that compaction or a repair is writing, which is not yet a part of the log. */
   replacement: Segment | null = null
+  /** null if the directory has no reserve, or the log may spend it. */
+  readonly #reserve: DiskReserve | null
 
   constructor(options: LogOptions, loaded: LoadedLog) {
     const { environment, directory } = options
@@ -57,8 +63,8 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.epochs = loaded.epochs
     this.local = new LocalLog(options, loaded, this)
     this.range = new VisibleRange(this.local, loaded.epochs, loaded.logStartOffset, options.highWatermark ?? 0)
-    const reserve = options.spendsReserve ? null : environment.space.reserveOf(parentOf(directory))
-    this.gate = new AppendGate(environment.host.clock, this, reserve)
+    this.#reserve = options.spendsReserve ? null : environment.space.reserveOf(parentOf(directory))
+    this.gate = new AppendGate(environment.host.clock, this, this.#reserve)
     this.writes = new LogWrites(environment.writer, this.local, this)
     this.producers = new PartitionProducers(environment, this.local, loaded, this.range.highWatermark)
   }
@@ -94,6 +100,11 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     if (!this.gate.isRolledBack || !this.local.hasUnwritten) return
     this.local.write()
     this.producers.written()
+  }
+
+  mayDefer(nowMs: number): boolean {
+    if (this.local.spendsReserve !== null || this.listener.mayDefer?.() !== true) return false
+    return this.#reserve === null || this.#reserve.recentFreeSize(nowMs) >= DEFER_FROM_FREE_SIZE
   }
 
   written(): void {

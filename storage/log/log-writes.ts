@@ -17,14 +17,21 @@
 // before the next. A caller that needs the file complete at once (a search by time, a close) writes the same bytes to
 // the same position itself, which supersedes the write in the pool. What the pool may still write cannot be truncated:
 // a truncation is refused meanwhile, and a rollback only hides the records until the write completes.
+//
+// A busy log whose appends go to the journal defers its writes until its buffer is full, or for MAX_DEFERRAL_MS.
 
 import type { CoalescedLog, WriteCoalescer } from '../durability/commit/write-coalescer.ts'
 import type { LocalLog } from './local-log.ts'
 
+/** Also the longest pause between the writes of a log that counts as busy. */
+const MAX_DEFERRAL_MS = 100
+
 export interface WrittenLog {
   /** The log is neither closed nor offline, and no rollback is pending. */
   readonly isWritable: boolean
-  /** writtenEndOffset has moved. */
+  /** Nobody waits for the unwritten records until they are durable, and the disk will have room for them. */
+  mayDefer(nowMs: number): boolean
+  /** writtenEndOffset or undeferredEndOffset has moved. */
   written(): void
   /** Rolls the log back to writtenEndOffset. */
   writeFailed(cause: unknown): void
@@ -44,6 +51,10 @@ export class LogWrites implements CoalescedLog {
   #startedSize = 0
   /** Bytes currently charged to the memory budget. */
   #chargedSize = 0
+  /** Until this monotonic time the log counts as busy. */
+  #busyUntilMs = 0
+  /** `timed`: a timer will make it `due`, and the next turn then writes what is deferred. */
+  #deferral: 'none' | 'timed' | 'due' = 'none'
 
   constructor(writer: WriteCoalescer, local: LocalLog, log: WrittenLog) {
     this.#writer = writer
@@ -87,14 +98,36 @@ export class LogWrites implements CoalescedLog {
     try {
       if (this.#isLeftToPool()) return
       const startMs = this.#writer.policy.now()
-      this.#local.write()
-      this.#writer.policy.wroteInLoop(startMs)
+      if (!this.#defer(startMs)) {
+        this.#local.write()
+        this.#writer.policy.wroteInLoop(startMs)
+      }
     } catch (error) {
       this.#failed(error)
       return
     }
     this.#charge(0)
     this.#log.written()
+  }
+
+  #defer(nowMs: number): boolean {
+    const isBusy = nowMs < this.#busyUntilMs
+    this.#busyUntilMs = Math.floor(nowMs) + MAX_DEFERRAL_MS
+    if (this.#deferral === 'due') {
+      this.#deferral = 'none'
+      return false
+    }
+    if (!isBusy || !this.#log.mayDefer(nowMs) || !this.#local.defer()) return false
+    if (this.#deferral === 'none') this.#writeDeferredLater()
+    return true
+  }
+
+  #writeDeferredLater(): void {
+    this.#deferral = 'timed'
+    this.#local.environment.host.timers.after(MAX_DEFERRAL_MS, () => {
+      this.#deferral = 'due'
+      this.#writeAtEndOfTurn()
+    })
   }
 
   /** Whether the thread pool writes the pending bytes, now or after its current write. */
@@ -154,6 +187,7 @@ export class LogWrites implements CoalescedLog {
   #failed(error: unknown): void {
     this.#charge(0)
     this.#log.writeFailed(error)
+    if (this.#local.writing.hasDeferred && this.#deferral !== 'timed') this.#writeDeferredLater()
   }
 
   #charge(size: number): void {

@@ -160,6 +160,11 @@ export class Log {
     return this.#local.writtenEndOffset
   }
 
+  /** The records below this offset survive a kill -9. Those up to writtenEndOffset do once they are durable. */
+  get undeferredEndOffset(): number {
+    return this.#local.undeferredEndOffset
+  }
+
   get logEndOffset(): number {
     return this.#local.logEndOffset
   }

@@ -435,8 +435,9 @@ function replay(
   end: LogEnd,
 ): { nextOffset: number; count: number } {
   const { environment, directory, snapshots, config } = options
-  const { batches, reason } = batchesBehind(end, options.journaled)
-  if (reason !== null) environment.host.logger.error('not all of the journal fits the log', { log: directory, reason })
+  const { batches, reason, mayBeTorn } = batchesBehind(end, options.journaled)
+  const level = mayBeTorn ? 'warn' : 'error'
+  if (reason !== null) environment.host.logger[level]('not all of the journal fits the log', { log: directory, reason })
   let segment = segments[segments.length - 1]!
   let nextOffset = end.offset
   for (const { bytes, view, at, size, baseOffset, lastOffset } of batches) {

@@ -3,6 +3,7 @@
 //
 //   segment-file.ts    the file handle          segment-indexes.ts      the three indexes
 //   write-buffer.ts    unwritten bytes          segment-timestamps.ts   first and highest timestamp
+//   deferred-bytes.ts  written bytes in memory
 //
 // Indexes, size and file handle are loaded on demand, so a segment that nobody reads costs little memory and no I/O.
 
@@ -10,6 +11,7 @@ import type { DiskFile } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, segmentFileName } from '../file-names.ts'
+import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import { ReadPositions } from './read-positions.ts'
 import type { Damage } from './segment-damage.ts'
 import { SegmentFile } from './segment-file.ts'
@@ -166,6 +168,21 @@ export class Segment {
     if (this.#buffer.size > 0) this.#buffer.writeSync(this.#file, this.writtenSize)
   }
 
+  /** Counts the unwritten bytes as written, but keeps them in memory. Returns false if they must be written now. */
+  deferPending(buffers: DeferralBuffers): boolean {
+    return this.#buffer.defer(this.#file, this.writtenSize, buffers)
+  }
+
+  /** Some bytes that count as written are not in the file yet. Every write of later bytes includes them. */
+  get hasDeferred(): boolean {
+    return this.#file.deferred !== null
+  }
+
+  /** Throws DiskError, and the bytes then stay deferred. */
+  writeDeferred(): void {
+    this.#file.writeDeferred()
+  }
+
   /** Starts a write in the thread pool. Unless it is superseded, `keepWritten` or `discardPending` follows `done`. */
   startWriting(done: WriteDone): void {
     this.#buffer.startWrite(this.#file, this.writtenSize, done)
@@ -300,10 +317,9 @@ export class Segment {
 
   /** Returns false if the file was not too long. */
   #shortenFile(): boolean {
-    const file = this.file()
-    if (file.size() <= this.#size) return false
+    if (Math.max(this.file().size(), this.#file.deferred?.end ?? 0) <= this.#size) return false
     this.notifyCut(this.#size)
-    file.truncate(this.#size)
+    this.#file.truncate(this.#size)
     return true
   }
 

@@ -5,6 +5,7 @@
 
 import type { DiskError } from '../../host/disk.ts'
 import { releaseAll, retain } from '../../host/memory/slab.ts'
+import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import type { SegmentFile } from './segment-file.ts'
 
 /** Shared by all empty buffers, and never modified. */
@@ -43,24 +44,32 @@ export class WriteBuffer {
   writeSync(segmentFile: SegmentFile, position: number): void {
     const superseded = this.#inFlight !== null && this.#inFlightSize > 0 ? this.#inFlight : NO_CHUNKS
     if (this.#pendingSize === 0 && superseded.length === 0) return
-    const file = segmentFile.openIntact(position)
+    segmentFile.checkIntact(position)
     this.isTorn = true
-    file.writeSync(superseded.length === 0 ? this.#pending : [...superseded, ...this.#pending], position)
+    segmentFile.appendSync(superseded.length === 0 ? this.#pending : [...superseded, ...this.#pending], position)
     this.isTorn = false
     this.#inFlightSize = 0
     this.dropPending()
   }
 
+  /** Hands the pending bytes to the file without a write. Returns false if it has no room for them. */
+  defer(segmentFile: SegmentFile, position: number, buffers: DeferralBuffers): boolean {
+    if (this.isTorn || this.isWriting) return false
+    if (!segmentFile.defer(this.#pending, this.#pendingSize, position, buffers)) return false
+    this.dropPending()
+    return true
+  }
+
   /** Writes the pending bytes in the thread pool. No other write may be in flight. */
   startWrite(segmentFile: SegmentFile, position: number, done: WriteDone): void {
-    const file = segmentFile.openIntact(position)
+    segmentFile.checkIntact(position)
     const chunks = this.#pending
     this.#inFlight = chunks
     this.#inFlightSize = this.#pendingSize
     this.#pending = NO_CHUNKS
     this.#pendingSize = 0
     segmentFile.pin()
-    file.write(chunks, position, (error) => {
+    segmentFile.append(chunks, position, (error) => {
       releaseAll(chunks)
       this.#inFlight = null
       const isSuperseded = this.#inFlightSize === 0

@@ -134,6 +134,7 @@ class LogCrashRun {
       cleanShutdown: isClean,
     })
     log.listener = {
+      mayDefer: () => true,
       onWritten() {},
       onDurable: () => this.#noteDurable(log.durableEndOffset),
       onFailed: (error) => {

@@ -7,7 +7,8 @@ import { JournalFile } from './journal-file.ts'
 import { JOURNAL_FILES, SECTOR_SIZE, toSectors } from './journal-layout.ts'
 import type { JournaledLog } from './journaled-log.ts'
 
-const MAX_RECORD_SIZE = 512 * 1024
+/** Holds five requests with twelve batches of 16 KiB each. With RESERVED_SIZE it fits into a file's first MiB. */
+const MAX_RECORD_SIZE = 984 * 1024
 /** Kept free for truncation records, which must not fail for lack of room. */
 const RESERVED_SIZE = 64 * SECTOR_SIZE
 const MIN_FILE_SIZE = 16 * SECTOR_SIZE

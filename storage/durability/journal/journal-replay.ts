@@ -33,6 +33,8 @@ export interface Replay {
   readonly batches: readonly ReplayedBatch[]
   /** Why replay stopped early; null if every batch was replayed. */
   readonly reason: string | null
+  /** Only the last entry is left, behind a gap. A power failure during two concurrent records leaves that too. */
+  readonly mayBeTorn?: boolean
 }
 
 /** The end of the log's own files, with the checksum of their last batch (null if unknown). */
@@ -58,7 +60,8 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
     }
     // A follower copies the gaps that compaction has left in the leader's log.
     if (batch.baseOffset < next || batch.entryOffset > next) {
-      return { batches, reason: `the log ends at ${next}, but the journal continues at ${batch.baseOffset}` }
+      const reason = `the log ends at ${next}, but the journal continues at ${batch.baseOffset}`
+      return { batches, reason, mayBeTorn: batch.entryOffset > next && batch.bytes === entries.at(-1)?.batches }
     }
     const epoch = batchLeaderEpoch(batch.view, batch.at)
     if (epoch < end.epochOf(next)) {

@@ -25,6 +25,8 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
   readonly #preallocation: JournalPreallocation
   readonly #journal: JournalStatus
   readonly #slots: readonly WriteSlot<JournaledLog>[]
+  /** The slots whose records are being written or fsynced, oldest first. */
+  readonly #inFlight: WriteSlot<JournaledLog>[] = []
   #waiting: JournaledLog[] = []
   /** The bytes that the waiting logs had when they were added. */
   #waitingSize = 0
@@ -93,7 +95,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
       }
     }
     if (this.#waiting.length > 0) this.#waitingSize = this.#files.maxRecordSize
-    if (record.isEmpty) slot.end(null)
+    if (record.isEmpty) slot.report()
     else this.#write(slot)
   }
 
@@ -112,6 +114,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
 
   #write(slot: WriteSlot<JournaledLog>): void {
     this.recordCount++
+    this.#inFlight.push(slot)
     this.#preallocation.resumeIfNeeded()
     const file = this.#files.current
     slot.occupy(file)
@@ -138,17 +141,19 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     slot.written(file, error ?? late)
   }
 
+  /** Results are reported in the order of the records, because a log's entry may continue one in the record before. */
+  onEnded(): void {
+    while (this.#inFlight[0]?.state === 'ended') this.#inFlight.shift()!.report()
+  }
+
   finish(slot: WriteSlot<JournaledLog>): void {
     const { logs, error, isWritten } = slot
     slot.logs = []
-    if (error !== null && isWritten) {
-      this.#journal.onSyncFailed(error)
-      return
-    }
-    if (error !== null) this.#backOff(error)
+    if (error !== null && isWritten) this.#journal.onSyncFailed(error)
+    else if (error !== null) this.#backOff(error)
     for (const log of logs) {
       if (error === null) log.onJournaled()
-      else log.onLeftOut()
+      else log.onEntryFailed()
     }
     this.schedule()
   }

@@ -1,7 +1,7 @@
 // The write-ahead log of a log directory. It makes the small appends of all its logs durable with one write and one
 // fdatasync, whatever the number of logs. The logs still write their own files, and fsync them in the background.
 //
-//   event-loop turn   log A ─┐  append: written to the log's .log file, in the page cache
+//   event-loop turn   log A ─┐  append: written to the log's .log file, or deferred
 //                     log B ─┤
 //                     log C ─┘
 //   end of the turn   │ record: batches of A, B, C │ ──► one write, one fdatasync ──► A, B and C are durable
@@ -11,11 +11,11 @@
 // overwritten. While neither file has room, logs fsync their own files, as they do without a journal.
 //
 // Invariants:
-// - An entry begins at its log's durable end offset, so the log's files and the journal together have no gap.
+// - An entry begins at its log's durable end offset, or where its entry in the record before ends. It counts only after
+//   that one, so the log's files and the journal together have no gap below the durable end offset.
 // - The newer file has every record that was fsynced in its generation. Whatever has been overwritten is durable in the
 //   logs' own files.
-// - Two records may be in flight, never for the same log. A torn record was never acknowledged, and does not hide the
-//   next one.
+// - Two records may be in flight. A torn record was never acknowledged, and does not hide the next one.
 // - After an unclean stop no generation begins until every log in the journal is recovered and fsynced.
 // - A clean stop invalidates the journal.
 //
@@ -25,6 +25,7 @@
 import { DiskError } from '../../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
+import { DeferralBuffers } from '../../limits/deferral-buffers.ts'
 import type { JournalEntry } from './journal-contents.ts'
 import { JournalErasure } from './journal-erasure.ts'
 import { JournalFiles } from './journal-files.ts'
@@ -46,6 +47,7 @@ const MAX_ENTRY_SIZE = 96 * 1024
 export class Journal implements PreallocationOwner {
   /** The most bytes of one log in one record. */
   readonly maxEntrySize: number
+  readonly deferralBuffers: DeferralBuffers
   readonly #environment: StorageEnvironment
   readonly #onFailed: (error: DiskError) => void
   readonly #files: JournalFiles
@@ -73,6 +75,7 @@ export class Journal implements PreallocationOwner {
     this.#environment = environment
     this.#onFailed = onFailed
     this.#files = files
+    this.deferralBuffers = new DeferralBuffers(host, directory)
     this.#preallocation = new JournalPreallocation(environment, files, this)
     this.#writer = new JournalWriter(environment, files, this.#preallocation, this)
     this.#erasure = new JournalErasure(host, files, wasCleanShutdown, () => this.#tryErase())
@@ -129,6 +132,7 @@ export class Journal implements PreallocationOwner {
       return
     }
     this.#recovery.clear()
+    this.deferralBuffers.unmark()
     const isEnabled = this.#files.fileSize > 0
     this.#state = isEnabled ? 'idle' : 'off'
     this.#attempt(() => {
@@ -158,7 +162,7 @@ export class Journal implements PreallocationOwner {
     return false
   }
 
-  /** `size`: the bytes of the log's entry. The log must not be added again until its onJournaled or onLeftOut. */
+  /** `size`: the bytes of the log's entry. The log must not be added again until it has an entry or is left out. */
   add(log: JournaledLog, size: number): void {
     this.#writer.add(log, size)
   }
@@ -240,6 +244,7 @@ export class Journal implements PreallocationOwner {
       if (isClean) this.#files.invalidate()
       if (isClean && this.#erasure.isNeeded) this.#erasure.erase()
     } finally {
+      this.deferralBuffers.close(isClean)
       this.#erasure.cancel()
       this.#state = 'off'
       for (const file of this.#files.all) file.close()

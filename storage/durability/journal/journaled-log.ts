@@ -8,11 +8,13 @@ export const NO_ENTRY = -1
 export const NO_ROOM = -2
 
 export interface JournaledLog {
-  /** Adds the batches that are written but not durable to the record. Returns their end offset, NO_ENTRY or NO_ROOM. */
+  /** Adds the written batches that still need an entry to the record. Returns their end offset, NO_ENTRY or NO_ROOM. */
   fillEntry(record: JournalRecord): number
-  /** The batches that the last `fillEntry` added are durable. */
+  /** The record with the log's oldest entry in flight has been fsynced. */
   onJournaled(): void
-  /** The batches were not taken, or their write failed: the log must fsync its own files. */
+  /** That record has failed: the log must fsync its own files. */
+  onEntryFailed(): void
+  /** The log has got no entry, and must fsync its own files. */
   onLeftOut(): void
   /** Asks for a background fsync of the log's own files, so that the log stops depending on the journal. */
   syncOwnFile(): void

@@ -1,9 +1,9 @@
 // One journal record on its way to the disk: its buffer, the logs in it, and the result of its write and fsync.
 //
-//   free ──▶ queued, until the end of the event-loop turn ──▶ in flight: written, then fsynced ──▶ free
+//   free ──▶ queued, until the end of the event-loop turn ──▶ in flight: written, then fsynced ──▶ ended ──▶ free
 //
 // The journal has two slots. With one, an append that arrives during an fsync would first wait for that fsync, and
-// devices sync two records nearly as fast as one. No log is in both records, so they may become durable in any order.
+// devices sync two records nearly as fast as one. A log may be in both records (entries-in-flight.ts).
 
 import type { DiskError } from '../../../host/disk.ts'
 import type { Syncable } from '../commit/group-commit.ts'
@@ -13,13 +13,15 @@ import { JournalRecord } from './journal-record.ts'
 export interface WriteSlotOwner<Log> {
   /** Builds and writes the slot's record. */
   start(slot: WriteSlot<Log>): void
-  /** Handles the result, at the end of the event-loop turn in which the fsync completed. */
+  /** A slot has ended. The owner calls its `report`, now or later. */
+  onEnded(): void
+  /** Handles the result, at the end of the event-loop turn of `report`. */
   finish(slot: WriteSlot<Log>): void
 }
 
 export class WriteSlot<Log> implements Syncable {
   readonly isAwaited = true
-  state: 'free' | 'queued' | 'in flight' = 'free'
+  state: 'free' | 'queued' | 'in flight' | 'ended' = 'free'
   logs: Log[] = []
   error: DiskError | null = null
   /** The write succeeded, so `error` comes from the fsync. */
@@ -63,13 +65,18 @@ export class WriteSlot<Log> implements Syncable {
   /** The write has completed, or failed with `error`. */
   written(file: JournalFile<Log>, error: DiskError | null): void {
     this.isWritten = error === null
-    if (error === null) file.sync(this.#index, this.end)
-    else this.end(error)
+    if (error === null) file.sync(this.#index, this.#end)
+    else this.#end(error)
   }
 
   /** The record is durable, or has failed with `error`. */
-  readonly end = (error: DiskError | null): void => {
+  readonly #end = (error: DiskError | null): void => {
     this.error = error
+    this.state = 'ended'
+    this.#owner.onEnded()
+  }
+
+  report(): void {
     this.#ended?.(this)
   }
 

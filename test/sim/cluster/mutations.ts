@@ -91,7 +91,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a follower acknowledges only what it has fsynced': {
     file: 'broker/replication/follower.ts',
-    original: 'log.config.flushOnAcksAll ? log.durableEndOffset : log.writtenEndOffset',
+    original: 'log.config.flushOnAcksAll ? log.durableEndOffset : log.undeferredEndOffset',
     broken: 'log.writtenEndOffset',
     workloads: ['records'],
     faults: ['blackout', 'wipe'],

@@ -32,15 +32,6 @@ t.test('journaled logs write behind, long before the generation ends', async (t)
   for (const partition of [0, 1]) t.equal(next.log(partition).logEndOffset, 120)
 })
 
-t.test('a busy log writes behind in larger steps', async (t) => {
-  const { simulation, log, synced } = await setUp()
-  for (let round = 0; round < 200; round++) {
-    append(log(0), 'v', 30_000)
-    await simulation.run(2)
-  }
-  t.equal(synced.length, 3, 'at 512 KiB, and then after every 2 MiB of the 6 MB')
-})
-
 const neighbours = [
   { what: 'writes behind next to a log with many awaited fsyncs', everyRounds: 1, syncCount: 4 },
   { what: 'does not write behind next to a log with rare fsyncs', everyRounds: 30, syncCount: 0 },

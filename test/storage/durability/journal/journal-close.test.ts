@@ -28,6 +28,7 @@ t.test('a pool write that completes after the close counts as failed, and opens 
         return results.length + 1
       },
       onJournaled: () => results.push('durable'),
+      onEntryFailed: () => results.push('failed'),
       onLeftOut: () => results.push('left out'),
       syncOwnFile: () => {},
     }
@@ -52,7 +53,7 @@ t.test('a pool write that completes after the close counts as failed, and opens 
     }
     await simulation.run(500)
     t.ok(isQuiet)
-    t.same(results, ['durable', 'left out'])
+    t.same(results, ['durable', 'failed'])
     t.same(touched, [])
   }
 })

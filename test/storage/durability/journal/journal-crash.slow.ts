@@ -96,6 +96,7 @@ class Run {
     }
     model.values = found
     log.listener = {
+      mayDefer: () => true,
       onWritten() {},
       onDurable: () => {
         model.durableEndOffset = log.durableEndOffset

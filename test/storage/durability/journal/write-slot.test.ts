@@ -91,3 +91,44 @@ t.test('a truncation whose sync fails takes the directory offline, and the recor
   t.equal(a.durableEndOffset, 2)
   t.ok(directory.isOffline)
 })
+
+/** The second of the log's appends is large enough for a record of its own. */
+async function appendTwice({ simulation, logs: [log] }) {
+  append(log, 'one')
+  await simulation.run(1)
+  append(log, 'two', 20_000)
+  await simulation.run(1)
+}
+
+/** The log's directory is durable, which a log needs to be in two records. */
+async function startSettled(seed: number) {
+  const started = await start(seed)
+  await started.simulation.run(120_000)
+  return started
+}
+
+t.test('a log can be in both records, and becomes durable in order', async (t) => {
+  const started = await startSettled(25)
+  const { simulation, node, logs, directory } = started
+  const before = directory.journalRecordCount
+  const durable: number[] = []
+  logs[0].listener = { onWritten() {}, onDurable: () => durable.push(logs[0].durableEndOffset), onFailed() {} }
+  await appendTwice(started)
+  t.equal(directory.journalRecordCount, before + 2)
+  await simulation.run(10)
+  t.same(durable, [3, 4])
+  losePower(node)
+  t.same(valuesOf(open(node).log(0)), ['first', 'second', 'one', 'two'])
+})
+
+t.test('a second record that completes first waits for the first', async (t) => {
+  const { simulation, node, logs } = await startSettled(26)
+  append(logs[0], 'one')
+  await simulation.run(1)
+  node.disk.options.syncLatencyMs = [1, 1]
+  append(logs[0], 'two', 20_000)
+  await simulation.run(5)
+  t.equal(logs[0].durableEndOffset, 2)
+  await simulation.run(5)
+  t.equal(logs[0].durableEndOffset, 4)
+})
