@@ -74,7 +74,8 @@ export class SegmentFile implements FileHolder, DeferringFile {
 
   /**
    * Call it before an append at `position`. Throws DiskError if somebody has removed or truncated the file: records
-   * written then would be acknowledged and lost, or would lie behind a hole.
+   * written then would be acknowledged and lost, or would lie behind a hole. The deferred bytes then count as lost with
+   * the rest of the file. They could never be written, and would block the roll and the fsync that a repair needs.
    */
   checkIntact(position: number): void {
     const file = this.#handle(true)
@@ -82,6 +83,7 @@ export class SegmentFile implements FileHolder, DeferringFile {
     const isDue = nowMs >= this.#nextCheckMs
     // A handle that was opened after the removal has created an empty file.
     if (((isDue ? file.currentSize() : file.size()) ?? -1) < (this.deferred?.position ?? position)) {
+      this.#dropDeferred()
       throw new DiskError('missing', file.path, 'was removed or truncated while in use; restart the broker')
     }
     if (isDue) this.#nextCheckMs = Math.floor(nowMs) + FILE_CHECK_MS
@@ -112,8 +114,12 @@ export class SegmentFile implements FileHolder, DeferringFile {
     })
   }
 
-  /** Keeps `size` bytes in memory instead of appending them at `position`. Returns false if there is no room. */
+  /**
+   * Keeps `size` bytes in memory instead of appending them at `position`. Returns false if there is no room. Throws
+   * DiskError as `checkIntact` does, because recovery cannot replay the journal behind a hole.
+   */
   defer(chunks: readonly Uint8Array[], size: number, position: number, buffers: DeferralBuffers): boolean {
+    this.checkIntact(position)
     if (this.deferred === null) {
       const buffer = buffers.take(size)
       if (buffer === null) return false
@@ -122,7 +128,7 @@ export class SegmentFile implements FileHolder, DeferringFile {
     return this.deferred.add(chunks, size)
   }
 
-  /** Throws DiskError, and the bytes then stay deferred. */
+  /** Throws DiskError, and the bytes then stay deferred unless the file is damaged. */
   writeDeferred(): void {
     if (this.deferred === null) return
     this.checkIntact(this.deferred.end)

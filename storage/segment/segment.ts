@@ -178,7 +178,7 @@ export class Segment {
     return this.#file.deferred !== null
   }
 
-  /** Throws DiskError, and the bytes then stay deferred. */
+  /** Throws DiskError, and the bytes then stay deferred unless the file is damaged. */
   writeDeferred(): void {
     this.#file.writeDeferred()
   }

@@ -52,7 +52,7 @@ export class WriteBuffer {
     this.dropPending()
   }
 
-  /** Hands the pending bytes to the file without a write. Returns false if it has no room for them. */
+  /** Hands the pending bytes to the file without a write. Returns false if it has no room. Throws DiskError. */
   defer(segmentFile: SegmentFile, position: number, buffers: DeferralBuffers): boolean {
     if (this.isTorn || this.isWriting) return false
     if (!segmentFile.defer(this.#pending, this.#pendingSize, position, buffers)) return false

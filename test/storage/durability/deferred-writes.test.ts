@@ -1,12 +1,14 @@
 // Deferred writes: what readers and a restart see of bytes that are in the journal, but not in the segment yet.
 
 import t from 'tap'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DEFERRAL_MARKER } from '../../../storage/file-names.ts'
 import { append, losePower, open, record, valuesOf } from './journal/journaled-logs.ts'
 
 const segmentPath = '/data/topic-0/00000000000000000000.log'
+const journalPath = '/data/.milena-journal'
 const all = ['first', 'second', 'third', 'a', 'b', 'c']
 
 /** A log whose records a, b and c are durable and deferred. Its tail cache is too small to serve them all. */
@@ -25,8 +27,8 @@ async function setUp(capacity?: number) {
   }
   const isMarked = () => node.disk.names('/data').includes(DEFERRAL_MARKER)
   const missingSize = () => log.size - node.disk.bytes(segmentPath).length
-  const failWrites = (reason) => {
-    node.disk.fault = (operation, path) => (operation === 'write' && path === segmentPath ? reason : null)
+  const failWrites = (reason, file = segmentPath) => {
+    node.disk.fault = (operation, path) => (operation === 'write' && path.startsWith(file) ? reason : null)
   }
   return { simulation, node, directory, log, policy, isMarked, missingSize, failWrites }
 }
@@ -113,4 +115,34 @@ t.test('a broken disk takes the directory offline, and the next start has them f
 t.test('nothing is deferred on a disk with little room', async (t) => {
   const { isMarked, missingSize } = await setUp(100 << 20)
   t.same([missingSize(), isMarked()], [0, false])
+})
+
+t.test('an fsync of the segment includes them', async (t) => {
+  const { simulation, node, log, failWrites } = await setUp()
+  failWrites('full', journalPath)
+  append(log, 'not journaled')
+  await simulation.run(10)
+  t.equal(log.durableEndOffset, 7)
+  node.disk.fault = null
+  losePower(node)
+  t.same(valuesOf(open(node).log(0)), [...all, 'not journaled'])
+})
+
+t.test('an append to a truncated file is not deferred, but fails', async (t) => {
+  const { simulation, node, log } = await setUp()
+  node.disk.file(segmentPath).truncate(10)
+  append(log, 'behind a hole')
+  await simulation.run(10)
+  t.same([log.logEndOffset, log.durableEndOffset], [6, 6])
+})
+
+t.test('a truncated file can be rolled and fsynced, which its repair needs', async (t) => {
+  const { simulation, node, log } = await setUp()
+  node.disk.file(segmentPath).truncate(10)
+  await simulation.run(200)
+  runBlocking(log.integrity.check(log.segments[0]).step())
+  t.equal(log.damage.length, 1)
+  log.roll()
+  await simulation.run(200)
+  t.equal(log.recoveryPoint, 6)
 })
