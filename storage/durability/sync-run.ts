@@ -5,7 +5,7 @@
 import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
-import { isDiskFailure } from '../limits/disk-space.ts'
+import { type DiskSpace, isDiskFailure } from '../limits/disk-space.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { DirectorySyncs } from './commit/directory-syncs.ts'
@@ -19,6 +19,7 @@ export class SyncRun {
   directories: readonly string[]
   readonly #disk: Disk
   readonly #directorySyncs: DirectorySyncs
+  readonly #space: DiskSpace
   readonly #done: () => void
   readonly #pinned: Segment[] = []
   #sideFiles: DiskFile[] | null = null
@@ -28,7 +29,7 @@ export class SyncRun {
 
   constructor(
     endOffset: number,
-    { host, directorySyncs }: Pick<StorageEnvironment, 'host' | 'directorySyncs'>,
+    { host, directorySyncs, space }: Pick<StorageEnvironment, 'host' | 'directorySyncs' | 'space'>,
     segments: readonly Segment[],
     sidePaths: readonly string[],
     directories: readonly string[],
@@ -40,6 +41,7 @@ export class SyncRun {
     this.directories = directories
     this.#disk = host.disk
     this.#directorySyncs = directorySyncs
+    this.#space = space
     this.#done = done
   }
 
@@ -84,10 +86,14 @@ export class SyncRun {
     file.sync(this.#onEnded)
   }
 
-  /** Bytes that cannot be written stay in memory, so the run is retried unless the disk is broken. */
+  /**
+   * Bytes that cannot be written stay in memory, so the run is retried unless the disk is broken. A run with a rolled
+   * segment may spend the reserve on them: retention cannot free a full disk of that segment until the run succeeds.
+   */
   #writeDeferred(segment: Segment): boolean {
     try {
-      segment.writeDeferred()
+      if (this.segments.length === 1) segment.writeDeferred()
+      else this.#space.spendOn(parentOf(segment.directory), 'segment', () => segment.writeDeferred())
       return true
     } catch (error) {
       if (!(error instanceof DiskError)) throw error

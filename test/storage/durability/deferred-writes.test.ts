@@ -146,3 +146,21 @@ t.test('a truncated file can be rolled and fsynced, which its repair needs', asy
   await simulation.run(200)
   t.equal(log.recoveryPoint, 6)
 })
+
+t.test('they do not keep a rolled segment from being fsynced and deleted on a full disk', async (t) => {
+  const { simulation, node, log, failWrites } = await setUp(1 << 30)
+  // The rolled segment waits behind a slow fsync, while the new one gets deferred bytes.
+  node.disk.options.syncLatencyMs = [20, 20]
+  failWrites('full', journalPath)
+  append(log, 'not journaled')
+  await simulation.run(1)
+  log.roll()
+  for (const value of ['written', 'deferred', 'deferred too']) {
+    append(log, value, 30_000)
+    await simulation.run(1)
+  }
+  t.same([log.undeferredEndOffset, log.writtenEndOffset], [8, 10])
+  node.disk.options.capacity = node.disk.usedSize
+  await simulation.run(1000)
+  t.equal(log.recoveryPoint, 10)
+})
