@@ -23,7 +23,7 @@ export class DeferralBuffers {
   /** `refused`: the marker could not be created, so nothing is deferred until the next check. */
   #marker: 'absent' | 'present' | 'refused' = 'absent'
   #timer: Timer | null = null
-  #isClosed = false
+  #isStopped = false
 
   constructor(host: Host, directory: string) {
     this.#host = host
@@ -32,7 +32,7 @@ export class DeferralBuffers {
 
   /** Returns null if the write of `size` bytes cannot be deferred. */
   take(size: number): Uint8Array | null {
-    if (this.#count === MAX_BUFFERS || size > BUFFER_SIZE || this.#isClosed) return null
+    if (this.#count === MAX_BUFFERS || size > BUFFER_SIZE || this.#isStopped) return null
     if (this.#marker === 'absent') this.#mark()
     if (this.#marker !== 'present') return null
     this.#count++
@@ -63,11 +63,20 @@ export class DeferralBuffers {
     this.#attempt(() => this.#host.disk.removeDirectory(this.#markerPath))
   }
 
+  /**
+   * Leaves the marker as it is. Call it before the logs close: an offline log gives its buffer back without having
+   * written it.
+   */
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
   /** `isClean`: the segment files hold all records. Otherwise the marker stays until the next start has recovered. */
   close(isClean: boolean): void {
-    this.#isClosed = true
-    this.#timer?.cancel()
-    if (isClean && this.#marker === 'present') this.unmark()
+    this.stop()
+    // The marker may also be that of an earlier run.
+    if (isClean) this.unmark()
   }
 
   #attempt(run: () => void): boolean {

@@ -164,3 +164,22 @@ t.test('they do not keep a rolled segment from being fsynced and deleted on a fu
   await simulation.run(1000)
   t.equal(log.recoveryPoint, 10)
 })
+
+t.test('the marker outlasts the stop of an offline directory', async (t) => {
+  const { simulation, directory, isMarked, missingSize, failWrites } = await setUp()
+  failWrites('failed')
+  await simulation.run(200)
+  await simulation.complete(directory.close(1))
+  await simulation.run(3000)
+  t.same([missingSize() > 0, isMarked()], [true, true])
+})
+
+t.test('a clean stop removes the marker of an earlier run', async (t) => {
+  const { simulation, node, isMarked } = await setUp()
+  node.kill()
+  node.restart()
+  const next = open(node)
+  next.log(0)
+  await simulation.complete(next.directory.close(1))
+  t.notOk(isMarked())
+})
