@@ -35,7 +35,7 @@ export interface BrokerCrashReport {
 }
 
 /** The files on which writes fail now and then. */
-const faultyFiles = { logs: /(letters|offsets)-\d\/\d+\.log/, all: /./ }
+const faultyFiles = { logs: /(letters|offsets)-\d\/\d+\.log|\.milena-journal/, all: /./ }
 export type FaultyFiles = keyof typeof faultyFiles
 
 export async function runBrokerCrash(

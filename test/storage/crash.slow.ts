@@ -1,7 +1,8 @@
 // Crashes at arbitrary moments, over many seeds, of a machine whose logs share a directory, with full disks, exhausted
 // file handles, truncations, retention and changes of settings in between. After each restart:
 //
-//   what was durable is there; offsets are dense and records those appended; what is missing is missing from the end;
+//   what was durable is there, and after a kill also what was written and not deferred;
+//   offsets are dense and records those appended; what is missing is missing from the end;
 //   producer state, aborted transactions, last stable offset and leader epochs follow from the batches that are left;
 //   every entry of every index points at a batch.
 //
@@ -77,12 +78,14 @@ class Run {
       poolWriteFromSize: random.pick([1, 500]),
       journalSize: random.pick([0, 16_384, 16_384, 262_144]),
       journalAfterSyncs: random.pick([0, 3]),
+      journalConcurrentFromSize: random.pick([0, 0, 16_384]),
     })
   }
 
   openLog(partition: number, model: Model, config: LogConfig): Log {
     const log = this.directory.openLog('topic', TOPIC_ID, partition, config)
     log.listener = {
+      mayDefer: () => this.random.chance(0.9),
       onWritten: () => {},
       onDurable: () => {
         model.durableEndOffset = Math.max(model.durableEndOffset, log.durableEndOffset)
@@ -101,7 +104,8 @@ class Run {
     this.noteStarts()
     const one = random.pick(this.logs)
     const dice = random.below(100)
-    if (dice < 50) this.append(one)
+    if (dice < 45) this.append(one)
+    else if (dice < 50) await this.burst(one)
     else if (dice < 60) one.log.requestSync()
     else if (dice < 84) await this.simulation.run(random.pick([0, 0.1, 1, 5]))
     else if (dice < 86) await this.simulation.run(random.pick([200, 1000, 70_000]))
@@ -114,6 +118,15 @@ class Run {
     else if (dice < 97) await this.withFault(one, 'write', 'full')
     else if (dice < 99) await this.withFault(one, 'open', 'exhausted')
     else this.roll(one.log)
+  }
+
+  /** Awaited appends in quick succession, which are deferred and fill both journal records. */
+  async burst(one: ModelledLog): Promise<void> {
+    for (let count = 0; count < 4; count++) {
+      this.append(one)
+      one.log.requestSync()
+      await this.simulation.run(this.random.pick([0.1, 0.3, 2]))
+    }
   }
 
   append(one: ModelledLog): void {
@@ -216,6 +229,7 @@ class Run {
   async withFault(one: ModelledLog, failing: 'write' | 'open', reason: 'full' | 'exhausted'): Promise<void> {
     const { random, node, simulation } = this
     const chance = random.pick([0.3, 1])
+    if (random.chance(0.5)) await this.burst(one)
     node.disk.fault = (operation) => (operation === failing && random.chance(chance) ? reason : null)
     for (let index = 0; index < 4; index++) {
       this.append(one)
@@ -245,10 +259,14 @@ class Run {
       await setImmediate()
       this.node[how]()
     }
+    const writtenEnds = this.logs.map(({ log }) => log.undeferredEndOffset)
     this.noteStarts()
     this.node.restart()
     this.directory = this.openDirectory()
     for (const [partition, one] of this.logs.entries()) one.log = this.openLog(partition, one.model, one.config)
+    const short = this.logs.find(({ log }, partition) => log.logEndOffset < writtenEnds[partition]!)
+    if (how === 'kill' && short !== undefined)
+      throw new Error(`a kill takes written records from ${short.log.directory}`)
   }
 }
 

@@ -225,6 +225,8 @@ function brokerProperties(random: SeededRandom): Record<string, string> {
     'num.replica.fetchers': random.pick(['1', '1', '2']),
     'milena.journal.size': random.pick(['0', '65536']),
     'milena.journal.after.syncs': random.pick(['0', '5']),
+    // The workloads write too little to start a second record otherwise.
+    'milena.journal.beside.size': '0',
     'metadata.log.max.record.bytes.between.snapshots': random.pick(['1000', '1000000']),
   }
 }

@@ -55,7 +55,7 @@ class Run {
     const { random } = this
     return open(this.node, {
       journalConcurrentFromSize: random.pick([0, 0, 2000, 16_384]),
-      journalSize: random.pick([16_384, 16_384, 16_384, 32_768, 65_536, 262_144, 0]),
+      journalSize: random.pick([16_384, 16_384, 32_768, 65_536, 262_144, 262_144, 0]),
       tailCacheSize: random.pick([10_000, 1 << 20]),
       maxOpenFiles: random.pick([2, 100]),
       slowWriteMs: random.pick([0, 0, 1000]),
@@ -74,8 +74,9 @@ class Run {
     const segmentBytes = random.pick([30_000, 1_000_000])
     this.#logs = models.map((model, partition) => this.#openLog(model, partition, segmentBytes))
     if (random.chance(0.8)) await simulation.complete(this.#opened.directory.whenRecovered())
+    if (random.chance(0.5)) await this.#warmUp()
     const steps = random.pick([5, 50, 200])
-    const faultAt = random.chance(0.3) ? random.below(steps) : -1
+    const faultAt = random.chance(0.5) ? random.below(steps) : -1
     for (let step = 0; step < steps && !this.#isOffline; step++) {
       if (step === faultAt) this.#breakDisk()
       this.#step()
@@ -83,6 +84,14 @@ class Run {
     }
     if (random.chance(0.3)) await this.#drain()
     this.node.disk.fault = null
+  }
+
+  /** Gives the journal time to open, and new logs time to become durable, which they must be to use both records. */
+  async #warmUp(): Promise<void> {
+    for (let count = 0; count < 3; count++) {
+      this.#step()
+      await this.simulation.run(300)
+    }
   }
 
   #openLog(model: Model, partition: number, segmentBytes: number): Log {
@@ -111,7 +120,7 @@ class Run {
   /** Fails one to three operations of one kind on the journal's files. */
   #breakDisk(): void {
     const { random } = this
-    const kind = random.pick(['sync', 'sync', 'write', 'open'] as const)
+    const kind = random.pick(['sync', 'sync', 'write', 'write', 'open'] as const)
     const reason = { sync: 'failed', write: random.pick(['failed', 'full'] as const), open: 'exhausted' } as const
     let left = random.pick([1, 1, 2, 3])
     this.node.disk.fault = (operation, path) => {
@@ -128,10 +137,11 @@ class Run {
     if (random.chance(0.02)) this.#truncate()
     if (random.chance(0.03)) this.#deletePartition()
     for (let count = random.below(6); count > 0 && !this.#isOffline; count--) {
-      const partition = random.below(models.length)
+      // The first log is busy with small appends, so that it defers them and is often in both records.
+      const partition = random.chance(0.5) ? 0 : random.below(models.length)
       const value = `${this.#serial++}`
       const log = this.#logs[partition]!
-      const size = random.pick([0, 100, 1000, 3000, 9000, 20_000])
+      const size = random.pick(partition === 0 ? [0, 100] : [0, 100, 1000, 3000, 9000, 20_000])
       const { errorCode } = log.append(record(value, size), 1, 'client')
       if (errorCode !== ErrorCode.NONE) {
         if (!this.#isOffline) throw new Error(`append returns ${errorCode}`)
@@ -153,7 +163,7 @@ class Run {
 
   #truncate(): void {
     const { random, models } = this
-    const partition = random.below(models.length)
+    const partition = random.chance(0.3) ? 0 : random.below(models.length)
     const model = models[partition]!
     const offset = random.below(model.values.length + 1)
     try {

@@ -5,10 +5,10 @@ import type { SimulatedNode } from '../../../../host/simulated/node.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { append, losePower, open, valuesOf } from './journaled-logs.ts'
 
-async function start(seed: number) {
+async function start(seed: number, options = {}) {
   const simulation = simulate(seed)
   const node = simulation.node('a', { disk: { syncLatencyMs: [10, 10], writeLatencyMs: [0.1, 0.1] } })
-  const opened = open(node, { journalSize: 4 << 20 })
+  const opened = open(node, { journalSize: 4 << 20, ...options })
   const logs = [opened.log(0), opened.log(1), opened.log(2)] as const
   await simulation.complete(opened.directory.whenRecovered())
   for (const value of ['first', 'second']) {
@@ -101,8 +101,8 @@ async function appendTwice({ simulation, logs: [log] }) {
 }
 
 /** The log's directory is durable, which a log needs to be in two records. */
-async function startSettled(seed: number) {
-  const started = await start(seed)
+async function startSettled(seed: number, options = {}) {
+  const started = await start(seed, options)
   await started.simulation.run(120_000)
   return started
 }
@@ -131,4 +131,66 @@ t.test('a second record that completes first waits for the first', async (t) => 
   t.equal(logs[0].durableEndOffset, 2)
   await simulation.run(5)
   t.equal(logs[0].durableEndOffset, 4)
+})
+
+const IN_POOL = { slowWriteMs: 0, poolWriteFromSize: 1 }
+
+/** The write of the first record takes `writeMs`. The second record is written at once, and fsynced after 12 ms. */
+async function overtakeFirst({ simulation, node }, log, writeMs: number) {
+  node.disk.options.writeLatencyMs = [1, 1]
+  append(log, 'one')
+  await simulation.run(0.5)
+  node.disk.options.writeLatencyMs = [writeMs, writeMs]
+  await simulation.run(1)
+  node.disk.options.writeLatencyMs = [0.1, 0.1]
+  append(log, 'two', 20_000)
+  await simulation.run(1)
+}
+
+/** As `startSettled`. Two recent writes have sent all further ones to the thread pool. */
+async function startInPool(seed: number) {
+  const started = await startSettled(seed, IN_POOL)
+  for (const value of ['third', 'fourth']) {
+    append(started.logs[1], value)
+    await started.simulation.run(50)
+  }
+  return started
+}
+
+t.test('after a failed write, later records do not count until the segment is fsynced', async (t) => {
+  const started = await startInPool(27)
+  const { simulation, node, logs, directory } = started
+  const before = directory.journalRecordCount
+  await overtakeFirst(started, logs[0], 5)
+  append(logs[0], 'three', 20_000)
+  node.disk.fault = (operation, path) => (operation === 'write' && path.includes('journal') ? 'full' : null)
+  await simulation.run(12)
+  t.same([directory.journalRecordCount, logs[0].durableEndOffset], [before + 2, 2])
+  await simulation.run(20)
+  t.equal(logs[0].durableEndOffset, 5)
+  node.disk.fault = null
+  losePower(node)
+  t.same(valuesOf(open(node).log(0)), ['first', 'second', 'one', 'two', 'three'])
+})
+
+t.test('recovery skips the second record if the first is torn, and logs no error', async (t) => {
+  const started = await startInPool(28)
+  const { simulation, node, logs } = started
+  await overtakeFirst(started, logs[0], 50)
+  await simulation.run(12)
+  losePower(node)
+  t.same(valuesOf(open(node).log(0)), ['first', 'second'])
+  t.match(node.logger.lines().join('\n'), /warn.*not all of the journal fits the log/i)
+})
+
+t.test('a new log is in one record at a time, so that recovery finds its start', async (t) => {
+  const started = await startInPool(29)
+  const { simulation, node, directory } = started
+  const before = directory.journalRecordCount
+  await overtakeFirst(started, started.log(3), 50)
+  await simulation.run(12)
+  t.equal(directory.journalRecordCount, before + 1)
+  losePower(node)
+  const recovered = open(node).log(3)
+  t.same([recovered.lacksStart, recovered.logEndOffset], [false, 0])
 })
