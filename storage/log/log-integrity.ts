@@ -1,9 +1,10 @@
 // What the scrub, the cleaner and a repair may do to a log. Like `Log`, this class holds no logic of its own. All its
 // coroutines throw DiskError.
 
-import { type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { CANCELLED, type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX } from '../file-names.ts'
+import type { OpenTransaction } from '../producers/producer-state.ts'
 import type { Segment } from '../segment/segment.ts'
 import { newSegment } from '../segment/segment-files.ts'
 import { visit } from '../segment/segment-visit.ts'
@@ -13,7 +14,7 @@ import { SegmentCheck } from './segment-check.ts'
 import { checkEnd } from './segment-ends.ts'
 import type { SegmentList } from './segment-list.ts'
 import { fitsInPlace, patchSegment, type SegmentDamage, separateHole } from './segment-patch.ts'
-import { repairSegment } from './segment-repair.ts'
+import { producersAt, repairSegment } from './segment-repair.ts'
 import { replayFrom } from './segment-replay.ts'
 
 export class LogIntegrity {
@@ -69,6 +70,12 @@ export class LogIntegrity {
     const { local } = this.#state
     const reason = yield* visit(segment, checkEnd(local, segment))
     if (typeof reason === 'string') yield* repairSegment(local, segment, reason)
+  }
+
+  /** The transactions whose marker may be lost in the damage; null if a segment has gone. Rejects with DiskError. */
+  async transactionsOpenAt({ segment, damage }: SegmentDamage): Promise<OpenTransaction[] | null> {
+    const producers = await this.#run(producersAt(this.#state.local, segment, damage.offset))
+    return producers === CANCELLED ? null : producers.openTransactions()
   }
 
   /** Overwrites the damage with another replica's batches. Resolves to false if they differ. Rejects with DiskError. */

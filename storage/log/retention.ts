@@ -3,9 +3,10 @@
 
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { Segment } from '../segment/segment.ts'
+import { isUnreadable } from '../segment/segment-damage.ts'
 import { visit } from '../segment/segment-visit.ts'
 import type { LogConfig } from './log-config.ts'
-import { loadCheckedMaxTimestamp, type RepairedLog } from './segment-repair.ts'
+import { loadCheckedMaxTimestamp, type RepairedLog, repairSegment } from './segment-repair.ts'
 
 export type Limits = Pick<LogConfig, 'retentionMs' | 'minRetentionMs' | 'retentionBytes'>
 
@@ -25,7 +26,18 @@ export function* loadTimes(log: RepairedLog, now: number, limits: Limits): Corou
   const isRetained = (segment: Segment): boolean => segment.size > 0 && now - lastTime(segment) <= retentionMs
   for (const segment of segments) {
     if (segment === segments.at(-1) && (segment.isReleased || segment.size === 0 || isRetained(segment))) return
-    if ((yield* visit(segment, loadCheckedMaxTimestamp(log, segment))) === CANCELLED || isRetained(segment)) return
+    if ((yield* visit(segment, loadTime(log, segment))) === CANCELLED || isRetained(segment)) return
+  }
+}
+
+/** The disk of a tiered log has no room to wait for the scrub, and no upload reads an uploaded segment again. */
+function* loadTime(log: RepairedLog, segment: Segment): Coroutine {
+  try {
+    yield* loadCheckedMaxTimestamp(log, segment)
+  } catch (error) {
+    if (!isUnreadable(error) || !log.config.isTiered || segment === log.segments.at(-1)) throw error
+    yield* repairSegment(log, segment, error.message)
+    segment.isMaxTimestampChecked = true
   }
 }
 

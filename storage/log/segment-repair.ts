@@ -51,6 +51,8 @@ interface SegmentScan {
   readonly producers: ProducerState
   /** The batches show compaction, of which the log has no record. */
   revealsCompaction: boolean
+  /** A transaction was open where damage begins, so the scan may have missed its marker. */
+  mayLackMarker: boolean
   latest: TimeEntry
   end: Boundary
 }
@@ -104,15 +106,24 @@ export function* loadCheckedMaxTimestamp(log: RepairedLog, segment: Segment): Co
   yield* segment.loadMaxTimestamp()
 }
 
+/** The state just before an offset of the segment. Throws DiskError. */
+export function* producersAt(
+  log: RepairedLog,
+  { baseOffset }: Segment,
+  offset: number,
+): Coroutine<ProducerState | typeof CANCELLED> {
+  const before = log.segments.filter((other) => other.baseOffset <= baseOffset)
+  return yield* visitAll(before, log.snapshots.rebuild(before, offset))
+}
+
 function* scanSegment(
   log: RepairedLog,
   segment: Segment,
   writeAppends: () => void,
 ): Coroutine<SegmentScan | typeof CANCELLED> {
   const { baseOffset } = segment
-  const before = log.segments.filter((other) => other.baseOffset <= baseOffset)
   // A snapshot at the segment's start usually makes this a single read. Without one, earlier segments are replayed.
-  const producers = yield* visitAll(before, log.snapshots.rebuild(before, baseOffset))
+  const producers = yield* producersAt(log, segment, baseOffset)
   if (producers === CANCELLED) return CANCELLED
   const scan: SegmentScan = {
     entries: [],
@@ -121,6 +132,7 @@ function* scanSegment(
     epochs: new EpochScan(log.epochs.entries),
     producers,
     revealsCompaction: false,
+    mayLackMarker: false,
     latest: { timestamp: NO_TIMESTAMP, offset: baseOffset },
     end: { position: 0, offset: baseOffset },
   }
@@ -134,6 +146,7 @@ function* scanSegment(
   // A replica that Kafka created after its topic had ceased to be compacted has gaps, and no cleaner checkpoint.
   if (scan.revealsCompaction && scan.damage.length === 0) log.onCompactionFound()
   if (segment.unwrittenSize === 0 && endFault(log, segment, scan.end.offset) !== null) {
+    scan.mayLackMarker ||= producers.openTransactions().length > 0
     scan.damage.push(hole(scan.end, segmentAfter(log.segments, segment)!.baseOffset))
   }
   return scan
@@ -166,6 +179,7 @@ function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Corouti
     sound = yield* findReadable(segment, scan.end, endPosition, endOffset - 1)
   }
   if (reason === null) return
+  scan.mayLackMarker ||= scan.producers.openTransactions().length > 0
   const { position: resumePosition, offset: nextOffset } = sound ?? segmentEnd
   // A repair copies the rest of the file around one stretch, so all unreadable places have to be in the same one.
   const earlier = hasReadFailed ? scan.damage.findIndex((damage) => damage.isUnreadable) : -1
@@ -201,6 +215,7 @@ function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: 
   const { host, damage: counts } = log.environment
   correctEpochs(log, segment, scan.epochs)
   installIndexes(segment, scan)
+  installTransactions(log, segment, scan)
   // A repair that is under way recognises its damage by identity.
   const found = scan.damage.map((damage) => segment.damage.find((known) => isSameDamage(known, damage)) ?? damage)
   segment.repaired(scan.latest, found)
@@ -220,23 +235,36 @@ function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: 
 }
 
 function installIndexes(segment: Segment, scan: SegmentScan): void {
-  const { offset, time, transactions } = segment.indexes
+  const { offset, time } = segment.indexes
   offset.reset()
   time.reset()
   for (const { lastOffset, position, latest } of scan.entries) {
     offset.append(lastOffset, position)
     time.maybeAppend(latest.timestamp, latest.offset)
   }
+}
+
+function installTransactions({ environment }: RepairedLog, segment: Segment, scan: SegmentScan): void {
+  const { transactions } = segment.indexes
   // Without a damaged marker the scan takes two transactions for one, so it knows only those that end before damage.
   const knownEnd = scan.damage[0]?.offset ?? (segment.unwrittenSize > 0 ? scan.end.offset : Number.POSITIVE_INFINITY)
-  // The old index may be what cannot be read.
-  const old = knownEnd === Number.POSITIVE_INFINITY ? [] : transactions.entries
-  const aborted = [
-    ...scan.aborted.filter(({ lastOffset }) => lastOffset < knownEnd),
-    ...old.filter(({ lastOffset }) => lastOffset >= knownEnd),
-  ]
+  const old = knownEnd === Number.POSITIVE_INFINITY ? [] : transactions.readableEntries
+  if (old === null && scan.mayLackMarker) {
+    // A new index could show aborted records. With the old one, reads of committed records keep failing.
+    const advice = 'if no replica repairs the segment, stop the broker and delete this file'
+    environment.host.logger.error('a transaction index cannot be read or rebuilt', { path: transactions.path, advice })
+    return
+  }
+  const aborted = new Map<number, AbortedTransaction>()
+  for (const entry of scan.aborted) {
+    // The old index may lack entries. A marker certainly applies to its producer's records since the last damage.
+    const sinceOffset = scan.damage.findLast(({ nextOffset }) => nextOffset <= entry.lastOffset)?.nextOffset ?? 0
+    const firstOffset = Math.max(entry.firstOffset, sinceOffset)
+    if (firstOffset < entry.lastOffset) aborted.set(entry.lastOffset, { ...entry, firstOffset })
+  }
+  for (const entry of old ?? []) if (entry.lastOffset >= knownEnd) aborted.set(entry.lastOffset, entry)
   transactions.reset()
-  for (const entry of aborted) transactions.append(entry)
+  for (const entry of [...aborted.values()].sort((a, b) => a.lastOffset - b.lastOffset)) transactions.append(entry)
 }
 
 /** Not synced: a field that a crash brings back is found and corrected again. */

@@ -8,10 +8,11 @@ import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readMarker } from '../producers/producer-state.ts'
-import { type Boundary, scanSound } from '../segment/batch-checks.ts'
+import { type Boundary, type ScanEnd, scanSound } from '../segment/batch-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { abortedTransactions, segmentIndexFor } from '../segment/segment-search.ts'
 import { visit } from '../segment/segment-visit.ts'
+import { endFault } from './segment-ends.ts'
 import { type RepairedLog, repairSegment } from './segment-repair.ts'
 
 /** The part of a transaction that lies in the read. */
@@ -84,8 +85,11 @@ export class TransactionCheck {
     for (let index = first; index < segments.length && this.#open.size > 0; index++) {
       const segment = segments[index]!
       if (segment.isReleased) return false
-      if (segment.writtenSize === 0) continue
       const from = segment === this.#segment ? this.#end : { position: 0, offset: segment.baseOffset }
+      if (segment.writtenSize === 0) {
+        yield* this.#recordDamage(segment, { ...from, reason: null })
+        continue
+      }
       const unreadable = segment.damage.find((damage) => damage.isUnreadable && damage.position >= from.position)
       const range = {
         from,
@@ -98,10 +102,20 @@ export class TransactionCheck {
       })
       const end = yield* visit(segment, scan)
       if (end === CANCELLED) return false
+      if (this.#open.size > 0) yield* this.#recordDamage(segment, end)
       // A marker may be lost in the damage, which the read that reaches it reports.
       if (end.reason !== null || unreadable !== undefined) break
     }
     return true
+  }
+
+  /** An upload must learn of damage that may hide a marker, because the bucket would keep a wrong outcome for good. */
+  *#recordDamage(segment: Segment, end: ScanEnd): Coroutine {
+    const log = this.#log
+    if (!log.config.isTiered || segment.damage.length > 0 || segment.repairCount > 0) return
+    const isWhole = end.position === segment.size
+    const reason = end.reason ?? (isWhole ? endFault(log, segment, end.offset) : null)
+    if (reason !== null) yield* repairSegment(log, segment, reason)
   }
 
   /** The segments whose index may be the cause of a wrong list of aborted transactions for this read. */

@@ -177,11 +177,15 @@ export class ProducerSnapshots {
 
 /** Damaged batches are passed over: the read that meets one reports it. */
 function* replay(segment: Segment, producers: ProducerState, from: number, to: number): Coroutine {
-  const endPosition = segment.writtenSize
-  if (endPosition === 0) return
-  const isIndexSound = from > segment.baseOffset && (yield* checkEntry(segment, from, null)) === null
+  const { writtenSize, damage } = segment
+  if (writtenSize === 0) return
+  // A scan reads ahead, and must not reach into an unreadable sector or past the end of a shortened file.
+  const avoided = damage.filter(({ isUnreadable, offset }) => isUnreadable || offset >= to)
+  const usesIndex = from > segment.baseOffset && avoided.length === 0
+  const isIndexSound = usesIndex && (yield* checkEntry(segment, from, null)) === null
   let start: Boundary | null = { position: isIndexSound ? segment.positionFor(from) : 0, offset: segment.baseOffset }
   while (start !== null) {
+    const endPosition = avoided[0]?.position ?? writtenSize
     const range = { from: start, endPosition, endOffset: Number.POSITIVE_INFINITY }
     const end: ScanEnd = yield* scanSound(segment, range, (batch) => {
       if (batch.lastOffset < from || batch.magic !== 2) return true
@@ -190,6 +194,8 @@ function* replay(segment: Segment, producers: ProducerState, from: number, to: n
       return true
     })
     start = end.reason === null ? null : yield* findSound(segment, end, endPosition, to - 1)
+    const next = start === null ? avoided.shift() : undefined
+    if (next !== undefined && next.nextOffset < to) start = { position: next.endPosition, offset: next.nextOffset }
   }
 }
 

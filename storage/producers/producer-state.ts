@@ -60,6 +60,12 @@ export interface ActiveProducer {
   readonly currentTransactionStartOffset: number
 }
 
+/** The offsets of the first and the last record that an open transaction has written. */
+export interface OpenTransaction {
+  readonly firstOffset: number
+  readonly lastOffset: number
+}
+
 /** What compaction must leave of a producer: the batch with its last sequence, or the marker with its epoch. */
 export interface LastRecord {
   /** -1 if the producer has written no data in its epoch. */
@@ -328,6 +334,14 @@ export class ProducerState {
     }
     for (const offset of this.#unreplicated.keys()) if (offset < first) first = offset
     return first
+  }
+
+  /** In the order of their first offsets. */
+  openTransactions(): OpenTransaction[] {
+    return Array.from(this.#ongoing, ([firstOffset, key]) => {
+      const { batches } = this.#entries.get(key)!
+      return { firstOffset, lastOffset: batches[batches.length - STRIDE + 1] ?? Number.POSITIVE_INFINITY }
+    })
   }
 
   /** Forgets producers that have not written for long and have no open transaction. */

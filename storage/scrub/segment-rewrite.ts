@@ -97,8 +97,11 @@ async function rewrite(
     const { segment } = copy
     if (old.some(({ isReleased }) => isReleased)) throw new CleaningAborted()
     // The scan after the swap rebuilds all indexes. If a crash prevents it, the other two are valid when empty.
-    for (const { indexes } of old)
-      for (const entry of indexes.transactions.entries) segment.indexes.transactions.append(entry)
+    // It needs the old transaction index only for damage that remains.
+    for (const { indexes, damage } of old) {
+      const entries = damage.length > 1 ? indexes.transactions.entries : indexes.transactions.readableEntries
+      for (const entry of entries ?? []) segment.indexes.transactions.append(entry)
+    }
     return await integrity.restore(segment, () => swapIn(integrity.environment, log, segment, old, 0, onSwapped))
   } finally {
     copy.discardIfUnused()

@@ -15,6 +15,7 @@ import type { Disk } from '../../host/disk.ts'
 import { lastPassing } from '../../protocol/binary-search.ts'
 import { getInt64, setInt64 } from '../../protocol/records/int64.ts'
 import { readFile } from '../checkpoint.ts'
+import { isUnreadable } from './segment-damage.ts'
 
 const ENTRY_SIZE = 34
 const MAX_SIZE = 1 << 30
@@ -44,6 +45,16 @@ export class TransactionIndex {
 
   get entries(): readonly AbortedTransaction[] {
     return this.load()
+  }
+
+  /** null if the medium refuses to read the file. */
+  get readableEntries(): readonly AbortedTransaction[] | null {
+    try {
+      return this.load()
+    } catch (error) {
+      if (isUnreadable(error)) return null
+      throw error
+    }
   }
 
   get isFlushed(): boolean {
