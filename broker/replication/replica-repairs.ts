@@ -22,6 +22,7 @@ import { CleaningAborted, Pace } from '../../storage/cleaner/pace.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
+import type { OpenTransaction } from '../../storage/producers/producer-state.ts'
 import { type BatchSource, copyClosedSegments, fillDamage } from '../../storage/scrub/segment-rewrite.ts'
 import type { Segment } from '../../storage/segment/segment.ts'
 import type { Damage } from '../../storage/segment/segment-damage.ts'
@@ -111,6 +112,11 @@ export class ReplicaRepairs {
     } catch (error) {
       if (!(error instanceof CleaningAborted)) throw error
     }
+  }
+
+  /** The transactions whose marker may be lost in the damage; null if the log has changed. Rejects with DiskError. */
+  async transactionsOpenAt(partition: Partition, found: SegmentDamage): Promise<OpenTransaction[] | null> {
+    return (await this.#workOn(partition)?.log.integrity.transactionsOpenAt(found)) ?? null
   }
 
   stop(): void {

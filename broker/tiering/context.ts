@@ -23,7 +23,7 @@ export interface TieringContext {
   readonly catalog: Catalog
   /** As `catalog.sync`, for thousands of callers at once. */
   readonly syncCatalog: () => Promise<void>
-  readonly repairs: Pick<ReplicaRepairs, 'copiesOf' | 'check'>
+  readonly repairs: Pick<ReplicaRepairs, 'copiesOf' | 'check' | 'transactionsOpenAt'>
   readonly store: ObjectStore
   readonly reader: BucketReader
   readonly ownership: Ownership

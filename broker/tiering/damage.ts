@@ -3,7 +3,12 @@
 //
 //   log      │ sound │ damaged │ sound │
 //   bucket   [ extent ]         [ extent ]        a read between two extents gets CORRUPT_MESSAGE
+//
+// The damage may hold the marker of a transaction that is open where it begins. Nothing then proves whether that
+// transaction was aborted, so the uploads treat everything from its first record on as damaged.
 
+import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
+import type { OpenTransaction } from '../../storage/producers/producer-state.ts'
 import { type BuiltSegment, SEGMENT_SIZE } from '../../storage/remote/segment-builder.ts'
 import type { Segment } from '../../storage/segment/segment.ts'
 import type { Damage } from '../../storage/segment/segment-damage.ts'
@@ -23,8 +28,12 @@ const RECHECK_MS = 3_600_000
 const waits = new WeakMap<Partition, Map<number, number>>()
 /** When `findDamage` last read each segment, on the monotonic clock. */
 const checkedAtMs = new WeakMap<Segment, number>()
+/** Finding them takes a replay of up to a segment. */
+const openTransactions = new WeakMap<Damage, readonly OpenTransaction[]>()
+/** The stretches that were scanned once more after their wait had ended. */
+const confirmed = new WeakSet<Damage>()
 
-/** An upload has failed to read records from `offset` on, where no damage is known. */
+/** An upload has failed to read records from `offset` on, where only a scan can tell what is damaged now. */
 export class UnreadableLog extends Error {
   override readonly name = 'UnreadableLog'
   readonly offset: number
@@ -38,8 +47,8 @@ export class UnreadableLog extends Error {
 type Build = (baseOffset: number, limitOffset: number) => Promise<BuiltSegment | null>
 
 /**
- * Calls `build` so that a segment ends before damage, or begins behind damage that is given up. Rejects with the error
- * of `build` at damage that is not given up, and with UnreadableLog elsewhere.
+ * Calls `build` so that a segment ends before damage, or begins behind damage that is given up. Rejects at damage that
+ * is not given up, and with UnreadableLog elsewhere. The caller discards the result if the known damage has changed.
  */
 export async function buildAroundDamage(
   context: TieringContext,
@@ -51,34 +60,74 @@ export async function buildAroundDamage(
     build(from, to).catch((error: unknown) => {
       throw new UnreadableLog(from, error)
     })
-  const stretches = partition.log.damage.map(({ damage }) => damage)
+  const stretches = partition.log.damage
   const nowMs = context.host.clock.monotonic()
   const known = waits.get(partition)
   // The wait starts anew while a copy is served, so that one failed request to that replica does not give it up.
   const sinceMs = (damage: Damage): number =>
     context.repairs.copiesOf(partition, damage) === 'sound' ? nowMs : (known?.get(damage.offset) ?? nowMs)
-  waits.set(partition, new Map(stretches.map((damage) => [damage.offset, sinceMs(damage)])))
+  waits.set(partition, new Map(stretches.map(({ damage }) => [damage.offset, sinceMs(damage)])))
   const { segments } = partition.log
   let offset = baseOffset
-  for (const damage of stretches) {
+  for (const found of stretches) {
+    const { damage } = found
     if (damage.nextOffset <= offset) continue
-    if (damage.offset > offset) {
-      const segment = await buildSound(offset, Math.min(limitOffset, damage.offset))
+    const soundEnd = await soundEndBefore(context, partition, found, offset)
+    if (soundEnd === null) return null
+    if (soundEnd > offset) {
+      const segment = await buildSound(offset, Math.min(limitOffset, soundEnd))
       // A log that was once compacted may have no batch before the damage. Nor has a read of a replaced segment.
-      if (segment !== null || limitOffset <= damage.offset || partition.log.segments !== segments) return segment
+      if (segment !== null || limitOffset <= soundEnd || partition.log.segments !== segments) return segment
+    }
+    if (soundEnd < damage.offset) {
+      await giveUpWithTransactions(context, partition, found)
+      offset = damage.nextOffset
+      continue
     }
     try {
       // A sector that could not be read may be readable again.
       return await build(offset, Math.min(limitOffset, damage.nextOffset))
     } catch (error) {
-      if (!isGivenUp(context, partition, damage)) throw error
+      if (!isGivenUp(context, partition, damage, false)) throw waitingAt(context, partition, damage, messageOf(error))
       offset = damage.nextOffset
     }
   }
   return await buildSound(offset, limitOffset)
 }
 
-function isGivenUp({ host, config, repairs }: TieringContext, partition: Partition, damage: Damage): boolean {
+/** Up to where the records from `offset` on are untouched by the damage. null if the log has changed meanwhile. */
+async function soundEndBefore({ repairs }: TieringContext, partition: Partition, found: SegmentDamage, offset: number) {
+  const { damage } = found
+  if (damage.offset <= offset) return offset
+  const open = openTransactions.get(damage) ?? (await repairs.transactionsOpenAt(partition, found))
+  if (open === null) return null
+  openTransactions.set(damage, open)
+  return Math.max(offset, open.find(({ lastOffset }) => lastOffset >= offset)?.firstOffset ?? damage.offset)
+}
+
+/** Rejects until the wait has ended. No read tries the damaged place meanwhile, so scans notice a fault that passes. */
+async function giveUpWithTransactions(context: TieringContext, partition: Partition, found: SegmentDamage) {
+  const { segment, damage } = found
+  if (isGivenUp(context, partition, damage, true) && !confirmed.has(damage)) {
+    await context.repairs.check(partition, segment)
+    confirmed.add(damage)
+  }
+  if (confirmed.has(damage) && isGivenUp(context, partition, damage, true)) return
+  const cause = 'they may hold the marker of an earlier transaction'
+  throw new UnreadableLog(damage.offset, waitingAt(context, partition, damage, cause))
+}
+
+/** The error that the operator sees in the log, the console and the doctor. */
+function waitingAt({ repairs }: TieringContext, partition: Partition, damage: Damage, cause: string): Error {
+  const state = `uploads wait at the damaged offsets ${damage.offset} to ${damage.nextOffset - 1} (${cause})`
+  if (repairs.copiesOf(partition, damage) !== 'sound') return new Error(state)
+  const advice = 'if this lasts, make it the leader with kafka-reassign-partitions and kafka-leader-election'
+  return new Error(`${state}; another replica has them, but the repair fails here: ${advice}`)
+}
+
+/** `costsSound`: sound records would be left out with the damaged ones. */
+function isGivenUp(context: TieringContext, partition: Partition, damage: Damage, costsSound: boolean): boolean {
+  const { host, config, repairs } = context
   // A repair or a new scan may have replaced the stretch during the read.
   if (!partition.log.damage.some((found) => found.damage === damage)) return false
   const copies = repairs.copiesOf(partition, damage)
@@ -87,7 +136,7 @@ function isGivenUp({ host, config, repairs }: TieringContext, partition: Partiti
   const delayMs = config.topicValues(config.topicConfigs(partition.topic))['milena.remote.max.delay.ms']
   if (waitedMs < Math.max(MIN_PATIENCE_MS, delayMs)) return false
   const limitMs = config.get('milena.remote.damage.wait.ms')
-  return (copies === 'none' && !damage.isOpenEnded) || (limitMs >= 0 && waitedMs >= limitMs)
+  return (copies === 'none' && !damage.isOpenEnded && !costsSound) || (limitMs >= 0 && waitedMs >= limitMs)
 }
 
 /**

@@ -21,11 +21,13 @@ import { ManifestWriter } from './manifest-writer.ts'
 import { PartitionTier } from './partition-tier.ts'
 import { applyRetention } from './retention.ts'
 import type { PartitionStatus, WorkKind } from './status.ts'
-import { dueOffset, settledOffset, uploadSegment } from './upload.ts'
+import { dueOffset, settledOffset, uploadSegment, whyUnsettled } from './upload.ts'
 
 const ADMISSION_RETRY = { firstMs: 50, maxMs: 1000 }
 /** A replica that can do without its claim waits so long for it. The claims of a broker take turns. */
 const CLAIM_WAIT_MS = 3000
+/** The time for a coordinator to abort a transaction that has timed out. Kafka allows as much for a late one. */
+const LATE_TRANSACTION_MS = 300_000
 
 /** `complete`: the replica has every committed record. `unclean`: an earlier leader may still be uploading others. */
 export type Election = 'complete' | 'restarted' | 'unclean'
@@ -50,6 +52,8 @@ export class TieredLeader {
   #problem: string | null = null
   /** The records below `offset` were settled at the monotonic time `sinceMs`, and are not all uploaded. */
   #waiting: { readonly offset: number; readonly sinceMs: number } | null = null
+  /** The log has had records from `offset` on since the monotonic time `sinceMs`, and none of them is settled. */
+  #unsettled: { readonly offset: number; readonly sinceMs: number } | null = null
 
   constructor(context: TieringContext, partition: Partition, election: Election, events: TieredLeaderEvents) {
     this.partition = partition
@@ -210,6 +214,7 @@ export class TieredLeader {
     const settled = settledOffset(partition)
     const isCopied = partition.log.config.isTiered && !values['remote.log.copy.disable']
     if (!isCopied || endOffset >= (this.#waiting?.offset ?? 0)) this.#waiting = null
+    if (isCopied) this.#watchUnsettled(settled, endOffset)
     if (!isCopied || settled <= endOffset) return false
     this.#waiting ??= { offset: settled, sinceMs: host.clock.monotonic() }
     const lagMs = values['remote.copy.lag.ms'] < 0 ? Number.POSITIVE_INFINITY : values['remote.copy.lag.ms']
@@ -227,6 +232,18 @@ export class TieredLeader {
       if (error instanceof UnreadableLog) await findDamage(this.#context, partition, error.offset)
       throw error
     }
+  }
+
+  /** Records that never settle fill the disk without any upload failing. Throws once the uploads have reached them. */
+  #watchUnsettled(settled: number, uploaded: number): void {
+    const { host, config } = this.#context
+    const nowMs = host.clock.monotonic()
+    if (this.#unsettled?.offset !== settled) {
+      this.#unsettled = settled < this.partition.log.logEndOffset ? { offset: settled, sinceMs: nowMs } : null
+    }
+    const waitedMs = nowMs - (this.#unsettled?.sinceMs ?? nowMs)
+    const isLate = waitedMs > config.get('transaction.max.timeout.ms') + LATE_TRANSACTION_MS
+    if (isLate && settled <= uploaded) throw new Error(whyUnsettled(this.partition))
   }
 
   /**

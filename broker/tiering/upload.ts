@@ -33,6 +33,22 @@ export function settledOffset({ log, committedOffset }: Partition): number {
   return Math.min(log.lastStableOffset, log.durableEndOffset, committedOffset)
 }
 
+/** For the operator, who alone can decide the outcome of a transaction or give up records that are not committed. */
+export function whyUnsettled(partition: Partition): string {
+  const { log, topic, index } = partition
+  const offset = settledOffset(partition)
+  const state = `uploads wait at offset ${offset}`
+  if (offset === log.lastStableOffset && offset < log.highWatermark) {
+    const command = `kafka-transactions abort --topic ${topic} --partition ${index} --start-offset ${offset}`
+    return `${state} for a transaction that has outlasted its timeout: if it hangs, end it with ${command}`
+  }
+  if (!log.damage.some(({ damage }) => damage.nextOffset > offset)) {
+    return `${state} for records that are not committed: bring the replicas back in sync`
+  }
+  const advice = 'set min.insync.replicas=1 on the topic until they are back in sync'
+  return `${state} for records that are not committed, because the followers cannot fetch past damage: ${advice}`
+}
+
 /** The end of the closed segments whose upload `remote.copy.lag.*` does not postpone any longer. */
 export function dueOffset({ segments, size, config }: ReadableLog, values: TopicConfigValues, nowMs: number): number {
   const orLocal = (lag: number, localRetention: number): number => {
@@ -65,11 +81,15 @@ export async function uploadSegment(
   if (manifest === undefined || leader === null) return false
   const range = { baseOffset: Math.max(manifest.endOffset, log.logStartOffset), limitOffset }
   const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+  const known = log.damage
   const segment = await buildAroundDamage(context, partition, range, (from, to) =>
     buildSegment(log, host.slabs, from, to, nextTurn),
   )
   // Only a replica that has ceased to lead truncates its log.
   if (segment === null || partition.leader !== leader) return false
+  // Damage that a read has found, or a repair has ended, may change which transactions count as aborted.
+  const { damage } = log
+  if (damage.length !== known.length || damage.some((found, at) => found.damage !== known[at]!.damage)) return false
   const { head, blocks, baseOffset, endOffset, maxTimestamp, size, lastEpoch } = segment
   await payFor(size, uploadQuota, config.get('remote.log.manager.copy.max.bytes.per.second'), host)
   const put = (summary: Summary, parts: Parts) => putObject(context, writer.key, manifest, summary, parts)

@@ -1,27 +1,11 @@
 // The uploads of a tiered partition whose disks are damaged.
 
 import t from 'tap'
+import { IncompleteReplicas } from '../../../broker/replication/log-dirs/incomplete-replicas.ts'
 import { buildAroundDamage, MIN_PATIENCE_MS } from '../../../broker/tiering/damage.ts'
 import { batchOf } from '../../harness/broker.ts'
-import { createReplicated } from '../../harness/nodes.ts'
-import * as transactions from '../../harness/transactional-client.ts'
-import { EAGER, TieredCluster, TOPIC } from './harness.ts'
-
-const HELD = { 'remote.log.copy.disable': 'true', 'retention.ms': '-1', 'segment.ms': '1000' }
-const RELEASED = { ...EAGER, 'remote.log.copy.disable': 'false' }
-const WAIT_MS = MIN_PATIENCE_MS + 60_000
-const PROPERTIES = {
-  'milena.scrub.enable': 'false',
-  'milena.remote.damage.wait.ms': String(WAIT_MS),
-  'remote.log.manager.task.retry.backoff.max.ms': '4000',
-  // Fewer idle requests make the minutes of waiting cheap.
-  'log.retention.check.interval.ms': '4000',
-  'replica.fetch.wait.max.ms': '4000',
-  'broker.heartbeat.interval.ms': '4000',
-  'broker.session.timeout.ms': '12000',
-  'remote.log.manager.task.interval.ms': '4000',
-}
-const fileAt = (offset: number, suffix = 'log') => `/data/${TOPIC}-0/${String(offset).padStart(20, '0')}.${suffix}`
+import { fileAt, HELD, PROPERTIES, problemOf, RELEASED, WAIT_MS } from './damage-settings.ts'
+import { TieredCluster, TOPIC } from './harness.ts'
 
 /**
  * Three segments of `perSegment` batches each, none of them uploaded. `damages` are done to the stopped nodes, by
@@ -97,11 +81,12 @@ for (const position of [500, 1500]) {
   })
 }
 
+const withoutRoom = (disk) => {
+  unlink(disk)
+  disk.fault = (_operation, path: string) => (path.endsWith('.cleaned') ? 'full' : null)
+}
+
 t.test('a leader whose disk has no room for the repair hands over to the sound replica', async (t) => {
-  const withoutRoom = (disk) => {
-    unlink(disk)
-    disk.fault = (_operation, path: string) => (path.endsWith('.cleaned') ? 'full' : null)
-  }
   await losesNothing(t, await damaged([1, 2], { 1: withoutRoom }))
 })
 
@@ -133,33 +118,12 @@ t.test('a disk that refuses to read a whole segment for some minutes costs no re
   await losesNothing(t, cluster)
 })
 
-t.test('a transaction is uploaded although the search for its marker meets an unreadable sector', async (t) => {
-  const cluster = await TieredCluster.start(HELD, [1], PROPERTIES)
-  const { nodes } = cluster
-  const { TOPIC: topic } = transactions
-  const client = await cluster.client(1)
-  await createReplicated(client, topic, [1], { ...EAGER, 'remote.storage.enable': 'true', 'segment.ms': '1000' })
-  await transactions.coordinatorOf(nodes, client, 1, 'a')
-  const producer = await transactions.init(nodes, client, 'a')
-  await transactions.produce(client, 12, producer, 0, 'open')
-  const timestamp = nodes.node(1).wallClockMs() + 60_000
-  for (let count = 0; count < 6; count++) await client.produce(topic, batchOf(['.'.repeat(LARGE.size)], { timestamp }))
-  await nodes.stop(1)
-  nodes.node(1).disk.makeUnreadable(fileAt(1).replace(TOPIC, topic), 2.5 * LARGE.size)
-  await cluster.restart(1, PROPERTIES)
-  const restarted = await cluster.client(1)
-  await transactions.coordinatorOf(nodes, restarted, 1, 'a')
-  await cluster.run(1000)
-  await transactions.end(restarted, 5, producer, true)
-  await t.resolves(cluster.until(() => nodes.services(1).replicas.partition(topic, 0)?.log.remote?.endOffset === 3))
-})
-
 t.test('a gap left by compaction before the damage does not stop the uploads', async (t) => {
   let nowMs = 0
   const context = {
     host: { clock: { monotonic: () => nowMs } },
     config: { topicConfigs() {}, topicValues: () => ({ 'milena.remote.max.delay.ms': 0 }), get: () => -1 },
-    repairs: { copiesOf: () => 'none' },
+    repairs: { copiesOf: () => 'none', transactionsOpenAt: () => [] },
   }
   const log = { segments: [], damage: [{ damage: { offset: 3, nextOffset: 4 } }] }
   const partition = { log }
@@ -188,4 +152,49 @@ t.test('a transaction index that cannot be read is rebuilt, without the scrub', 
   await cluster.restart(1, PROPERTIES)
   await cluster.configure(RELEASED)
   await losesNothing(t, cluster)
+})
+
+const CAN_WITHDRAW = Object.getOwnPropertyDescriptor(IncompleteReplicas.prototype, 'canWithdraw')!
+
+t.test('a leader that can neither repair nor hand over keeps the records, and names the way out', async (t) => {
+  const cluster = await damaged([1, 2], { 1: withoutRoom }, { away: [2] })
+  // As under Kafka's controllers.
+  Object.defineProperty(IncompleteReplicas.prototype, 'canWithdraw', { get: () => false })
+  t.teardown(() => Object.defineProperty(IncompleteReplicas.prototype, 'canWithdraw', CAN_WITHDRAW))
+  await cluster.restart(2, PROPERTIES)
+  await cluster.run(WAIT_MS + 30_000)
+  t.equal(cluster.manifest?.endOffset, 3)
+  t.match(problemOf(cluster), /offsets 3 to 5 .* another replica has them.* make it the leader with kafka-reassign/)
+})
+
+t.test('an unreadable end of an uploaded segment does not keep it on disk, without the scrub', async (t) => {
+  const cluster = await TieredCluster.start({ ...HELD, ...RELEASED, 'local.retention.ms': '-1' }, [1], PROPERTIES)
+  for (let count = 1; count <= 6; count++) {
+    await cluster.produce(1, { size: 1000 })
+    if (count % 3 === 0) await cluster.run(2000)
+  }
+  await cluster.until(() => cluster.manifest?.endOffset === 6)
+  await cluster.nodes.stop(1)
+  cluster.nodes.node(1).disk.makeUnreadable(fileAt(0), 3000)
+  await cluster.restart(1, PROPERTIES)
+  await cluster.configure(RELEASED)
+  await losesNothing(t, cluster)
+})
+
+t.test('damage in records that are not committed raises the alarm, whose advice frees the uploads', async (t) => {
+  const cluster = await TieredCluster.start({ ...RELEASED, 'min.insync.replicas': '2' }, [1, 2], PROPERTIES)
+  await cluster.tier(1)
+  await cluster.nodes.stop(2)
+  for (let count = 0; count < 3; count++) {
+    await (await cluster.client()).produce(TOPIC, batchOf(['.'.repeat(1000)]), { acks: 1 })
+    await cluster.run(2000)
+  }
+  await cluster.nodes.stop(1)
+  cluster.nodes.node(1).disk.flipBit(fileAt(1), 1500, 0)
+  for (const id of [1, 2]) await cluster.restart(id, PROPERTIES)
+  await cluster.until(() => /followers cannot fetch past damage/.test(problemOf(cluster)), 2 * WAIT_MS)
+  t.equal(cluster.manifest?.endOffset, cluster.partition!.highWatermark, 'only committed records are uploaded')
+  await cluster.configure({ 'min.insync.replicas': '1' })
+  await cluster.until(() => cluster.manifest?.endOffset === 4 && problemOf(cluster) === '', 2 * WAIT_MS)
+  await cluster.until(() => cluster.partition?.leader?.isr.members.length === 2)
 })
