@@ -122,7 +122,8 @@ async function restored(etcd: RealEtcd, nodes: Nodes): Promise<void> {
 async function tiered(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   const tiering = {
     'remote.log.storage.system.enable': 'true',
-    'milena.remote.url': `file://${join(etcd.directory, 'bucket')}`,
+    'milena.remote.url': `file://${mkdtempSync(join(etcd.directory, 'bucket-'))}`,
+    'offsets.topic.replication.factor': '1',
   }
   const stored = (key: string) => etcd.ctl('get', `/milena/default/${key}`, '--print-value-only')
   const hasLayout = async (layout: number) => {
