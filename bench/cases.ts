@@ -98,7 +98,14 @@ const families: Readonly<Record<string, Family>> = {
       }),
     ),
   cores: (_subject, scale, [size, codec, batch = '']) =>
-    twoCoresBesideOne({ ...shape(scale / 2, size, 'p12'), codec: codecOf(codec), batchSize: known(batchSizes, batch) }),
+    twoCoresBesideOne({
+      ...shape(scale / 2, size, 'p12'),
+      // With less in flight, both nodes would only wait for their fsyncs.
+      shape: 'each partition',
+      connections: 4,
+      codec: codecOf(codec),
+      batchSize: known(batchSizes, batch),
+    }),
   scrub: (_subject, scale, [size]) => besideNoScrub(Number(size), scale, producing),
   groups: (subject, scale, [count]) =>
     withTopic(subject, 12, {}, (topic) =>

@@ -39,7 +39,8 @@ const PRODUCE: Readonly<Record<Mode, readonly [title: string, targets: Targets]>
   fsync: ['Produce, both fsync', atLeast(3, 8)],
   'no-fsync': ['Produce, neither fsyncs', atLeast(1, 2.5)],
 }
-const CONSUME = atLeast(0.9, 1.5)
+const REPLICATED: Targets = { ...atLeast(1.1, 2), diskShare: 0.7 }
+const CONSUME = atLeast(0.95, 1.3)
 const MEMORY_UNDER_LOAD = atMost(0.25, 0.12)
 
 const CLIENT_NAMES: Readonly<Record<Client, string>> = {
@@ -57,12 +58,14 @@ function clientRows(action: ClientCase['action'], mode: Mode, figure: string, ta
   return cases.flatMap((each) => {
     if (!('client' in each) || each.action !== action || each.mode !== mode) return []
     const label = `${CLIENT_NAMES[each.client]}${each.isTls ? ', TLS' : ''}${each.nodes === 3 ? ', three nodes' : ''}`
-    return [row(label, each.name, figure, targets)]
+    const isReplicated = each.nodes === 3 && targets === PRODUCE.defaults[1]
+    return [row(label, each.name, figure, isReplicated ? REPLICATED : targets)]
   })
 }
 
 const sections: readonly (readonly [title: string, rows: readonly Row[]])[] = [
   ...MODES.map((mode) => [PRODUCE[mode][0], clientRows('produce', mode, 'MB/s', PRODUCE[mode][1])] as const),
+  ["Produce, only Milena fsyncs: the broker's CPU", clientRows('produce', 'defaults', 'CPU s/GB', atMost(0.8, 0.5))],
   ["Produce, neither fsyncs: the broker's CPU", clientRows('produce', 'no-fsync', 'CPU s/GB', atMost(1, 0.25))],
   [
     'Consume',
@@ -72,15 +75,15 @@ const sections: readonly (readonly [title: string, rows: readonly Row[]])[] = [
   [
     'Produce from the load generator',
     [
-      row('p99 at 5,000 records/s, acks=all; only Milena fsyncs', 'one/latency', 'ack p99 ms', atMost(2, 0.5)),
+      row('p99 at 5,000 records/s, acks=all; only Milena fsyncs', 'one/latency', 'ack p99 ms', atMost(1, 0.5)),
       row('1 MB batches, acks=1', 'one/large-batches', 'MB/s', atLeast(0.9, 1.5)),
     ],
   ],
   [
     'Start and memory',
     [
-      row('Start to first response', 'one/start', 'start to Metadata ms', atMost(0.1, 0.04)),
-      row('Idle memory', 'one/start', 'idle MB', atMost(0.2, 0.15)),
+      row('Start to first response', 'one/start', 'start to Metadata ms', atMost(0.08, 0.05)),
+      row('Idle memory', 'one/start', 'idle MB', atMost(0.19, 0.15)),
       row('Memory under load (franz-go)', 'one/produce/franz-go/defaults', 'peak MB', MEMORY_UNDER_LOAD),
       row('Memory under load, three nodes and etcd', 'three/produce/franz-go/defaults', 'peak MB', MEMORY_UNDER_LOAD),
     ],

@@ -9,7 +9,7 @@ import { type ProduceOptions, produce } from './produce.ts'
 type Options = Omit<ProduceOptions, 'topic' | 'acks'>
 
 const TOPIC = 'cores'
-const ROUNDS = 3
+const ROUNDS = 5
 const FLOOR = 1.4
 
 /** Medians of alternating rounds, after one that warms up. */
