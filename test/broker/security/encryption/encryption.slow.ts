@@ -66,6 +66,7 @@ t.test('no disk of a cluster holds a record in the clear, and a new leader serve
     await client.produce('open', marked('VISIBLE'))
     await nodes.simulation.run(50)
   }
+  await nodes.simulation.run(200) // The last batch reaches its segment when the deferred writes are flushed.
   for (const id of [1, 2, 3]) {
     t.strictSame(nodes.filesWith(id, 'HIDDEN'), [], `node ${id}`)
     t.match(nodes.filesWith(id, 'VISIBLE').join(), /journal/, 'the search covers the journal')
