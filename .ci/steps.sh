@@ -3,11 +3,13 @@
 results="$(mktemp -d)"
 trap 'rm -rf "$results"' EXIT
 step_limit_seconds=900 # a hung step fails instead of blocking the run
+selected_steps='' # a regular expression; a step whose name does not match is skipped
 
 # step NAME COMMAND…: prints the command's output when it has ended, so that concurrent steps do not interleave.
 step() {
   local name="$1" started=$SECONDS output code
   shift
+  [[ $name =~ $selected_steps ]] || return 0
   output="$(mktemp "$results/XXXXXX.log")"
   printf '\n== %s\n' "$name" >"$output"
   timeout -k 30 "$step_limit_seconds" "$@" </dev/null >>"$output" 2>&1
