@@ -80,6 +80,11 @@ export class SnapshotStore {
     if (header.format !== FORMAT) throw new StoreError('failed', `${key} has the format of a later release`)
     const body = bytes.subarray(bytes.indexOf(NEWLINE) + 1)
     if (crc32c(body) !== header.crc) throw damaged()
+    if (header.key === null && this.#master.isConfigured) {
+      // Only the encryption proves who wrote a snapshot, and a snapshot brings users and ACLs.
+      const advice = 'if the cluster had none, restore without the key and add it afterwards'
+      throw new StoreError('failed', `${key} is not encrypted, but this node has a master key; ${advice}`)
+    }
     const clear =
       header.key === null ? body : decrypt(await this.#master.unwrap(header.key, KEY_NAME), body.toString(), key)
     if (clear === null) throw damaged()
