@@ -7,10 +7,11 @@
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import { Collector } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { CLAIM_KEY, CLAIMS, type Ownership, renewalMs } from './ownership.ts'
-import { SchemaSaver } from './restore/saved-schemas.ts'
+import { type SavedSchemas, SchemaSaver } from './restore/saved-schemas.ts'
 import { type Snapshot, savedGroups, snapshotOf } from './restore/snapshot.ts'
 import { type KeyWrapper, SnapshotStore } from './restore/snapshot-store.ts'
 
@@ -29,6 +30,8 @@ export class BucketKeeper {
   /** The last snapshot that this node has written, and the marker that it has confirmed last. */
   #saved: { readonly json: string; readonly keyVersion: string } | null = null
   #marker: string | null = null
+  /** Why the last snapshot may lack schemas. */
+  #schemaProblem: string | null = null
   #isDue = true
   #isIdle = true
 
@@ -39,7 +42,7 @@ export class BucketKeeper {
     this.#client = client
     this.#master = master
     this.#snapshots = new SnapshotStore(host, store, master)
-    this.#schemas = new SchemaSaver(client, config.get('milena.registry.topic'), host.logger)
+    this.#schemas = new SchemaSaver(client, config.get('milena.registry.topic'))
     this.#collector = new Collector(context)
     this.#task = new LeaderTask(context, {
       // A restore takes a cluster whose marker is not renewed for dead.
@@ -73,7 +76,7 @@ export class BucketKeeper {
     const intervalMs = config.get('remote.log.manager.task.interval.ms')
     if (!this.#isDue && this.savedAtMs !== null && startMs - this.savedAtMs < intervalMs) {
       await this.#renew()
-      this.problem = null
+      this.problem = this.#schemaProblem
       return renewalMs(config)
     }
     const { image } = metadata
@@ -85,7 +88,7 @@ export class BucketKeeper {
     if (previous !== noted) return 0
     const groups = await savedGroups(this.#client, image)
     // The schemas are read after the manifests, so they include that of every record which the snapshot refers to.
-    const schemas = await this.#schemas.save(image)
+    const schemas = await this.#savedSchemas(image)
     const json = JSON.stringify({ ...state, groups, schemas } satisfies Snapshot)
     // After a rotation the old master key is given up, so an unchanged state is written again too.
     const keyVersion = this.#master.isConfigured ? await this.#master.currentVersion() : ''
@@ -97,8 +100,30 @@ export class BucketKeeper {
     }
     this.savedAtMs = startMs
     this.#isDue = await this.#collector.collect({ image, manifests })
-    this.problem = null
+    this.problem = this.#schemaProblem
     return this.#isDue ? 0 : renewalMs(config)
+  }
+
+  /** While the registry's topic cannot be read, the rest of the state is saved with the last snapshot's schemas. */
+  async #savedSchemas(image: MetadataImage): Promise<SavedSchemas | null> {
+    let schemas: SavedSchemas | null
+    let problem: string | null
+    try {
+      schemas = await this.#schemas.save(image)
+      problem = schemas?.isCut ? 'the schemas are too large for the snapshot' : null
+    } catch (error) {
+      schemas = (await this.#lastSnapshot())?.schemas ?? null
+      problem = `the schemas cannot be read for the snapshot: ${messageOf(error)}`
+    }
+    if (problem !== null && problem !== this.#schemaProblem) this.#context.host.logger.error(problem)
+    this.#schemaProblem = problem
+    return schemas
+  }
+
+  async #lastSnapshot(): Promise<Snapshot | null> {
+    if (this.#saved !== null) return JSON.parse(this.#saved.json)
+    const newest = (await this.#snapshots.list()).at(-1)
+    return newest === undefined ? null : (await this.#snapshots.read(newest)).snapshot
   }
 
   async #renew(): ReturnType<Ownership['renew']> {

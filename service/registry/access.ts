@@ -2,8 +2,8 @@
 // `orders`. Any other subject has the ACLs that a topic of its own name would have.
 
 import { Access, type Requester, type ServicePort } from '../../broker/api/service-port.ts'
+import type { StoredVersion } from '../../schemas/topic-records.ts'
 import { CommonError } from '../errors.ts'
-import type { StoredVersion } from './records.ts'
 import type { RegistryState } from './state.ts'
 
 type Operation = 'describe' | 'write' | 'delete' | 'alterConfigs'

@@ -2,9 +2,6 @@
 // registration. A plan is repeated when another change gets in first, so the results of slow steps are remembered.
 
 import type { TaskSchema } from '../../client/registry/schema-tasks.ts'
-import type { SubjectAccess } from './access.ts'
-import { invalidSchema, notPermitted, RegistryError } from './errors.ts'
-import { missingReference, type Parser, referencesOf, sourceOf } from './parser.ts'
 import {
   contentMembers,
   digestOf,
@@ -13,7 +10,10 @@ import {
   type SchemaContent,
   type StoredVersion,
   schemaRecord,
-} from './records.ts'
+} from '../../schemas/topic-records.ts'
+import type { SubjectAccess } from './access.ts'
+import { invalidSchema, notPermitted, RegistryError } from './errors.ts'
+import { missingReference, type Parser, referencesOf, sourceOf } from './parser.ts'
 import { checkWritable, configOf, modeOf } from './settings.ts'
 import type { RegistryState, Version } from './state.ts'
 import type { Planned } from './store.ts'

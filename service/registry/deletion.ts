@@ -1,8 +1,8 @@
 // Plans the deletion of versions and subjects. A soft deletion hides a version, and its id still gives its schema.
 // Only what is soft-deleted can be deleted permanently, which removes its records.
 
+import { deleteSubjectRecord, highestIdRecord, schemaRecord } from '../../schemas/topic-records.ts'
 import { RegistryError, unknownSubject, unknownVersion } from './errors.ts'
-import { deleteSubjectRecord, highestIdRecord, schemaRecord } from './records.ts'
 import { checkWritable } from './settings.ts'
 import { type RegistryState, tombstonesOf, type Version } from './state.ts'
 import type { Planned } from './store.ts'

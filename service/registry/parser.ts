@@ -4,9 +4,9 @@ import type { Results, Task, TaskSchema } from '../../client/registry/schema-tas
 import { type SchemaWorker, WorkerUnavailable } from '../../client/registry/schema-worker.ts'
 import { MAX_REFERENCES } from '../../schemas/limits.ts'
 import { SchemaError } from '../../schemas/schema.ts'
+import type { SchemaContent, StoredSchema, StoredVersion } from '../../schemas/topic-records.ts'
 import { unavailable } from '../errors.ts'
 import { invalidSchema } from './errors.ts'
-import type { SchemaContent, StoredSchema, StoredVersion } from './records.ts'
 import type { RegistryState } from './state.ts'
 
 export interface Resolved {

@@ -1,7 +1,7 @@
 // The compatibility level and the mode, of the whole registry (the subject null) and of each subject.
 
+import { type Members, type SettingKind, settingRecord } from '../../schemas/topic-records.ts'
 import { notPermitted, RegistryError, unknownSubject } from './errors.ts'
-import { type Members, type SettingKind, settingRecord } from './records.ts'
 import { type RegistryState, tombstonesOf } from './state.ts'
 import type { Planned } from './store.ts'
 

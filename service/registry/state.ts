@@ -1,6 +1,6 @@
 // What the registry holds: a fold over the records of its topic, with indexes. No schema is parsed here.
 
-import type { Event, Members, SettingKind, StoredVersion, TopicRecord } from './records.ts'
+import type { Event, Members, SettingKind, StoredVersion, TopicRecord } from '../../schemas/topic-records.ts'
 
 /** The memory of an entry beyond its text: its objects, and its places in the indexes. */
 const ENTRY_OVERHEAD = 1024

@@ -10,9 +10,9 @@ import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
+import type { TopicRecord } from '../../schemas/topic-records.ts'
 import { unavailable } from '../errors.ts'
 import { notPermitted, RegistryError } from './errors.ts'
-import type { TopicRecord } from './records.ts'
 
 const TIMEOUT_MS = 3_000
 const FETCH_SIZE = 1024 * 1024

@@ -114,6 +114,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'broker/metadata/delegation-tokens.ts',
     'broker/controller',
     'broker/security',
+    'schemas/topic-records.ts',
     'service',
     'host',
   ],

@@ -212,7 +212,7 @@ export class Restore {
     const { host, config } = this.#options
     const empty = topics
       .map(({ name }) => name)
-      .filter((name) => name !== schemas?.topic || schemas.records === null)
+      .filter((name) => name !== schemas?.topic)
       .filter((name) => !isInternalTopic(name) && !isReservedTopic(name) && !config.logConfigFor(name).isTiered)
     const counts = { topics: topics.length, groups: groups.length }
     host.logger.info('restore: the cluster is restored', { ...counts, asOf: new Date(timeMs).toISOString() })
@@ -221,6 +221,7 @@ export class Restore {
       const names = empty.slice(from, from + MAX_NAMES_IN_LOG).join(',')
       host.logger.warn('restore: topics that were not tiered are restored without their records', { topics: names })
     }
+    if (schemas?.isCut) host.logger.warn('restore: the newest schemas did not fit into the snapshot')
     if (Object.keys(omitted).length > 0) host.logger.warn('restore: the snapshot has left these out', omitted)
   }
 }

@@ -2,10 +2,10 @@
 
 import type { HttpLogins, ServicePort } from '../../../broker/api/service-port.ts'
 import type { HttpRequest, HttpResponse, HttpService } from '../../../host/http.ts'
+import type { StoredSchema } from '../../../schemas/topic-records.ts'
 import { CallCounts } from '../../http/call-counts.ts'
 import { ApiFailure } from '../../http/failure.ts'
 import type { RegistryOf, RegistryOnDemand } from '../../registry/on-demand.ts'
-import type { StoredSchema } from '../../registry/records.ts'
 import { Shares } from '../../shares/shares.ts'
 import { browserRefusal } from './browsers.ts'
 import { RegistryLogins } from './logins.ts'

@@ -3,9 +3,9 @@
 import { type Static, Type } from 'typebox'
 import { MAX_REFERENCES, MAX_SCHEMA_SIZE } from '../../../schemas/limits.ts'
 import { SCHEMA_TYPES } from '../../../schemas/schema.ts'
+import { isInOtherContext, MAX_ID } from '../../../schemas/topic-records.ts'
 import type { Submission } from '../../registry/candidate.ts'
 import { invalidSchema, RegistryError } from '../../registry/errors.ts'
-import { isInOtherContext, MAX_ID } from '../../registry/records.ts'
 import type { Deleted, VersionName } from '../../registry/registry.ts'
 import { notFound } from './responses.ts'
 

@@ -1,9 +1,9 @@
 // The responses and errors of the registry's API. An error's code begins with the digits of its status.
 
 import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
+import { contentMembers, type StoredVersion } from '../../../schemas/topic-records.ts'
 import { ApiFailure, DMS_ERROR, errorTable } from '../../http/failure.ts'
 import { RegistryError } from '../../registry/errors.ts'
-import { contentMembers, type StoredVersion } from '../../registry/records.ts'
 
 export const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
 const HEADERS = { 'Content-Type': MEDIA_TYPE, 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' }

@@ -1,6 +1,6 @@
 // What the registry's routes have in common.
 
-import type { StoredSchema } from '../../registry/records.ts'
+import type { StoredSchema } from '../../../schemas/topic-records.ts'
 import type { Registry } from '../../registry/registry.ts'
 import { MEDIA_TYPE } from './responses.ts'
 

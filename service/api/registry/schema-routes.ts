@@ -2,9 +2,9 @@
 
 import { Type } from 'typebox'
 import { SCHEMA_TYPES } from '../../../schemas/schema.ts'
+import { contentMembers, type StoredSchema } from '../../../schemas/topic-records.ts'
 import { type Route, route } from '../../http/route.ts'
 import type { RegistryOf } from '../../registry/on-demand.ts'
-import { contentMembers, type StoredSchema } from '../../registry/records.ts'
 import { deletedOf, Flag, idOf, PAGE, pageOf, prefixOf, Text } from './parameters.ts'
 import { acceptsNewMembers, checkListSize, ok, okText, versionView } from './responses.ts'
 import { READ, schemaText } from './rows.ts'

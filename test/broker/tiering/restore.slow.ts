@@ -9,7 +9,8 @@ import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offse
 import { createTopic } from '../../../client/admin/topics.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
 import { readRecords } from '../../../client/records/reader.ts'
-import { masterKey } from '../../harness/nodes.ts'
+import { highestIdRecord } from '../../../schemas/topic-records.ts'
+import { createReplicated, masterKey } from '../../harness/nodes.ts'
 import { EAGER, EARLIEST_LOCAL, TieredCluster, TOPIC } from './harness.ts'
 
 const ACCESS_KEYS = catalogKind<string>('access-key')
@@ -48,6 +49,17 @@ async function offsetsOf({ nodes }: TieredCluster) {
   return all.map(([first]) => first?.offset)
 }
 
+function schemasOf({ nodes }: TieredCluster) {
+  const read = async () => {
+    const pairs = []
+    for await (const { key, value } of readRecords(nodes.localClient(1).as(BROKER), '_schemas')) {
+      pairs.push(`${Buffer.from(key!)}=${value && Buffer.from(value)}`)
+    }
+    return pairs
+  }
+  return nodes.simulation.complete(read())
+}
+
 const hasInBucket = ({ bucket }: TieredCluster, text: string) =>
   [...bucket.objects.values()].some((bytes) => Buffer.from(bytes).includes(text))
 
@@ -77,6 +89,7 @@ t.test('without a master key, secrets stay out of the bucket, and the restore sa
   const lost = await filled({}, [1], WITHOUT_KEY)
   t.notOk(hasInBucket(lost, 'top-secret'))
   const cluster = lost.afterDisaster()
+  await t.rejects(cluster.restart(1, RESTORE), /is not encrypted, but this node has a master key/)
   await cluster.restart(1, { ...WITHOUT_KEY, ...RESTORE })
   await cluster.until(() => cluster.partition?.isLeader === true)
   t.strictSame(await cluster.consume(), lost.written.slice(0, 3))
@@ -100,20 +113,34 @@ t.test("the registry's topic comes back as compaction would leave it", async (t)
   await lost.nodes.simulation.complete(
     alterTopicConfigs(admin, new Map([['_schemas', { 'max.message.bytes': '999' }]])),
   )
-  await write(['b', null], ['a', 'second'])
+  await write(['b', null], ['a', 'second'], [highestIdRecord(7).key, highestIdRecord(7).value])
 
   const cluster = lost.afterDisaster()
   await cluster.restart(1, RESTORE)
-  const read = async () => {
-    const pairs = []
-    for await (const { key, value } of readRecords(cluster.nodes.localClient(1).as(BROKER), '_schemas')) {
-      pairs.push(`${Buffer.from(key!)}=${value && Buffer.from(value)}`)
-    }
-    return pairs
-  }
-  t.strictSame(await cluster.nodes.simulation.complete(read()), ['c=kept', 'b=null', 'a=second'])
+  const ids = [7, 1_000_007].map(highestIdRecord).map(({ key, value }) => `${key}=${value}`)
+  t.strictSame(await schemasOf(cluster), ['c=kept', 'b=null', 'a=second', ...ids])
   t.match(cluster.nodes.log(1), /a schema is too large for its topic topic=_schemas key=large/)
   t.notMatch(cluster.nodes.log(1), /restored without their records/)
+})
+
+t.test("snapshots go on with the last schemas while the registry's topic has no leader", async (t) => {
+  const lost = await TieredCluster.start(EAGER, [1, 2, 3], { 'offsets.topic.replication.factor': '3' })
+  await lost.tier(1)
+  await createReplicated(await lost.nodes.connect(1), '_schemas', [3], { 'cleanup.policy': 'compact' })
+  const records = [{ key: Buffer.from('a'), value: Buffer.from('first') }]
+  await lost.nodes.simulation.complete(produceRecords(lost.nodes.localClient(1).as(BROKER), '_schemas', records))
+  await lost.run(2000)
+  lost.nodes.node(3).crash()
+  await lost.run(20_000)
+  await lost.tier(1)
+  await lost.run(10_000)
+  t.match(lost.nodes.log(1) + lost.nodes.log(2), /the schemas cannot be read for the snapshot/)
+
+  const cluster = lost.afterDisaster()
+  await cluster.restart(1, RESTORE)
+  await cluster.until(() => cluster.partition?.isLeader === true)
+  t.strictSame(await cluster.consume(), lost.written)
+  t.equal((await schemasOf(cluster))[0], 'a=first')
 })
 
 t.test('a restore that cannot work stops the start, and changes nothing in the bucket', async (t) => {

@@ -2,7 +2,7 @@
 // Keys and values are JSON. Compaction compares the bytes of keys, so their members have a fixed order.
 
 import { hash } from 'node:crypto'
-import { SCHEMA_TYPES, type SchemaType } from '../../schemas/schema.ts'
+import { SCHEMA_TYPES, type SchemaType } from './schema.ts'
 
 /** Ids and versions are 32-bit integers. */
 export const MAX_ID = 2 ** 31 - 1
