@@ -4,7 +4,8 @@ export const RECORD_SIZE = 1024
 export const PARTITIONS = 12
 
 export const CLIENTS = ['java', 'librdkafka', 'franz-go', 'kafkajs'] as const
-export type Client = (typeof CLIENTS)[number]
+/** `franz-go-16k` differs from the defaults: its batches are as small as Java's, and it sends them faster. */
+export type Client = (typeof CLIENTS)[number] | 'franz-go-16k'
 
 /** With `defaults`, only Milena fsyncs before it acknowledges. */
 export const MODES = ['defaults', 'fsync', 'no-fsync'] as const
@@ -26,7 +27,7 @@ export interface ClientCase {
 export interface DetailCase {
   readonly name: string
   readonly nodes: 1
-  readonly action: 'start' | 'latency' | 'large-batches' | 'fetch'
+  readonly action: 'start' | 'latency' | 'large-batches' | 'zstd' | 'lz4' | 'fetch'
   readonly detail: string
 }
 
@@ -46,6 +47,9 @@ export const cases: readonly Case[] = [
   // Latency comes before the producers, whose gigabytes slow the disk's fsyncs for a while.
   detailCase('latency', 'lat/5000/1024/acksall/p12'),
   ...MODES.flatMap((mode) => CLIENTS.map((client) => clientCase('one', 'produce', client, mode))),
+  clientCase('one', 'produce', 'franz-go-16k', 'defaults'),
+  detailCase('zstd', 'raw-produce/100/acksall/p12/zstd/b128k'),
+  detailCase('lz4', 'raw-produce/100/acksall/p12/lz4/b128k'),
   detailCase('large-batches', 'raw-produce/1024/acks1/p12/none/b1m'),
   ...CLIENTS.map((client) => clientCase('one', 'consume', client)),
   detailCase('fetch', 'raw-consume/1024/p12/none'),

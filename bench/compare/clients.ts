@@ -59,6 +59,8 @@ export async function buildClient(client: Client): Promise<Command> {
       await run('go', ['build', '-o', program, './throughput'], { cwd, timeoutMs: 600_000 })
       return [program]
     }
+    case 'franz-go-16k':
+      return ['env', 'MAX_BATCH_BYTES=16384', ...(await buildClient('franz-go'))]
     case 'kafkajs':
       return [process.execPath, '--no-warnings', join(sources, 'kafkajs.ts')]
   }

@@ -36,7 +36,13 @@ const DETAIL_SECONDS = 8
 const GROUP_RESOURCE = 32
 
 /** The virtual machines of Java and Node compile the client first. */
-const WARM_UP_SECONDS: Readonly<Record<Client, number>> = { java: 3, kafkajs: 1.5, librdkafka: 0.5, 'franz-go': 0.5 }
+const WARM_UP_SECONDS: Readonly<Record<Client, number>> = {
+  java: 3,
+  kafkajs: 1.5,
+  librdkafka: 0.5,
+  'franz-go': 0.5,
+  'franz-go-16k': 0.5,
+}
 
 export class Session {
   readonly deployment: Deployment

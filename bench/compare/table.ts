@@ -47,6 +47,7 @@ const CLIENT_NAMES: Readonly<Record<Client, string>> = {
   java: 'Java',
   librdkafka: 'librdkafka',
   'franz-go': 'franz-go',
+  'franz-go-16k': 'franz-go, 16 KiB batches',
   kafkajs: 'kafkajs',
 }
 
@@ -76,6 +77,8 @@ const sections: readonly (readonly [title: string, rows: readonly Row[]])[] = [
     'Produce from the load generator',
     [
       row('p99 at 5,000 records/s, acks=all; only Milena fsyncs', 'one/latency', 'ack p99 ms', atMost(1, 0.5)),
+      row('100-byte records, zstd, acks=all; only Milena fsyncs', 'one/zstd', 'MB/s', atLeast(1, 1.5)),
+      row('The same with lz4', 'one/lz4', 'MB/s', atLeast(1, 1.5)),
       row('1 MB batches, acks=1', 'one/large-batches', 'MB/s', atLeast(0.9, 1.5)),
     ],
   ],

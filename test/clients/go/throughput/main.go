@@ -1,4 +1,5 @@
-// franz-go with its default settings; bench/compare/clients.ts has the program's contract.
+// franz-go with its default settings, unless MAX_BATCH_BYTES is set.
+// bench/compare/clients.ts has the program's contract.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,6 +31,11 @@ func main() {
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(authority)
 		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
+	}
+	if text := os.Getenv("MAX_BATCH_BYTES"); text != "" {
+		size, err := strconv.ParseInt(text, 10, 32)
+		check(err)
+		options = append(options, kgo.ProducerBatchMaxBytes(int32(size)))
 	}
 	if action == "produce" {
 		go produce(append(options, kgo.DefaultProduceTopic(topic)))
