@@ -81,7 +81,17 @@ export function createCatalog(
   shutdownHooks.push(() => catalog.close())
   const host = hostOf('encryption')
   const directories = storage.directories.filter(({ isOffline }) => !isOffline).map(({ path }) => path)
-  const encryption = new Encryption({ host, config, metadata, controller, catalog, calls, master, directories })
+  const encryption = new Encryption({
+    host,
+    config,
+    metadata,
+    controller,
+    catalog,
+    replicas,
+    calls,
+    master,
+    directories,
+  })
   shutdownHooks.push(() => encryption.stop())
   storage.environment.ciphers = encryption
   return { catalog, encryption }

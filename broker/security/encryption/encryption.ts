@@ -26,6 +26,7 @@ import { DATA_KEYS, KeyStore, SECRETS } from './key-store.ts'
 import { KeyWatch } from './key-watch.ts'
 import type { MasterKey } from './master-key.ts'
 import { PartitionCipher, type PartitionCipherOptions } from './partition-cipher.ts'
+import { SealedSearch, type SealedSearchOptions } from './sealed-search.ts'
 import { Secrets } from './secrets.ts'
 
 /** Makes a topic encrypted, and returns once the called broker seals its batches. */
@@ -42,6 +43,7 @@ export interface EncryptionOptions {
   readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
   readonly controller: Pick<ControllerChannel, 'send'>
   readonly catalog: Catalog
+  readonly replicas: SealedSearchOptions['replicas']
   readonly calls: PrivateCalls
   readonly master: MasterKey
   /** The paths of the log directories that are online. */
@@ -71,7 +73,7 @@ export class Encryption implements LogCiphers {
     const { host, metadata, catalog, calls, master } = options
     this.#options = options
     this.#errors = new LogRateLimiter(host.clock)
-    const store = new KeyStore(host, catalog, master, metadata)
+    const store = new KeyStore(host, catalog, master, metadata, new SealedSearch(options))
     const onFailure = (owner: string, problem: string) => this.#report(owner, problem)
     this.keyWatch = new KeyWatch({ host, nodeId: options.config.nodeId, metadata, calls, store })
     this.#parts = { host, metadata, catalog, store, nonces: new Nonces(host.random), onFailure }
@@ -83,7 +85,11 @@ export class Encryption implements LogCiphers {
     if (mayHaveKeys && catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
     catalog.subscribe(DATA_KEYS, (owner, entry) => {
       if (entry === undefined) this.#topics.delete(owner)
-      else (owner === SECRETS ? secretKeys : this.#topic(owner).ring).onStoredKeysChanged()
+      // A topic whose key the catalog has lost stays encrypted, with an empty ring.
+      if (entry !== undefined || metadata.image.topics.byId(owner) !== undefined) {
+        const ring = owner === SECRETS ? secretKeys : this.#topic(owner).ring
+        ring.onStoredKeysChanged()
+      }
       if (owner === SECRETS) this.#maintenance.request()
     })
     catalog.onStatusChange(() => {

@@ -3,10 +3,12 @@
 
 import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import type { Host } from '../../../host/host.ts'
+import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { ABSENT, catalogKind, type Entry, put } from '../../coordinator/catalog/entries.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { MasterKey } from './master-key.ts'
+import type { SealedSearch } from './sealed-search.ts'
 
 export interface WrappedKey {
   readonly version: number
@@ -34,8 +36,16 @@ export class KeyStore {
   readonly #catalog: Catalog
   readonly #master: MasterKey
   readonly #metadata: { readonly image: MetadataImage }
+  readonly #sealed: SealedSearch
 
-  constructor(host: Host, catalog: Catalog, master: MasterKey, metadata: { readonly image: MetadataImage }) {
+  constructor(
+    host: Host,
+    catalog: Catalog,
+    master: MasterKey,
+    metadata: { readonly image: MetadataImage },
+    sealed: SealedSearch,
+  ) {
+    this.#sealed = sealed
     this.#host = host
     this.#catalog = catalog
     this.#master = master
@@ -44,11 +54,12 @@ export class KeyStore {
 
   // All of these reject with KeyUnavailable or CatalogUnavailable.
 
-  /** The owner's keys; the first version is created if the view has none. */
+  /** The owner's keys; the first version is created if the view has none, unless the owner has lost them. */
   async obtain(owner: string): Promise<StoredKeys> {
     for (;;) {
       const entry = this.#catalog.get(DATA_KEYS, owner)
       if (entry !== undefined) return entry.value
+      if (owner !== SECRETS && (await this.#sealed.finds(owner))) return await this.#existing(owner)
       if (owner !== SECRETS) await this.checkMasterKey()
       const value = { metadataOffset: this.#metadata.image.offset, versions: [await this.#newKey(owner, 1)] }
       await this.#catalog.write([put(DATA_KEYS, owner, value, ABSENT)])
@@ -77,6 +88,15 @@ export class KeyStore {
       versions.push({ ...key, wrapped })
     }
     return await this.#catalog.write([put(DATA_KEYS, owner, { ...value, versions }, revision)])
+  }
+
+  /** Another node may have created the keys, and sealed with them, since the view was last current. */
+  async #existing(topicId: string): Promise<StoredKeys> {
+    await this.#catalog.sync()
+    const entry = this.#catalog.get(DATA_KEYS, topicId)
+    if (entry !== undefined) return entry.value
+    const cure = 'restore the catalog, or delete all records of the topic'
+    throw new KeyUnavailable(`the topic has encrypted records, but the catalog has lost its data key: ${cure}`)
   }
 
   async #newKey(owner: string, version: number): Promise<WrappedKey> {

@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { Properties } from '../../../../broker/config/properties.ts'
-import { ABSENT, catalogKind, put as putEntry } from '../../../../broker/coordinator/catalog/entries.ts'
+import { ABSENT, catalogKind, put as putEntry, remove } from '../../../../broker/coordinator/catalog/entries.ts'
 import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
 import { DATA_KEYS } from '../../../../broker/security/encryption/key-store.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -314,6 +314,48 @@ t.test('a damaged catalog is not truncated, and nothing is appended until it is 
   t.match(nodes.log(1), /catalog: it cannot be read/)
   await restartWithFlippedBit(WITH_KEY)
   t.strictSame(await valuesOf(client, 'secret'), ['a'])
+})
+
+t.test('a topic that has lost its data key gets no new one while it has records', async (t) => {
+  const nodes = await Nodes.start(2)
+  const { simulation } = nodes
+  const name = transactions.TOPIC
+  let client = await nodes.connect(1)
+  const assignments = [1, 2].map((id, partitionIndex) => ({ partitionIndex, brokerIds: [id] }))
+  const configs = [{ name: ENABLE, value: 'true' }]
+  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+  const { topicId } = (await client.request('CreateTopics', 7, { topics, timeoutMs: 10_000 })).topics[0]!
+  await client.produce(name, batchOf(['old']))
+  // The log ends with a marker, which is never sealed.
+  await transactions.coordinatorOf(nodes, client, 1, 'id')
+  const coordinator = await nodes.connect(nodes.services(1).router.leaderOf('__transaction_state', 0))
+  const identity = await transactions.init(nodes, coordinator, 'id')
+  t.equal(await transactions.produce(client, 12, identity, 0, 'last'), NONE)
+  await transactions.end(coordinator, 5, identity, true)
+  await transactions.complete(nodes, coordinator, 'id')
+  const keys = () => nodes.services(1).catalog.get(DATA_KEYS, topicId)
+  const write = async (change: ReturnType<typeof remove>) => {
+    await simulation.complete(nodes.services(1).catalog.write([change]))
+    await simulation.run(2_000)
+  }
+  const { value, revision } = keys()!
+  await write(remove(DATA_KEYS, topicId, revision))
+  const refusal = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /lost its data key/ }
+  const ofEmpty = await (await nodes.connect(2)).produce(name, batchOf(['new']), { index: 1 })
+  t.match(ofEmpty, refusal, 'also at a node whose own partition is empty')
+  await nodes.start(1)
+  client = await nodes.connect(1)
+  t.equal((await client.fetch(name, 0)).errorCode, KAFKA_STORAGE_ERROR)
+  t.match(await client.produce(name, batchOf(['new'])), refusal)
+  t.equal(keys(), undefined)
+
+  await write(putEntry(DATA_KEYS, topicId, value, ABSENT))
+  t.strictSame((await valuesOf(client, name)).slice(0, 2), ['old', 'last'])
+
+  await write(remove(DATA_KEYS, topicId, keys()!.revision))
+  const trimmed = [{ name, partitions: [{ partitionIndex: 0, offset: -1n }] }]
+  await client.request('DeleteRecords', 2, { topics: trimmed, timeoutMs: 10_000 })
+  t.equal((await client.produce(name, batchOf(['new']))).errorCode, NONE, 'once the records are given up')
 })
 
 t.test('a cluster without encryption appends while the catalog cannot be read', async (t) => {
