@@ -15,8 +15,10 @@ import { type ControllerChannel, ControllerUnavailable, NotCommitted } from './c
 import {
   CORDONED_METADATA_VERSION,
   DIRECTORIES_METADATA_VERSION,
+  ENCRYPTS_FEATURE,
   FEATURES,
   LEAVING_FEATURE,
+  MASTER_KEY_FEATURE,
   MILENA_FEATURE,
   TIERING_FEATURE,
 } from './features.ts'
@@ -40,6 +42,8 @@ export interface BrokerLifecycleOptions {
   readonly endPoints: readonly EndPoint[]
   readonly hasTiering?: boolean
   readonly isLeaving?: boolean
+  readonly hasMasterKey?: boolean
+  readonly encryptsByDefault?: boolean
   readonly rack: string | null
   /** Ids of the log directories that were there at the start. */
   readonly logDirs: readonly string[]
@@ -209,8 +213,13 @@ export class BrokerLifecycle {
 
   #registration(): RequestOf<'BrokerRegistration'> {
     const { nodeId, clusterId, endPoints, rack, logDirs, offlineLogDirs, previousBrokerEpoch } = this.#options
-    const { hasTiering, isLeaving } = this.#options
-    const optional = [...(hasTiering ? [TIERING_FEATURE] : []), ...(isLeaving ? [LEAVING_FEATURE] : [])]
+    const { hasTiering, isLeaving, hasMasterKey, encryptsByDefault } = this.#options
+    const optional = [
+      ...(hasTiering ? [TIERING_FEATURE] : []),
+      ...(isLeaving ? [LEAVING_FEATURE] : []),
+      ...(hasMasterKey ? [MASTER_KEY_FEATURE] : []),
+      ...(encryptsByDefault ? [ENCRYPTS_FEATURE] : []),
+    ]
     const features = [...FEATURES, MILENA_FEATURE, ...optional].map(({ name, min, max }) => ({
       name,
       minSupportedVersion: min,

@@ -61,6 +61,20 @@ export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 1
 /** Listed in the same way by the broker of a core that its node is giving up. The controller empties it. */
 export const LEAVING_FEATURE: Feature = { name: 'milena.leaving', min: 0, max: 1 }
 
+/** Listed in the same way by a broker that has a master key. */
+export const MASTER_KEY_FEATURE: Feature = { name: 'milena.master.key', min: 0, max: 1 }
+
+/** Listed in the same way by a broker that was started with milena.encryption.enable=true. */
+export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max: 1 }
+
+/** Fenced brokers count too. */
+export function isListedByAny(
+  brokers: Iterable<{ readonly features: readonly { readonly name: string }[] }>,
+  { name }: Feature,
+): boolean {
+  return [...brokers].some(({ features }) => features.some((one) => one.name === name))
+}
+
 export function isLeaving(broker: { readonly features: readonly { readonly name: string }[] } | undefined): boolean {
   return broker?.features.some(({ name }) => name === LEAVING_FEATURE.name) ?? false
 }

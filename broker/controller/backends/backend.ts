@@ -31,6 +31,7 @@ export interface NodeContext {
   readonly startup: Startup
   readonly starvation: Starvation
   readonly listeners: ListenerSetup
+  readonly masterKey: { readonly isConfigured: boolean }
   /** For connections to the listener with this name on other nodes. */
   readonly peerSecurity: (listener: string) => PeerSecurity
   /** Loads the options for https endpoints of etcd. Rejects with TlsConfigError. */

@@ -78,6 +78,8 @@ export class ControlPlane {
       })),
       hasTiering: config.get('remote.log.storage.system.enable'),
       isLeaving: config.get('milena.core.role') === 'leaving',
+      hasMasterKey: node.masterKey.isConfigured,
+      encryptsByDefault: config.staticValues.get('milena.encryption.enable')?.trim().toLowerCase() === 'true',
       rack: config.get('broker.rack'),
       logDirs: directories.map(({ directoryId }) => directoryId),
       offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),

@@ -3,9 +3,12 @@
 //   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
 //
 // A topic is encrypted if its config says so or the catalog has keys for it. The second rule holds when the config is
-// lost, as under Apache Kafka, which drops configs that it does not know. A node that has a master key, or has
-// ever known an encrypted topic, therefore appends to no user topic before it has loaded the catalog. Other nodes do
-// not depend on the catalog.
+// lost, as under Apache Kafka, which drops configs that it does not know. A node that knows of a master key on
+// any node, or has ever known an encrypted topic, therefore appends to no user topic before it has loaded the catalog.
+// Other nodes do not depend on the catalog.
+//
+// If any registered broker encrypts by default, all do, so that a node which lacks the setting stores nothing in the
+// clear.
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
@@ -15,6 +18,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { mayBeEncrypted } from '../../metadata/encrypted-topics.ts'
+import { ENCRYPTS_FEATURE, isListedByAny, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
 import { AwaitedCatalog } from './awaited-catalog.ts'
@@ -36,6 +40,8 @@ const EncryptTopic = privateCall(
   { topicId: uuid() },
   { problem: string({ nullable: true }) },
 )
+
+const ENABLE = 'milena.encryption.enable'
 
 export interface EncryptionOptions {
   readonly host: Host
@@ -67,6 +73,8 @@ export class Encryption implements LogCiphers {
   readonly #topics = new Map<string, EncryptedTopic>()
   /** The cipher of every user topic until the catalog that existed at the start is loaded; then null. */
   #untilLoaded: AwaitedCatalog | null = null
+  /** Whether one of `brokers` was started with encryption as its default. */
+  #default: { readonly brokers: object; readonly isOn: boolean } | null = null
 
   /** Must be created with the metadata loaded, before any log is opened. */
   constructor(options: EncryptionOptions) {
@@ -81,7 +89,8 @@ export class Encryption implements LogCiphers {
     const secretKeys = new KeyRing(this.#parts, SECRETS)
     this.secrets = new Secrets(secretKeys, host.random)
     this.#marker = new KeyMarker(host, options.directories)
-    const mayHaveKeys = master.isConfigured || this.#marker.wasFound
+    const mayHaveKeys =
+      master.isConfigured || this.#marker.wasFound || isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE)
     if (mayHaveKeys && catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
     catalog.subscribe(DATA_KEYS, (owner, entry) => {
       if (entry === undefined) this.#topics.delete(owner)
@@ -111,10 +120,11 @@ export class Encryption implements LogCiphers {
   }
 
   of({ topic, topicId, partition, config }: CipherOwner): LogCipher | null {
-    if (topicId === null || (!config.isEncrypted && this.#topics.size === 0 && this.#untilLoaded === null)) return null
+    const isConfigured = config.isEncrypted || this.#isEncryptedByOthers(topic)
+    if (topicId === null || (!isConfigured && this.#topics.size === 0 && this.#untilLoaded === null)) return null
     let known = this.#topics.get(topicId)
     if (known === undefined) {
-      const isEncrypted = config.isEncrypted || this.#topics.has(config.encryptedWithTopicId ?? '')
+      const isEncrypted = isConfigured || this.#topics.has(config.encryptedWithTopicId ?? '')
       if ((!isEncrypted && this.#untilLoaded === null) || !mayBeEncrypted(topic)) return null
       if (!isEncrypted) return this.#untilLoaded
       known = this.#topic(topicId)
@@ -139,11 +149,21 @@ export class Encryption implements LogCiphers {
     const sourceId = idOf(source)
     // The caller may still hold records of a source that was deleted, and nothing says whether it was encrypted.
     if (sourceId === undefined) throw new KeyUnavailable(`the topic ${source} does not exist`)
-    if (!this.#topics.has(sourceId) && !config.logConfigFor(source).isEncrypted) return
+    const isConfigured = config.logConfigFor(source).isEncrypted || this.#isEncryptedByOthers(source)
+    if (!this.#topics.has(sourceId) && !isConfigured) return
     const topicId = idOf(derived)
     const response = topicId === undefined ? null : await calls.toLeader(derived, index, EncryptTopic, { topicId })
     const problem = response === null ? 'it has no leader that responds' : response.problem
     if (problem !== null) throw new KeyUnavailable(`${derived} cannot be encrypted: ${problem}`)
+  }
+
+  /** The topic's own config and a value that was set for the whole cluster come before any node's default. */
+  #isEncryptedByOthers(topic: string): boolean {
+    const { config, metadata } = this.#options
+    const { brokers } = metadata.image
+    if (this.#default?.brokers !== brokers)
+      this.#default = { brokers, isOn: isListedByAny(brokers.values(), ENCRYPTS_FEATURE) }
+    return this.#default.isOn && !config.topicConfigs(topic).has(ENABLE) && config.dynamicValue(ENABLE) === undefined
   }
 
   async #encryptTopic(topicId: string): Promise<string | null> {

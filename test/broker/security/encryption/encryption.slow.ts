@@ -358,6 +358,39 @@ t.test('a topic that has lost its data key gets no new one while it has records'
   t.equal((await client.produce(name, batchOf(['new']))).errorCode, NONE, 'once the records are given up')
 })
 
+t.test("a node that lacks the other nodes' settings stores nothing in the clear", async (t) => {
+  const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
+  await nodes.start(2, {})
+  let client = await nodes.connect(2)
+  await createReplicated(client, 'secret', [2])
+  await createReplicated(client, 'open', [2], { [ENABLE]: 'false' })
+  const refusal = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /master key is missing/ }
+  t.match(await client.produce('secret', marked('HIDDEN')), refusal)
+  t.equal((await client.produce('open', marked('VISIBLE'))).errorCode, NONE)
+
+  nodes.writeFile(2, KEY_PATH, masterKey(1))
+  await nodes.stop(2)
+  await nodes.start(2, WITH_KEY)
+  client = await nodes.connect(2)
+  t.equal((await client.produce('secret', marked('HIDDEN'))).errorCode, NONE, 'the master key is enough')
+  await nodes.simulation.run(200)
+  t.strictSame(nodes.filesWith(2, 'HIDDEN'), [])
+})
+
+t.test('a new node without settings waits for the catalog if another node has a master key', async (t) => {
+  const nodes = await Nodes.start(1)
+  for (const key of ['a', 'b']) {
+    await nodes.simulation.complete(nodes.services(1).catalog.write([putEntry(catalogKind('thing'), key, 1, ABSENT)]))
+  }
+  await nodes.stop(1)
+  nodes.node(1).disk.flipBit(segmentOf('__milena_catalog'), at.RECORDS + 10, 0)
+  await nodes.start(1)
+  await nodes.start(2, {})
+  const client = await nodes.connect(2)
+  await createReplicated(client, 'any', [2])
+  t.match(await client.produce('any', batchOf(['a'])), { errorMessage: /unknown whether the topic is encrypted/ })
+})
+
 t.test('a cluster without encryption appends while the catalog cannot be read', async (t) => {
   const nodes = await Nodes.start(1, {})
   for (const key of ['a', 'b']) {
