@@ -1,6 +1,6 @@
-// What the controller remembers about a topic, a broker or the cluster beyond Kafka's own records. The notes are JSON
-// in a config of their subject, so they are written in the same batch as the change that they describe, and reach the
-// next controller. No client can change them, and DescribeConfigs shows them only when they are asked for by name.
+// What the controller remembers about a topic, a group, a broker or the cluster beyond Kafka's own records. The notes
+// are JSON in a config of their subject, so they are written in the same batch as the change that they describe, and
+// reach the next controller. No client can change them, and DescribeConfigs does not list them.
 
 export const NOTES = 'milena.controller.notes'
 const FORMAT = 1
@@ -18,6 +18,12 @@ export interface AutomaticMove {
 /** By partition index. */
 export type AutomaticMoves = Readonly<Record<string, AutomaticMove>>
 
+/** A client, as ACLs know it. */
+export interface Caller {
+  readonly principal: string
+  readonly clientHost: string
+}
+
 export interface Notes {
   /** On a topic: the moves that the controller has started by itself. */
   readonly moves?: AutomaticMoves | undefined
@@ -31,6 +37,10 @@ export interface Notes {
   readonly hasChosenMinIsr?: true | undefined
   /** On a broker: a user has moved its last replica away. */
   readonly isDrained?: true | undefined
+  /** On a group: who has named its dead letter topic, unless that caller may read every topic. */
+  readonly deadLetterTopicBy?: Caller | undefined
+  /** On a group: likewise, who has since made its dead letters carry the records' content. */
+  readonly deadLetterCopiesBy?: Caller | undefined
 }
 
 export const NO_NOTES: Notes = {}

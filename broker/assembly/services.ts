@@ -46,6 +46,7 @@ export function createServices(
     shareState,
     calls,
     controller: control.channel,
+    authorizer: controlServices.authorizer,
     encryption,
     createTopics,
   })

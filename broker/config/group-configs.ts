@@ -3,7 +3,20 @@
 
 import { MAX_DELAY_MS, MAX_LABELS } from '../../protocol/records/queue-headers.ts'
 import { inherited } from './broker-configs.ts'
-import { boolean, double, int, list, offsetReset, splitList, string } from './config-row.ts'
+import {
+  boolean,
+  type ConfigRow,
+  canonicalText,
+  configFault,
+  double,
+  int,
+  list,
+  offsetReset,
+  splitList,
+  string,
+} from './config-row.ts'
+
+export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 const MAX_ANNOTATIONS_LENGTH = 8192
 
@@ -140,4 +153,28 @@ export const groupConfigs = {
 
 export function labelsFault(text: string): string | null {
   return splitList(text).length > MAX_LABELS ? `At most ${MAX_LABELS} labels are allowed` : null
+}
+
+/** A group's own value if that is valid, otherwise the default. */
+export function groupText(own: ReadonlyMap<string, string>, name: keyof typeof groupConfigs): string {
+  const value = own.get(name)
+  const row: ConfigRow = groupConfigs[name]
+  const isValid = value !== undefined && configFault(name, row, value) === null
+  return isValid ? canonicalText(row, value) : (row.default ?? '')
+}
+
+/** Whether a share group has any of the settings of a queue. */
+export function hasQueueSettings(own: ReadonlyMap<string, string>): boolean {
+  return (
+    groupText(own, 'milena.delivery.limit') !== '' ||
+    splitList(groupText(own, 'milena.labels')).length > 0 ||
+    groupText(own, 'milena.fifo.enable') === 'true' ||
+    groupText(own, 'milena.broadcast.enable') === 'true' ||
+    Number(groupText(own, 'milena.retry.delay.ms')) > 0
+  )
+}
+
+/** Whether a share group's dead letters have the key and the value of their records. */
+export function copiesDeadLetters(own: ReadonlyMap<string, string>): boolean {
+  return groupText(own, 'errors.deadletterqueue.copy.record.enable') === 'true' || hasQueueSettings(own)
 }

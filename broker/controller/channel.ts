@@ -46,7 +46,7 @@ export class LocalChannel implements ControllerChannel {
     if (client !== undefined && !this.#senders.admits(this.#controller.image, client.principal, client.clientId)) {
       return Promise.reject(new Superseded())
     }
-    return this.#controller.send(name, request, mutations, client?.principal)
+    return this.#controller.send(name, request, mutations, client?.principal, client?.clientHost)
   }
 
   async fetch(position: LogPosition, _highWatermark: number, wait: boolean): Promise<FetchedMetadata> {

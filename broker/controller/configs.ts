@@ -14,6 +14,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { RESTORING } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { resourceConfigError } from './config-validation.ts'
+import { noteDeadLetterSetters } from './dead-letter-setters.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { derivedOnAlter, isFixedConfig } from './derived-topics.ts'
 import { configEntries, metadataAllowance } from './metadata-limit.ts'
@@ -107,6 +108,7 @@ function derivedRecords(
   { resourceType, resourceName }: Pick<Resource, 'resourceType' | 'resourceName'>,
   changes: Changes,
 ): MetadataRecord[] | ApiError {
+  if (resourceType === RESOURCE.group) return noteDeadLetterSetters(state, resourceName, changes)
   if (resourceType !== RESOURCE.topic) return []
   const current = state.image.configs.of(resourceType, resourceName)
   const differing = [...changes].filter(([name, value]) => (current.get(name) ?? null) !== value)
@@ -155,7 +157,8 @@ const MAX_VALUE_SIZE = 32_767
 
 function changesError(state: ControllerState, type: number, name: string, changes: Changes): ApiError | null {
   // A broker's configs may have any name. A topic's notes are protected as a fixed config.
-  const own = type === RESOURCE.broker ? [NOTES, RESTORING].find((key) => changes.has(key)) : undefined
+  const reserved = type === RESOURCE.broker ? [NOTES, RESTORING] : type === RESOURCE.group ? [NOTES] : []
+  const own = reserved.find((key) => changes.has(key))
   if (own !== undefined) return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${own}.`)
   for (const value of changes.values()) {
     if (value === null || Buffer.byteLength(value) <= MAX_VALUE_SIZE) continue
@@ -168,6 +171,7 @@ function changesError(state: ControllerState, type: number, name: string, change
   const values = new Map<string, string | null>(
     stored.filter(([key]) => type !== RESOURCE.topic || topicConfigRow(key) !== undefined),
   )
+  if (type === RESOURCE.group) values.delete(NOTES)
   for (const [key, value] of changes) {
     if (value === null) values.delete(key)
     else values.set(key, value)

@@ -202,9 +202,10 @@ export class Controller {
     request: RequestOf<Name>,
     mutations: Mutations = UNLIMITED,
     principal = '',
+    clientHost = '',
   ): Promise<ResponseInputOf<Name>> {
     const decide: Decide<Name> = deciders[name]
-    return this.#run((state) => decide({ ...state, principal }, request), mutations)
+    return this.#run((state) => decide({ ...state, principal, clientHost }, request), mutations)
   }
 
   /** For a restore from the bucket, whose records a controller has validated before. @throws {NotCommitted} */
@@ -273,6 +274,7 @@ export class Controller {
       observers: this.observers,
       mutations,
       principal: '',
+      clientHost: '',
       now: this.#host.clock.now(),
       newUuid: () => randomUuid(this.#host.random),
       random: (below) => this.#host.random.below(below),

@@ -28,6 +28,8 @@ export interface ControllerState {
   readonly mutations: Mutations
   /** The client's principal; empty for the requests of brokers and for the controller's own work. */
   readonly principal: string
+  /** The client's address; empty if `principal` is. */
+  readonly clientHost: string
   /** Wall-clock time in milliseconds. */
   readonly now: number
   readonly newUuid: () => string

@@ -48,6 +48,8 @@ export interface DeadLetterSettings {
 export interface DeadLetterDependencies {
   readonly host: Host
   readonly settings: (groupId: string) => DeadLetterSettings
+  /** A principal that has set up the group's dead letters and may not read `source`; null if there is none. */
+  readonly deniedSetter: (groupId: string, source: string) => string | null
   readonly partitionCount: (topic: string) => number
   readonly logConfig: (topic: string) => LogConfig
   /** Resolves to whether it has changed the topic's configs. */
@@ -102,6 +104,7 @@ export class DeadLetters {
       const from: Position = next
       try {
         checkSettings(settings)
+        if (settings.copiesRecords) this.#checkSetters(groupId, partition.topic)
         const target = await this.#target(settings.topic, partition.index)
         await this.#dependencies.inheritEncryption(partition.topic, target.topic, target.index)
         next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target, settings)
@@ -118,6 +121,14 @@ export class DeadLetters {
         await sleep(timers, backoff.next())
       }
     }
+  }
+
+  /** The right to configure a group must not give access to the records that its members read. */
+  #checkSetters(groupId: string, source: string): void {
+    const principal = this.#dependencies.deniedSetter(groupId, source)
+    if (principal === null) return
+    const cure = 'allow that, or set the dead letter topic again as a principal that may'
+    throw new Error(`${principal} has set up the group's dead letters, and may not read ${source}: ${cure}`)
   }
 
   /** The partition with the source's index, modulo the number of partitions. */

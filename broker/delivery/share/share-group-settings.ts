@@ -1,8 +1,8 @@
 // The settings of a share group: its overrides on top of the broker's defaults, cached until either changes.
 
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { type ConfigTable, canonicalText, configFault, parseConfig, splitList } from '../../config/config-row.ts'
-import { groupConfigs } from '../../config/group-configs.ts'
+import { type ConfigTable, configFault, parseConfig, splitList } from '../../config/config-row.ts'
+import { copiesDeadLetters, groupConfigs, groupText, hasQueueSettings } from '../../config/group-configs.ts'
 import type { DeliverySettings } from './in-flight-records.ts'
 import { RecordFilter } from './selection.ts'
 
@@ -29,12 +29,7 @@ export function shareGroupSettings(
   hasDeadLetters: boolean,
   groupId: string,
 ): ShareGroupSettings {
-  const text = (name: Name): string => {
-    const value = own.get(name)
-    const row = table[name]!
-    const isValid = value !== undefined && configFault(name, row, value) === null
-    return isValid ? canonicalText(row, value) : (row.default ?? '')
-  }
+  const text = (name: Name): string => groupText(own, name)
   // An override outside the broker's bounds is clamped to them.
   const bounded = (name: Name, server: number, min: number, max: number): number => {
     const value = own.get(name)
@@ -55,7 +50,7 @@ export function shareGroupSettings(
     jitter: Number(text('milena.retry.jitter')),
   }
   const hasBackoff = retryPolicy.initialDelayMs > 0
-  const isQueue = queueLimit !== null || labels.length > 0 || isFifo || isBroadcast || hasBackoff
+  const isQueue = hasQueueSettings(own)
   const hasOwnDefault = isQueue && !config.isGiven('group.share.partition.max.record.locks')
   return {
     isQueue,
@@ -88,6 +83,6 @@ export function shareGroupSettings(
     readCommitted: text('share.isolation.level') === 'read_committed',
     autoOffsetReset: text('share.auto.offset.reset'),
     deadLetterTopic,
-    copiesDeadLetters: text('errors.deadletterqueue.copy.record.enable') === 'true',
+    copiesDeadLetters: copiesDeadLetters(own),
   }
 }

@@ -8,8 +8,12 @@ import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
 import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
 import { type NeededSizes, raiseSizeLimits } from '../../data/produce/size-limits.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
+import { notesIn } from '../../metadata/controller-notes.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import { Access } from '../../security/acl/access.ts'
+import type { Authorizer } from '../../security/acl/authorizer.ts'
+import { NO_AUDIT } from '../../security/audit/audit.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
@@ -21,6 +25,7 @@ export interface ShareDependencies extends ProduceRoute {
   readonly calls: PrivateCalls
   readonly controller: ControllerChannel
   readonly shareState: ShareStateClient
+  readonly authorizer: Authorizer
   readonly encryption: Pick<Encryption, 'inherit'>
   readonly createTopics: CreateTopics
 }
@@ -57,6 +62,16 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     if (topics.byName(topic) === undefined) return undefined
     return config.topicValues(configs.of(RESOURCE.topic, topic))['errors.deadletterqueue.group.enable']
   }
+  const deniedSetter = (groupId: string, source: string): string | null => {
+    const { deadLetterTopicBy, deadLetterCopiesBy } = notesIn(ownValues(owningGroup(groupId)))
+    const services = { authorizer: dependencies.authorizer, audit: NO_AUDIT, metadata }
+    for (const setter of [deadLetterTopicBy, deadLetterCopiesBy]) {
+      if (setter === undefined) continue
+      const access = new Access(services, { ...setter, clientPort: 0, listener: '', clientId: null }, 'ShareFetch')
+      if (!access.allows('read', 'topic', source)) return setter.principal
+    }
+    return null
+  }
   const oversized = new OversizedBatches(dependencies, dependencies.calls)
   const raiseLimits = (topic: string, sizes: NeededSizes) =>
     raiseSizeLimits({ logger: host.logger, config, metadata, controller }, topic, sizes)
@@ -66,13 +81,14 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
       const { deadLetterTopic, copiesDeadLetters, isQueue } = settingsOf(groupId)
       return {
         topic: deadLetterTopic,
-        copiesRecords: copiesDeadLetters || isQueue,
+        copiesRecords: copiesDeadLetters,
         copiesHeaders: isQueue,
         prefix: config.get('errors.deadletterqueue.topic.name.prefix') ?? '',
         createsTopics: config.get('errors.deadletterqueue.auto.create.topics.enable'),
         isAllowedByTopic: isAllowedByTopic(deadLetterTopic),
       }
     },
+    deniedSetter,
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
     logConfig: (topic) => config.logConfigFor(topic),
     raiseLimits,

@@ -72,7 +72,7 @@ export function snapshotOf(image: MetadataImage, catalog: Catalog, isSealed: boo
   const configs = [...image.configs].flatMap(([{ type, name }, all]) => {
     if (type === RESOURCE.topic && isOwnTopic(name)) return []
     const values = [...all].filter(([key]) => {
-      if (key === NOTES || key.includes('.replication.throttled.')) return false
+      if ((key === NOTES && type !== RESOURCE.group) || key.includes('.replication.throttled.')) return false
       if (type !== RESOURCE.broker) return true
       const isClear = (brokerConfigRow(key)?.type ?? 'PASSWORD') !== 'PASSWORD'
       return keeps('broker-config', name === '' && (isSealed || isClear))

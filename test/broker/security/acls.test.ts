@@ -14,11 +14,14 @@ import { Authorizer } from '../../../broker/security/acl/authorizer.ts'
 import { NO_AUDIT } from '../../../broker/security/audit/audit.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { PERMISSION } from '../../../protocol/acl.ts'
+import { NOTES } from '../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
+import { REJECT } from '../../../protocol/share-record-state.ts'
 import { batchOf, type Client, SimulatedBroker } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
 import { logIn } from '../../harness/sasl-client.ts'
+import { acknowledge, batch, fetch, joined, PROPERTIES, prepareGroup } from '../delivery/share/harness.ts'
 import { allow, grant, revoke, SECURED, setConfig } from './secured.ts'
 
 const { NONE, TOPIC_AUTHORIZATION_FAILED: DENIED } = ErrorCode
@@ -172,6 +175,46 @@ t.test('the broker creates and writes nothing on behalf of a client that could n
   t.strictSame(await attempt(), [false, NONE, ['app-changelog', 'auto', 'input']])
   const posing = await logIn(await world.connect('__admin_client'), 'alice')
   t.equal((await posing.produce('__consumer_offsets', batchOf(['x']))).errorCode, DENIED, 'the admin client id')
+})
+
+t.test('a dead letter gets no content that the client who set it up may not read', async (t) => {
+  const TOPIC = 'errors.deadletterqueue.topic.name'
+  const { world, admin, alice, advance } = await start(t, PROPERTIES)
+  const topicId = await admin.createTopic('q')
+  await admin.createTopic('dlq.q', 1, { 'errors.deadletterqueue.group.enable': 'true' })
+  await grant(admin, allow('alterConfigs', 'group', 'g'), allow('all', 'topic', 'dlq.q'))
+  await prepareGroup(world, admin, 'g')
+  const member = await joined(world, admin, 'g', 'a', ['q'])
+  await advance(1000)
+  await world.simulation.complete(member.heartbeat())
+  const set = (client: Client, name: string, value: string) => setConfig(client, RESOURCE.group, 'g', name, value)
+  const letters = async () => {
+    await advance(12_000)
+    return (await alice.fetch('dlq.q', 0)).read.map(({ value }) => value && Buffer.from(value).toString())
+  }
+  const reject = async (value: string) => {
+    const offset = Number((await admin.produce('q', batchOf([value]))).baseOffset)
+    await world.simulation.complete(member.heartbeat())
+    await fetch(world, member)
+    await acknowledge(world, member, topicId, batch(offset, offset, REJECT))
+    return await letters()
+  }
+  t.equal(await set(admin, TOPIC, 'dlq.q'), NONE)
+  t.equal(await set(alice, 'milena.delivery.limit', '3'), NONE)
+  t.strictSame(await reject('a'), [], 'she has only turned copying on')
+  const resources = [
+    { resourceType: RESOURCE.group, resourceName: 'g', configs: [{ name: NOTES, value: null, configOperation: 1 }] },
+  ]
+  const { responses } = await alice.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
+  t.equal(responses[0]!.errorCode, ErrorCode.INVALID_CONFIG)
+  t.equal(await set(admin, TOPIC, 'dlq.q'), NONE)
+  t.strictSame(await letters(), ['a'], 'a client that may read has confirmed the topic')
+
+  for (const name of ['', 'dlq.q']) t.equal(await set(alice, TOPIC, name), NONE)
+  t.strictSame(await reject('b'), ['a'], 'she has named the topic')
+  t.match(world.node.logger.lines().join(), /User:alice has set up the group's dead letters, and may not read q/)
+  await grant(admin, { ...allow('read', 'topic', 'q'), host: 'client' })
+  t.strictSame(await letters(), ['a', 'b'])
 })
 
 t.test('a cluster enforces ACLs on every node, replicates, and keeps them through a cold start', async (t) => {

@@ -3,6 +3,7 @@
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { isReservedTopic } from '../../../../protocol/internal-topics.ts'
+import { DEAD_LETTER_TOPIC } from '../../../config/group-configs.ts'
 import { ALTER } from '../../../controller/configs.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import type { Access } from '../../../security/acl/access.ts'
@@ -16,7 +17,6 @@ type Alteration = RequestOf<'IncrementalAlterConfigs'>['resources'][number]['con
 type AlterResponse = Unthrottled<ResponseInputOf<'AlterConfigs'>>
 
 const OF_BROKERS: readonly number[] = [RESOURCE.broker, RESOURCE.brokerLogger]
-const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 /** kafka-reassign-partitions sets these on every topic that it moves, also on a reserved one. */
 const THROTTLE_KEYS: ReadonlySet<string> = new Set([
   'leader.replication.throttled.replicas',
