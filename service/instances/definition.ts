@@ -168,6 +168,9 @@ export const SERVICE_USER = 'milena@service'
 export const userSecretContext = (instanceId: string, user: string): string => `instance/${instanceId}/user/${user}`
 export const serviceSecretContext = (instanceId: string): string => `instance/${instanceId}/service`
 
+/** Its one entry, `all`, lists the ports at which brokers have served clients, beginning with the longest unused. */
+export const CLIENT_PORTS = catalogKind<readonly number[]>('instance-client-ports')
+
 export const leavingOf = ({ leaving = [] }: Instance): readonly LeavingBroker[] => leaving
 
 /** The brokers that have ports and may have a directory. */

@@ -4,10 +4,10 @@ import { brokerNotes, isMilena, parsePortRange, privateCall, type ServicePort } 
 import type { BrokerImage } from '../../broker/metadata/image.ts'
 import { isFurtherCore } from '../../protocol/broker-ids.ts'
 import { versions } from '../../protocol/schema.ts'
-import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
+import { allBrokersOf, CLIENT_PORTS, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
 import { InstanceError } from './errors.ts'
 
-export interface PlacementServices extends Pick<ServicePort, 'config' | 'metadata' | 'host'> {
+export interface PlacementServices extends Pick<ServicePort, 'config' | 'metadata' | 'host' | 'catalog'> {
   /** Nodes that are down, but may not be fenced yet. */
   readonly silentNodeIds?: readonly number[]
 }
@@ -45,10 +45,10 @@ const responds = async ({ privateCalls, nodeId }: ServicePort, id: number): Prom
 
 /** A node that has died stays unfenced until its session ends, and a broker that is placed there would never start. */
 export async function withoutSilentNodes(services: ServicePort, zones: readonly string[]): Promise<PlacementServices> {
-  const { config, metadata, host } = services
+  const { config, metadata, host, catalog } = services
   const nodes = nodesIn(services, zones).filter((node) => isUsable(services, node))
   const silent = await Promise.all(nodes.map(async ({ id }) => ((await responds(services, id)) ? [] : [id])))
-  return { config, metadata, host, silentNodeIds: silent.flat() }
+  return { config, metadata, host, catalog, silentNodeIds: silent.flat() }
 }
 
 /** The nodes that can run instances, by zone, in the order of the zones' names. */
@@ -122,9 +122,12 @@ function sharedPorts({ metadata }: PlacementServices, brokers: readonly Instance
   return { port: first.port, internalPort: first.internalPort }
 }
 
-/** At random, so that the clients of a deleted instance are unlikely to reach a new one. Throws InstanceError. */
+/**
+ * The clients of a deleted instance may still run, and must not reach a new one. So a port serves clients again only if
+ * no other is free, and then it is the one that was given up first. Throws InstanceError.
+ */
 export function freePorts(
-  { config, host }: PlacementServices,
+  { config, host, catalog }: PlacementServices,
   brokers: readonly InstanceBroker[],
   taken: Iterable<number> = [],
 ): Pick<InstanceBroker, 'port' | 'internalPort'> {
@@ -133,6 +136,12 @@ export function freePorts(
   const used = new Set([METRICS_PORT, ...taken, ...brokers.flatMap(({ port, internalPort }) => [port, internalPort])])
   const free = Array.from({ length: last - first + 1 }, (_, index) => first + index).filter((port) => !used.has(port))
   if (free.length < 2) throw new InstanceError('no-capacity', `All ports for instances (${range}) are taken.`)
-  const take = () => free.splice(host.random.below(free.length), 1)[0]!
-  return { port: take(), internalPort: take() }
+  const pick = (ports: readonly number[]) => ports[host.random.below(ports.length)]!
+  const isFree = (port: number) => port >= first && port <= last && !used.has(port)
+  const former = new Set(catalog.get(CLIENT_PORTS, 'all')?.value.filter(isFree))
+  const fresh = free.filter((port) => !former.has(port))
+  const port = fresh.length > 0 ? pick(fresh) : [...former][0]!
+  // The internal listener admits no client, so it takes the port that would be the worst for clients.
+  const internalPort = [...former].findLast((one) => one !== port) ?? pick(fresh.filter((one) => one !== port))
+  return { port, internalPort }
 }

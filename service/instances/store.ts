@@ -6,8 +6,10 @@ import type { Address } from '../../host/network.ts'
 import { projectDeleted, unavailable } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import {
+  allBrokersOf,
   BROKER_REPORTS,
   type BrokerReport,
+  CLIENT_PORTS,
   INSTANCE_FORMAT,
   INSTANCES,
   type Instance,
@@ -22,6 +24,8 @@ import { unknownInstance } from './errors.ts'
 const MAX_ATTEMPTS = 1000
 /** Every write of a definition rewrites this one entry, so that decisions on names, ports and quotas are serialized. */
 const LAST_WRITTEN = catalogKind<string>('instance-last-written')
+/** Ten times the default range, and about 20 KB. */
+const MAX_REMEMBERED_PORTS = 4000
 
 export interface BrokerView extends InstanceBroker {
   /** undefined until the node has reported. It may be from an earlier process of the node. */
@@ -143,7 +147,15 @@ export class InstanceStore {
 
   #changes(instance: Instance, revision: number): Change[] {
     const last = this.#services.catalog.get(LAST_WRITTEN, 'id')?.revision ?? ABSENT
-    return [put(INSTANCES, instance.id, instance, revision), put(LAST_WRITTEN, 'id', instance.id, last)]
+    // A deletion is a write too, so the ports are in the order in which they were given up.
+    const known = this.#services.catalog.get(CLIENT_PORTS, 'all')
+    const own = new Set(allBrokersOf(instance).map(({ port }) => port))
+    const ports = [...(known?.value ?? []).filter((port) => !own.has(port)), ...own].slice(-MAX_REMEMBERED_PORTS)
+    return [
+      put(INSTANCES, instance.id, instance, revision),
+      put(LAST_WRITTEN, 'id', instance.id, last),
+      put(CLIENT_PORTS, 'all', ports, known?.revision ?? ABSENT),
+    ]
   }
 }
 

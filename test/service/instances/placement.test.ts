@@ -13,6 +13,7 @@ import { evacuationMoves, problemWithout } from '../../../service/instances/runt
 import { Relocation } from '../../../service/instances/runtime/relocation.ts'
 import { statusOf } from '../../../service/instances/status.ts'
 import { Nodes } from '../../harness/nodes.ts'
+import { FakeService } from './fake-brokers.ts'
 
 const zones = ['eu-de-01']
 
@@ -47,6 +48,22 @@ t.test('no broker gets the port of the metrics', async (t) => {
     Object.values(freePorts({ ...services, config: new BrokerConfig({ 'milena.instances.ports': range }) }, []))
   t.strictSame(portsIn('9643-9645').sort(), [9643, 9645])
   t.throws(() => portsIn('9644-9645'), /are taken/)
+})
+
+t.test("a deleted instance's port serves clients again only after all the others", async (t) => {
+  const service = await FakeService.start({ 'milena.instances.ports': '9400-9407' })
+  const { api, nodes } = service
+  const instances = `/v2/${api.projectId}/instances`
+  const ports: number[] = []
+  for (let count = 0; count < 12; count++) {
+    await service.order({ name: `orders${count}` })
+    const [{ instance_id, port }] = (await api.expect(200, 'GET', instances)).body.instances
+    ports.push(port)
+    await api.expect(204, 'DELETE', `${instances}/${instance_id}`)
+    await nodes.simulation.run(5000)
+  }
+  t.equal(new Set(ports.slice(0, 8)).size, 8)
+  t.strictSame(ports.slice(8), ports.slice(0, 4))
 })
 
 t.test('an order passes over a node that has died and is not fenced yet', async (t) => {
