@@ -1,8 +1,10 @@
 // The one controller comes back with an empty directory or an old backup.
 
 import t from 'tap'
+import { STANDARD_AUTHORIZER } from '../../../../broker/config/authorizer-settings.ts'
 import { fetchRequest, OBJECTION } from '../../../../broker/metadata/fetch-messages.ts'
 import type { Disk } from '../../../../host/disk.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 import { createReplicated } from '../../../harness/nodes.ts'
@@ -164,6 +166,21 @@ await t.test('a stranger cannot stop a cluster, even while its controller restar
   for (const id of [2, 3]) cluster.node(id).resume()
   await cluster.simulation.complete(starting)
   t.strictSame(await isrOf(cluster, 't'), [1, 2, 3])
+})
+
+await t.test('a caller without ClusterAction cannot stop a new controller', async (t) => {
+  const cluster = new SimulatedCluster({
+    'milena.http.listeners': 'http://0.0.0.0:9644',
+    'authorizer.class.name': STANDARD_AUTHORIZER,
+  })
+  const broker = await cluster.start(1)
+  const client = await cluster.connect(1, 'stranger', 9093)
+  for (const clusterId of ['another', broker.clusterId]) {
+    const request = fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, OBJECTION, -1, 0)
+    t.equal((await client.request('Fetch', 18, request)).errorCode, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+  }
+  await cluster.simulation.run(3000)
+  t.match(await readyz(cluster, 1), /^200/)
 })
 
 await t.test("a broker with the address of another cluster's new controller does not stop it", async (t) => {
