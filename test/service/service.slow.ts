@@ -1,6 +1,7 @@
 // The REST service on simulated nodes: set-up, identity, bad input, and requests generated from /openapi.json.
 
 import { createHash, createHmac } from 'node:crypto'
+import { setTimeout as realDelay } from 'node:timers/promises'
 import t from 'tap'
 import { JsonSource } from '../../client/records/json-source.ts'
 import { parseTarget } from '../../host/http.ts'
@@ -440,7 +441,12 @@ t.test('requests generated from the OpenAPI document never get a 500', async (t)
   for (const { path, method, operation } of operations.sort((a, b) => rank(a) - rank(b))) {
     for (let round = 0; round < Number(process.env['ROUNDS'] ?? 6); round++) {
       const { target, body } = generator.generate(path, operation)
-      const { status, text } = await admin.call(method, target, body)
+      const response = admin.send(method, target, body)
+      // An authority's key is made in the thread pool, which does not follow virtual time.
+      while (path.includes('/instance-authority') && !(await Promise.race([response, realDelay(20)]))) {
+        await nodes.simulation.run(10)
+      }
+      const { status, text } = await nodes.simulation.complete(response)
       if (status < 300) successCount++
       if (status >= 500) faults.push(`${method} ${target} ${JSON.stringify(body)}: ${status} ${text}`)
     }
