@@ -4,6 +4,7 @@ import { isHealthy } from '../../metadata/broker-health.ts'
 import { brokerNotes } from '../../metadata/controller-notes.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
+import { directoryOf, isInOnlineDirectory } from '../decision.ts'
 import { takesReplicas } from '../placement.ts'
 
 export const isReassigning = ({ addingReplicas, removingReplicas }: PartitionImage): boolean =>
@@ -15,6 +16,13 @@ export const finalReplicas = ({ replicas, removingReplicas }: PartitionImage): r
 
 export const sameMembers = (left: readonly number[], right: readonly number[]): boolean =>
   left.length === right.length && left.every((id) => right.includes(id))
+
+/** As `BROKER/DIRECTORY`, the log directory of a broker's replica; null unless that directory is offline. */
+export function failedDirectoryOf(image: MetadataImage, partition: PartitionImage, brokerId: number): string | null {
+  const broker = image.brokers.get(brokerId)
+  if (broker === undefined || isInOnlineDirectory(broker, partition)) return null
+  return `${brokerId}/${directoryOf(partition, brokerId)}`
+}
 
 /** The brokers that the controller may give replicas to. A Kafka broker could not serve reserved topics or queues. */
 export function eligibleBrokers(image: MetadataImage): number[] {

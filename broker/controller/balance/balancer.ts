@@ -1,7 +1,7 @@
-// Decides when the controller plans which moves. Rebuilding the replicas of nodes that stay down comes first, then
-// growth, then the cores of each node, then balance; only the first and the last need milena.auto.balance.enable. A
-// plan is kept until it is carried out or its nodes change, and only the moves in progress are stored, so a new
-// controller simply plans again.
+// Decides when the controller plans which moves. Rebuilding the replicas of nodes and log directories that stay
+// down comes first, then growth, then the cores of each node, then balance; only the first and the last need
+// milena.auto.balance.enable. A plan is kept until it is carried out or its nodes change, and only the moves in
+// progress are stored, so a new controller simply plans again.
 
 import type { Steps } from '../../../client/planner/steps.ts'
 import type { Host } from '../../../host/host.ts'
@@ -55,6 +55,7 @@ export class Balancer {
     const isEnabled = config.get('milena.auto.balance.enable')
     const delayMs = config.get('milena.auto.balance.delay.ms')
     const gone = isEnabled ? nodes.downFor(delayMs) : []
+    const failed = isEnabled ? nodes.failedFor(delayMs) : []
     if (isEnabled) this.#announceNodes(image, gone)
     if (nodes.isMostlyDown || this.#host.clock.monotonic() < this.#pausedUntilMs) {
       this.#repairs.clear()
@@ -62,8 +63,8 @@ export class Balancer {
       return { records: [], response: [] }
     }
     const targets = nodes.fitFor(Math.min(delayMs, REPAIR_SETTLE_MS))
-    this.#refresh(this.#repairs, image, `${targets} ${gone}`, function* () {
-      const repairs = yield* planRepairs(state, targets, gone)
+    this.#refresh(this.#repairs, image, `${targets} ${gone} ${failed}`, function* () {
+      const repairs = yield* planRepairs(state, targets, { nodes: gone, directories: failed })
       return repairs.length > 0 ? repairs : yield* planCores(image, targets)
     })
     // A node that is restarting, or has just joined, would change the result.

@@ -9,11 +9,18 @@ import { automaticMoves, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
-import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
+import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
 
 export interface PlannedMove extends Move {
   readonly reason: MoveReason
+}
+
+/** What has been down for the whole delay. */
+export interface Gone {
+  readonly nodes: readonly number[]
+  /** As `failedDirectoryOf` names them. */
+  readonly directories: readonly string[]
 }
 
 /** Nodes count as balanced while the most and the least used differ by one, or by this share of the mean. */
@@ -39,30 +46,33 @@ export function isVacated({ configs }: MetadataImage, topic: string, brokerId: n
   return topicNotes(configs, topic).vacated?.includes(brokerId) ?? false
 }
 
-export function* planRepairs(
-  state: ClusterState,
-  targets: readonly number[],
-  gone: readonly number[],
-): Steps<PlannedMove[]> {
+export function* planRepairs(state: ClusterState, targets: readonly number[], gone: Gone): Steps<PlannedMove[]> {
   const rebuilds = yield* planRebuild(state.image, targets, gone)
   return rebuilds.length > 0 ? rebuilds : yield* planGrowth(state, targets)
 }
 
-/** Replaces the replicas of the `gone` nodes where a target is free. Partitions with the fewest copies come first. */
-function* planRebuild(image: MetadataImage, targets: readonly number[], gone: readonly number[]): Steps<PlannedMove[]> {
-  if (gone.length === 0) return []
-  const layout = yield* layoutOf(image, targets)
+/** Replaces the replicas that are gone where a target is free. Partitions with the fewest copies come first. */
+function* planRebuild(image: MetadataImage, targets: readonly number[], gone: Gone): Steps<PlannedMove[]> {
+  if (gone.nodes.length === 0 && gone.directories.length === 0) return []
+  const isGone = (partition: PartitionImage, id: number) =>
+    gone.nodes.includes(id) || gone.directories.includes(failedDirectoryOf(image, partition, id) ?? '')
+  const goneOf = ({ topic, partition }: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
+    ids.filter((id) => isGone(image.topics.partition(topic, partition)!, id))
+  // An inlet may lie in another log directory than its topic, and then fails without it.
+  const layout = yield* layoutOf(image, targets, (inlet, parent) =>
+    parent.replicas.some((id) => isGone(inlet, id) && !isGone(parent, id)),
+  )
   const isDue = (one: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
-    ids.some((id) => gone.includes(id) && targets.some((target) => canJoin(ids, target, id))) &&
+    goneOf(one, ids).some((id) => targets.some((target) => canJoin(ids, target, id))) &&
     isMovable(image, one, 'rebuild')
   if (!layout.partitions.some((one) => isDue(one, one.replicas))) return []
   const draft = new Draft(layout)
   // No reassignment may name an unregistered broker, so those are replaced first.
-  const leaving = gone.toSorted((a, b) => Number(image.brokers.has(a)) - Number(image.brokers.has(b)))
+  const byUrgency = (a: number, b: number) => Number(image.brokers.has(a)) - Number(image.brokers.has(b)) || a - b
   const due = draft.slots.filter((slot) => isDue(slot, slot.from)).sort((a, b) => a.isr.length - b.isr.length)
   for (const slot of due) {
     yield
-    for (const id of leaving.filter((one) => slot.to.includes(one))) {
+    for (const id of goneOf(slot, slot.from).sort(byUrgency)) {
       const target = draft.bestTarget(slot, id)
       if (target !== undefined) draft.replace(slot, id, target)
     }
@@ -132,7 +142,11 @@ function parentOf({ configs, topics }: MetadataImage, topic: string, index: numb
 }
 
 /** The assignment as it will be when the reassignments in progress are complete. */
-export function* layoutOf(image: MetadataImage, targets: readonly number[]): Steps<Layout> {
+export function* layoutOf(
+  image: MetadataImage,
+  targets: readonly number[],
+  movesAlone: (inlet: PartitionImage, parent: PartitionImage) => boolean = () => false,
+): Steps<Layout> {
   const brokers = Array.from(image.brokers.values(), ({ id, rack }) => ({ id, rack, isTarget: targets.includes(id) }))
   const partitions: PlanPartition[] = []
   for (const { topic, index, partition } of partitionsOf(image)) {
@@ -140,7 +154,7 @@ export function* layoutOf(image: MetadataImage, targets: readonly number[]): Ste
     const replicas = finalReplicas(partition)
     const parent = parentOf(image, topic.name, index)
     const canFollow = parent !== undefined && parent.leader !== NO_LEADER && !isReassigning(parent)
-    if (canFollow && sameMembers(parent.replicas, replicas)) continue
+    if (canFollow && sameMembers(parent.replicas, replicas) && !movesAlone(partition, parent)) continue
     partitions.push({ topic: topic.name, partition: index, replicas, isr: partition.isr })
   }
   return { brokers: brokers.sort((a, b) => a.id - b.id), partitions }

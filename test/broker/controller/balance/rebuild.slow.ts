@@ -3,9 +3,10 @@
 import t from 'tap'
 import { describeAutomaticMoves } from '../../../../client/admin/automatic-moves.ts'
 import { unregisterBroker } from '../../../../client/admin/cluster.ts'
+import { describeLogDirs } from '../../../../client/admin/log-dirs.ts'
 import { cancelReassignments, listUserReassignments } from '../../../../client/admin/reassignments.ts'
 import { NOTES } from '../../../../protocol/controller-notes.ts'
-import { Balanced, DELAY_MS, RATE, RECORD_COUNT, SLOW } from './balanced.ts'
+import { Balanced, DELAY_MS, ENABLED, RATE, RECORD_COUNT, SLOW } from './balanced.ts'
 
 const FAST = { [RATE]: '1000000000' }
 const WRITTEN = Array.from({ length: RECORD_COUNT }, (_, index) => index)
@@ -94,6 +95,35 @@ t.test('two lost replicas are rebuilt together, also that of an unregistered nod
   await cluster.reaches(async () => (await cluster.replicas('t'))[0]!.toSorted(), [1, 4, 5])
   t.strictSame(await cluster.read('t'), WRITTEN)
 })
+
+for (const [failed, kept] of [
+  ['t', 't.delayed'],
+  ['t.delayed', 't'],
+] as const) {
+  t.test(`the replica of ${failed} in a failed log directory is rebuilt after the delay`, async (t) => {
+    const cluster = await Balanced.with(3, { 'milena.auto.balance.delay.ms': 10_000, ...ENABLED })
+    cluster.own.set(4, { 'log.dirs': '/a,/b' })
+    await cluster.startAll([4])
+    await cluster.create('t', [[1, 4]], { 'milena.delay.enable': 'true' })
+    await cluster.fill('t')
+    const { logDirs } = await cluster.runUntilSettled(describeLogDirs(cluster.client))
+    const pathOf = (name: string) =>
+      logDirs.find(({ brokerId, replicas }) => brokerId === 4 && replicas.some(({ topic }) => topic === name))!.path
+    t.not(pathOf(failed), pathOf(kept))
+    cluster.expectErrors(4, new RegExp(pathOf(failed)))
+    cluster.node(4).disk.fault = (_operation, path) => (path.startsWith(pathOf(failed)) ? 'failed' : null)
+    await cluster.reaches(async () => (await cluster.describe(failed))[0]!.isr, [1], 120_000)
+    await cluster.simulation.run(5000)
+    t.equal(cluster.startedCount, 0)
+    await cluster.reaches(async () => (await cluster.replicas(failed))[0]!.toSorted(), [1, 2])
+    const inSyncCounts = async () =>
+      [await cluster.describe(failed), await cluster.describe(kept)].flat().map(({ isr }) => isr.length)
+    await cluster.simulation.run(30_000)
+    t.strictSame([await inSyncCounts(), await cluster.moving()], [[2, 2], []])
+    t.strictSame(await cluster.replicas('t.delayed'), await cluster.replicas('t'))
+    t.strictSame(await cluster.read('t'), WRITTEN)
+  })
+}
 
 t.test('a cordoned node is no target', async (t) => {
   const cluster = await Balanced.with(5, {})
