@@ -4,6 +4,7 @@ import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
 import type { InstanceContext } from './context.ts'
 import type { Instance, InstanceState } from './definition.ts'
+import { requireKey } from './disk-key.ts'
 import { InstanceError } from './errors.ts'
 import { statusOf } from './status.ts'
 import { newTask, withTask } from './tasks.ts'
@@ -47,6 +48,9 @@ export async function beginChange(
       const why = current.state === 'updating' ? 'another change is under way' : `its status is ${status}`
       throw new InstanceError('status-forbids', `The instance cannot be changed: ${why}.`)
     }
+    // No broker could start again without the key.
+    if (state === 'restarting' && current.diskKey !== null)
+      requireKey(services, current.projectId, current.diskKey.keyId)
     const generation = current.generation + (state === 'restarting' ? 1 : 0)
     return { ...withTask(change(current), task), state, generation, taskId: task.id }
   })

@@ -8,9 +8,10 @@ import type { InstanceClients } from '../clients.ts'
 import { allBrokersOf, BROKER_REPORTS, INSTANCES, type Instance, isEnding, reportKey } from '../definition.ts'
 import { limitProperties } from '../limits.ts'
 import { hasSettled, problemOf } from '../status.ts'
-import type { InstanceStore } from '../store.ts'
+import type { BrokerView, InstanceStore } from '../store.ts'
 import { withTaskEnded } from '../tasks.ts'
 import type { InstanceNode } from './node.ts'
+import { MAX_CATCH_UP_MS } from './restart-turn.ts'
 import { instanceWorker } from './worker.ts'
 
 /** For a creation, and for each broker of a restart or an extension. */
@@ -70,14 +71,20 @@ export class Progress {
   async #finishChange(entry: Entry<Instance>): Promise<number | null> {
     const instance = entry.value
     const brokers = this.#store.brokersOf(instance)
-    const leftMs = this.#timeLeftMs(instance, TIMEOUT_MS * brokers.length)
-    if (leftMs > 0 && !brokers.every((broker) => hasSettled(instance, broker))) return leftMs
-    if (instance.state !== 'restarting') {
+    const isRestart = instance.state === 'restarting'
+    const catchUpMs = isRestart ? MAX_CATCH_UP_MS * (brokers.length - 1) : 0
+    const leftMs = this.#timeLeftMs(instance, TIMEOUT_MS * brokers.length + catchUpMs)
+    const failed = brokers.filter((broker) => broker.state === 'down' && hasSettled(instance, broker))
+    // The brokers after one that has failed to start keep running until it is back, which may take any time.
+    const isHeldBack = ({ id }: BrokerView) => isRestart && failed.some((other) => other.id < id)
+    if (leftMs > 0 && !brokers.every((broker) => hasSettled(instance, broker) || isHeldBack(broker))) return leftMs
+    if (!isRestart) {
       const limits = limitProperties(this.#node.services.config, instance)
       const client = await this.#clients.fenced(entry)
       await alterConfigs(client, { type: 'broker', name: '' }, limits).finally(() => client.close())
     }
-    await this.#setRunning(instance, brokers.every(({ state }) => state === 'running') ? 'SUCCESS' : 'FAILED')
+    const isDone = (broker: BrokerView) => broker.state === 'running' && (!isRestart || hasSettled(instance, broker))
+    await this.#setRunning(instance, brokers.every(isDone) ? 'SUCCESS' : 'FAILED')
     return null
   }
 

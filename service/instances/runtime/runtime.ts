@@ -68,7 +68,7 @@ export class InstanceRuntime {
       return
     }
     const workers = this.#workers.get(id) ?? {
-      supervisor: new Supervisor(this.#node, this.#store, this.#authority, id),
+      supervisor: new Supervisor(this.#node, this.#store, this.#authority, this.#clients, id),
       progress: new Progress(this.#node, this.#store, this.#clients, id),
       relocation: new Relocation(this.#node, this.#store, this.#clients, id),
     }

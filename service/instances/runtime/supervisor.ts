@@ -8,6 +8,7 @@ import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
 import type { Authority } from '../authority.ts'
+import type { InstanceClients } from '../clients.ts'
 import {
   allBrokersOf,
   BROKER_REPORTS,
@@ -20,12 +21,12 @@ import {
 } from '../definition.ts'
 import { heapSizeWithin, memoryAfter, wrapperOf } from '../limits.ts'
 import { freePorts } from '../placement.ts'
-import { hasSettled } from '../status.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { InstanceDirectory } from './directory.ts'
 import type { InstanceNode } from './node.ts'
 import { failCreation } from './progress.ts'
 import { type BrokerHosts, brokerHosts, brokerProperties, tlsProperties } from './properties.ts'
+import { CATCH_UP_POLL_MS, RestartTurn } from './restart-turn.ts'
 import { type Finding, Vitals } from './vitals.ts'
 import { instanceWorker } from './worker.ts'
 
@@ -60,6 +61,7 @@ export class Supervisor {
   readonly #authority: Authority
   readonly #id: string
   readonly #directory: InstanceDirectory
+  readonly #turn: RestartTurn
   /** Ports on which other programs listen. */
   readonly #takenPorts = new Set<number>()
   #child: Child | null = null
@@ -76,12 +78,13 @@ export class Supervisor {
   #retryAtMs = 0
   #isStopped = false
 
-  constructor(node: InstanceNode, store: InstanceStore, authority: Authority, id: string) {
+  constructor(node: InstanceNode, store: InstanceStore, authority: Authority, clients: InstanceClients, id: string) {
     this.#node = node
     this.#store = store
     this.#authority = authority
     this.#id = id
     this.#directory = new InstanceDirectory(node, id)
+    this.#turn = new RestartTurn(node.services.host, clients)
     this.worker = instanceWorker(node.services.host, id, () => this.#step())
   }
 
@@ -114,7 +117,7 @@ export class Supervisor {
       return null
     }
     this.#hasServed ||= broker.report?.hasServed === true
-    if (instance.generation > this.#generation && (this.#child === null || this.#isItsTurn(instance, broker))) {
+    if (instance.generation > this.#generation && (await this.#mayRestart(instance, broker))) {
       await this.#end('stop')
       this.#problem = null
       this.#backoff.reset()
@@ -128,7 +131,8 @@ export class Supervisor {
     const isRunning = this.#child?.isReady === true && this.#child.finding === null
     await this.#report(isRunning ? 'running' : this.#currentProblem === null ? 'starting' : 'down')
     if (this.#child === null) return Math.max(1, this.#retryAtMs - clock.monotonic())
-    return this.#child.hosts.isInternalTls ? await this.#followAuthority(this.#child, instance) : null
+    const rotationMs = this.#child.hosts.isInternalTls ? await this.#followAuthority(this.#child, instance) : null
+    return instance.generation > this.#generation && this.#turn.needsPolling ? CATCH_UP_POLL_MS : rotationMs
   }
 
   /** Hands the running broker the certificates of a rotation. Resolves to the time until the rotation's next step. */
@@ -147,8 +151,8 @@ export class Supervisor {
     return this.#child?.finding?.problem ?? this.#problem
   }
 
-  #isItsTurn(instance: Instance, { id }: InstanceBroker): boolean {
-    return this.#store.brokersOf(instance).every((other) => other.id >= id || hasSettled(instance, other))
+  async #mayRestart(instance: Instance, { id }: InstanceBroker): Promise<boolean> {
+    return !this.#child?.isReady || (await this.#turn.hasCome(instance, this.#store.brokersOf(instance), id))
   }
 
   async #attemptStart(instance: Instance, broker: InstanceBroker): Promise<void> {

@@ -18,7 +18,7 @@ import { Authority } from '../../harness/certificates.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
-import { ROOT, Service } from './service.ts'
+import { ROOT, Service, until } from './service.ts'
 
 const SECRET_TEXT = 'a-record-that-no-disk-may-show'
 const CLUSTER_DENIED = { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED }
@@ -106,12 +106,13 @@ export async function security(report: Report): Promise<void> {
   })
 
   await report.check('without its key the instance does not start; with it, it has its records', async () => {
-    const restart = () => api.ok('POST', '/instances/action', { action: 'restart', instances: [id] })
     const deletion = await api.call('POST', '/v1.0/{p}/kms/schedule-key-deletion', { key_id: keyId, pending_days: '7' })
     assert.match(JSON.stringify(deletion.body), /the instance safe/)
     await api.ok('POST', '/v1.0/{p}/kms/disable-key', { key_id: keyId })
-    await restart()
-    assert.match((await api.status(id, 'ERROR')).status_reason, /is disabled/)
+    const { results } = await api.ok('POST', '/instances/action', { action: 'restart', instances: [id] })
+    assert.match(results[0].reason, /is disabled/)
+    process.kill(node.brokerPids(id)[0]!, 'SIGTERM')
+    await until('the failed start', async () => /is disabled/.test((await api.status(id, 'ERROR')).status_reason))
     await api.ok('POST', '/v1.0/{p}/kms/enable-key', { key_id: keyId })
     await api.status(id, 'RUNNING')
     const renewed = kafkaOf(instance, { ssl: { ca }, sasl: plain('Another-password-2') })

@@ -56,20 +56,24 @@ export class FakeService {
 
   static async start(properties: Properties = {}): Promise<FakeService> {
     const service = new FakeService()
-    const { host } = service.nodes.node(1)
+    await service.startNode(1, { ...SERVICE, ...properties })
+    service.api = await RestClient.logIn(service.nodes)
+    return service
+  }
+
+  async startNode(id: number, properties: Properties): Promise<void> {
+    const { host } = this.nodes.node(id)
     const startBroker = async (options: BrokerProcessOptions) => {
       const broker = new FakeBroker(options)
-      broker.behaviour = service.startsAs
-      service.brokers.push(broker)
+      broker.behaviour = this.startsAs
+      this.brokers.push(broker)
       host.disk.open(`${options.directory}/meta.properties`, 'write').close()
       every(host.timers, PULSE_INTERVAL_MS, () => broker.pulse())
       if (broker.behaviour === 'well') host.timers.after(100, options.onReady)
       return broker
     }
     Object.assign(host, { startBroker })
-    await service.nodes.start(1, { ...SERVICE, ...properties })
-    service.api = await RestClient.logIn(service.nodes)
-    return service
+    await this.nodes.start(id, properties)
   }
 
   /** Resolves to a function that reads the instance's status and its reason. */
