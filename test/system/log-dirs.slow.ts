@@ -368,6 +368,22 @@ t.test('the metadata log', async (t) => {
     t.equal(readMetaProperties(world.node.restart().disk, '/a')?.clusterId, clusterId)
   })
 
+  t.test('on a disk that is not mounted, without automatic formatting: no start, and nothing is written', async (t) => {
+    const world = await SimulatedBroker.start(t, TWO)
+    await world.stop()
+    const guarded = { ...world.properties, 'milena.auto.format.enable': 'false' }
+    for (const path of ['/a', '/b']) {
+      const host = world.node.restart()
+      host.disk.rename(path, '/unmounted')
+      host.disk.makeDirectory(path)
+      t.match(await refusal(world, host, guarded), new RegExp(`^StorageFault: ${path} is not formatted: mount`))
+      t.strictSame(host.disk.list(path), [])
+      host.disk.removeDirectory(path)
+      host.disk.rename('/unmounted', path)
+    }
+    t.equal(await refusal(world, world.node.restart(), guarded), 'started')
+  })
+
   t.test('not begun yet, by a start that was cut short or by the storage tool: it is begun', async (t) => {
     const world = await SimulatedBroker.start(t, TWO)
     await world.simulation.run(1000)

@@ -33,6 +33,7 @@ const OF_FIRST_CORE = [
   'broker.id',
   'log.dir',
   'metadata.log.dir',
+  'milena.auto.format.enable',
   'milena.cores',
   'milena.etcd.restore.offset',
   'milena.instances.dir',

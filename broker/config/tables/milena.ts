@@ -24,6 +24,9 @@ export const milenaConfigs = {
     check: (text) => (/^[\w.:=+/-]{1,255}$/.test(text) ? null : 'Must be 1 to 255 letters, digits or _ - . : = + /'),
     doc: 'Cluster id for new data directories; random if not set. Existing directories must have this id.',
   }),
+  'milena.auto.format.enable': boolean(true, {
+    doc: 'Whether a missing or empty log directory is formatted; false stops the start, in case a disk is not mounted.',
+  }),
   'milena.queued.max.response.bytes': long(268435456, {
     min: 1048576,
     doc: 'Memory limit for responses that are read from disk or wait for slow clients; may be exceeded by 25 %.',

@@ -40,6 +40,7 @@ export function openLogDirs(
   const paths = logDirPaths(config.get('log.dirs'))
   const metadataPath = backend.isLocal ? logDirPath(config.get('metadata.log.dir') || paths[0] || '') : null
   const { disk } = environment.host
+  if (!config.get('milena.auto.format.enable')) for (const path of paths) refuseUnformatted(disk, path)
   const online: LogDirectory[] = []
   const offlinePaths: string[] = []
   const clusterId = (metadataPath === null ? paths : [...paths, metadataPath]).reduce(
@@ -102,6 +103,18 @@ function clusterIdOf(disk: Disk, path: string): string | null {
     if (error instanceof DiskError || error instanceof StorageFault) return null
     throw error
   }
+}
+
+/** A disk that cannot be read is left to `open`, which takes its directory offline. */
+function refuseUnformatted(disk: Disk, path: string): void {
+  try {
+    if (disk.exists(path) && readMetaProperties(disk, path) !== null) return
+  } catch (error) {
+    if (error instanceof DiskError) return
+    throw error
+  }
+  const advice = 'mount its disk, or start once with milena.auto.format.enable=true if the directory is new'
+  throw new StorageFault(path, `is not formatted: ${advice}`)
 }
 
 function refuseWithoutMetadata(disk: Disk, online: readonly LogDirectory[], metadataPath: string): void {
