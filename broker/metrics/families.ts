@@ -36,6 +36,12 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     certificateFamily(sources),
     ...requestFamilies(sources),
     ...loginFamilies(sources),
+    single(
+      'milena_audit_dropped_records_total',
+      'counter',
+      'Audit records that were dropped because the spool file was full.',
+      () => sources.audit.droppedTotal,
+    ),
     ...logFamilies(sources),
     ...scrubFamilies(sources),
     ...tieringFamilies(sources.tiering),

@@ -15,6 +15,7 @@ import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { Server } from '../network/server.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
+import type { Audit } from '../security/audit/audit.ts'
 import type { ListenerLogins } from '../security/logins.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { TieringStatus } from '../tiering/status.ts'
@@ -28,6 +29,7 @@ export interface MetricSources {
   readonly nodeId: number
   readonly requestMetrics: RequestMetrics
   readonly logins: ListenerLogins
+  readonly audit: Pick<Audit, 'droppedTotal'>
   readonly certificates: CertificateExpiries
   readonly servers: readonly Server[]
   /** Memory of what is on its way in and out. */

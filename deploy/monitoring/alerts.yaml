@@ -186,6 +186,13 @@ groups:
           summary: "More than one login per second fails at {{ $labels.listener }} on {{ $labels.instance }}."
           runbook_url: docs/guides/alerts.md#logins-fail
 
+      - alert: MilenaAuditRecordsDropped
+        expr: increase(milena_audit_dropped_records_total{job=~".*milena.*"}[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has dropped audit records, because its spool file was full."
+          runbook_url: docs/guides/alerts.md#audit-records-are-dropped
+
       - alert: MilenaClockWrong
         expr: milena_clock_alarm{job=~".*milena.*"} == 1
         for: 10m

@@ -24,6 +24,7 @@ const MAX_KEY_LENGTH = 1000
 
 export class AuditLog implements Audit {
   readonly isEnabled = true
+  droppedTotal = 0
   readonly #host: Host
   readonly #nodeId: number
   readonly #maxSpoolSize: number
@@ -31,6 +32,7 @@ export class AuditLog implements Audit {
   readonly #repeats: Repeats
   #shipper: Shipper | null = null
   #last: Link | null
+  /** Since the last `records-dropped` record. */
   #droppedCount = 0
 
   /** The spool file is in whichever of the `directories` has one, or else in the first. */
@@ -127,6 +129,7 @@ export class AuditLog implements Audit {
   /** Returns the record's sequence number, or null if it was dropped. */
   #record(fields: object, maxSpoolSize = this.#maxSpoolSize): number | null {
     if (this.#spool.pendingSize < maxSpoolSize) return this.#append(fields)
+    this.droppedTotal++
     if (this.#droppedCount++ === 0) this.#host.logger.error('the audit spool file is full; records are dropped')
     return null
   }

@@ -54,6 +54,8 @@ export interface Outcome {
 
 export interface Audit {
   readonly isEnabled: boolean
+  /** The records that a full spool has dropped since the start. */
+  readonly droppedTotal: number
   /** Records a management operation, runs it once that record is on disk, and records its outcome. */
   operation<Result>(
     caller: Requester,
@@ -68,6 +70,7 @@ export interface Audit {
 /** For milena.audit.enable=false. */
 export const NO_AUDIT: Audit = {
   isEnabled: false,
+  droppedTotal: 0,
   operation: async (_caller, _operation, run) => run(),
   denied: () => {},
   loginFailed: () => {},

@@ -13,6 +13,7 @@ import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../protocol/internal-topics.ts
 import { batchOf, type Client, SimulatedBroker } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
 import { logIn } from '../../harness/sasl-client.ts'
+import { get, HTTP_PORT } from '../metrics/endpoints/scraper.ts'
 import { allow, grant, SECURED, setConfig } from './secured.ts'
 
 const AUDITED = { 'milena.audit.enable': 'true' }
@@ -264,6 +265,17 @@ t.test('a client that poses as a broker cannot create the catalog with configs t
   for (const configs of [{}, { ...catalogConfigs(1), 'cleanup.policy': 'delete' }]) {
     await t.rejects(impostor.createTopic(CATALOG_TOPIC, 1, configs), new RegExp(`: ${DENIED} `))
   }
+})
+
+t.test('a metric counts the records that a full spool drops', async (t) => {
+  const world = await start(t, {
+    'offsets.topic.replication.factor': 2,
+    'milena.audit.spool.max.bytes': 65_536,
+    'milena.http.listeners': `http://0.0.0.0:${HTTP_PORT}`,
+  })
+  const client = await world.connect()
+  for (let count = 0; count < 60; count++) await client.request('DeleteGroups', 2, { groupsNames: ['g'.repeat(900)] })
+  t.match(await get(world, '/metrics'), /^milena_audit_dropped_records_total [1-9]/m)
 })
 
 t.test('neither padding nor a flood of requests keeps an operation out of the log', async (t) => {
