@@ -1,7 +1,7 @@
 // The controls above the messages: where to start, in which order, and what to look for.
 
 import type { ComponentChildren } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { formatTime } from '../../core/format.ts'
 import { setQuery } from '../../core/location.ts'
 import { Button } from '../../ui/button.tsx'
@@ -56,7 +56,8 @@ export function SearchForm(props: { selection: Selection; partitionCount: number
 function FilterPanel({ selection }: { selection: Selection }) {
   const shown = () => ({ ...selection, time: selection.time && formatTime(selection.time).replace(' ', 'T') })
   const [draft, setDraft] = useState(shown)
-  useEffect(() => setDraft(shown()), [JSON.stringify(IN_PANEL.map((name) => selection[name]))])
+  // A plain effect runs after the fields are shown, and would wipe what has been typed until then.
+  useLayoutEffect(() => setDraft(shown()), [JSON.stringify(IN_PANEL.map((name) => selection[name]))])
   const field = (name: (typeof IN_PANEL)[number]) => ({
     value: draft[name],
     onChange: (value: string) => setDraft({ ...draft, [name]: value }),
