@@ -80,5 +80,15 @@ export function filesWith(text: string, directories: readonly string[]): string[
   const paths = directories.flatMap((directory) =>
     globSync(['**/*', '.*', '.*/*'].map((glob) => join(directory, glob))),
   )
-  return paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(text))
+  return paths.filter((path) => contains(path, text))
+}
+
+/** A running broker can delete a file after its directory was listed. */
+function contains(path: string, text: string): boolean {
+  try {
+    return statSync(path).isFile() && readFileSync(path).includes(text)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
+    throw error
+  }
 }
