@@ -35,11 +35,11 @@ const atLeast = (floor: number, goal: number): Targets => ({ sense: '≥', floor
 const atMost = (floor: number, goal: number): Targets => ({ sense: '≤', floor, goal })
 
 const PRODUCE: Readonly<Record<Mode, readonly [title: string, targets: Targets]>> = {
-  defaults: ['Produce, both at their defaults: only Milena fsyncs', { ...atLeast(1, 1.5), diskShare: 0.7 }],
+  defaults: ['Produce, both at their defaults: only Milena fsyncs', { ...atLeast(1, 1.5), diskShare: 0.8 }],
   fsync: ['Produce, both fsync', atLeast(3, 8)],
   'no-fsync': ['Produce, neither fsyncs', atLeast(1, 2.5)],
 }
-const REPLICATED: Targets = { ...atLeast(1.1, 2), diskShare: 0.7 }
+const REPLICATED: Targets = { ...atLeast(1.1, 2), diskShare: 0.8 }
 const CONSUME = atLeast(0.95, 1.3)
 const MEMORY_UNDER_LOAD = atMost(0.25, 0.12)
 
@@ -154,7 +154,7 @@ export function caption({ machine, seconds, scale, runs }: Results): string {
     ...(scale < 1 ? ['**The warm-up was shortened, so these figures are no fair comparison.**'] : []),
     'Records are 1 KiB, topics have 12 partitions, and a case has one node and no TLS unless its row says otherwise.',
     "Ratio is Milena ÷ Kafka; Floor and Goal are the project's bounds on it, and ✓ means met. If only Milena fsyncs,",
-    "0.7 of the disk's limit also meets the floor. Disk is that limit, measured right after the case: appends with an",
+    "0.8 of the disk's limit also meets the floor. Disk is that limit, measured right after the case: appends with an",
     "fsync each, divided by three for three nodes. CPU s/GB is the brokers', as Kafka / Milena. Spread is",
     '(max − min) ÷ median of the rounds, for the broker where it is larger.',
   ].join('\n')
