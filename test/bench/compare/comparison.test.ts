@@ -19,7 +19,7 @@ t.test('a row is judged by its ratio, or by the disk where only Milena fsyncs', 
   t.strictSame(rowOf(name, 100, 120, 900), ['100', '120', '1.20', '≥ 1 ✓', '≥ 1.5 ✗', '900'])
   t.strictSame(rowOf(name, 100, 80, 300), ['100', '80', '0.800', '≥ 1 ✗', '≥ 1.5 ✗', '300'])
   const replicated = rowOf('three/produce/java/defaults', 100, 80, 300)
-  t.strictSame(replicated, ['100', '80', '0.800', '≥ 0.7 × disk ✓', '≥ 2 ✗', '100'])
+  t.strictSame(replicated, ['100', '80', '0.800', '≥ 0.8 × disk ✓', '≥ 2 ✗', '100'])
   t.strictSame(rowOf('one/produce/java/fsync', 100, 200, 200), ['100', '200', '2', '≥ 3 ✗', '≥ 8 ✗', '200'])
 })
 
