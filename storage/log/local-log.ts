@@ -70,6 +70,8 @@ export class LocalLog implements SyncedLog {
   truncationCount = 0
   /** Resolves when a repair has brought the transaction indexes into line with the batches that it has restored. */
   restoring: Promise<void> | null = null
+  /** Incremented when such a repair begins. */
+  restoreCount = 0
   readonly topicId: string | null
   readonly partition: number
   readonly #environment: StorageEnvironment

@@ -92,6 +92,7 @@ export class LogIntegrity {
     const { local } = this.#state
     const { promise, resolve } = Promise.withResolvers<void>()
     local.restoring = promise
+    local.restoreCount++
     try {
       await write()
       return await this.#run(replayFrom(this.#state, segment))

@@ -8,6 +8,7 @@
 //
 // Batches read from a file are verified (batch-checks.ts). At the first sign of damage the segment is repaired
 // (segment-repair.ts) and read again; a read that still meets damage, or missing records, fails with CORRUPT_MESSAGE.
+// A read of committed records also fails at a transaction whose marker may be lost (transaction-check.ts).
 //
 // Slices are retained for the receiver, who releases them (host/memory/slab.ts). Those from the tail cache are its own
 // chunks; a cold read is one slice of pooled memory. Neither a truncation nor an append changes them.
@@ -33,8 +34,8 @@ import { segmentIndexFor } from '../segment/segment-search.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { EPOCH_MISMATCH, hasWrongEpoch } from './batch-epochs.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
-import { endOffsetOf, type RepairedLog, repairSegment } from './segment-repair.ts'
-import { TransactionCheck } from './transaction-check.ts'
+import { endOffsetOf, mayRepair, type RepairedLog, repairSegment } from './segment-repair.ts'
+import { dependsOnUnverified, TransactionCheck } from './transaction-check.ts'
 
 /** In place of the next offset: the log was truncated or moved during the read, which must be repeated. */
 export const STALE_READ = -1
@@ -51,10 +52,18 @@ export type SendDone = (errorCode: number, chunks: Chunk[], size: number, nextOf
 export interface ReadableLog extends RepairedLog {
   readonly directory: string
   readonly restoring: Promise<void> | null
+  readonly restoreCount: number
   readonly tail: Tail
   readonly logEndOffset: number
   /** Grows with each truncation or rollback: a read in flight then returns nothing. */
   readonly truncationCount: number
+}
+
+export interface ReadMode {
+  /** The caller authenticates sealed batches, so their checksums are not verified here. */
+  readonly opensSealed: boolean
+  /** The caller takes every transaction for committed that the transaction indexes do not list as aborted. */
+  readonly isCommitted: boolean
 }
 
 interface ReadLogWith extends ReadWith {
@@ -66,10 +75,10 @@ interface ReadLogWith extends ReadWith {
 const SLACK_SIZE = 16 * 1024
 const NOTHING: Uint8Array[] = []
 const NO_BYTES = new Uint8Array(0)
+const AS_STORED: ReadMode = { opensSealed: false, isCommitted: false }
 
 const cursor = new BatchCursor()
 
-/** With `opensSealed`, the caller authenticates sealed batches, so their checksums are not verified here. */
 export function readLog(
   given: ReadLogWith,
   log: ReadableLog,
@@ -79,7 +88,7 @@ export function readLog(
   endOffset: number,
   minOneBatch: boolean,
   done: ReadDone,
-  opensSealed = false,
+  mode = AS_STORED,
 ): void {
   if (offset < logStartOffset || offset > log.logEndOffset) {
     done(ErrorCode.OFFSET_OUT_OF_RANGE, NOTHING, 0, offset)
@@ -105,14 +114,15 @@ export function readLog(
   const start = (isRetry: boolean): void => {
     try {
       const cold = new ColdRead(given.host.slabs, log, offset, maxSize, writtenBound, minOneBatch)
-      cold.opensSealed = opensSealed
+      cold.mode = mode
       startCold(cold, given.reads, () => finish(cold, isRetry), failed)
     } catch (error) {
       failed(error)
     }
   }
   const failed = (error: unknown): void => storageError(log, error, offset, done)
-  const { truncationCount } = log
+  const { truncationCount, restoreCount } = log
+  const wasRestoring = log.restoring !== null
   /** Runs steps in the pool, and goes on unless the log has been truncated or has lost the segment meanwhile. */
   const after = (
     queue: CoroutineQueue,
@@ -148,7 +158,11 @@ export function readLog(
       failed(error)
       return
     }
-    const response = (): void => cold.respond(done)
+    const response = (): void => {
+      // The caller may hold the segments from before the repair, whose indexes lack the restored markers.
+      if (mode.isCommitted) cold.keepDecided(wasRestoring || log.restoreCount !== restoreCount)
+      cold.respond(done)
+    }
     if (check === null) response()
     else after(given.timeSearches, check, response, () => cold.release())
   }
@@ -172,18 +186,27 @@ export function sendPart(
   maxSize: number,
   endOffset: number,
   done: SendDone,
+  isCommitted = false,
 ): boolean {
   const bound = Math.min(endOffset, log.writtenEndOffset)
   if (offset < logStartOffset || offset >= Math.min(bound, log.tail.startOffset)) return false
   log.tail.noteMiss()
-  const found = partAt(given, log, offset, maxSize, bound)
+  const found = partAt(given, log, offset, maxSize, bound, isCommitted)
   if (found !== null) done(ErrorCode.NONE, [found.part], found.part.length, found.nextOffset)
   return found !== null
 }
 
-function partAt(given: ReadWith, log: ReadableLog, offset: number, maxSize: number, bound: number): PartFound | null {
+function partAt(
+  given: ReadWith,
+  log: ReadableLog,
+  offset: number,
+  maxSize: number,
+  bound: number,
+  isCommitted: boolean,
+): PartFound | null {
   const segment = log.segments[segmentIndexFor(log.segments, offset)]!
   try {
+    if (isCommitted && dependsOnUnverified(log.segments, segment)) return null
     return partFrom(given, segment, offset, maxSize, bound)
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
@@ -244,12 +267,12 @@ function storageError(log: ReadableLog, error: unknown, offset: number, done: Re
   done(ErrorCode.KAFKA_STORAGE_ERROR, NOTHING, 0, offset)
 }
 
-/** Consumers retry a failed fetch forever, so each log or segment is logged at most once a minute. */
-const logLimiter = new WeakMap<object, LogRateLimiter>()
+/** Consumers retry a failed fetch forever, so each log is logged at most once a minute. */
+const logLimiter = new WeakMap<ReadableLog, LogRateLimiter>()
 
-function mayLog(log: ReadableLog, subject: object = log): boolean {
-  const found = logLimiter.get(subject) ?? new LogRateLimiter(log.environment.host.clock)
-  logLimiter.set(subject, found)
+function mayLog(log: ReadableLog): boolean {
+  const found = logLimiter.get(log) ?? new LogRateLimiter(log.environment.host.clock)
+  logLimiter.set(log, found)
   return found.take()
 }
 
@@ -370,7 +393,7 @@ class ColdRead {
   position: number
   /** Nothing is left to read. */
   isAtEnd = false
-  opensSealed = false
+  mode = AS_STORED
   readonly #slabs: SlabPool
   readonly #log: ReadableLog
   readonly #maxSize: number
@@ -389,6 +412,7 @@ class ColdRead {
   /** Why the read cannot go on at `position`. */
   #fault: string | null = null
   #hasTransactions = false
+  #check: TransactionCheck | null = null
   /** The position of `#slice` in the file. */
   #slicePosition = 0
   /** The position of the last read that was shortened to end at known damage. Repeating it would bring nothing. */
@@ -501,7 +525,7 @@ class ColdRead {
     const { lastOffset, position, size } = cursor
     const offset = batchBaseOffset(view, position)
     const expected = this.#expected
-    const isIntact = (this.opensSealed && isSealed(view, position)) || cursor.verifyCrc()
+    const isIntact = (this.mode.opensSealed && isSealed(view, position)) || cursor.verifyCrc()
     this.#fault = isIntact ? orderFault(offset, lastOffset, expected) : 'a checksum does not match'
     if (this.#entryOffset >= 0 && lastOffset > this.#entryOffset) this.#fault ??= INDEX_MISMATCH
     const hasEpoch = cursor.magic === 2 && !this.segment.areEpochsUnknown
@@ -524,9 +548,7 @@ class ColdRead {
     const { segment } = this
     if (this.#fault === null || segment.isReleased) return null
     if (segment.damage.some(({ position }) => position === this.position)) return null
-    // A fault that a repair has not cured must not cost a scan for every fetch.
-    if (segment.repairCount > 0 && !mayLog(this.#log, segment)) return null
-    return repairSegment(this.#log, segment, this.#fault)
+    return mayRepair(this.#log, segment) ? repairSegment(this.#log, segment, this.#fault) : null
   }
 
   /** The steps that verify the aborted transactions of what was read; null when none are needed. Throws DiskError. */
@@ -535,10 +557,28 @@ class ColdRead {
     const slice = this.#slice
     if (slice === null || !this.#hasTransactions || segment.isReleased) return null
     if (this.#log.restoring !== null) return waitingFor(this.#log.restoring)
-    if (this.#slicePosition >= segment.inheritedSize) return null
+    const isInherited = this.#slicePosition < segment.inheritedSize
+    if (!isInherited && !(this.mode.isCommitted && dependsOnUnverified(this.#log.segments, segment))) return null
     const end = { position: this.#slicePosition + slice.length, offset: this.#nextOffset }
-    const check = new TransactionCheck(this.#log, segment, slice, this.offset, end)
-    return check.isSettled ? null : check.run()
+    this.#check = new TransactionCheck(this.#log, segment, slice, this.offset, end)
+    return this.#check.isSettled ? null : this.#check.run()
+  }
+
+  /** Follows the transaction check, and ends the read before the first transaction whose outcome is not proven. */
+  keepDecided(isOutdated: boolean): void {
+    if (this.#slice === null || !this.#hasTransactions) return
+    const undecided = this.#check?.undecided ?? null
+    if (isOutdated || this.#check?.isCancelled || this.segment.isReleased) {
+      this.#slice = null
+      this.#nextOffset = STALE_READ
+    } else if (undecided?.position === 0) {
+      this.#slice = null
+      this.#nextOffset = this.offset
+      this.#fault = 'the marker of the transaction at this offset may lie in damage further on'
+    } else if (undecided !== null) {
+      this.#slice = this.#slice.subarray(0, undecided.position)
+      this.#nextOffset = undecided.firstOffset
+    }
   }
 
   respond(done: ReadDone): void {

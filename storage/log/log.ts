@@ -281,29 +281,51 @@ export class Log {
     return offset >= this.logStartOffset || (this.remote?.isLoaded(offset) ?? true)
   }
 
-  /** Batches of either tier as clients know them: sealed ones are opened. To copy a log, use `readStored`. */
-  read(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
-    if (this.cipher === null && this.remote === null) {
-      this.readStored(offset, maxSize, endOffset, minOneBatch, done)
-      return
-    }
+  /**
+   * Batches of either tier as clients know them: sealed ones are opened. To copy a log, use `readStored`. A caller that
+   * will filter them by `abortedTransactions` sets `isCommitted`.
+   */
+  read(
+    offset: number,
+    maxSize: number,
+    endOffset: number,
+    minOneBatch: boolean,
+    done: ReadDone,
+    isCommitted = false,
+  ): void {
     const { environment } = this.#state
+    const isPlain = this.cipher === null && this.remote === null
     const read = (opensSealed: boolean, onRead: ReadDone): void => {
       const { remote, logStartOffset } = this
+      const mode = { opensSealed, isCommitted }
       if (remote !== null && offset < logStartOffset) remote.read(offset, maxSize, endOffset, minOneBatch, onRead)
       // The leadership has ended during a wait for keys. OFFSET_OUT_OF_RANGE would make a consumer skip records.
-      else if (this.config.isTiered && offset < logStartOffset) onRead(ErrorCode.NOT_LEADER_OR_FOLLOWER, [], 0, offset)
-      else
-        readLog(environment, this.#local, logStartOffset, offset, maxSize, endOffset, minOneBatch, onRead, opensSealed)
+      else if (!isPlain && this.config.isTiered && offset < logStartOffset)
+        onRead(ErrorCode.NOT_LEADER_OR_FOLLOWER, [], 0, offset)
+      else readLog(environment, this.#local, logStartOffset, offset, maxSize, endOffset, minOneBatch, onRead, mode)
     }
-    readInClear(this, environment.host.slabs, read, done)
+    if (isPlain) read(false, done)
+    else readInClear(this, environment.host.slabs, read, done)
   }
 
   /** As `read`, but `done` may receive parts of files instead of bytes. */
-  readToSend(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: SendDone): void {
-    const isPlain = this.cipher === null && offset >= this.logStartOffset
-    if (isPlain) this.readStoredToSend(offset, maxSize, endOffset, minOneBatch, done)
-    else this.read(offset, maxSize, endOffset, minOneBatch, done)
+  readToSend(
+    offset: number,
+    maxSize: number,
+    endOffset: number,
+    minOneBatch: boolean,
+    done: SendDone,
+    isCommitted = false,
+  ): void {
+    const { logStartOffset } = this
+    if (this.cipher !== null || offset < logStartOffset) {
+      this.read(offset, maxSize, endOffset, minOneBatch, done, isCommitted)
+      return
+    }
+    const { environment } = this.#state
+    if (sendPart(environment, this.#local, logStartOffset, offset, maxSize, endOffset, done, isCommitted)) return
+    const mode = { opensSealed: false, isCommitted }
+    readLog(environment, this.#local, logStartOffset, offset, maxSize, endOffset, minOneBatch, done, mode)
   }
 
   /** Batches as they are on disk, which needs no key. */

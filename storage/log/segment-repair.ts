@@ -3,6 +3,7 @@
 // stretches are logged and remembered, so that reads behind them work. The .log file is not truncated, because sound
 // records follow the damage; see segment-patch.ts.
 
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { CANCELLED, type Coroutine, cancellable, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { LEADER_EPOCH } from '../../protocol/records/layout.ts'
@@ -61,6 +62,16 @@ interface SegmentScan {
 export function endOffsetOf(log: Pick<RepairedLog, 'segments' | 'writtenEndOffset'>, segment: Segment): number {
   const next = log.segments[segmentIndexFor(log.segments, segment.baseOffset) + 1]
   return Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, log.writtenEndOffset)
+}
+
+const repairLimiters = new WeakMap<Segment, LogRateLimiter>()
+
+/** A fault that a repair has not cured must not cost a scan for every fetch, so reads repeat one only once a minute. */
+export function mayRepair({ environment }: RepairedLog, segment: Segment): boolean {
+  if (segment.repairCount === 0) return true
+  const limiter = repairLimiters.get(segment) ?? new LogRateLimiter(environment.host.clock)
+  repairLimiters.set(segment, limiter)
+  return limiter.take()
 }
 
 /**

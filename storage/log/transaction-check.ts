@@ -3,6 +3,8 @@
 //
 //   read     │ A │ B │ abort A │ B │            markers within the read are compared at once
 //   ahead                            │ commit B │   the log is scanned on until each transaction of the read has ended
+//
+// Damage on the way may hold a marker. Nothing then proves the outcome of the transactions that are open where it begins.
 
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import * as batch from '../../protocol/records/batch.ts'
@@ -10,28 +12,45 @@ import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readMarker } from '../producers/producer-state.ts'
 import { type Boundary, type ScanEnd, scanSound } from '../segment/batch-checks.ts'
 import type { Segment } from '../segment/segment.ts'
+import { isUnreadable } from '../segment/segment-damage.ts'
 import { abortedTransactions, segmentIndexFor } from '../segment/segment-search.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { endFault } from './segment-ends.ts'
-import { type RepairedLog, repairSegment } from './segment-repair.ts'
+import { mayRepair, type RepairedLog, repairSegment } from './segment-repair.ts'
 
 /** The part of a transaction that lies in the read. */
 interface Transaction {
   readonly producerId: bigint
   readonly firstOffset: number
+  /** Where its first batch begins in the read. */
+  readonly position: number
   markerOffset: number
   isAborted: boolean
 }
 
 const cursor = new BatchCursor()
 
+/** Whether the outcome of a transaction in this segment may lie in damage, or in a later segment of an earlier run. */
+export function dependsOnUnverified(segments: readonly Segment[], segment: Segment): boolean {
+  for (let index = segmentIndexFor(segments, segment.baseOffset); index < segments.length; index++) {
+    const each = segments[index]!
+    if (each.damage.length > 0 || (each !== segment && each.inheritedSize > 0)) return true
+  }
+  return false
+}
+
 export class TransactionCheck {
+  /** A segment was deleted or replaced during `run`, which has therefore verified nothing. */
+  isCancelled = false
+  /** The first transaction of the read whose outcome `run` could not establish; null if there is none. */
+  undecided: Pick<Transaction, 'firstOffset' | 'position'> | null = null
   readonly #log: RepairedLog
   readonly #segment: Segment
   readonly #offset: number
   readonly #end: Boundary
   readonly #open = new Map<bigint, Transaction>()
   readonly #ended: Transaction[] = []
+  #hasMetDamage = false
 
   /** `batches`: verified, read from `segment` for `offset`, and ending at `end`. */
   constructor(log: RepairedLog, segment: Segment, batches: Uint8Array, offset: number, end: Boundary) {
@@ -47,24 +66,28 @@ export class TransactionCheck {
       const producerId = batch.batchProducerId(view, at)
       if (batch.isControl(view, at)) this.#noteMarker(batches, view, at)
       else if (!this.#open.has(producerId) && batch.batchRecordCount(view, at) > 0) {
-        this.#open.set(producerId, { producerId, firstOffset: cursor.baseOffset, markerOffset: -1, isAborted: false })
+        const start = { firstOffset: cursor.baseOffset, position: at }
+        this.#open.set(producerId, { producerId, ...start, markerOffset: -1, isAborted: false })
       }
     }
   }
 
   /** Rebuilds the indexes that are wrong. Throws DiskError. */
   *run(): Coroutine {
-    if (!(yield* this.#findMarkers())) return
+    this.isCancelled = !(yield* this.#findMarkers())
+    if (this.isCancelled) return
     for (const segment of this.#suspects()) {
-      if (segment.repairCount > 0) continue
+      if (!mayRepair(this.#log, segment)) continue
       yield* repairSegment(this.#log, segment, 'the transaction index does not match the markers')
-      if (this.#suspects().length === 0) return
+      if (this.#misreported().length === 0) break
     }
+    const undecided = [...this.#misreported(), ...(this.#hasMetDamage ? this.#open.values() : [])]
+    this.undecided = undecided.sort((a, b) => a.position - b.position)[0] ?? null
   }
 
   /** True when the read needs neither a scan nor a repair. Throws DiskError. */
   get isSettled(): boolean {
-    return this.#open.size === 0 && this.#suspects().length === 0
+    return this.#open.size === 0 && this.#misreported().length === 0
   }
 
   #noteMarker(bytes: Uint8Array, view: DataView, at: number): void {
@@ -79,62 +102,66 @@ export class TransactionCheck {
 
   /** False: a segment was deleted or compacted meanwhile. */
   *#findMarkers(): Coroutine<boolean> {
-    const { segments } = this.#log
-    const first = segmentIndexFor(segments, this.#segment.baseOffset)
-    if (segments[first] !== this.#segment) return false
-    for (let index = first; index < segments.length && this.#open.size > 0; index++) {
+    const log = this.#log
+    const { segments } = log
+    let index = segmentIndexFor(segments, this.#segment.baseOffset)
+    if (segments[index] !== this.#segment) return false
+    while (index < segments.length && this.#open.size > 0 && !this.#hasMetDamage) {
       const segment = segments[index]!
-      if (segment.isReleased) return false
-      const from = segment === this.#segment ? this.#end : { position: 0, offset: segment.baseOffset }
-      if (segment.writtenSize === 0) {
-        yield* this.#recordDamage(segment, { ...from, reason: null })
-        continue
-      }
-      const unreadable = segment.damage.find((damage) => damage.isUnreadable && damage.position >= from.position)
-      const range = {
-        from,
-        endPosition: unreadable?.position ?? segment.writtenSize,
-        endOffset: Number.POSITIVE_INFINITY,
-      }
-      const scan = scanSound(segment, range, ({ magic, bytes, view, at }) => {
-        if (magic === 2 && batch.isControl(view, at)) this.#noteMarker(bytes, view, at)
-        return this.#open.size > 0
-      })
-      const end = yield* visit(segment, scan)
+      const end = segment.isReleased ? CANCELLED : yield* visit(segment, this.#scan(segment))
       if (end === CANCELLED) return false
-      if (this.#open.size > 0) yield* this.#recordDamage(segment, end)
-      // A marker may be lost in the damage, which the read that reaches it reports.
-      if (end.reason !== null || unreadable !== undefined) break
+      const isWhole = this.#open.size > 0 && end.position === segment.size
+      const reason = end.reason ?? (isWhole ? endFault(log, segment, end.offset) : null)
+      if (reason === null) index++
+      // The replicas repair only recorded damage, and no read may come nearer to it than this one.
+      else if (segment.damage.some(({ position }) => position === end.position) || !mayRepair(log, segment)) {
+        this.#hasMetDamage = true
+      } else yield* repairSegment(log, segment, reason)
     }
     return true
   }
 
-  /** An upload must learn of damage that may hide a marker, because the bucket would keep a wrong outcome for good. */
-  *#recordDamage(segment: Segment, end: ScanEnd): Coroutine {
-    const log = this.#log
-    if (!log.config.isTiered || segment.damage.length > 0 || segment.repairCount > 0) return
-    const isWhole = end.position === segment.size
-    const reason = end.reason ?? (isWhole ? endFault(log, segment, end.offset) : null)
-    if (reason !== null) yield* repairSegment(log, segment, reason)
+  /** Ends at the marker of the last open transaction, at damage, or at the end of what is written. */
+  *#scan(segment: Segment): Coroutine<ScanEnd> {
+    const start = segment === this.#segment ? this.#end : { position: 0, offset: segment.baseOffset }
+    if (segment.writtenSize === 0) return { ...start, reason: null }
+    const scan = (from: Boundary, endPosition: number) =>
+      scanSound(segment, { from, endPosition, endOffset: Number.POSITIVE_INFINITY }, ({ magic, bytes, view, at }) => {
+        if (magic === 2 && batch.isControl(view, at)) this.#noteMarker(bytes, view, at)
+        return this.#open.size > 0
+      })
+    // A read that reached into an unreadable sector would also fail for the sound batches before it.
+    const unreadable = segment.damage.find((damage) => damage.isUnreadable && damage.position >= start.position)
+    let end: ScanEnd = { ...start, reason: null }
+    try {
+      if (unreadable !== undefined) end = yield* scan(start, unreadable.position)
+      if (end.reason !== null || this.#open.size === 0) return end
+      return yield* scan(end, segment.writtenSize)
+    } catch (error) {
+      if (!isUnreadable(error)) throw error
+      return { ...end, reason: error.message }
+    }
   }
 
-  /** The segments whose index may be the cause of a wrong list of aborted transactions for this read. */
-  #suspects(): readonly Segment[] {
-    const { segments } = this.#log
-    const listed = Map.groupBy(abortedTransactions(segments, this.#offset, this.#end.offset), (each) => each.producerId)
-    const wrong = this.#ended.find(({ producerId, firstOffset, markerOffset, isAborted }) => {
+  /** The transactions whose marker has been seen, and which the indexes would make a consumer treat otherwise. */
+  #misreported(): readonly Transaction[] {
+    const aborted = abortedTransactions(this.#log.segments, this.#offset, this.#end.offset)
+    const listed = Map.groupBy(aborted, (each) => each.producerId)
+    return this.#ended.filter(({ producerId, firstOffset, markerOffset, isAborted }) => {
       // As a consumer does: an entry hides the producer's batches from its first offset to the next abort marker.
       const entries = listed.get(producerId) ?? []
       const entry = entries.find((each) => each.firstOffset <= markerOffset && each.lastOffset >= firstOffset)
       if (entry === undefined) return isAborted
       return !isAborted || entry.firstOffset > firstOffset || entry.lastOffset !== markerOffset
     })
-    if (wrong === undefined) return []
-    const first = segmentIndexFor(segments, this.#offset)
-    const marker = segments[segmentIndexFor(segments, wrong.markerOffset)]!
-    const others = segments
-      .slice(first)
-      .filter((each) => each !== marker && each.indexes.transactions.entries.length > 0)
-    return [marker, ...others]
+  }
+
+  /** The segments whose index may be the cause of a wrong list of aborted transactions for this read. */
+  #suspects(): readonly Segment[] {
+    const { segments } = this.#log
+    const markers = this.#misreported().map(({ markerOffset }) => segments[segmentIndexFor(segments, markerOffset)]!)
+    if (markers.length === 0) return []
+    const later = segments.slice(segmentIndexFor(segments, this.#offset))
+    return [...new Set([...markers, ...later.filter((each) => each.indexes.transactions.entries.length > 0)])]
   }
 }

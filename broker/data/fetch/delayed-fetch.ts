@@ -245,7 +245,7 @@ export class DelayedFetch extends Deadline {
       this.#isReading = true
       this.#isAsync = false
       if (readsStored) partition.log.readStoredToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
-      else partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
+      else partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead, this.#limits.readCommitted)
       this.#isAsync = this.#isReading
       if (this.#isAsync) {
         this.#hasYielded = true

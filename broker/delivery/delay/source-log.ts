@@ -9,7 +9,7 @@ import { MAGIC } from '../../../protocol/records/layout.ts'
 import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
 import { copyHeaders, MAX_WALKED_SIZE, walkRecords } from '../../../protocol/records/record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
-import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { abortedBatches, ReadBatches } from '../share/read-batches.ts'
 
@@ -32,7 +32,7 @@ export function stableEnd(partition: Partition): number {
 export function scan(partition: Partition, from: number, end: number, visit: Visit): Promise<number> {
   const { log } = partition
   const { segments } = log
-  return read(partition, from, READ_SIZE, end, (batches, nextOffset) => {
+  return read(partition, { from, size: READ_SIZE, end, isCommitted: true }, (batches, nextOffset) => {
     const aborted = new Set(abortedBatches(batches, log.abortedTransactions(from, nextOffset, segments)).bases)
     let next = Math.min(nextOffset, end)
     const walked = walk(batches, from, aborted, (record, headers, size) => {
@@ -61,7 +61,8 @@ export async function recordsAt(
       walkedSize = 0
     }
     const size = (sorted[index + 2] ?? Infinity) - offset <= NEAR_OFFSETS ? READ_SIZE : 1
-    readEnd = await read(partition, offset, size, partition.log.logEndOffset, (batches, nextOffset) => {
+    const range = { from: offset, size, end: partition.log.logEndOffset, isCommitted: false }
+    readEnd = await read(partition, range, (batches, nextOffset) => {
       const walked = walk(batches, offset, null, (record, headers, recordSize) => {
         if (found.has(record.offset)) found.set(record.offset, copyOf(record, headers, recordSize))
         return record.offset < last
@@ -103,12 +104,19 @@ function walk(batches: ReadBatches, from: number, skippedBases: ReadonlySet<numb
   return walked
 }
 
+interface ReadRange {
+  readonly from: number
+  readonly size: number
+  readonly end: number
+  readonly isCommitted: boolean
+}
+
 type UseBatches = (batches: ReadBatches, nextOffset: number) => number
 
 /** Rejects unless it reads past `from`: nothing may be skipped because a read failed. */
-function read({ log }: Partition, from: number, size: number, end: number, use: UseBatches): Promise<number> {
+function read({ log }: Partition, { from, size, end, isCommitted }: ReadRange, use: UseBatches): Promise<number> {
   return new Promise((resolve, reject) => {
-    log.read(from, size, end, true, (errorCode, slices, _size, nextOffset) => {
+    const onRead: ReadDone = (errorCode, slices, _size, nextOffset) => {
       try {
         if (errorCode !== ErrorCode.NONE) throw new Error(`offset ${from} cannot be read: ${errorName(errorCode)}`)
         if (nextOffset === STALE_READ || nextOffset <= from) throw new Error(`the log changed at offset ${from}`)
@@ -118,6 +126,7 @@ function read({ log }: Partition, from: number, size: number, end: number, use: 
       } finally {
         releaseAll(slices)
       }
-    })
+    }
+    log.read(from, size, end, true, onRead, isCommitted)
   })
 }

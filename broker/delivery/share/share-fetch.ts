@@ -17,7 +17,7 @@ import { DiskError } from '../../../host/disk.ts'
 import { releaseAll } from '../../../host/memory/slab.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CodecUnavailable } from '../../../protocol/records/errors.ts'
-import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
 import type { FetchMemory } from '../../data/fetch/delayed-fetch.ts'
 import { isUnknownOrDenied } from '../../data/fetch/fetch-target.ts'
 import { Deadline, type Deadlines } from '../../replication/deadlines.ts'
@@ -262,7 +262,7 @@ export class ShareFetch extends Deadline {
     let turn: Turn = READING
     let isAsync = false
     const from: ReadFrom = { fetchOffset, segments: partition.log.segments }
-    partition.log.read(fetchOffset, granted, end, this.#size === 0, (errorCode, slices, size, nextOffset) => {
+    const onRead: ReadDone = (errorCode, slices, size, nextOffset) => {
       share.isReading = false
       const sizeBefore = this.#size
       turn = this.#take(target, share, from, errorCode, slices, size, nextOffset)
@@ -273,7 +273,8 @@ export class ShareFetch extends Deadline {
       if (!this.#isDone) this.#tryOn()
       // Wakes the fetches that skipped the partition while it was being read.
       share.wake()
-    })
+    }
+    partition.log.read(fetchOffset, granted, end, this.#size === 0, onRead, share.settings.readCommitted)
     isAsync = turn === READING
     return turn
   }

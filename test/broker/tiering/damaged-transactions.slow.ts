@@ -1,4 +1,4 @@
-// The uploads of a tiered partition whose damage may hide the outcome of a transaction.
+// The reads and uploads of a tiered partition whose damage may hide the outcome of a transaction.
 
 import t from 'tap'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
@@ -78,6 +78,55 @@ t.test('a read before the damage finds that the marker of its transaction may be
   t.equal(cluster.partition!.log.damage.length, 0)
   await (await cluster.client()).fetch(TOPIC, 0)
   t.equal(cluster.partition!.log.damage[0]?.damage.offset, 3)
+})
+
+const LOST_OUTCOMES = {
+  'its segment is missing': ['ptp Ap tC p', (disk) => disk.unlink(fileAt(3)), 'p!p!!tCp'],
+  'it is damaged, and the index is lost': [
+    'pt pA tC p',
+    (disk) => {
+      disk.flipBit(fileAt(2), 1070 + 70, 0)
+      disk.unlink(fileAt(2, 'txnindex'))
+    },
+    'p!p!tCp',
+  ],
+  'it is unreadable, and the index is lost': [
+    'pt Ap tC p',
+    (disk) => {
+      disk.makeUnreadable(fileAt(2), 0)
+      disk.unlink(fileAt(2, 'txnindex'))
+    },
+    'p!!!tCp',
+  ],
+} as const
+for (const [name, [script, damage, expected]] of Object.entries(LOST_OUTCOMES)) {
+  t.test(`a local read does not take an abort for the next commit when ${name}`, async (t) => {
+    const { cluster, disk } = await written(script)
+    damage(disk)
+    await cluster.restart(1, PROPERTIES)
+    await cluster.until(() => cluster.partition?.isLeader === true)
+    const client = await cluster.client()
+    const offsets = async (isolationLevel: number) =>
+      (await client.fetch(TOPIC, 0, { isolationLevel })).read.map(({ offset }) => Number(offset))
+    t.notOk((await offsets(1)).includes(1))
+    // A read at the damage has the segment scanned.
+    await seen(cluster, script)
+    t.equal(await seen(cluster, script), expected)
+    t.strictSame(await offsets(1), [0])
+    t.ok((await offsets(0)).includes(1), 'a read of uncommitted records is not held back')
+  })
+}
+
+t.test('a local read before the damage has it repaired, and then learns of the abort', async (t) => {
+  const { cluster, disk } = await written(LOST_MARKER, [1, 2])
+  disk.unlink(fileAt(3))
+  await cluster.restart(1, PROPERTIES)
+  await cluster.until(() => cluster.partition?.isLeader === true)
+  const read = async () => (await cluster.client()).fetch(TOPIC, 1, { isolationLevel: 1 })
+  t.equal((await read()).errorCode, ErrorCode.CORRUPT_MESSAGE)
+  await cluster.restart(2, PROPERTIES)
+  await cluster.until(() => cluster.partition?.log.damage.length === 0, 60_000)
+  t.match(await read(), { errorCode: ErrorCode.NONE, abortedTransactions: [{ firstOffset: 1n }] })
 })
 
 t.test('a transaction whose marker no replica has is given up with the damage, after the longer wait', async (t) => {
