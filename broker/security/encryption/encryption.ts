@@ -2,10 +2,10 @@
 //
 //   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
 //
-// A topic is encrypted if its config says so or the catalog has keys for it. The second rule holds when the config is
-// lost, as under Apache Kafka, which drops configs that it does not know. A node that knows of a master key on
-// any node, or has ever known an encrypted topic, therefore appends to no user topic before it has loaded the catalog.
-// Other nodes do not depend on the catalog.
+// A topic is encrypted if its config says so, the catalog has keys for it, or this node has known it as encrypted. The
+// last two rules hold when the config is lost, as under Apache Kafka, which drops configs that it does not know. A node
+// that knows of a master key on any node, or has ever known an encrypted topic, therefore appends to no user topic
+// before it has loaded the catalog. Other nodes do not depend on the catalog.
 //
 // If any registered broker encrypts by default, all do, so that a node which lacks the setting stores nothing in the
 // clear.
@@ -88,7 +88,9 @@ export class Encryption implements LogCiphers {
     this.#maintenance = new KeyMaintenance({ ...options, store })
     const secretKeys = new KeyRing(this.#parts, SECRETS)
     this.secrets = new Secrets(secretKeys, host.random)
-    this.#marker = new KeyMarker(host, options.directories)
+    this.#marker = new KeyMarker(host, options.directories, () => this.#topics.keys())
+    const listed = [...this.#marker.foundTopicIds].filter((id) => metadata.image.topics.byId(id) !== undefined)
+    for (const id of listed) this.#topics.set(id, { ring: this.#newRing(id), ciphers: [] })
     const mayHaveKeys =
       master.isConfigured || this.#marker.wasFound || isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE)
     if (mayHaveKeys && catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
@@ -117,6 +119,7 @@ export class Encryption implements LogCiphers {
   stop(): void {
     this.#maintenance.stop()
     this.keyWatch.stop()
+    this.#marker.stop()
   }
 
   of({ topic, topicId, partition, config }: CipherOwner): LogCipher | null {
@@ -177,7 +180,7 @@ export class Encryption implements LogCiphers {
   #topic(topicId: string): EncryptedTopic {
     const known = this.#topics.get(topicId) ?? { ring: this.#newRing(topicId), ciphers: [] }
     this.#topics.set(topicId, known)
-    this.#marker.write()
+    this.#marker.add(topicId)
     return known
   }
 

@@ -46,7 +46,11 @@ export class KeyRing implements DataKeys {
   }
 
   get problem(): string {
-    return this.#failure?.problem ?? 'its keys are being loaded'
+    const { catalog } = this.#options
+    if (this.#failure !== null) return this.#failure.problem
+    return catalog.exists && !catalog.isLoaded
+      ? `it has no keys yet, because ${catalog.problem}`
+      : 'its keys are being loaded'
   }
 
   get currentVersion(): number {

@@ -307,13 +307,43 @@ t.test('a damaged catalog is not truncated, and nothing is appended until it is 
   }
   // Without its settings, only the marker in the directory tells the node that there are keys.
   await restartWithFlippedBit({})
-  const errorMessage = /unknown whether the topic is encrypted.*CORRUPT_MESSAGE/
-  t.match(await client.produce('secret', marked('HIDDEN')), { errorCode: KAFKA_STORAGE_ERROR, errorMessage })
+  await client.createTopic('other')
+  for (const [name, errorMessage] of [
+    ['secret', /no keys yet.*CORRUPT_MESSAGE/],
+    ['other', /unknown whether the topic is encrypted.*CORRUPT_MESSAGE/],
+  ] as const) {
+    t.match(await client.produce(name, marked('HIDDEN')), { errorCode: KAFKA_STORAGE_ERROR, errorMessage })
+  }
   t.equal((await client.fetch('secret', 0)).errorCode, KAFKA_STORAGE_ERROR)
   await nodes.simulation.run(5_000)
   t.match(nodes.log(1), /catalog: it cannot be read/)
   await restartWithFlippedBit(WITH_KEY)
   t.strictSame(await valuesOf(client, 'secret'), ['a'])
+})
+
+t.test('a topic stays encrypted after a restart although its config and its data key are both lost', async (t) => {
+  const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
+  let client = await nodes.connect(1)
+  const names = ['first', 'second']
+  await client.createTopic('open', 1, { [ENABLE]: 'false' })
+  for (const name of names) {
+    const topicId = await client.createTopic(name)
+    t.equal((await client.produce(name, marked('HIDDEN'))).errorCode, NONE)
+    const { catalog } = nodes.services(1)
+    await nodes.simulation.complete(
+      catalog.write([remove(DATA_KEYS, topicId, catalog.get(DATA_KEYS, topicId)!.revision)]),
+    )
+  }
+  await nodes.simulation.run(2_000)
+  nodes.node(1).crash()
+  await nodes.start(1, { ...WITH_KEY, [ENABLE]: 'false' })
+  client = await nodes.connect(1)
+  for (const name of names) {
+    const refusal = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /lost its data key/ }
+    t.match(await client.produce(name, marked('HIDDEN')), refusal)
+  }
+  t.equal((await client.produce('open', marked('VISIBLE'))).errorCode, NONE)
+  t.strictSame(nodes.filesWith(1, 'HIDDEN'), [])
 })
 
 t.test('a topic that has lost its data key gets no new one while it has records', async (t) => {
