@@ -39,7 +39,9 @@ export interface Notes {
   readonly isDrained?: true | undefined
   /** On a group: who has named its dead letter topic, unless that caller may read every topic. */
   readonly deadLetterTopicBy?: Caller | undefined
-  /** On a group: likewise, who has since made its dead letters carry the records' content. */
+  /** On a group: a super user has named its dead letter topic. */
+  readonly isDeadLetterTopicTrusted?: true | undefined
+  /** On a group: who has since made its dead letters carry the records' content, with the same exception. */
   readonly deadLetterCopiesBy?: Caller | undefined
 }
 

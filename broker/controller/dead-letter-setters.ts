@@ -24,24 +24,27 @@ export function noteDeadLetterSetters(
     else after.set(name, value)
   }
   const topic = groupText(after, DEAD_LETTER_TOPIC)
-  const caller = restrictedCaller(state)
+  const caller = callerOf(state)
   let notes: Notes = notesIn(before)
-  // Naming the same topic again replaces the noted callers, but adds none to a group that has worked without.
-  const isNamed =
-    topic !== groupText(before, DEAD_LETTER_TOPIC) || (changes.has(DEAD_LETTER_TOPIC) && before.has(NOTES))
+  // Naming the same topic again replaces the noted callers, but must not stop a group that has worked without.
+  const isConfirmed = changes.has(DEAD_LETTER_TOPIC) && (hasSetter(notes) || caller === 'super user')
+  const isNamed = isConfirmed || topic !== groupText(before, DEAD_LETTER_TOPIC)
+  const isCopyingNew = copiesDeadLetters(after) && !copiesDeadLetters(before)
   if (topic === '') notes = {}
-  else if (isNamed) notes = { deadLetterTopicBy: caller }
-  else if (copiesDeadLetters(after) && !copiesDeadLetters(before)) notes = { ...notes, deadLetterCopiesBy: caller }
+  else if (isNamed) notes = caller === 'super user' ? { isDeadLetterTopicTrusted: true } : { deadLetterTopicBy: caller }
+  else if (isCopyingNew) notes = { ...notes, deadLetterCopiesBy: caller === 'super user' ? undefined : caller }
   const value = notesText(notes)
   if (value === (before.get(NOTES) ?? null)) return []
   const make = recordMaker(state.image)
   return [make('ConfigRecord', { resourceType: RESOURCE.group, resourceName: groupId, name: NOTES, value })]
 }
 
-/** undefined for a caller that may read every topic. */
-function restrictedCaller({ config, image, principal, clientHost }: ControllerState): Caller | undefined {
-  const unrestricted = ['', BROKER_PRINCIPAL, ...parseSuperUsers(config.get('super.users'))]
-  if (config.get('authorizer.class.name') === '' || unrestricted.includes(principal)) return undefined
+const hasSetter = (notes: Notes): boolean => (notes.deadLetterTopicBy ?? notes.deadLetterCopiesBy) !== undefined
+
+/** undefined for a caller that is not noted. */
+function callerOf({ config, image, principal, clientHost }: ControllerState): Caller | 'super user' | undefined {
+  if (config.get('authorizer.class.name') === '' || principal === '' || principal === BROKER_PRINCIPAL) return undefined
   // As the controller, an earlier release would refuse every change of a group that has notes.
-  return [...image.brokers.values()].some(isEarlierMilena) ? undefined : { principal, clientHost }
+  if ([...image.brokers.values()].some(isEarlierMilena)) return undefined
+  return parseSuperUsers(config.get('super.users')).includes(principal) ? 'super user' : { principal, clientHost }
 }

@@ -19,6 +19,7 @@ import { CAUSE_HEADER, DEAD_LETTER_HEADERS, TIMESTAMP_HEADER } from '../../../pr
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import type { NeededSizes, SizeLimit } from '../../data/produce/size-limits.ts'
 import type { Partition } from '../../replication/partition.ts'
+import type { DeadLetterRoute } from '../../security/acl/dead-letter-access.ts'
 import type { Ending } from './in-flight-run.ts'
 import { type OffsetRange, SourceRecords } from './source-records.ts'
 
@@ -48,8 +49,8 @@ export interface DeadLetterSettings {
 export interface DeadLetterDependencies {
   readonly host: Host
   readonly settings: (groupId: string) => DeadLetterSettings
-  /** A principal that has set up the group's dead letters and may not read `source`; null if there is none. */
-  readonly deniedSetter: (groupId: string, source: string) => string | null
+  /** Why the ACLs forbid copying records on this route; null if they allow it. */
+  readonly denial: (route: DeadLetterRoute) => string | null
   readonly partitionCount: (topic: string) => number
   readonly logConfig: (topic: string) => LogConfig
   /** Resolves to whether it has changed the topic's configs. */
@@ -104,7 +105,9 @@ export class DeadLetters {
       const from: Position = next
       try {
         checkSettings(settings)
-        if (settings.copiesRecords) this.#checkSetters(groupId, partition.topic)
+        const route = { groupId, source: partition.topic, target: settings.topic, prefix: settings.prefix }
+        const denial = settings.copiesRecords ? this.#dependencies.denial(route) : null
+        if (denial !== null) throw new Error(denial)
         const target = await this.#target(settings.topic, partition.index)
         await this.#dependencies.inheritEncryption(partition.topic, target.topic, target.index)
         next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target, settings)
@@ -121,14 +124,6 @@ export class DeadLetters {
         await sleep(timers, backoff.next())
       }
     }
-  }
-
-  /** The right to configure a group must not give access to the records that its members read. */
-  #checkSetters(groupId: string, source: string): void {
-    const principal = this.#dependencies.deniedSetter(groupId, source)
-    if (principal === null) return
-    const cure = 'allow that, or set the dead letter topic again as a principal that may'
-    throw new Error(`${principal} has set up the group's dead letters, and may not read ${source}: ${cure}`)
   }
 
   /** The partition with the source's index, modulo the number of partitions. */

@@ -8,12 +8,10 @@ import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
 import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
 import { type NeededSizes, raiseSizeLimits } from '../../data/produce/size-limits.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
-import { notesIn } from '../../metadata/controller-notes.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
-import { Access } from '../../security/acl/access.ts'
 import type { Authorizer } from '../../security/acl/authorizer.ts'
-import { NO_AUDIT } from '../../security/audit/audit.ts'
+import { deadLetterDenial } from '../../security/acl/dead-letter-access.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
@@ -35,7 +33,7 @@ const DEAD_LETTERS_LEVEL = 2
 const MAX_KNOWN_GROUPS = 1000
 
 export function createSharePartitions(dependencies: ShareDependencies): SharePartitions {
-  const { host, config, metadata, replicas, shareState, controller, createTopics } = dependencies
+  const { host, config, metadata, replicas, shareState, controller, authorizer, createTopics } = dependencies
   const ownValues = (groupId: string) => metadata.image.configs.of(RESOURCE.group, groupId)
   const hasDeadLetters = () => (metadata.image.features.get('share.version') ?? 0) >= DEAD_LETTERS_LEVEL
   /** A cache, valid until any configuration changes. */
@@ -62,16 +60,6 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     if (topics.byName(topic) === undefined) return undefined
     return config.topicValues(configs.of(RESOURCE.topic, topic))['errors.deadletterqueue.group.enable']
   }
-  const deniedSetter = (groupId: string, source: string): string | null => {
-    const { deadLetterTopicBy, deadLetterCopiesBy } = notesIn(ownValues(owningGroup(groupId)))
-    const services = { authorizer: dependencies.authorizer, audit: NO_AUDIT, metadata }
-    for (const setter of [deadLetterTopicBy, deadLetterCopiesBy]) {
-      if (setter === undefined) continue
-      const access = new Access(services, { ...setter, clientPort: 0, listener: '', clientId: null }, 'ShareFetch')
-      if (!access.allows('read', 'topic', source)) return setter.principal
-    }
-    return null
-  }
   const oversized = new OversizedBatches(dependencies, dependencies.calls)
   const raiseLimits = (topic: string, sizes: NeededSizes) =>
     raiseSizeLimits({ logger: host.logger, config, metadata, controller }, topic, sizes)
@@ -88,7 +76,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
         isAllowedByTopic: isAllowedByTopic(deadLetterTopic),
       }
     },
-    deniedSetter,
+    denial: (route) => deadLetterDenial({ authorizer, metadata }, { ...route, groupId: owningGroup(route.groupId) }),
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
     logConfig: (topic) => config.logConfigFor(topic),
     raiseLimits,

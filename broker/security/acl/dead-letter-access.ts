@@ -1,0 +1,75 @@
+// Decides whether a share group's dead letters may carry the content of their records. The right to configure a group
+// must not give access to the records that its members read.
+
+import { EVERY_USER, RESOURCE_TYPE, WILDCARD } from '../../../protocol/acl.ts'
+import type { Caller } from '../../../protocol/controller-notes.ts'
+import { notesIn } from '../../metadata/controller-notes.ts'
+import { isQueueGroup } from '../../metadata/derived-topics.ts'
+import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { NO_AUDIT } from '../audit/audit.ts'
+import { Access, type AccessServices } from './access.ts'
+
+type Services = Omit<AccessServices, 'audit'>
+
+export interface DeadLetterRoute {
+  readonly groupId: string
+  readonly source: string
+  /** The dead letter topic. */
+  readonly target: string
+  /** What the names of dead letter topics begin with. */
+  readonly prefix: string
+}
+
+/** Why the records must not be copied, and what the operator can do; null if they may be. */
+export function deadLetterDenial(services: Services, route: DeadLetterRoute): string | null {
+  if (!services.authorizer.isEnabled) return null
+  const { groupId, source, target, prefix } = route
+  const notes = notesIn(services.metadata.image.configs.of(RESOURCE.group, groupId))
+  for (const setter of [notes.deadLetterTopicBy, notes.deadLetterCopiesBy]) {
+    if (setter === undefined || accessOf(services, setter).allows('read', 'topic', source)) continue
+    const cure = 'allow that, or set the dead letter topic again as a principal that may'
+    return `${setter.principal} has set up the group's dead letters, and may not read ${source}: ${cure}`
+  }
+  // The REST API itself names this topic for the group of a queue.
+  const isOfQueue = isQueueGroup(groupId) && target === (prefix || 'dlq.') + groupId
+  if (isOfQueue || notes.deadLetterTopicBy !== undefined || notes.isDeadLetterTopicTrusted) return null
+  const principal = possibleBeneficiary(services, route)
+  if (principal === null) return null
+  const cure = 'change one of these permissions, or set the dead letter topic again as a super user'
+  return `${principal} may configure the group and read ${target}, but may not read ${source}: ${cure}`
+}
+
+/** Where no note names the setter, it may have been any principal with AlterConfigs on the group. */
+function possibleBeneficiary(services: Services, route: DeadLetterRoute): string | null {
+  const { groupId, source, target } = route
+  const named = namedHosts(services.metadata.image, route)
+  for (const [principal, own] of named) {
+    const hosts = new Set([...own, ...named.get(EVERY_USER)!])
+    const accesses = [...hosts].map((clientHost) => accessOf(services, { principal, clientHost }))
+    const may: Access['allows'] = (...request) => accesses.some((access) => access.allows(...request))
+    if (may('alterConfigs', 'group', groupId) && may('read', 'topic', target) && !may('read', 'topic', source)) {
+      return principal
+    }
+  }
+  return null
+}
+
+/** The principals that the route's ACLs tell apart, each with an address for every host that they name. */
+function namedHosts({ acls }: MetadataImage, { groupId, source, target }: DeadLetterRoute): Map<string, Set<string>> {
+  // The two wildcards stand for the principals and addresses that no ACL names.
+  const named = new Map([[EVERY_USER, new Set([WILDCARD])]])
+  const ofTopics = [source, target].flatMap((topic) => acls.applyingTo(RESOURCE_TYPE.topic, topic))
+  for (const pattern of [...acls.applyingTo(RESOURCE_TYPE.group, groupId), ...ofTopics]) {
+    for (const [principal, own] of pattern) {
+      const hosts = named.get(principal) ?? new Set()
+      for (const { host } of own) hosts.add(host.split('/', 1)[0]!)
+      named.set(principal, hosts)
+    }
+  }
+  return named
+}
+
+function accessOf(services: Services, caller: Caller): Access {
+  const requester = { ...caller, clientPort: 0, listener: '', clientId: null }
+  return new Access({ ...services, audit: NO_AUDIT }, requester, 'ShareFetch')
+}
