@@ -116,7 +116,7 @@ export class ReplicaRepairs {
 
   /** The transactions whose marker may be lost in the damage; null if the log has changed. Rejects with DiskError. */
   async transactionsOpenAt(partition: Partition, found: SegmentDamage): Promise<OpenTransaction[] | null> {
-    return (await this.#workOn(partition)?.log.integrity.transactionsOpenAt(found)) ?? null
+    return (await this.#workOn(partition)?.log.integrity.transactionsOpenAt(found.segment, found.damage.offset)) ?? null
   }
 
   stop(): void {

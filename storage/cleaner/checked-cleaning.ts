@@ -22,6 +22,7 @@ export async function cleanChecked(
 ): Promise<CleanedLog> {
   const result = await target.log.integrity.exclusively(async () => {
     await requireSound(target, pace)
+    await requireOutcomes(target)
     try {
       return await cleanLog(environment, target, bounds, pace)
     } catch (error) {
@@ -40,6 +41,21 @@ async function requireSound({ log, upperOffset }: LogToClean, pace: Pace): Promi
     const [damage] = segment.damage
     if (damage !== undefined)
       throw new AwaitsRepair(segment.path(LOG_SUFFIX), `must be repaired first: ${damage.reason}`)
+  }
+}
+
+/** The markers of the last transactions lie beyond the round, and an aborted record must not replace a committed one. */
+async function requireOutcomes({ log, upperOffset }: LogToClean): Promise<void> {
+  const next = log.segments.find(({ baseOffset }) => baseOffset >= upperOffset)
+  const open = next === undefined ? [] : await log.integrity.transactionsOpenAt(next, next.baseOffset)
+  if (open === null) throw new CleaningAborted()
+  for (const { firstOffset, lastOffset } of open) {
+    if (firstOffset >= upperOffset || lastOffset < log.logStartOffset) continue
+    const isKnown = await log.integrity.isOutcomeKnown(Number.isFinite(lastOffset) ? lastOffset : firstOffset)
+    if (isKnown === null) throw new CleaningAborted()
+    if (isKnown) continue
+    const reason = `the marker of the transaction at offset ${firstOffset} may be lost`
+    throw new AwaitsRepair(log.directory, `must be repaired first: ${reason}`)
   }
 }
 

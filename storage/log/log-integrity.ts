@@ -1,7 +1,9 @@
 // What the scrub, the cleaner and a repair may do to a log. Like `Log`, this class holds no logic of its own. All its
 // coroutines throw DiskError.
 
+import { releaseAll } from '../../host/memory/slab.ts'
 import { CANCELLED, type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX } from '../file-names.ts'
 import type { OpenTransaction } from '../producers/producer-state.ts'
@@ -9,6 +11,7 @@ import type { Segment } from '../segment/segment.ts'
 import { newSegment } from '../segment/segment-files.ts'
 import { visit } from '../segment/segment-visit.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
+import { type ReadDone, readLog, STALE_READ } from './log-reader.ts'
 import type { LogState } from './log-state.ts'
 import { SegmentCheck } from './segment-check.ts'
 import { checkEnd } from './segment-ends.ts'
@@ -72,10 +75,23 @@ export class LogIntegrity {
     if (typeof reason === 'string') yield* repairSegment(local, segment, reason)
   }
 
-  /** The transactions whose marker may be lost in the damage; null if a segment has gone. Rejects with DiskError. */
-  async transactionsOpenAt({ segment, damage }: SegmentDamage): Promise<OpenTransaction[] | null> {
-    const producers = await this.#run(producersAt(this.#state.local, segment, damage.offset))
+  /** The transactions that are open just before an offset; null if a segment has gone. Rejects with DiskError. */
+  async transactionsOpenAt(segment: Segment, offset: number): Promise<OpenTransaction[] | null> {
+    const producers = await this.#run(producersAt(this.#state.local, segment, offset))
     return producers === CANCELLED ? null : producers.openTransactions()
+  }
+
+  /** Whether the indexes tell the outcome of the transaction at this offset; null if the log has changed meanwhile. */
+  isOutcomeKnown(offset: number): Promise<boolean | null> {
+    const { environment, local, range } = this.#state
+    const { promise, resolve } = Promise.withResolvers<boolean | null>()
+    const onRead: ReadDone = (errorCode, slices, _size, nextOffset) => {
+      releaseAll(slices)
+      resolve(nextOffset === STALE_READ ? null : errorCode === ErrorCode.NONE)
+    }
+    const mode = { opensSealed: false, isCommitted: true }
+    readLog(environment, local, range.logStartOffset, offset, 1, local.logEndOffset, true, onRead, mode)
+    return promise
   }
 
   /** Overwrites the damage with another replica's batches. Resolves to false if they differ. Rejects with DiskError. */

@@ -206,7 +206,7 @@ function partAt(
 ): PartFound | null {
   const segment = log.segments[segmentIndexFor(log.segments, offset)]!
   try {
-    if (isCommitted && dependsOnUnverified(log.segments, segment)) return null
+    if (isCommitted && (log.restoring !== null || dependsOnUnverified(log.segments, segment))) return null
     return partFrom(given, segment, offset, maxSize, bound)
   } catch (error) {
     if (!(error instanceof DiskError)) throw error

@@ -388,6 +388,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
         reason = `a segment begins at offset ${segment.baseOffset}, the one before ends at ${next}`
         break
       }
+      segments[count - 1]!.precedesGap = true
     }
     if (count === first + 1 && atPoint !== null) producers = atPoint
     if (count > first) snapshots.write(producers, segment.baseOffset)

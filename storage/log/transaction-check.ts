@@ -30,11 +30,11 @@ interface Transaction {
 
 const cursor = new BatchCursor()
 
-/** Whether the outcome of a transaction in this segment may lie in damage, or in a later segment of an earlier run. */
+/** Whether the outcome of a transaction in this segment may lie in damage, in a gap, or in a later segment of an earlier run. */
 export function dependsOnUnverified(segments: readonly Segment[], segment: Segment): boolean {
   for (let index = segmentIndexFor(segments, segment.baseOffset); index < segments.length; index++) {
     const each = segments[index]!
-    if (each.damage.length > 0 || (each !== segment && each.inheritedSize > 0)) return true
+    if (each.damage.length > 0 || each.precedesGap || (each !== segment && each.inheritedSize > 0)) return true
   }
   return false
 }
@@ -162,6 +162,7 @@ export class TransactionCheck {
     const markers = this.#misreported().map(({ markerOffset }) => segments[segmentIndexFor(segments, markerOffset)]!)
     if (markers.length === 0) return []
     const later = segments.slice(segmentIndexFor(segments, this.#offset))
-    return [...new Set([...markers, ...later.filter((each) => each.indexes.transactions.entries.length > 0)])]
+    const others = later.filter((each) => each.repairCount === 0 && each.indexes.transactions.entries.length > 0)
+    return [...new Set([...markers, ...others])]
   }
 }

@@ -42,6 +42,8 @@ export class Segment {
   damage = NO_DAMAGE
   repairCount = 0
   isMaxTimestampChecked = false
+  /** Recovery has passed a gap behind this segment, which either compaction or a loss has left. */
+  precedesGap = false
   /** The log's leader epoch cache is wrong about this segment, so the epochs of its batches cannot be checked. */
   areEpochsUnknown = false
   readonly #environment: StorageEnvironment

@@ -82,6 +82,14 @@ t.test('a read before the damage finds that the marker of its transaction may be
 
 const LOST_OUTCOMES = {
   'its segment is missing': ['ptp Ap tC p', (disk) => disk.unlink(fileAt(3)), 'p!p!!tCp'],
+  'recovery has passed its missing segment': [
+    'ptp Ap tC p',
+    (disk) => {
+      for (const suffix of ['log', 'txnindex']) disk.unlink(fileAt(3, suffix))
+      for (const offset of [0, 3, 5, 7]) disk.unlink(fileAt(offset, 'index'))
+    },
+    'p!p!!tCp',
+  ],
   'it is damaged, and the index is lost': [
     'pt pA tC p',
     (disk) => {

@@ -29,13 +29,16 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
 class CleanerFixture {
-  readonly simulation: Simulation = simulate(1)
-  readonly node: SimulatedNode = this.simulation.node('a')
+  readonly simulation: Simulation
+  readonly node: SimulatedNode
   readonly directory: LogDirectory
   readonly log: Log
   readonly cleaner: LogCleaner
 
-  constructor(config: Partial<LogConfig> = {}, settings: Partial<CleanerSettings> = {}) {
+  /** With `closed`, the directory of that fixture is opened again. */
+  constructor(config: Partial<LogConfig> = {}, settings: Partial<CleanerSettings> = {}, closed?: CleanerFixture) {
+    this.simulation = closed?.simulation ?? simulate(1)
+    this.node = closed?.node ?? this.simulation.node('a')
     const environment = createStorageEnvironment(this.node.host)
     this.directory = LogDirectory.open({ environment, path: '/data', nodeId: 1, clusterId: null })
     this.log = this.directory.openLog('topic', TOPIC_ID, 0, {
@@ -372,6 +375,29 @@ t.test('a damaged log is left alone, and named', async (t) => {
   )
   t.equal(world.log.segments[0]!.size > 0, true)
 })
+
+for (const isMarkerDamaged of [true, false]) {
+  const loss = isMarkerDamaged ? 'the marker and its index are' : "the marker's index is"
+  t.test(`an aborted record replaces no committed one when ${loss} lost beyond the round`, async (t) => {
+    const before = new CleanerFixture()
+    before.append('a=committed')
+    before.append('a=aborted', { producerId: 7n, producerEpoch: 0, baseSequence: 0, transactional: true })
+    before.log.roll()
+    before.end('abort', 7n)
+    for (let count = 0; count < 3; count++) before.append(`b=${'x'.repeat(5000)}`)
+    before.log.requestSync()
+    await before.simulation.run(100)
+    await before.simulation.complete(before.directory.close(1))
+    const { disk } = before.node
+    disk.unlink('/data/topic-0/00000000000000000002.txnindex')
+    if (isMarkerDamaged) disk.flipBit('/data/topic-0/00000000000000000002.log', 70, 0)
+    const world = new CleanerFixture({}, {}, before)
+    world.log.updateHighWatermark(world.log.logEndOffset)
+    await world.simulation.complete(world.cleaner.clean())
+    t.equal(world.log.cleanedOffset, isMarkerDamaged ? null : 2)
+    t.match(Buffer.from(disk.bytes('/data/topic-0/00000000000000000000.log')).toString(), 'committed')
+  })
+}
 
 t.test('a damaged marker is found before anything is dropped', async (t) => {
   const world = new CleanerFixture()
