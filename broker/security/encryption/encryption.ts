@@ -2,7 +2,7 @@
 //
 //   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
 //
-// A topic is encrypted if its config says so, the catalog has keys for it, or this node has known it as encrypted. The
+// A topic is encrypted if its config says so, the catalog has keys for it, or this node has seen it have keys. The
 // last two rules hold when the config is lost, as under Apache Kafka, which drops configs that it does not know. A node
 // that knows of a master key on any node, or has ever known an encrypted topic, therefore appends to no user topic
 // before it has loaded the catalog. Other nodes do not depend on the catalog.
@@ -88,14 +88,14 @@ export class Encryption implements LogCiphers {
     this.#maintenance = new KeyMaintenance({ ...options, store })
     const secretKeys = new KeyRing(this.#parts, SECRETS)
     this.secrets = new Secrets(secretKeys, host.random)
-    this.#marker = new KeyMarker(host, options.directories, () => this.#topics.keys())
-    const listed = [...this.#marker.foundTopicIds].filter((id) => metadata.image.topics.byId(id) !== undefined)
-    for (const id of listed) this.#topics.set(id, { ring: this.#newRing(id), ciphers: [] })
+    this.#marker = new KeyMarker(host, options.directories, (id) => metadata.image.topics.byId(id) !== undefined)
+    for (const id of this.#marker.topicIds) this.#topic(id)
     const mayHaveKeys =
       master.isConfigured || this.#marker.wasFound || isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE)
     if (mayHaveKeys && catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
     catalog.subscribe(DATA_KEYS, (owner, entry) => {
       if (entry === undefined) this.#topics.delete(owner)
+      else if (owner !== SECRETS) this.#marker.add(owner)
       // A topic whose key the catalog has lost stays encrypted, with an empty ring.
       if (entry !== undefined || metadata.image.topics.byId(owner) !== undefined) {
         const ring = owner === SECRETS ? secretKeys : this.#topic(owner).ring
@@ -110,7 +110,10 @@ export class Encryption implements LogCiphers {
       }
     })
     metadata.subscribe((_image, { deletedTopics, changedConfigs }) => {
-      for (const { id } of deletedTopics) this.#topics.delete(id)
+      for (const { id } of deletedTopics) {
+        this.#topics.delete(id)
+        this.#marker.remove(id)
+      }
       if (deletedTopics.length > 0 || changedConfigs.length > 0) this.#maintenance.request()
     })
     calls.serve(EncryptTopic, async ({ topicId }) => ({ problem: await this.#encryptTopic(topicId) }))
@@ -137,7 +140,9 @@ export class Encryption implements LogCiphers {
   }
 
   onSealedCopied({ topicId }: CipherOwner): void {
-    if (topicId !== null) this.#topic(topicId)
+    if (topicId === null) return
+    this.#marker.add(topicId)
+    this.#topic(topicId)
   }
 
   /**
@@ -180,7 +185,7 @@ export class Encryption implements LogCiphers {
   #topic(topicId: string): EncryptedTopic {
     const known = this.#topics.get(topicId) ?? { ring: this.#newRing(topicId), ciphers: [] }
     this.#topics.set(topicId, known)
-    this.#marker.add(topicId)
+    this.#marker.write()
     return known
   }
 

@@ -1,9 +1,10 @@
-// A file in each log directory which says that the cluster has encrypted topics, and lists their ids. By it, a node that
-// is started without its encryption settings still knows that it must load the catalog before it appends. A listed
-// topic stays encrypted even if both its config and its key in the catalog are lost. Kafka ignores the file.
+// A file in each log directory which says that the cluster has encrypted topics, and lists the ids of those that have
+// had a key. By it, a node that is started without its encryption settings still knows that it must load the catalog
+// before it appends. A listed topic stays encrypted even if both its config and its key are lost. Kafka ignores the file.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { readTextFile, replaceFile } from '../../../storage/checkpoint.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 
@@ -16,62 +17,75 @@ const MIN_INTERVAL_MS = 1000
 export class KeyMarker {
   /** Whether any directory had the file at the start, or could not be read. */
   readonly wasFound: boolean
-  /** The topics that any directory listed at the start. */
-  readonly foundTopicIds: ReadonlySet<string>
   readonly #host: Host
-  readonly #topicIds: () => Iterable<string>
-  /** What the file of each directory is known to list. */
-  readonly #listed = new Map<string, ReadonlySet<string>>()
-  /** The directories whose file lacks a topic. */
-  readonly #outdated = new Set<string>()
+  readonly #directories: readonly string[]
+  readonly #topicIds: Set<string>
+  /** The directories whose file is missing, or lacks a topic. */
+  readonly #outdated: Set<string>
+  readonly #warnings: LogRateLimiter
   #pause: Timer | null = null
   #isStopped = false
 
-  /** `topicIds` gives all encrypted topics. */
-  constructor(host: Host, directories: readonly string[], topicIds: () => Iterable<string>) {
+  constructor(host: Host, directories: readonly string[], topicExists: (topicId: string) => boolean) {
     this.#host = host
-    this.#topicIds = topicIds
-    const found = directories.map((path) => this.#read(path))
-    for (const [index, path] of directories.entries()) this.#listed.set(path, new Set(found[index]))
-    this.wasFound = found.some((ids) => ids !== null)
-    this.foundTopicIds = new Set(found.flatMap((ids) => ids ?? []))
+    this.#directories = directories
+    this.#warnings = new LogRateLimiter(host.clock)
+    const found = directories.map((path) => this.#read(path)?.filter(topicExists))
+    this.wasFound = found.some((ids) => ids !== undefined)
+    this.#topicIds = new Set(found.flatMap((ids) => ids ?? []))
+    this.#outdated = new Set(directories.filter((_path, index) => found[index]?.length !== this.#topicIds.size))
   }
 
-  /** Durable on return, or within a second after the last write. A failure is logged, and the next call tries again. */
+  get topicIds(): ReadonlySet<string> {
+    return this.#topicIds
+  }
+
+  /** Lists the topic, as soon as `write` would. */
   add(topicId: string): void {
-    for (const [path, ids] of this.#listed) if (!ids.has(topicId)) this.#outdated.add(path)
-    if (this.#pause === null) this.#write()
+    if (this.#topicIds.has(topicId)) return
+    this.#topicIds.add(topicId)
+    for (const path of this.#directories) this.#outdated.add(path)
+    this.write()
   }
 
-  stop(): void {
-    this.#pause?.cancel()
-    this.#isStopped = true
-    this.#write()
+  /** The topic leaves the files with their next write. */
+  remove(topicId: string): void {
+    this.#topicIds.delete(topicId)
   }
 
-  #write(): void {
-    this.#pause = null
-    if (this.#outdated.size === 0) return
+  /** Durable on return, or a second after the last write. A failure is logged, and the write is repeated. */
+  write(): void {
+    if (this.#pause !== null || this.#outdated.size === 0) return
     const { disk, logger, timers } = this.#host
-    const ids = new Set(this.#topicIds())
     for (const path of this.#outdated) {
       try {
-        replaceFile(disk, path, FILE, `${[...HEADER, ...ids].join('\n')}\n`)
-        this.#listed.set(path, ids)
+        replaceFile(disk, path, FILE, `${[...HEADER, ...this.#topicIds].join('\n')}\n`)
         this.#outdated.delete(path)
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
-        logger.warn(`encryption: ${FILE} cannot be written`, { path, error: error.message })
+        if (this.#warnings.take()) logger.warn(`encryption: ${FILE} cannot be written`, { path, error: error.message })
       }
     }
-    if (!this.#isStopped && this.#outdated.size === 0) this.#pause = timers.after(MIN_INTERVAL_MS, () => this.#write())
+    if (!this.#isStopped) this.#pause = timers.after(MIN_INTERVAL_MS, () => this.#endPause())
   }
 
-  /** null if the directory has no such file. */
-  #read(path: string): string[] | null {
+  stop(): void {
+    this.#isStopped = true
+    if (this.#pause === null) return
+    this.#pause.cancel()
+    this.#endPause()
+  }
+
+  #endPause(): void {
+    this.#pause = null
+    this.write()
+  }
+
+  /** undefined if the directory has no such file. */
+  #read(path: string): string[] | undefined {
     const { disk, logger } = this.#host
     try {
-      return readTextFile(disk, `${path}/${FILE}`)?.trimEnd().split('\n').slice(HEADER.length) ?? null
+      return readTextFile(disk, `${path}/${FILE}`)?.split('\n').slice(HEADER.length)
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof StorageFault)) throw error
       logger.warn(`encryption: ${FILE} cannot be read`, { path, error: error.message })

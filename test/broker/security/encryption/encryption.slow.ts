@@ -346,6 +346,18 @@ t.test('a topic stays encrypted after a restart although its config and its data
   t.strictSame(nodes.filesWith(1, 'HIDDEN'), [])
 })
 
+t.test('a topic that never had a key is clear again once the default is taken back', async (t) => {
+  const nodes = await Nodes.start(2, {})
+  await createReplicated(await nodes.connect(1), 'open', [1])
+  const produce = async () => (await (await nodes.connect(1)).produce('open', batchOf(['a']))).errorCode
+  await nodes.start(2, { ...WITH_KEY, ...ENCRYPTED })
+  await nodes.simulation.run(2_000)
+  t.equal(await produce(), KAFKA_STORAGE_ERROR)
+  for (const id of [2, 1]) await nodes.start(id, {})
+  await nodes.simulation.run(15_000)
+  t.equal(await produce(), NONE)
+})
+
 t.test('a topic that has lost its data key gets no new one while it has records', async (t) => {
   const nodes = await Nodes.start(2)
   const { simulation } = nodes
