@@ -32,6 +32,8 @@ export function noteDeadLetterSetters(
   const isCopyingNew = copiesDeadLetters(after) && !copiesDeadLetters(before)
   if (topic === '') notes = {}
   else if (isNamed) notes = caller === 'super user' ? { isDeadLetterTopicTrusted: true } : { deadLetterTopicBy: caller }
+  // A note of who has named the topic must not vouch for a caller that cannot be noted.
+  else if (isCopyingNew && caller === undefined) notes = {}
   else if (isCopyingNew) notes = { ...notes, deadLetterCopiesBy: caller === 'super user' ? undefined : caller }
   const value = notesText(notes)
   if (value === (before.get(NOTES) ?? null)) return []

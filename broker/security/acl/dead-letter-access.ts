@@ -4,7 +4,7 @@
 import { EVERY_USER, RESOURCE_TYPE, WILDCARD } from '../../../protocol/acl.ts'
 import type { Caller } from '../../../protocol/controller-notes.ts'
 import { notesIn } from '../../metadata/controller-notes.ts'
-import { isQueueGroup } from '../../metadata/derived-topics.ts'
+import { delayTargetOf, isQueueGroup, isQueueTopic, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { NO_AUDIT } from '../audit/audit.ts'
 import { Access, type AccessServices } from './access.ts'
@@ -31,11 +31,12 @@ export function deadLetterDenial(services: Services, route: DeadLetterRoute): st
     return `${setter.principal} has set up the group's dead letters, and may not read ${source}: ${cure}`
   }
   // The REST API itself names this topic for the group of a queue.
-  const isOfQueue = isQueueGroup(groupId) && target === (prefix || 'dlq.') + groupId
+  const isOfQueue =
+    isQueueTopic(source) && groupId.startsWith('g-') && isQueueGroup(groupId) && target === (prefix || 'dlq.') + groupId
   if (isOfQueue || notes.deadLetterTopicBy !== undefined || notes.isDeadLetterTopicTrusted) return null
   const principal = possibleBeneficiary(services, route)
   if (principal === null) return null
-  const cure = 'change one of these permissions, or set the dead letter topic again as a super user'
+  const cure = 'change one of these permissions, or set the topic again as a super user once all nodes are upgraded'
   return `${principal} may configure the group and read ${target}, but may not read ${source}: ${cure}`
 }
 
@@ -55,10 +56,17 @@ function possibleBeneficiary(services: Services, route: DeadLetterRoute): string
 }
 
 /** The principals that the route's ACLs tell apart, each with an address for every host that they name. */
-function namedHosts({ acls }: MetadataImage, { groupId, source, target }: DeadLetterRoute): Map<string, Set<string>> {
+function namedHosts(
+  { acls, configs }: MetadataImage,
+  { groupId, source, target }: DeadLetterRoute,
+): Map<string, Set<string>> {
   // The two wildcards stand for the principals and addresses that no ACL names.
   const named = new Map([[EVERY_USER, new Set([WILDCARD])]])
-  const ofTopics = [source, target].flatMap((topic) => acls.applyingTo(RESOURCE_TYPE.topic, topic))
+  const topics = [source, target].flatMap((topic) => [
+    topic,
+    viewSourceOf(configs, topic) ?? delayTargetOf(configs, topic) ?? topic,
+  ])
+  const ofTopics = topics.flatMap((topic) => acls.applyingTo(RESOURCE_TYPE.topic, topic))
   for (const pattern of [...acls.applyingTo(RESOURCE_TYPE.group, groupId), ...ofTopics]) {
     for (const [principal, own] of pattern) {
       const hosts = named.get(principal) ?? new Set()

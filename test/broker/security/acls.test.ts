@@ -219,24 +219,27 @@ t.test('a dead letter gets no content that the client who set it up may not read
 
 t.test('dead letters of an unknown setter wait while someone could gain access through them', async (t) => {
   const TOPIC = 'errors.deadletterqueue.topic.name'
+  // The names only resemble those of a queue.
+  const GROUP = 'billing-00000000-0000-0000-0000-000000000000'
+  const LETTERS = `dlq.${GROUP}`
   // A controller without an authorizer leaves no note, as do an earlier release and Kafka's controller.
   const { world, admin: author } = await start(t, { ...PROPERTIES, 'authorizer.class.name': '' })
   const topicId = await author.createTopic('q')
-  await author.createTopic('dlq.q', 1, { 'errors.deadletterqueue.group.enable': 'true' })
-  await setConfig(author, RESOURCE.group, 'g', TOPIC, 'dlq.q')
-  await setConfig(author, RESOURCE.group, 'g', 'errors.deadletterqueue.copy.record.enable', 'true')
+  await author.createTopic(LETTERS, 1, { 'errors.deadletterqueue.group.enable': 'true' })
+  await setConfig(author, RESOURCE.group, GROUP, TOPIC, LETTERS)
+  await setConfig(author, RESOURCE.group, GROUP, 'errors.deadletterqueue.copy.record.enable', 'true')
   await world.stop()
   Object.assign(world.properties, SECURED)
   await world.restart()
   const admin = await logIn(await world.connect(), 'admin')
   const alice = await logIn(await world.connect(), 'alice')
   const advance = (ms: number) => world.simulation.run(ms)
-  await prepareGroup(world, admin, 'g')
-  const member = await joined(world, admin, 'g', 'a', ['q'])
+  await prepareGroup(world, admin, GROUP)
+  const member = await joined(world, admin, GROUP, 'a', ['q'])
   await advance(1000)
   const letters = async () => {
     await advance(12_000)
-    return (await admin.fetch('dlq.q', 0)).read.map(({ value }) => value && Buffer.from(value).toString()).join('')
+    return (await admin.fetch(LETTERS, 0)).read.map(({ value }) => value && Buffer.from(value).toString()).join('')
   }
   const reject = async (value: string) => {
     const offset = Number((await admin.produce('q', batchOf([value]))).baseOffset)
@@ -245,19 +248,19 @@ t.test('dead letters of an unknown setter wait while someone could gain access t
     await acknowledge(world, member, topicId, batch(offset, offset, REJECT))
     return await letters()
   }
-  await grant(admin, allow('all', 'topic', 'dlq.q'))
+  await grant(admin, allow('all', 'topic', LETTERS))
   t.equal(await reject('a'), 'a', 'she cannot have set the group up')
   const ofEverybody = { ...allow('alterConfigs', 'group', '*'), principal: 'User:*' }
   await grant(admin, ofEverybody)
   t.equal(await reject('b'), 'a')
-  t.match(world.node.logger.lines().join(), /User:alice may configure the group and read dlq.q, but may not read q/)
-  t.equal(await setConfig(alice, RESOURCE.group, 'g', TOPIC, 'dlq.q'), NONE)
+  t.match(world.node.logger.lines().join(), /User:alice may configure the group and read dlq.\S+, but may not read q/)
+  t.equal(await setConfig(alice, RESOURCE.group, GROUP, TOPIC, LETTERS), NONE)
   t.equal(await letters(), 'a', 'she cannot confirm the topic')
   await grant(admin, { ...allow('read', 'topic', 'q'), host: 'client' })
   t.equal(await letters(), 'ab')
   await revoke(admin, 'q')
   t.equal(await reject('c'), 'ab')
-  t.equal(await setConfig(admin, RESOURCE.group, 'g', TOPIC, 'dlq.q'), NONE)
+  t.equal(await setConfig(admin, RESOURCE.group, GROUP, TOPIC, LETTERS), NONE)
   t.equal(await letters(), 'abc', 'a super user has confirmed the topic')
 })
 

@@ -3,6 +3,7 @@
 
 import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
+import { NOTES } from '../../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../../../config/broker-configs.ts'
 import { changedList, configFault, splitList } from '../../../config/config-row.ts'
@@ -92,9 +93,12 @@ export async function kindProblem(
   const { resourceType, resourceName } = resource
   switch (resourceType) {
     case RESOURCE.topic:
-    case RESOURCE.group:
     case RESOURCE.clientMetrics:
       return null
+    case RESOURCE.group:
+      // The notes grant access to records, and Kafka's controller may store any name.
+      if (!resource.configs.some(({ name }) => name === NOTES)) return null
+      return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${NOTES}.`)
     case RESOURCE.broker:
       // These checks depend on the broker that the client asked.
       if (isForwarded) return null
