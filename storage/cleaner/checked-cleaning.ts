@@ -44,7 +44,7 @@ async function requireSound({ log, upperOffset }: LogToClean, pace: Pace): Promi
   }
 }
 
-/** The markers of the last transactions lie beyond the round, and an aborted record must not replace a committed one. */
+/** The last transactions end beyond the round, and an aborted record must not replace a committed one. */
 async function requireOutcomes({ log, upperOffset }: LogToClean): Promise<void> {
   const next = log.segments.find(({ baseOffset }) => baseOffset >= upperOffset)
   const open = next === undefined ? [] : await log.integrity.transactionsOpenAt(next, next.baseOffset)

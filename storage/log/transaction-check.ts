@@ -4,7 +4,7 @@
 //   read     │ A │ B │ abort A │ B │            markers within the read are compared at once
 //   ahead                            │ commit B │   the log is scanned on until each transaction of the read has ended
 //
-// Damage on the way may hold a marker. Nothing then proves the outcome of the transactions that are open where it begins.
+// Damage on the way may hold a marker. Nothing then proves the outcome of a transaction that is open where it begins.
 
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import * as batch from '../../protocol/records/batch.ts'
@@ -30,7 +30,7 @@ interface Transaction {
 
 const cursor = new BatchCursor()
 
-/** Whether the outcome of a transaction in this segment may lie in damage, in a gap, or in a later segment of an earlier run. */
+/** Whether a transaction of this segment may end in damage, in a gap, or in a later segment of an earlier run. */
 export function dependsOnUnverified(segments: readonly Segment[], segment: Segment): boolean {
   for (let index = segmentIndexFor(segments, segment.baseOffset); index < segments.length; index++) {
     const each = segments[index]!

@@ -1,6 +1,7 @@
 // A file in each log directory which says that the cluster has encrypted topics, and lists the ids of those that have
 // had a key. By it, a node that is started without its encryption settings still knows that it must load the catalog
-// before it appends. A listed topic stays encrypted even if both its config and its key are lost. Kafka ignores the file.
+// before it appends. A listed topic stays encrypted even if both its config and its key are lost. Kafka ignores
+// the file.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
