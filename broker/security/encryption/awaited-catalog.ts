@@ -1,5 +1,5 @@
-// Stands in for a log's cipher while it is unknown whether its topic is encrypted, until the catalog is loaded.
-// Appends wait or fail. Clear batches are read and copied as usual.
+// Stands in for a log's cipher while it is unknown whether its topic is encrypted, until the catalog is loaded and
+// the other brokers have been asked for their lists. Appends wait or fail. Clear batches are read and copied as usual.
 
 import type { Host } from '../../../host/host.ts'
 import { KeyUnavailable, type LogCipher } from '../../../storage/log-cipher.ts'
@@ -21,7 +21,9 @@ export class AwaitedCatalog implements LogCipher {
   }
 
   get appendProblem(): string {
-    return `it is unknown whether the topic is encrypted, because ${this.#catalog.problem}`
+    const { exists, isLoaded, problem } = this.#catalog
+    const cause = exists && !isLoaded ? problem : 'the other brokers have not been asked yet'
+    return `it is unknown whether the topic is encrypted, because ${cause}`
   }
 
   loadKeys(): Promise<void> {

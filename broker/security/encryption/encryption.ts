@@ -2,10 +2,10 @@
 //
 //   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
 //
-// A topic is encrypted if its config says so, the catalog has keys for it, or this node has seen it have keys. The
+// A topic is encrypted if its config says so, the catalog has keys for it, or some node has seen it have keys. The
 // last two rules hold when the config is lost, as under Apache Kafka, which drops configs that it does not know. A node
 // that knows of a master key on any node, or has ever known an encrypted topic, therefore appends to no user topic
-// before it has loaded the catalog. Other nodes do not depend on the catalog.
+// before it has loaded the catalog and asked the other nodes. Other nodes do not depend on the catalog.
 //
 // If any registered broker encrypts by default, all do, so that a node which lacks the setting stores nothing in the
 // clear.
@@ -28,6 +28,7 @@ import { KeyMarker } from './key-marker.ts'
 import { KeyRing, type KeyRingOptions } from './key-ring.ts'
 import { DATA_KEYS, KeyStore, SECRETS } from './key-store.ts'
 import { KeyWatch } from './key-watch.ts'
+import { ListExchange } from './list-exchange.ts'
 import type { MasterKey } from './master-key.ts'
 import { PartitionCipher, type PartitionCipherOptions } from './partition-cipher.ts'
 import { SealedSearch, type SealedSearchOptions } from './sealed-search.ts'
@@ -68,10 +69,11 @@ export class Encryption implements LogCiphers {
   readonly #parts: KeyRingOptions & PartitionCipherOptions
   readonly #maintenance: KeyMaintenance
   readonly #marker: KeyMarker
+  readonly #lists: ListExchange
   readonly #errors: LogRateLimiter
   /** By topic id. */
   readonly #topics = new Map<string, EncryptedTopic>()
-  /** The cipher of every user topic until the catalog that existed at the start is loaded; then null. */
+  /** The cipher of every user topic until the catalog is loaded and the other nodes are asked; then null. */
   #untilLoaded: AwaitedCatalog | null = null
   /** Whether one of `brokers` was started with encryption as its default. */
   #default: { readonly brokers: object; readonly isOn: boolean } | null = null
@@ -90,9 +92,16 @@ export class Encryption implements LogCiphers {
     this.secrets = new Secrets(secretKeys, host.random)
     this.#marker = new KeyMarker(host, options.directories, (id) => metadata.image.topics.byId(id) !== undefined)
     for (const id of this.#marker.topicIds) this.#topic(id)
+    this.#lists = new ListExchange({
+      ...options,
+      nodeId: options.config.nodeId,
+      topicIds: this.#marker.topicIds,
+      onListed: (topicId) => this.#list(topicId),
+      onAsked: () => this.#endWaitIfLoaded(),
+    })
     const mayHaveKeys =
       master.isConfigured || this.#marker.wasFound || isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE)
-    if (mayHaveKeys && catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
+    if (mayHaveKeys && !this.#isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
     catalog.subscribe(DATA_KEYS, (owner, entry) => {
       if (entry === undefined) this.#topics.delete(owner)
       else if (owner !== SECRETS) this.#marker.add(owner)
@@ -103,17 +112,13 @@ export class Encryption implements LogCiphers {
       }
       if (owner === SECRETS) this.#maintenance.request()
     })
-    catalog.onStatusChange(() => {
-      if (catalog.isLoaded) {
-        this.#untilLoaded?.end()
-        this.#untilLoaded = null
-      }
-    })
+    catalog.onStatusChange(() => this.#endWaitIfLoaded())
     metadata.subscribe((_image, { deletedTopics, changedConfigs }) => {
       for (const { id } of deletedTopics) {
         this.#topics.delete(id)
         this.#marker.remove(id)
       }
+      if (deletedTopics.length > 0) this.#endWaitIfLoaded()
       if (deletedTopics.length > 0 || changedConfigs.length > 0) this.#maintenance.request()
     })
     calls.serve(EncryptTopic, async ({ topicId }) => ({ problem: await this.#encryptTopic(topicId) }))
@@ -122,6 +127,7 @@ export class Encryption implements LogCiphers {
   stop(): void {
     this.#maintenance.stop()
     this.keyWatch.stop()
+    this.#lists.stop()
     this.#marker.stop()
   }
 
@@ -140,9 +146,7 @@ export class Encryption implements LogCiphers {
   }
 
   onSealedCopied({ topicId }: CipherOwner): void {
-    if (topicId === null) return
-    this.#marker.add(topicId)
-    this.#topic(topicId)
+    if (topicId !== null) this.#list(topicId)
   }
 
   /**
@@ -163,6 +167,22 @@ export class Encryption implements LogCiphers {
     const response = topicId === undefined ? null : await calls.toLeader(derived, index, EncryptTopic, { topicId })
     const problem = response === null ? 'it has no leader that responds' : response.problem
     if (problem !== null) throw new KeyUnavailable(`${derived} cannot be encrypted: ${problem}`)
+  }
+
+  get #isLoaded(): boolean {
+    const { catalog } = this.#options
+    return (catalog.isLoaded || !catalog.exists) && this.#lists.hasAsked
+  }
+
+  #endWaitIfLoaded(): void {
+    if (!this.#isLoaded) return
+    this.#untilLoaded?.end()
+    this.#untilLoaded = null
+  }
+
+  #list(topicId: string): void {
+    this.#marker.add(topicId)
+    this.#topic(topicId)
   }
 
   /** The topic's own config and a value that was set for the whole cluster come before any node's default. */

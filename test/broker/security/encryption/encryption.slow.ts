@@ -2,7 +2,9 @@ import t from 'tap'
 import type { Properties } from '../../../../broker/config/properties.ts'
 import { ABSENT, catalogKind, put as putEntry, remove } from '../../../../broker/coordinator/catalog/entries.ts'
 import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
+import { PrivateCalls } from '../../../../broker/network/peers/private-calls.ts'
 import { DATA_KEYS } from '../../../../broker/security/encryption/key-store.ts'
+import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchSize, computeCrc, viewOf } from '../../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
@@ -344,6 +346,40 @@ t.test('a topic stays encrypted after a restart although its config and its data
   }
   t.equal((await client.produce('open', marked('VISIBLE'))).errorCode, NONE)
   t.strictSame(nodes.filesWith(1, 'HIDDEN'), [])
+})
+
+t.test('a node that joins after a topic has lost its config and its key keeps the topic encrypted', async (t) => {
+  const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
+  const { simulation } = nodes
+  const client = await nodes.connect(1)
+  const topicId = await client.createTopic('secret')
+  await client.produce('secret', marked('HIDDEN'))
+  const { catalog } = nodes.services(1)
+  await simulation.complete(catalog.write([remove(DATA_KEYS, topicId, catalog.get(DATA_KEYS, topicId)!.revision)]))
+  await nodes.stop(1)
+  await nodes.start(1)
+
+  nodes.writeFile(2, KEY_PATH, masterKey(1))
+  await nodes.start(2)
+  const topics = [{ name: 'secret', count: 2, assignments: [{ brokerIds: [2] }] }]
+  await (await nodes.connect(1)).request('CreatePartitions', 3, { topics, timeoutMs: 10_000, validateOnly: false })
+  await simulation.run(100)
+  const produce = async () => (await nodes.connect(2)).produce('secret', marked('HIDDEN'), { index: 1 })
+  const refusal = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /lost its data key/ }
+  t.match(await produce(), refusal)
+
+  await nodes.stop(2)
+  t.ok(nodes.filesWith(2, topicId).includes('/data/milena-encrypted'), 'the new node lists the topic')
+  nodes.node(2).host.disk.remove('/data/milena-encrypted')
+  const { receive } = PrivateCalls.prototype
+  t.capture(PrivateCalls.prototype, 'receive', async function (this: PrivateCalls, request, listener) {
+    if (request.callName === 'ListEncrypted') await sleep(nodes.node(1).host.timers, 1_000)
+    return receive.call(this, request, listener)
+  })
+  await nodes.start(2)
+  await simulation.run(100)
+  t.match(await produce(), refusal, 'an append waits for a list that comes late')
+  t.strictSame(nodes.filesWith(2, 'HIDDEN'), [])
 })
 
 t.test('a topic that never had a key is clear again once the default is taken back', async (t) => {

@@ -1,0 +1,97 @@
+// Copies the other brokers' lists of encrypted topics (key-marker.ts). A node that is new, or was down, has no other way
+// to learn of a topic that has lost both its config and its key. Each broker is asked until it has responded once in
+// its epoch, and only in a cluster where some broker has a master key.
+
+import type { Host, Timer } from '../../../host/host.ts'
+import { array, uuid, versions } from '../../../protocol/schema.ts'
+import type { Catalog } from '../../coordinator/catalog/catalog.ts'
+import { isListedByAny, isMilena, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
+import type { BrokerImage } from '../../metadata/image.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
+import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+
+const ListEncrypted = privateCall('ListEncrypted', versions(0, 0, { flexible: 0 }), {}, { topicIds: array(uuid()) })
+
+/** Well below the time for which an append waits after a start. */
+const TIMEOUT_MS = 2000
+const RETRY_MS = 1000
+
+export interface ListExchangeOptions {
+  readonly host: Host
+  readonly nodeId: number
+  readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
+  readonly catalog: Catalog
+  readonly calls: PrivateCalls
+  /** This node's list. */
+  readonly topicIds: ReadonlySet<string>
+  onListed(topicId: string): void
+  onAsked(): void
+}
+
+export class ListExchange {
+  /**
+   * Whether the running brokers were asked once, or there was none to ask. One that did not respond is not waited
+   * for: every broker has the whole list, and the catalog's leader has just responded.
+   */
+  hasAsked: boolean
+  readonly #options: ListExchangeOptions
+  /** By broker id, the epoch in which the broker has responded. */
+  readonly #responded = new Map<number, bigint>()
+  #retry: Timer | null = null
+  #isAsking = false
+  #isStopped = false
+
+  constructor(options: ListExchangeOptions) {
+    const { metadata, catalog, calls, topicIds } = options
+    this.#options = options
+    this.hasAsked = this.#peers().length === 0
+    calls.serve(ListEncrypted, () => ({ topicIds: [...topicIds] }))
+    catalog.onStatusChange(() => void this.#askAll())
+    metadata.subscribe((_image, { changedBrokers, deletedTopics }) => {
+      if (changedBrokers.size > 0 || deletedTopics.length > 0) void this.#askAll()
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#retry?.cancel()
+  }
+
+  /** Other brokers refuse this one until they know its registration, and it appends nothing before it is unfenced. */
+  get #isReady(): boolean {
+    const { metadata, nodeId, catalog } = this.#options
+    return metadata.image.brokers.get(nodeId)?.fenced === false && (catalog.isLoaded || !catalog.exists)
+  }
+
+  async #askAll(): Promise<void> {
+    if (this.#isAsking || this.#isStopped || !this.#isReady) return
+    if (this.hasAsked && this.#unasked().length === 0) return
+    this.#retry?.cancel()
+    this.#isAsking = true
+    await Promise.all(this.#unasked().map((broker) => this.#ask(broker)))
+    this.#isAsking = false
+    if (this.#isStopped) return
+    this.hasAsked = true
+    this.#options.onAsked()
+    if (this.#unasked().length > 0) this.#retry = this.#options.host.timers.after(RETRY_MS, () => void this.#askAll())
+  }
+
+  async #ask({ id, epoch }: BrokerImage): Promise<void> {
+    const { calls, onListed } = this.#options
+    const response = await calls.attempt(id, ListEncrypted, {}, TIMEOUT_MS)
+    if (response === null || this.#isStopped) return
+    this.#responded.set(id, epoch)
+    if (response !== UNKNOWN_CALL) for (const topicId of response.topicIds) onListed(topicId)
+  }
+
+  #unasked(): BrokerImage[] {
+    return this.#peers().filter(({ id, epoch, fenced }) => !fenced && this.#responded.get(id) !== epoch)
+  }
+
+  #peers(): BrokerImage[] {
+    const { metadata, nodeId } = this.#options
+    const brokers = [...metadata.image.brokers.values()]
+    if (!isListedByAny(brokers, MASTER_KEY_FEATURE)) return []
+    return brokers.filter((broker) => broker.id !== nodeId && isMilena(broker))
+  }
+}
