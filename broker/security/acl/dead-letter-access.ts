@@ -1,7 +1,7 @@
 // Decides whether a share group's dead letters may carry the content of their records. The right to configure a group
 // must not give access to the records that its members read.
 
-import { EVERY_USER, RESOURCE_TYPE, WILDCARD } from '../../../protocol/acl.ts'
+import { BROKER_PRINCIPAL, EVERY_USER, PATTERN_TYPE, RESOURCE_TYPE, WILDCARD } from '../../../protocol/acl.ts'
 import type { Caller } from '../../../protocol/controller-notes.ts'
 import { notesIn } from '../../metadata/controller-notes.ts'
 import { delayTargetOf, isQueueGroup, isQueueTopic, viewSourceOf } from '../../metadata/derived-topics.ts'
@@ -23,21 +23,29 @@ export interface DeadLetterRoute {
 /** Why the records must not be copied, and what the operator can do; null if they may be. */
 export function deadLetterDenial(services: Services, route: DeadLetterRoute): string | null {
   if (!services.authorizer.isEnabled) return null
-  const { groupId, source, target, prefix } = route
+  const { groupId, source, target } = route
   const notes = notesIn(services.metadata.image.configs.of(RESOURCE.group, groupId))
   for (const setter of [notes.deadLetterTopicBy, notes.deadLetterCopiesBy]) {
     if (setter === undefined || accessOf(services, setter).allows('read', 'topic', source)) continue
     const cure = 'allow that, or set the dead letter topic again as a principal that may'
     return `${setter.principal} has set up the group's dead letters, and may not read ${source}: ${cure}`
   }
-  // The REST API itself names this topic for the group of a queue.
-  const isOfQueue =
-    isQueueTopic(source) && groupId.startsWith('g-') && isQueueGroup(groupId) && target === (prefix || 'dlq.') + groupId
-  if (isOfQueue || notes.deadLetterTopicBy !== undefined || notes.isDeadLetterTopicTrusted) return null
+  if (notes.deadLetterTopicBy !== undefined || notes.isDeadLetterTopicTrusted) return null
+  if (isOfQueue(services.metadata.image, route)) return null
   const principal = possibleBeneficiary(services, route)
   if (principal === null) return null
   const cure = 'change one of these permissions, or set the topic again as a super user once all nodes are upgraded'
   return `${principal} may configure the group and read ${target}, but may not read ${source}: ${cure}`
+}
+
+/**
+ * Whether the REST API has made the target for the group of a queue. Any client could choose such names, so the ACL
+ * that the API gives the broker on each of its topics must exist too.
+ */
+function isOfQueue({ acls }: MetadataImage, { groupId, source, target, prefix }: DeadLetterRoute): boolean {
+  const hasNames =
+    isQueueTopic(source) && groupId.startsWith('g-') && isQueueGroup(groupId) && target === (prefix || 'dlq.') + groupId
+  return hasNames && acls.ofPattern(RESOURCE_TYPE.topic, PATTERN_TYPE.prefixed, target)?.has(BROKER_PRINCIPAL) === true
 }
 
 /** Where no note names the setter, it may have been any principal with AlterConfigs on the group. */
