@@ -6,6 +6,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
+import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
 import { WAIT_MS } from './calls.ts'
@@ -27,6 +28,12 @@ export function ledPartition({ metadata, replicas }: DeduplicationParts, topicId
 
 /** Does not wait, so that a decision and the append that follows from it are one step. */
 export function append({ queueStorage }: DeduplicationParts, partition: Partition, batch: Uint8Array): AppendResult {
+  const { cipher } = partition.log
+  if (cipher?.isLoading) {
+    // The sender repeats an append that gets this error.
+    void whenKeysLoaded(partition.log)
+    return appendError(ErrorCode.OFFSET_NOT_AVAILABLE, cipher.appendProblem ?? 'the keys are being loaded')
+  }
   const overQuota = queueStorage.admit(partition.topic, batch.length)
   if (overQuota !== null) return appendError(ErrorCode.POLICY_VIOLATION, overQuota)
   return partition.appendAsLeader(batch, 'client')

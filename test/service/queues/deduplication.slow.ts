@@ -4,6 +4,7 @@ import t from 'tap'
 import { fingerprintOf, sign } from '../../../broker/delivery/deduplication/stamp.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { STAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { masterKey } from '../../harness/nodes.ts'
 import { seed } from '../../host/implementations.ts'
 import { bodies, type CallOptions, QueueCluster } from './queue-cluster.ts'
 
@@ -284,4 +285,16 @@ await t.test('three nodes', async (t) => {
     t.strictSame(new Set(answers.keys()).difference(new Set(stored)), new Set(), 'every confirmed id is stored')
     t.strictSame(new Set([...answers.values()].map(({ size }) => size)), new Set([1]), 'with one message id')
   })
+})
+
+await t.test('a send with an id waits while the key of an encrypted queue is loaded', async (t) => {
+  const cluster = await QueueCluster.start(1, {
+    'milena.encryption.key': masterKey(1),
+    'milena.encryption.enable': 'true',
+  })
+  const { isDuplicate, drain } = helpers(cluster)
+  const { queue, group } = await cluster.createQueue({})
+  t.equal(await isDuplicate(queue, message('now')), false)
+  t.equal(await isDuplicate(queue, message('later', 'later', 1000)), false)
+  t.strictSame(await drain(group), ['now', 'later'])
 })
