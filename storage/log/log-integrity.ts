@@ -75,6 +75,10 @@ export class LogIntegrity {
     if (typeof reason === 'string') yield* repairSegment(local, segment, reason)
   }
 
+  rebuildIndexes(segment: Segment, reason: string): Coroutine {
+    return repairSegment(this.#state.local, segment, reason)
+  }
+
   /** The transactions that are open just before an offset; null if a segment has gone. Rejects with DiskError. */
   async transactionsOpenAt(segment: Segment, offset: number): Promise<OpenTransaction[] | null> {
     const producers = await this.#run(producersAt(this.#state.local, segment, offset))

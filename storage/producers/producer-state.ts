@@ -62,6 +62,7 @@ export interface ActiveProducer {
 
 /** The offsets of the first and the last record that an open transaction has written. */
 export interface OpenTransaction {
+  readonly producerId: bigint
   readonly firstOffset: number
   readonly lastOffset: number
 }
@@ -340,7 +341,8 @@ export class ProducerState {
   openTransactions(): OpenTransaction[] {
     return Array.from(this.#ongoing, ([firstOffset, key]) => {
       const { batches } = this.#entries.get(key)!
-      return { firstOffset, lastOffset: batches[batches.length - STRIDE + 1] ?? Number.POSITIVE_INFINITY }
+      const lastOffset = batches[batches.length - STRIDE + 1] ?? Number.POSITIVE_INFINITY
+      return { producerId: BigInt(key), firstOffset, lastOffset }
     })
   }
 

@@ -399,6 +399,52 @@ for (const isMarkerDamaged of [true, false]) {
   })
 }
 
+const inTransaction = (baseSequence: number) => ({
+  producerId: 7n,
+  producerEpoch: 0,
+  baseSequence,
+  transactional: true,
+})
+
+/** Each writes the first segment and the start of the second, and returns the bit of the entry's first offset. */
+const WRONG_FIRST_OFFSETS = {
+  'too high': (world: CleanerFixture) => {
+    world.append('x=1 a=committed')
+    world.append('a=aborted', inTransaction(0))
+    world.append('b=aborted', inTransaction(1))
+    world.log.roll()
+    return 0
+  },
+  'too low': (world: CleanerFixture) => {
+    world.append('x=1')
+    world.append('a=committed', inTransaction(0))
+    world.end('commit', 7n)
+    world.append('y=1 y=2')
+    world.log.roll()
+    world.append('c=aborted', inTransaction(1))
+    return 2
+  },
+}
+
+for (const [fault, write] of Object.entries(WRONG_FIRST_OFFSETS)) {
+  t.test(`a committed record stays when an aborted transaction's first offset is ${fault} in its index`, async (t) => {
+    const before = new CleanerFixture()
+    const bit = write(before)
+    const index = before.log.segments[1]!.path('.txnindex')
+    before.end('abort', 7n)
+    for (let count = 0; count < 3; count++) before.append(`z=${'x'.repeat(5000)}`)
+    before.log.requestSync()
+    await before.simulation.run(100)
+    await before.simulation.complete(before.directory.close(1))
+    before.node.disk.flipBit(index, 17, bit)
+    const world = new CleanerFixture({}, {}, before)
+    world.log.updateHighWatermark(world.log.logEndOffset)
+    await world.simulation.complete(world.cleaner.clean())
+    t.equal(world.log.cleanedOffset, world.log.segments[1]!.baseOffset)
+    t.strictSame((await world.records()).slice(0, 2), ['0:x=1', '1:a=committed'])
+  })
+}
+
 t.test('a damaged marker is found before anything is dropped', async (t) => {
   const world = new CleanerFixture()
   world.append('a=1')
