@@ -22,7 +22,7 @@ export class AwaitedCatalog implements LogCipher {
 
   get appendProblem(): string {
     const { exists, isLoaded, problem } = this.#catalog
-    const cause = exists && !isLoaded ? problem : 'the other brokers have not been asked yet'
+    const cause = exists && !isLoaded ? problem : 'no other node has sent its list of encrypted topics'
     return `it is unknown whether the topic is encrypted, because ${cause}`
   }
 

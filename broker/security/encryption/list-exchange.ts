@@ -1,8 +1,9 @@
-// Copies the other brokers' lists of encrypted topics (key-marker.ts). A node that is new, or was down, has no other way
-// to learn of a topic that has lost both its config and its key. Each broker is asked until it has responded once in
-// its epoch, and only in a cluster where some broker has a master key.
+// Copies the other brokers' lists of encrypted topics (key-marker.ts). A node that is new, or was down, has no other
+// way to learn of a topic that has lost both its config and its key. Each broker is asked until it has responded once
+// in its epoch, and only in a cluster where some broker has a master key.
 
 import type { Host, Timer } from '../../../host/host.ts'
+import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { array, uuid, versions } from '../../../protocol/schema.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { isListedByAny, isMilena, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
@@ -15,6 +16,7 @@ const ListEncrypted = privateCall('ListEncrypted', versions(0, 0, { flexible: 0 
 /** Well below the time for which an append waits after a start. */
 const TIMEOUT_MS = 2000
 const RETRY_MS = 1000
+const RETRY_WHILE_APPENDS_WAIT_MS = 100
 
 export interface ListExchangeOptions {
   readonly host: Host
@@ -30,8 +32,8 @@ export interface ListExchangeOptions {
 
 export class ListExchange {
   /**
-   * Whether the running brokers were asked once, or there was none to ask. One that did not respond is not waited
-   * for: every broker has the whole list, and the catalog's leader has just responded.
+   * Whether the running brokers were asked, and all of them or one on another node has responded. The rest is not
+   * waited for, because every broker has the whole list.
    */
   hasAsked: boolean
   readonly #options: ListExchangeOptions
@@ -50,6 +52,8 @@ export class ListExchange {
     metadata.subscribe((_image, { changedBrokers, deletedTopics }) => {
       if (changedBrokers.size > 0 || deletedTopics.length > 0) void this.#askAll()
     })
+    // A broker that was alone at its registration is unfenced already.
+    void this.#askAll()
   }
 
   stop(): void {
@@ -71,9 +75,12 @@ export class ListExchange {
     await Promise.all(this.#unasked().map((broker) => this.#ask(broker)))
     this.#isAsking = false
     if (this.#isStopped) return
-    this.hasAsked = true
-    this.#options.onAsked()
-    if (this.#unasked().length > 0) this.#retry = this.#options.host.timers.after(RETRY_MS, () => void this.#askAll())
+    const { host, nodeId, onAsked } = this.#options
+    const isComplete = this.#unasked().length === 0
+    this.hasAsked ||= isComplete || [...this.#responded.keys()].some((id) => nodeOf(id) !== nodeOf(nodeId))
+    onAsked()
+    const delayMs = this.hasAsked ? RETRY_MS : RETRY_WHILE_APPENDS_WAIT_MS
+    if (!isComplete) this.#retry = host.timers.after(delayMs, () => void this.#askAll())
   }
 
   async #ask({ id, epoch }: BrokerImage): Promise<void> {

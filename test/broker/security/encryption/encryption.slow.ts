@@ -2,9 +2,8 @@ import t from 'tap'
 import type { Properties } from '../../../../broker/config/properties.ts'
 import { ABSENT, catalogKind, put as putEntry, remove } from '../../../../broker/coordinator/catalog/entries.ts'
 import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
-import { PrivateCalls } from '../../../../broker/network/peers/private-calls.ts'
+import { refusal as callRefusal, PrivateCalls } from '../../../../broker/network/peers/private-calls.ts'
 import { DATA_KEYS } from '../../../../broker/security/encryption/key-store.ts'
-import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchSize, computeCrc, viewOf } from '../../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
@@ -371,14 +370,15 @@ t.test('a node that joins after a topic has lost its config and its key keeps th
   await nodes.stop(2)
   t.ok(nodes.filesWith(2, topicId).includes('/data/milena-encrypted'), 'the new node lists the topic')
   nodes.node(2).host.disk.remove('/data/milena-encrypted')
+  const refusedUntilMs = simulation.nowMs + 3_000
   const { receive } = PrivateCalls.prototype
   t.capture(PrivateCalls.prototype, 'receive', async function (this: PrivateCalls, request, listener) {
-    if (request.callName === 'ListEncrypted') await sleep(nodes.node(1).host.timers, 1_000)
-    return receive.call(this, request, listener)
+    const isRefused = request.callName === 'ListEncrypted' && simulation.nowMs < refusedUntilMs
+    return isRefused ? callRefusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED) : receive.call(this, request, listener)
   })
   await nodes.start(2)
   await simulation.run(100)
-  t.match(await produce(), refusal, 'an append waits for a list that comes late')
+  t.match(await produce(), refusal, 'an append waits until another node has sent its list')
   t.strictSame(nodes.filesWith(2, 'HIDDEN'), [])
 })
 
