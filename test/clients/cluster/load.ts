@@ -87,10 +87,12 @@ export class Load {
   }
 
   /** Resolves when every producer has had further acknowledgements from every partition, and a transaction commits. */
-  untilWritesProgress(): Promise<void> {
+  untilWritesProgress({ needsCommit = true } = {}): Promise<void> {
     return this.#untilCountsRise(({ name, history }) => [
       ...history.acknowledged.map(({ size }, partition): Count => [`acks of ${partition}`, size]),
-      ...(name === 'java' ? [['transactions', history.committedTransactions.length] satisfies Count] : []),
+      ...(name === 'java' && needsCommit
+        ? [['transactions', history.committedTransactions.length] satisfies Count]
+        : []),
     ])
   }
 
