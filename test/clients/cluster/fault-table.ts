@@ -22,8 +22,6 @@ export interface Fault {
   readonly victim?: 'controller' | 'broker'
   /** Writes must go on while the fault lasts. Such a fault begins with all replicas in sync. */
   readonly isSurvivable: boolean
-  /** A transaction's coordinator may be cut off from a leader, so transactions need to go on only after the fault. */
-  readonly holdsTransactions?: boolean
   readonly inject: (scene: Scene) => unknown
 }
 
@@ -105,7 +103,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'SIGSTOP of all nodes': { isSurvivable: false, inject: ({ nodes }) => suspendAll(nodes) },
   'two nodes are cut off from each other': {
     isSurvivable: true,
-    holdsTransactions: true,
     inject: ({ network, nodes }) => network.cut(machines(nodes[0]), machines(nodes[1])),
   },
   "a node's packets are lost, but it receives": {

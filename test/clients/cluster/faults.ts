@@ -101,7 +101,7 @@ async function sceneFor(victim: 'controller' | 'broker' | undefined): Promise<Sc
 
 /** A round may follow at once on one that has not yet been recovered from. */
 async function runRound(load: Load, name: string, isShort: boolean): Promise<void> {
-  const { victim, isSurvivable, holdsTransactions, inject } = faults[name]!
+  const { victim, isSurvivable, inject } = faults[name]!
   if (isSurvivable) {
     await load.untilWritesProgress()
     await untilInSync(nodes)
@@ -109,7 +109,7 @@ async function runRound(load: Load, name: string, isShort: boolean): Promise<voi
   const scene = await sceneFor(victim)
   print(`# ${new Date().toISOString()} ${name}; victim ${scene.nodes[0].name}`)
   await inject(scene)
-  if (isSurvivable) await load.untilWritesProgress({ needsCommit: !holdsTransactions })
+  if (isSurvivable) await load.untilWritesProgress()
   await sleep(isShort ? 0 : random.between(0, 8000))
   print(`# ${new Date().toISOString()} healing`)
   await heal()

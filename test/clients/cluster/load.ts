@@ -87,12 +87,10 @@ export class Load {
   }
 
   /** Resolves when every producer has had further acknowledgements from every partition, and a transaction commits. */
-  untilWritesProgress({ needsCommit = true } = {}): Promise<void> {
+  untilWritesProgress(): Promise<void> {
     return this.#untilCountsRise(({ name, history }) => [
       ...history.acknowledged.map(({ size }, partition): Count => [`acks of ${partition}`, size]),
-      ...(name === 'java' && needsCommit
-        ? [['transactions', history.committedTransactions.length] satisfies Count]
-        : []),
+      ...(name === 'java' ? [['transactions', history.committedTransactions.length] satisfies Count] : []),
     ])
   }
 
