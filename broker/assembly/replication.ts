@@ -9,6 +9,7 @@ import { ClockWatch } from '../network/peers/clock/clock-watch.ts'
 import { PrivateCalls } from '../network/peers/private-calls.ts'
 import { PeerRouter } from '../network/peers/router.ts'
 import { createReplicaManager } from '../replication/create-replicas.ts'
+import { LeadershipCheck } from '../replication/leadership-check.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import { appliesRetention } from '../replication/retention-role.ts'
 import { startUrgentRetention } from '../replication/urgent-retention.ts'
@@ -47,8 +48,9 @@ export function createReplicas(
   const retaining = { clock: host.clock, config, replicas, space: storage.environment.space }
   storage.environment.appliesRetention = (log) => appliesRetention(retaining, log)
   const createTopics: CreateTopics = (request) => channel.send('CreateTopics', request)
+  const leadership = new LeadershipCheck(metadata, calls)
   const coordinators = createCoordinators(
-    (part) => ({ host: hostOf(part), config, metadata, replicas, router, createTopics }),
+    (part) => ({ host: hostOf(part), config, metadata, replicas, router, leadership, createTopics }),
     () => channel.send('AllocateProducerIds', sender()),
   )
   shutdownHooks.push(() => coordinators.shareCoordinator.close())

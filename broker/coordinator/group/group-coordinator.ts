@@ -51,19 +51,23 @@ export interface GroupCoordinatorOptions {
   readonly host: Host
   readonly config: GroupConfig
   readonly topics: TopicLookup
+  /** As LeadershipCheck, for a partition of the groups' topic. Without it, the leadership is taken for granted. */
+  readonly confirmLeadership?: (index: number) => boolean | Promise<boolean>
 }
 
 export class GroupCoordinator implements GroupShards {
   readonly config: GroupConfig
   readonly topics: TopicLookup
   readonly #host: Host
+  readonly #confirmLeadership: (index: number) => boolean | Promise<boolean>
   readonly #logLimiter: LogRateLimiter
   readonly #runtime: CoordinatorRuntime<GroupStateMachine, GroupRecord>
 
-  constructor({ host, config, topics }: GroupCoordinatorOptions) {
+  constructor({ host, config, topics, confirmLeadership = () => true }: GroupCoordinatorOptions) {
     this.config = config
     this.topics = topics
     this.#host = host
+    this.#confirmLeadership = confirmLeadership
     this.#logLimiter = new LogRateLimiter(host.clock)
     this.#runtime = new CoordinatorRuntime({
       host,
@@ -248,11 +252,21 @@ export class GroupCoordinator implements GroupShards {
     return { topics: assembleCommit(request.topics, split, codes) }
   }
 
+  /** A replaced coordinator must not respond: a consumer that is told of no offset may skip to the end of the log. */
   fetchOffsets(
     context: GroupRequestContext,
     request: RequestOf<'OffsetFetch'>,
   ): Promise<ResponseInputOf<'OffsetFetch'>> {
-    return fetchGroups(context.apiVersion, request, this.topics, (group) => this.#fetchGroup(group))
+    const confirmations = new Map<number, boolean | Promise<boolean>>()
+    return fetchGroups(context.apiVersion, request, this.topics, async (group) => {
+      const index = this.partitionOf(group.groupId)
+      if (index === undefined) return await this.#fetchGroup(group)
+      const confirmation = confirmations.get(index) ?? this.#confirmLeadership(index)
+      confirmations.set(index, confirmation)
+      // Without other replicas the offsets are read in this turn, before any later request of the connection.
+      const isLeader = confirmation === true || (await confirmation)
+      return isLeader ? await this.#fetchGroup(group) : { errorCode: ErrorCode.NOT_COORDINATOR, topics: [] }
+    })
   }
 
   #fetchGroup({ groupId, topics, requireStable, memberId, memberEpoch }: GroupFetch): Promise<FetchedGroup> {

@@ -18,12 +18,16 @@ export interface GroupServices {
 
 /** Before the replicas elect: who leads is heard from then on. */
 export function createGroupServices(dependencies: CoordinatorDependencies): GroupServices {
-  const { host, config, metadata, replicas, createTopics } = dependencies
+  const { host, config, metadata, replicas, leadership, createTopics } = dependencies
   const topics = new ImageTopics(() => metadata.image)
   const groups = new GroupCoordinator({
     host,
     config: groupConfigOf(config, (groupId) => metadata.image.configs.of(RESOURCE.group, groupId)),
     topics,
+    confirmLeadership: (index) => {
+      const partition = replicas.partition(GROUP_TOPIC, index)
+      return partition !== undefined && leadership.confirm(partition)
+    },
   })
   replicas.onLeaderChange((topic, index, isLeader) => {
     if (topic !== GROUP_TOPIC) return
