@@ -15,6 +15,7 @@ export const FAULTS = {
   disk_failing: { bit: 4, text: 'a log cannot be opened or written' },
   unreachable: { bit: 8, text: 'its followers do not get its records' },
   key_unavailable: { bit: 16, text: 'it cannot get an encryption key that other brokers can' },
+  link_broken: { bit: 32, text: 'it cannot reach a broker that other brokers can' },
 } as const
 
 export type Fault = keyof typeof FAULTS

@@ -44,11 +44,17 @@ export class PeerRouter {
   readonly #options: RouterOptions
   /** By broker id. A new registration gets a new client, so that nothing waits on a connection to the old process. */
   readonly #clients = new Map<number, { readonly epoch: bigint; readonly client: PeerClient }>()
+  readonly #silentSinceMs = new Map<number, number>()
   #isClosed = false
 
   constructor(options: RouterOptions) {
     this.#options = options
     this.nodeId = options.nodeId
+  }
+
+  /** By broker id, the monotonic time of the first request since that broker's last response. */
+  get silentSinceMs(): ReadonlyMap<number, number> {
+    return this.#silentSinceMs
   }
 
   /** The broker id in the current metadata; -1 when the partition has no leader or does not exist. */
@@ -71,8 +77,12 @@ export class PeerRouter {
     if (brokerId === this.nodeId) return call.local()
     const client = this.#clientOf(brokerId)
     if (client === undefined) return call.unavailable()
+    if (!this.#silentSinceMs.has(brokerId)) this.#silentSinceMs.set(brokerId, this.#options.host.clock.monotonic())
     return client.send(call.api, call.request(), call).then(
-      (response) => call.result(response),
+      (response) => {
+        this.#silentSinceMs.delete(brokerId)
+        return call.result(response)
+      },
       (error: unknown) => {
         if (!(error instanceof PeerError)) throw error
         const fields = { api: call.api, brokerId, error: error.message }
@@ -89,6 +99,11 @@ export class PeerRouter {
     return (
       endpoint && new PeerClient(host, { host: endpoint.host, port: endpoint.port }, clientId, this.#options.security)
     )
+  }
+
+  /** Fails the requests that wait for a broker, as if they had timed out. */
+  abort(brokerId: number): void {
+    this.#clients.get(brokerId)?.client.abort('the broker does not respond')
   }
 
   /** Fails what waits for brokers that were fenced or have registered again: a frozen process never responds. */
@@ -117,6 +132,7 @@ export class PeerRouter {
     const broker = this.#options.metadata.image.brokers.get(brokerId)
     if (known === undefined || (broker?.epoch === known.epoch && !broker.fenced)) return
     this.#clients.delete(brokerId)
+    this.#silentSinceMs.delete(brokerId)
     known.client.close()
   }
 }

@@ -17,6 +17,7 @@ import type { ReplicaManager } from '../replica-manager.ts'
 import { BusyFollowers } from './busy-followers.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { checkFollowers } from './follower-watch.ts'
+import { LinkWatch } from './link-watch.ts'
 import { PathChecks } from './path-checks.ts'
 import { nextSelfFencing, type SelfFencing } from './self-fencing.ts'
 import { StallTimer } from './stall-timer.ts'
@@ -50,6 +51,7 @@ export class Health {
   readonly #stalls = new StallTimer()
   readonly #disks: DiskWatch
   readonly #paths: PathChecks
+  readonly #links: LinkWatch
   readonly #busy: BusyFollowers
   readonly #faults = new Map<Fault, { readonly detail: string; readonly seenMs: number }>()
   #holdMs = FIRST_HOLD_MS
@@ -66,6 +68,7 @@ export class Health {
     this.#options = options
     this.#disks = new DiskWatch({ disk: host.disk, commits, replicas, space, stalls: this.#stalls })
     this.#paths = new PathChecks({ ...options, slowdown: () => options.starvation.slowdown })
+    this.#links = new LinkWatch({ ...options, paths: this.#paths })
     this.#busy = new BusyFollowers({ ...options, isHealthy: () => this.#faults.size === 0 })
     const startInCluster = ({ brokers }: MetadataImage) => {
       if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
@@ -116,7 +119,8 @@ export class Health {
     const { config, metadata, replicas, keys } = this.#options
     const { image } = metadata
     const limitMs = config.get('milena.stall.timeout.ms') * Math.min(MAX_SLOWDOWN, this.#options.starvation.slowdown)
-    this.#stalls.beginRound(Math.ceil(limitMs / ROUND_MS))
+    const limitRounds = Math.ceil(limitMs / ROUND_MS)
+    this.#stalls.beginRound(limitRounds)
     const found = new Map(this.#disks.faults(image, nowMs))
     if (keys.problem !== null) found.set('key_unavailable', keys.problem)
     const { cutOff } = this.#paths
@@ -131,7 +135,9 @@ export class Health {
     for (const id of stalled) cutOff.add(id)
     // A broken path to one broker may be that broker's fault just as well.
     if (cutOff.size < 2) cutOff.clear()
-    else found.set('unreachable', `brokers ${[...cutOff].sort((a, b) => a - b).join(', ')}`)
+    else found.set('unreachable', listOf(cutOff))
+    const lost = this.#links.check(limitRounds)
+    if (lost.length > 0) found.set('link_broken', listOf(lost))
     this.#paths.checkAll()
     this.#unfencedRounds = image.brokers.get(config.nodeId)?.fenced === false ? this.#unfencedRounds + 1 : 0
     // The check waits a round, because the others do not call a broker that they still see as fenced.
@@ -155,4 +161,9 @@ export class Health {
     lifecycle.health = { faultBits, wantsFence }
     lifecycle.report()
   }
+}
+
+function listOf(brokerIds: Iterable<number>): string {
+  const ids = [...brokerIds].sort((a, b) => a - b)
+  return `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`
 }

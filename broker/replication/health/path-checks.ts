@@ -14,6 +14,7 @@ const ReadPadding = privateCall('ReadPadding', versions(0, 0, { flexible: 0 }), 
 /** More than a jumbo frame, because a path with a wrong MTU still carries small packets. */
 const PADDING_SIZE = 16 * 1024
 const TIMEOUT_MS = 1500
+const NO_TOPICS = { topics: [], allowAutoTopicCreation: false }
 
 export interface PathChecksOptions {
   readonly metadata: { readonly image: MetadataImage }
@@ -55,18 +56,30 @@ export class PathChecks {
       .filter((broker) => broker.id !== router.nodeId && isHealthy(image, broker.id) && recordedBits(broker) === 0)
       .slice(0, 2)
     if (asked.length < 2) return
-    const results = await Promise.all(asked.map(({ id }) => this.#callsBack(id)))
+    const results = await Promise.all(asked.map(({ id }) => this.reaches(id, router.nodeId)))
     if (results.every((isOpen) => isOpen === false)) for (const { id } of asked) this.cutOff.add(id)
+  }
+
+  /** Whether a broker responds to this one. The request is one that Kafka and earlier releases serve too. */
+  async probe(brokerId: number): Promise<boolean> {
+    return await this.#options.router.toBroker(brokerId, {
+      api: 'Metadata',
+      lane: 'probe',
+      timeoutMs: this.#timeoutMs,
+      local: () => true,
+      request: () => NO_TOPICS,
+      result: () => true,
+      unavailable: () => false,
+    })
+  }
+
+  /** Whether one broker can connect to another. Undefined: the first has not responded. */
+  async reaches(fromId: number, toId: number): Promise<boolean | undefined> {
+    return (await this.#options.calls.toBroker(fromId, CheckPath, { toId }, 3 * this.#timeoutMs))?.isOpen
   }
 
   get #timeoutMs(): number {
     return Math.round(TIMEOUT_MS * this.#options.slowdown())
-  }
-
-  /** Undefined: that broker has not responded. */
-  async #callsBack(brokerId: number): Promise<boolean | undefined> {
-    const { router, calls } = this.#options
-    return (await calls.toBroker(brokerId, CheckPath, { toId: router.nodeId }, 3 * this.#timeoutMs))?.isOpen
   }
 
   async #check(brokerId: number): Promise<void> {
@@ -75,7 +88,7 @@ export class PathChecks {
     // Nobody calls a fenced broker, and Kafka and earlier releases cannot be asked to. One direction has to do then.
     const canCallBack = recordedBits(brokers.get(brokerId)) !== undefined && !brokers.get(router.nodeId)?.fenced
     this.#inFlight.add(brokerId)
-    const isOpen = await (canCallBack ? this.#callsBack(brokerId) : this.#connects(brokerId))
+    const isOpen = await (canCallBack ? this.reaches(brokerId, router.nodeId) : this.#connects(brokerId))
     this.#inFlight.delete(brokerId)
     if (isOpen) this.cutOff.delete(brokerId)
   }
@@ -86,7 +99,7 @@ export class PathChecks {
     const client = router.newClient(brokerId, `broker-${router.nodeId}`)
     if (client === undefined) return false
     try {
-      await client.send('Metadata', { topics: [], allowAutoTopicCreation: false }, { timeoutMs: this.#timeoutMs })
+      await client.send('Metadata', NO_TOPICS, { timeoutMs: this.#timeoutMs })
       return true
     } catch (error) {
       if (error instanceof PeerError) return false

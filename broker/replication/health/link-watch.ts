@@ -1,0 +1,103 @@
+// Finds the brokers that this one cannot reach although a third node can. Transaction markers, share state and
+// forwarded requests go directly from one leader to another, and would wait for as long as such a link is broken. So
+// one of the two brokers declares itself unhealthy, and the controller moves its leaderships.
+//
+// Nothing is relayed through the third node, because a request on the direct path could then arrive after its repeat.
+// A change of leader fences such a request.
+
+import { countNodes, nodeOf } from '../../../protocol/broker-ids.ts'
+import { hasFault, isHealthy, recordedBits } from '../../metadata/broker-health.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { PeerRouter } from '../../network/peers/router.ts'
+import type { PathChecks } from './path-checks.ts'
+
+/** An ordinary request gets its response in fewer rounds, and needs no probe. */
+const ROUNDS_BEFORE_PROBE = 2
+/** Long enough for a broker to learn that the one of the rank before has become unhealthy. */
+const ROUNDS_PER_RANK = 3
+
+export interface LinkWatchOptions {
+  readonly metadata: { readonly image: MetadataImage }
+  readonly router: PeerRouter
+  readonly paths: Pick<PathChecks, 'probe' | 'reaches'>
+}
+
+/** A broker that has responded to nothing since `sinceMs`. */
+interface Silence {
+  readonly sinceMs: number
+  /** Both count rounds and not time, so that a pause of this process does not count. */
+  rounds: number
+  /** The latest rounds in which that broker was healthy. An unhealthy one hands over its own leaderships. */
+  healthyRounds: number
+  isReachedByOthers: boolean
+  isChecking: boolean
+}
+
+export class LinkWatch {
+  readonly #options: LinkWatchOptions
+  #silences = new Map<number, Silence>()
+  #witnessTurn = 0
+
+  constructor(options: LinkWatchOptions) {
+    this.#options = options
+  }
+
+  /** To be called once per round. Returns the brokers to which this one must give way. */
+  check(limitRounds: number): number[] {
+    this.#countRound()
+    const broken = [...this.#silences].filter(([, one]) => one.isReachedByOthers && one.healthyRounds > 0)
+    const ids = broken.map(([id]) => id)
+    const dueRounds = limitRounds + ROUNDS_PER_RANK * rankOf(this.#options.router.nodeId, ids)
+    return broken.some(([, { healthyRounds }]) => healthyRounds >= dueRounds) ? ids : []
+  }
+
+  #countRound(): void {
+    const { metadata, router } = this.#options
+    const before = this.#silences
+    this.#silences = new Map()
+    for (const [id, sinceMs] of router.silentSinceMs) {
+      const known = before.get(id)
+      const silence =
+        known?.sinceMs === sinceMs
+          ? known
+          : { sinceMs, rounds: 0, healthyRounds: 0, isReachedByOthers: false, isChecking: false }
+      this.#silences.set(id, silence)
+      silence.rounds++
+      silence.healthyRounds = isHealthy(metadata.image, id) ? silence.healthyRounds + 1 : 0
+      if (silence.rounds >= ROUNDS_BEFORE_PROBE && !silence.isChecking) void this.#checkLink(id, silence)
+    }
+  }
+
+  /** A probe that succeeds ends the silence, as any response does. */
+  async #checkLink(brokerId: number, silence: Silence): Promise<void> {
+    const { metadata, router, paths } = this.#options
+    silence.isChecking = true
+    if (!(await paths.probe(brokerId))) {
+      // The callers would otherwise wait for their timeouts, long after the leaderships have moved.
+      if (hasFault(metadata.image.brokers.get(brokerId))) router.abort(brokerId)
+      const witnessId = silence.isReachedByOthers ? undefined : this.#nextWitness(brokerId)
+      if (witnessId !== undefined) silence.isReachedByOthers = (await paths.reaches(witnessId, brokerId)) === true
+    }
+    silence.isChecking = false
+  }
+
+  /** The candidates take turns, because some of them may be on this broker's side of the cut. */
+  #nextWitness(brokerId: number): number | undefined {
+    const { metadata, router } = this.#options
+    const ends = [nodeOf(router.nodeId), nodeOf(brokerId)]
+    const candidates = [...metadata.image.brokers.values()].filter((broker) => {
+      const isSilent = (this.#silences.get(broker.id)?.rounds ?? 0) > ROUNDS_BEFORE_PROBE
+      return !broker.fenced && recordedBits(broker) !== undefined && !isSilent && !ends.includes(nodeOf(broker.id))
+    })
+    return candidates[this.#witnessTurn++ % candidates.length]?.id
+  }
+}
+
+/**
+ * Decides which end of a link gives way first: the one that has lost several nodes, and else the one with the higher
+ * id. The other end follows later, because the first may not have noticed the fault, or may run an earlier release.
+ */
+function rankOf(brokerId: number, lostIds: readonly number[]): number {
+  const isLowest = lostIds.every((id) => nodeOf(id) > nodeOf(brokerId))
+  return (countNodes(lostIds) > 1 ? 0 : 2) + (isLowest ? 1 : 0)
+}

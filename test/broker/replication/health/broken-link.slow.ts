@@ -1,0 +1,127 @@
+// Two brokers cannot reach each other, and a third reaches both. Node 1 is the controller.
+
+import t from 'tap'
+import { SeededRandom } from '../../../../host/simulated/random.ts'
+import { seed } from '../../../host/implementations.ts'
+import { ChainWorkload } from '../../../sim/chain-workload.ts'
+import { createTopics } from '../../../sim/cluster/workload.ts'
+import { FaultyCluster } from '../../../sim/faulty-cluster.ts'
+import { ShareWorkload, WORKLOAD_PROPERTIES } from '../../delivery/share/share-workload.ts'
+
+const UNHEALTHY = /^node(\d) .*this broker is unhealthy.*: (.*?) detail/
+const BROKEN_LINK = 'it cannot reach a broker that other brokers can'
+const PROPERTIES = {
+  ...WORKLOAD_PROPERTIES,
+  'min.insync.replicas': '2',
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+}
+
+async function start(ids = [1, 2, 3]) {
+  const cluster = new FaultyCluster(PROPERTIES, seed)
+  await cluster.startAll(ids)
+  return cluster
+}
+
+function cut({ simulation: { network } }, ...pairs) {
+  const links = pairs.flatMap((pair) => [pair, pair.toReversed()]).map((ids) => ids.map((id) => `node${id}`))
+  for (const link of links) network.cut(...link)
+  return () => links.map((link) => network.heal(...link))
+}
+
+const block = ({ simulation }, from, to) => simulation.network.block(`node${from}`, { host: `node${to}`, port: 9092 })
+
+/** Each time that a broker has become unhealthy, as its id and its fault. */
+const faultsOf = (cluster) => cluster.log().flatMap((line) => UNHEALTHY.exec(line)?.slice(1).join(': ') ?? [])
+
+/** The coordinators are on one broker, and the partitions of the workload on the other. */
+async function placeApart(cluster, coordinatorId, leaderId, stateTopic) {
+  const placement = () => [coordinatorId, leaderId, 1]
+  await createTopics({ cluster, placement }, { __consumer_offsets: 1, [stateTopic]: 1 })
+  return () => [leaderId, coordinatorId, 1]
+}
+
+const pace = ({ clientHost }) => ({ later: (run) => clientHost.timers.after(100, run) })
+
+async function startChains(cluster, placement) {
+  const random = new SeededRandom(seed)
+  const chains = new ChainWorkload(() => cluster.clientHost, cluster.bootstrap, random, true, false, pace(cluster))
+  await cluster.runUntilSettled(chains.start(placement))
+  await cluster.runUntil(() => chains.transactions > 0)
+  return chains
+}
+
+const FAULTS = {
+  'a cut link': [(cluster) => cut(cluster, [2, 3]), 3],
+  'a firewall that stops the broker with the lower id': [(cluster) => block(cluster, 2, 3), 2],
+}
+
+for (const [name, [inject, yieldingId]] of Object.entries(FAULTS)) {
+  for (const [coordinatorId, leaderId] of [
+    [2, 3],
+    [3, 2],
+  ]) {
+    await t.test(`transactions go on despite ${name}, with the coordinator on ${coordinatorId}`, async (t) => {
+      const cluster = await start()
+      const placement = await placeApart(cluster, coordinatorId, leaderId, '__transaction_state')
+      const chains = await startChains(cluster, placement)
+      const end = inject(cluster)
+      await cluster.simulation.run(3000)
+      const { transactions } = chains
+      await cluster.runUntil(() => chains.transactions > transactions + 1, 20_000)
+      await cluster.simulation.run(20_000)
+      t.same(faultsOf(cluster), [`${yieldingId}: ${BROKEN_LINK}`])
+
+      end()
+      await cluster.runUntil(() => cluster.countLogged('this broker is healthy again') === 1)
+      chains.finish()
+      await cluster.runUntil(() => chains.isDone)
+      t.ok(chains.verify().transactions > transactions)
+    })
+  }
+}
+
+await t.test('a share group accepts all records while its state is on the other side of a cut link', async (t) => {
+  const cluster = await start()
+  const placement = await placeApart(cluster, 3, 2, '__share_group_state')
+  const size = { partitionCount: 1, workerCount: 2, pace: pace(cluster) }
+  const group = new ShareWorkload(cluster.clientHost, cluster.bootstrap, new SeededRandom(seed), size)
+  await cluster.runUntilSettled(group.start(placement))
+  await cluster.runUntilSettled(group.produce(150))
+  await cluster.runUntil(() => group.deliveries > 0)
+  cut(cluster, [2, 3])
+  await cluster.runUntilSettled(group.drain(50_000))
+  t.same(group.faults, [])
+  t.same(faultsOf(cluster), [`3: ${BROKEN_LINK}`])
+})
+
+await t.test('a broker that has lost several others gives way, and they do not', async (t) => {
+  const cluster = await start([1, 2, 3, 4])
+  await placeApart(cluster, 2, 3, '__transaction_state')
+  const chains = await startChains(cluster, (_topic, index) => (index % 2 === 0 ? [3, 4, 1] : [4, 3, 1]))
+  cut(cluster, [2, 3], [2, 4])
+  await cluster.simulation.run(3000)
+  const { transactions } = chains
+  await cluster.simulation.run(40_000)
+  t.ok(chains.transactions > transactions + 1)
+  t.same(faultsOf(cluster), [`2: ${BROKEN_LINK}`])
+})
+
+await t.test('in an idle cluster one side of a cut gives way, and keeps to that', async (t) => {
+  const cluster = await start([1, 2, 3, 4, 5])
+  cut(cluster, [2, 3], [2, 4], [5, 3], [5, 4])
+  await cluster.simulation.run(60_000)
+  const faults = faultsOf(cluster)
+  t.ok(faults.length >= 2)
+  await cluster.simulation.run(120_000)
+  t.same(faultsOf(cluster), faults)
+  t.equal(faults.length - cluster.countLogged('this broker is healthy again'), 2)
+})
+
+await t.test('nobody gives way to a broker that nobody reaches', async (t) => {
+  const cluster = await start([1, 2, 3, 4])
+  for (const from of [1, 3, 4]) block(cluster, from, 2)
+  await cluster.simulation.run(120_000)
+  t.same(faultsOf(cluster), ['2: its followers do not get its records'])
+})
