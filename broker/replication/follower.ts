@@ -137,7 +137,7 @@ export class Follower implements LogListener {
     this.#checkCurrent()
     const { log } = this.#replica
     this.#leaderHighWatermark = highWatermark
-    if (log.logEndOffset >= highWatermark) this.#gaps.reset()
+    if (log.logEndOffset >= highWatermark) this.#gaps.onHighWatermarkReached()
     this.#raiseHighWatermark()
     this.followLogStart(logStartOffset)
   }

@@ -8,15 +8,23 @@
 // it has caught up if it began with an empty log, or if the leader confirms that nothing was removed beyond the
 // follower's end. Otherwise it copies the log anew. Kafka and older releases confirm nothing. No rule uses a clock.
 //
+// A follower has caught up when it has reached the high watermark and the leader has nothing of earlier epochs left for
+// it. The high watermark alone does not show that: a new leader starts with one from a checkpoint or from its last
+// fetch, which may lie below gaps, and cannot raise it while too few replicas are in sync.
+//
 // A follower in the ISR or the ELR has all committed records, and only those are compacted, so it meets a gap
 // only in a damaged batch, which Kafka serves unchecked. Such a follower therefore never discards its log.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import type { Replica } from './role.ts'
 
 /** `wait`: nothing is decided yet, and the batches have to be fetched again. */
 export type GapVerdict = 'append' | 'wait' | 'copy anew'
+
+const cursor = new BatchCursor()
 
 export class GapGuard {
   readonly #replica: Replica
@@ -24,6 +32,8 @@ export class GapGuard {
   readonly #leaderEpoch: number
   /** null: the follower has met no gap since it last caught up or was truncated. */
   #decision: { verdict: GapVerdict } | null = null
+  /** The follower may cross gaps and has reached the high watermark. The next batch shows whether it has caught up. */
+  #mayHaveCaughtUp = false
 
   constructor(replica: Replica, leaderId: number, leaderEpoch: number) {
     this.#replica = replica
@@ -37,6 +47,8 @@ export class GapGuard {
    */
   judge(batches: Uint8Array): GapVerdict {
     const { log, broker } = this.#replica
+    if (this.#mayHaveCaughtUp && !beginsBeforeEpoch(batches, this.#leaderEpoch)) this.#decision = null
+    this.#mayHaveCaughtUp = false
     if (this.#isEmpty) this.#decision = { verdict: 'append' }
     const gapsEnd = endOfGaps(batches, log.logEndOffset)
     if (gapsEnd === NO_GAP) return 'append'
@@ -47,9 +59,16 @@ export class GapGuard {
     return verdict === 'copy anew' && broker.isElectable(this.#replica) ? 'wait' : verdict
   }
 
-  /** The follower has caught up or is truncated, so the leader may remove tombstones, or may have removed some. */
+  /** The follower's log ends at or above the high watermark of a response. */
+  onHighWatermarkReached(): void {
+    if (this.#decision?.verdict === 'append') this.#mayHaveCaughtUp = true
+    else this.reset()
+  }
+
+  /** A decision does not outlast a truncation, because the leader may have removed tombstones beyond the new end. */
   reset(): void {
     this.#decision = null
+    this.#mayHaveCaughtUp = false
   }
 
   /** A transaction stays open when retention deletes its records, and still needs its marker. */
@@ -70,4 +89,11 @@ export class GapGuard {
     })
     return decision
   }
+}
+
+/** Batches of the old message formats have no leader epoch, and no current leader writes them. */
+function beginsBeforeEpoch(batches: Uint8Array, leaderEpoch: number): boolean {
+  const view = viewOf(batches)
+  cursor.reset(batches, view, 0, batches.length)
+  return cursor.next() && (cursor.magic < 2 || batchLeaderEpoch(view, cursor.position) < leaderEpoch)
 }

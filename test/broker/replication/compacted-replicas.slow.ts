@@ -231,6 +231,25 @@ await t.test('a wiped replica that copies slowly misses no tombstone', async (t)
   t.equal(cluster.countLogged(COPIES_ANEW), 0, 'its copy is not begun again')
 })
 
+await t.test('a copy ends although the high watermark of a restarted leader lies below its gaps', async (t) => {
+  const properties = { 'replica.fetch.max.bytes': '1', 'replica.high.watermark.checkpoint.interval.ms': '3600000' }
+  const configs = { ...CONFIGS, 'min.insync.replicas': '2' }
+  const cluster = await Replicated.with([2, 3], configs, { ...PROPERTIES, ...properties })
+  await put(cluster, 'kept', 'k')
+  await put(cluster, 'user', 'u')
+  await put(cluster, 'user', null)
+  await compact(cluster)
+  t.strictSame((await read(cluster, 2)).stored, ['filler', 'kept'])
+  await stop(cluster, 3)
+  cluster.wipe(3)
+  cluster.takeDown(2, 'crash')
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(600)
+  t.strictSame((await read(cluster, 3)).live, ['filler', 'kept'])
+  t.equal(cluster.countLogged(COPIES_ANEW), 0)
+})
+
 await t.test('a copy begins again when its leader is repaired from a replica that has purged more', async (t) => {
   const cluster = await withDistantTombstone()
   await cluster.configure({ 'log.cleaner.backoff.ms': '3600000' }, 1)

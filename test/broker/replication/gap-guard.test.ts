@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { endOfGaps, NO_GAP } from '../../../protocol/records/gaps.ts'
-import { RECORD_COUNT } from '../../../protocol/records/layout.ts'
+import { LEADER_EPOCH, RECORD_COUNT } from '../../../protocol/records/layout.ts'
 
 const RECORD = { key: null, value: null }
 const batchAt = (baseOffset: number) => buildBatch({ baseOffset, records: [RECORD, RECORD] })
@@ -54,4 +54,33 @@ t.test('an empty log needs no tombstone, but an open transaction needs its marke
 
 t.test('a replica that may be elected does not discard its log', async (t) => {
   t.strictSame(await verdictOn(null, { isElectable: true }), ['wait', 0])
+})
+
+const CURRENT_EPOCH = 5
+
+/** A follower begins empty and reaches the high watermark before each batch. Every batch follows a gap. */
+async function verdictsAtHighWatermark(...epochs: number[]) {
+  const producers = { state: { firstUnstableOffset: () => Infinity } }
+  const log = { logStartOffset: 0, logEndOffset: 0, purgedOffset: 0, producers }
+  const broker = { purgedOffsetAt: async () => purgedTo(100), isElectable: () => false }
+  const guard = new GapGuard({ log, broker }, 1, CURRENT_EPOCH)
+  const verdicts: string[] = []
+  for (const epoch of epochs) {
+    guard.onHighWatermarkReached()
+    const batch = batchAt(log.logEndOffset + 1)
+    viewOf(batch).setInt32(LEADER_EPOCH, epoch)
+    guard.judge(batch)
+    await Promise.resolve()
+    verdicts.push(guard.judge(batch))
+    log.logEndOffset += 3
+  }
+  return verdicts
+}
+
+t.test('a first copy goes on above the high watermark while the leader has batches of earlier epochs', async (t) => {
+  t.strictSame(await verdictsAtHighWatermark(3, 3, 4), ['append', 'append', 'append'])
+})
+
+t.test('a follower that has caught up crosses no further gap without asking', async (t) => {
+  t.strictSame(await verdictsAtHighWatermark(4, 4, CURRENT_EPOCH), ['append', 'append', 'copy anew'])
 })
