@@ -107,6 +107,7 @@ function counts({ replicas, metadata, controller, nodeId }: MetricSources): Fami
     }
     return count
   }
+  const leaderlessCount = global((leader) => leader < 0)
   return [
     gauge(
       'kafka_server_replicamanager_partitioncount',
@@ -160,8 +161,8 @@ function counts({ replicas, metadata, controller, nodeId }: MetricSources): Fami
     ),
     gauge(
       'kafka_controller_kafkacontroller_offlinepartitionscount',
-      'Number of partitions without a leader.',
-      global((leader) => leader < 0),
+      'Number of partitions without a leader, plus those that this broker is elected to lead but does not serve yet.',
+      () => leaderlessCount() + [...replicas.unservedPartitions()].length,
     ),
   ]
 }

@@ -2,17 +2,26 @@
 
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import { FAULT_NAMES, hasFault } from '../metadata/broker-health.ts'
+import type { PartitionImage } from '../metadata/image.ts'
+import { isBelowMinimum } from '../replication/isr.ts'
 import type { Leader } from '../replication/leader.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { MetricSources } from './sources.ts'
 
 export function replicationFamilies({ replicas, health, metadata }: MetricSources): Family[] {
-  const leaders = (name: string, help: string, isCounted: (leader: Leader, partition: Partition) => boolean) =>
+  // An elected replica that does not serve yet has no Leader, so its ISR is that of the metadata.
+  const leaders = (
+    name: string,
+    help: string,
+    isCounted: (leader: Leader, partition: Partition) => boolean,
+    isUnservedCounted: (state: PartitionImage, partition: Partition | undefined) => boolean = () => false,
+  ) =>
     single(`kafka_server_replicamanager_${name}`, 'gauge', help, () => {
       let count = 0
       for (const partition of replicas.partitions()) {
         if (partition.leader !== null && isCounted(partition.leader, partition)) count++
       }
+      for (const { state, partition } of replicas.unservedPartitions()) if (isUnservedCounted(state, partition)) count++
       return count
     })
   const counter = (name: string, help: string, value: () => number) => single(name, 'counter', help, value)
@@ -28,13 +37,15 @@ export function replicationFamilies({ replicas, health, metadata }: MetricSource
     ),
     leaders(
       'underreplicatedpartitions',
-      'Number of partitions led by this broker that have replicas out of sync.',
+      'Number of partitions that this broker is elected to lead and that have replicas out of sync.',
       ({ isr }) => isr.members.length < isr.replicas.length,
+      (state) => state.isr.length < state.replicas.length,
     ),
     leaders(
       'underminisrpartitioncount',
-      'Number of partitions led by this broker that refuse acks=all, having fewer in-sync replicas than the minimum.',
+      'Number of partitions that this broker is elected to lead and that refuse acks=all for lack of in-sync replicas.',
       ({ isBelowMinIsr }) => isBelowMinIsr,
+      (state, partition) => partition !== undefined && isBelowMinimum(state, partition.log.config.minInsyncReplicas),
     ),
     leaders(
       'atminisrpartitioncount',

@@ -63,6 +63,20 @@ interface Pending {
 
 const NO_FOLLOWERS: readonly FollowerProgress[] = []
 
+/**
+ * A topic with fewer replicas than min.insync.replicas is held to those it has. Those that a reassignment is adding
+ * do not count, or writes would stop for the whole copy. They count once the controller lists a replica outside the
+ * ISR as complete, because the high watermark must then stand still. Replicas on one node count as one copy,
+ * as while a replica moves between two cores.
+ */
+export function isBelowMinimum(assignment: Assignment, minInsyncReplicas: number): boolean {
+  const { isr, replicas, addingReplicas, eligibleLeaderReplicas, lastKnownElr } = assignment
+  const copyCount = secondOnNode(isr) === undefined ? isr.length : countNodes(isr)
+  if (copyCount >= minInsyncReplicas) return false
+  const isAnyListed = (eligibleLeaderReplicas?.length ?? 0) + (lastKnownElr?.length ?? 0) > 0
+  return copyCount < replicas.length - (isAnyListed ? 0 : (addingReplicas?.length ?? 0))
+}
+
 export class Isr {
   readonly #leaderId: number
   #assignment: Assignment
@@ -99,18 +113,8 @@ export class Isr {
     return this.#pending?.proposal ?? null
   }
 
-  /**
-   * A topic with fewer replicas than min.insync.replicas is held to those it has. Those that a reassignment is adding
-   * do not count, or writes would stop for the whole copy. They count once the controller lists a replica outside the
-   * ISR as complete, because the high watermark must then stand still. Replicas on one node count as one copy,
-   * as while a replica moves between two cores.
-   */
   isBelowMinimum(minInsyncReplicas: number): boolean {
-    const { isr, replicas, addingReplicas, eligibleLeaderReplicas, lastKnownElr } = this.#assignment
-    const copyCount = secondOnNode(isr) === undefined ? isr.length : countNodes(isr)
-    if (copyCount >= minInsyncReplicas) return false
-    const isAnyListed = (eligibleLeaderReplicas?.length ?? 0) + (lastKnownElr?.length ?? 0) > 0
-    return copyCount < replicas.length - (isAnyListed ? 0 : (addingReplicas?.length ?? 0))
+    return isBelowMinimum(this.#assignment, minInsyncReplicas)
   }
 
   /** Metadata may be older than a response of the controller that was already applied. */

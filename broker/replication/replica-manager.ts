@@ -162,6 +162,24 @@ export class ReplicaManager {
     }
   }
 
+  /**
+   * The partitions of which this broker is the elected leader, but which it does not serve: the replica is compared
+   * with others after a crash, is held back by `tiers`, or has no usable log. The metadata does not show that.
+   */
+  *unservedPartitions(): IterableIterator<{
+    readonly state: PartitionImage
+    readonly partition: Partition | undefined
+  }> {
+    const { metadata, nodeId } = this.#options
+    for (const { id, partitions } of metadata.image.topics.values()) {
+      for (const [index, state] of partitions.entries()) {
+        if (state.leader !== nodeId) continue
+        const partition = this.partitionById(id, index)
+        if (!partition?.isLeader) yield { state, partition }
+      }
+    }
+  }
+
   /** The listener is called for the partitions that are led already, and for every change from then on. */
   onLeaderChange(listener: LeaderListener): void {
     this.#leaderListeners.push(listener)

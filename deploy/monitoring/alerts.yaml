@@ -56,7 +56,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} has {{ $value }} partitions without a leader."
+          summary: "{{ $labels.job }} has {{ $value }} partitions without a leader that serves them."
           runbook_url: docs/guides/alerts.md#partitions-are-unavailable
 
       - alert: MilenaPartitionsBelowMinIsr

@@ -6,6 +6,7 @@ import { batchSize, viewOf } from '../../../protocol/records/batch.ts'
 import { LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
+import { HTTP_PORT } from '../metrics/endpoints/scraper.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'
@@ -170,6 +171,42 @@ await t.test('a leader waits for a crashed replica that has registered and is go
   t.equal(await fetchError(cluster, 2), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   await cluster.simulation.run(4000)
   t.equal(await fetchError(cluster, 2), ErrorCode.NONE)
+})
+
+await t.test('a partition shows in the metrics that alerts use until its elected replica leads', async (t) => {
+  const properties = {
+    ...PROPERTIES,
+    'broker.session.timeout.ms': '5000',
+    'milena.http.listeners': `http://0.0.0.0:${HTTP_PORT}`,
+  }
+  const cluster = await Replicated.with([2, 3], { 'min.insync.replicas': '2' }, properties)
+  /** The values of nodes 1 and 2 for each metric. */
+  const gauges = async (...names: string[]) => {
+    const scrapes: string[] = []
+    for (const id of [1, 2]) {
+      const { body } = await cluster.simulation.complete(cluster.node(id).http.request(HTTP_PORT, 'GET', '/metrics'))
+      scrapes.push(Buffer.concat(body).toString())
+    }
+    return names.map((name) =>
+      scrapes.map((text) => new RegExp(`^kafka_\\w+_${name} (\\d+)$`, 'm').exec(text)?.[1]).join(),
+    )
+  }
+  const alerts = () => gauges('offlinepartitionscount', 'underreplicatedpartitions', 'underminisrpartitioncount')
+  await produce(cluster, VALUES)
+  await blackout(cluster)
+  await cluster.startAll([3])
+  cluster.node(3).pause()
+  await cluster.startAll([2])
+  await cluster.simulation.run(500)
+  t.strictSame([(await cluster.state()).leaderId, await fetchError(cluster, 2)], [2, ErrorCode.NOT_LEADER_OR_FOLLOWER])
+  t.strictSame(await gauges('activebrokercount'), ['3,3'], 'no node is missing')
+  t.strictSame(await alerts(), ['0,1', '0,1', '0,1'])
+  cluster.takeDown(3, 'kill')
+  await cluster.simulation.run(WAIT_MS - 2000)
+  t.equal(await fetchError(cluster, 2), ErrorCode.NOT_LEADER_OR_FOLLOWER, 'to stop a node now starts the long wait')
+  t.strictSame(await alerts(), ['0,1', '0,1', '0,1'])
+  await settled(cluster)
+  t.strictSame(await alerts(), ['0,0', '0,0', '0,0'])
 })
 
 await t.test('without damage a partition is served as soon as its replicas are back', async (t) => {

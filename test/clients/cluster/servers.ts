@@ -192,7 +192,10 @@ export function activeController(nodes: readonly MilenaNode[]): Promise<MilenaNo
   })
 }
 
-/** Resolves when every node sees all nodes unfenced, and every partition with a leader and a full ISR. */
+/**
+ * Resolves when every node sees all nodes unfenced, and every partition with a leader that serves it and a full ISR.
+ * Every node is asked, because only an elected replica's own node knows that it still compares its log after a crash.
+ */
 export async function untilInSync(nodes: readonly MilenaNode[]): Promise<void> {
   await eventually('every replica is in sync', async () => {
     for (const node of nodes) {
