@@ -1,5 +1,5 @@
-// The call by which a replica that restarts at another one's log start offset learns of the producers whose batches
-// have all been deleted there. If it led later without them, it would store a producer's retry a second time.
+// The call by which a replica that restarts at another one's log start offset learns of the producers' batches that
+// have been deleted there. If it led later without them, it would refuse a producer's retry, or store it a second time.
 
 import { DiskError } from '../../host/disk.ts'
 import { bytes, float64, type Infer, int32, uuid, versions } from '../../protocol/schema.ts'

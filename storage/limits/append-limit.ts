@@ -1,5 +1,7 @@
 // A limit for all logs together, which the broker sets and measures (broker/data/produce/storage-limit.ts).
 
+import { maxEntriesSize } from '../producers/producer-snapshot.ts'
+
 export interface AppendLimit {
   /** Why this topic's logs take no more records, as leaders or as followers; null if they do. */
   refusal(topic: string): string | null
@@ -14,8 +16,6 @@ export interface AppendLimit {
 
 /** A block of the file system for each of a segment's four files. */
 const FILES_SIZE = 16 * 1024
-/** The size of a producer's entry in Kafka's snapshot files. */
-const ENTRY_SIZE = 46
 
 /** What a segment takes besides its records: its files, and a snapshot of the log's producers. */
-export const segmentOverhead = (producerCount: number): number => FILES_SIZE + producerCount * ENTRY_SIZE
+export const segmentOverhead = (producerCount: number): number => FILES_SIZE + maxEntriesSize(producerCount)

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { firstSequence, type ProducerEntry, type ProducerKey, producerKey } from '../producers/producer-entry.ts'
+import { entryBelow, firstSequence, lastOffsetOf, type ProducerKey, producerKey } from '../producers/producer-entry.ts'
 import { encodeSnapshot } from '../producers/producer-snapshot.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ActiveProducer, ProducerState } from '../producers/producer-state.ts'
@@ -18,7 +18,7 @@ import type { LoadedLog } from './recovery.ts'
 
 /** Bounds `#awaited` while a disk or a coordinator fails. An evicted producer may start with any sequence. */
 const MAX_AWAITED = 1000
-/** Bounds `snapshotBelow` to 9 MB. The producers that wrote last are kept, since only those may still retry. */
+/** Bounds `snapshotBelow` to 11 MB. The producers that wrote last are kept, since only those may still retry. */
 const MAX_PASSED_ON = 100_000
 
 interface AwaitedBatch {
@@ -115,7 +115,7 @@ export class PartitionProducers {
     const isOutOfOrder = response?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
     const lacksOffsets = response?.duplicate === true && response.baseOffset < 0
     if ((isOutOfOrder || lacksOffsets) && state.isPartial(view, 0)) {
-      // The state comes from a snapshot, which keeps only the last batch. The log has the others.
+      // The state comes from a snapshot, which may keep only the last batch. The log may have the others.
       this.#local.write()
       this.written()
       state.complete(this.#snapshots.recent(this.#local.segments))
@@ -205,11 +205,10 @@ export class PartitionProducers {
     return () => this.#snapshots.writeEncoded(bytes, logEndOffset)
   }
 
-  /** The producers with no batch at `offset` or above and no open transaction; empty if none. Throws DiskError. */
+  /** The producers' retained batches below `offset`; empty if there are none. Throws DiskError. */
   snapshotBelow(offset: number): Uint8Array {
-    const lastOffsetOf = ({ batches }: ProducerEntry): number => batches.at(-3) ?? Number.POSITIVE_INFINITY
     const entries = [...this.state.entries()]
-      .filter((entry) => lastOffsetOf(entry) < offset && entry.currentTransactionFirstOffset < 0)
+      .flatMap((entry) => entryBelow(entry, offset) ?? [])
       .sort((left, right) => lastOffsetOf(left) - lastOffsetOf(right))
     return entries.length === 0 ? new Uint8Array(0) : encodeSnapshot(entries.slice(-MAX_PASSED_ON))
   }

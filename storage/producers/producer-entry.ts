@@ -7,6 +7,8 @@ import { NO_SEQUENCE, PRODUCER_ID } from '../../protocol/records/layout.ts'
 export type ProducerKey = number | bigint
 
 export const STRIDE = 4
+/** Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN: as many requests as an idempotent producer may have in flight. */
+export const BATCHES_KEPT = 5
 const NONE = -1
 const MAX_SEQUENCE = 0x7fffffff
 /** Sequences wrap, so only this half of them counts as behind the last one. A batch in the other half follows a gap. */
@@ -42,7 +44,7 @@ export interface ProducerEntry {
    * before those may never have arrived: an unknown producer may begin with any.
    */
   storedCount: number
-  /** The entry comes from a snapshot, which keeps only the last batch: the log may hold the other four. */
+  /** The log may hold more of the last five batches than this entry, which comes from a snapshot or a rollback. */
   isPartial: boolean
   /** The batch before the oldest of `batches`, restored if all of those are rolled back; null if unknown. */
   batchBefore: readonly number[] | null
@@ -80,6 +82,26 @@ export function checkExpired(entry: ProducerEntry, now: number, expirationMs: nu
 export function lastSequence(entry: ProducerEntry): number {
   const { batches } = entry
   return batches.length === 0 ? NO_SEQUENCE : batches[batches.length - STRIDE]!
+}
+
+/** -1: no batch in this epoch. */
+export function lastOffsetOf({ batches }: ProducerEntry): number {
+  return batches.at(1 - STRIDE) ?? NONE
+}
+
+/**
+ * The entry for a log that starts at `offset` and gets the later batches by replication; null if no retained batch lies
+ * below. It has no open transaction, because a transaction cannot begin before its log does.
+ */
+export function entryBelow(entry: ProducerEntry, offset: number): ProducerEntry | null {
+  const below = { ...copyOf(entry), currentTransactionFirstOffset: NONE }
+  const { batches } = below
+  while (batches.length > 0 && lastOffsetOf(below) >= offset) {
+    below.storedCount = Math.max(0, below.storedCount - batches.at(-2)! - 1)
+    batches.length -= STRIDE
+    below.lastTimestamp = batches.at(-1) ?? NONE
+  }
+  return batches.length === 0 ? null : below
 }
 
 /** The first sequence of the oldest retained batch; -1 if there is none. */

@@ -19,6 +19,7 @@ import { readBatch } from '../../protocol/records/record.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
 import { StorageFault } from '../storage-fault.ts'
 import {
+  BATCHES_KEPT,
   checkExpired,
   copyOf,
   countStored,
@@ -34,8 +35,6 @@ import {
   setEpoch,
 } from './producer-entry.ts'
 
-/** Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN: as many requests as an idempotent producer may have in flight. */
-const BATCHES_KEPT = 5
 /** More markers than one log usually has unwritten. */
 const UNDOS_KEPT = 256
 /** Batches before a marker that started a new epoch no longer count. */

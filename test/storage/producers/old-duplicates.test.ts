@@ -6,8 +6,8 @@ import { errorName } from '../../../protocol/error-codes.ts'
 import { setBaseOffset, viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import type { Log } from '../../../storage/log/log.ts'
-import { decodeSnapshot, encodeSnapshot } from '../../../storage/producers/producer-snapshot.ts'
 import { DIRECTORY, openLog } from '../logs.ts'
+import { keepLastBatches } from './kafka-snapshots.ts'
 
 const NOW = 1_767_225_600_000
 const SEQUENCE_COUNT = 2 ** 31
@@ -132,18 +132,28 @@ t.test('the count survives a restart after its batches are deleted', async (t) =
   t.same([send(again, 8), send(again, 10), send(again, 30)], [OUT_OF_ORDER, 'old duplicate', 'duplicate of 20'])
 })
 
+t.test('the last five batches keep their offsets after their segment is deleted', async (t) => {
+  const { simulation, node, log } = start()
+  fill(log, 0, 12)
+  log.roll()
+  fill(log, 12, 14)
+  await simulation.run(10)
+  node.kill()
+  node.restart()
+  node.host.disk.remove(`${DIRECTORY}/00000000000000000000.log`)
+  const again = openLog(node, {}, { recoveryPoint: 12, logStartOffset: 12 })
+  const outcomes = (...sequences: number[]) => sequences.map((sequence) => send(again, sequence))
+  const duplicates = (...offsets: number[]) => offsets.map((offset) => `duplicate of ${offset}`)
+  t.strictSame(outcomes(2, 4, 6, 8, 10, 12), ['old duplicate', ...duplicates(4, 6, 8, 10, 12)], 'after a restart')
+  again.truncateTo(12)
+  t.strictSame(outcomes(0, 2, 4, 6, 8, 10), ['old duplicate', ...duplicates(2, 4, 6, 8, 10)], 'after a truncation')
+})
+
 t.test('a snapshot without count entries, as Kafka writes it, is completed from the log', async (t) => {
   const { node, log } = start()
   fill(log, 10, 30)
   log.close()
-  const path = `${DIRECTORY}/00000000000000000020.snapshot`
-  const entries = decodeSnapshot(node.disk.bytes(path))
-  if (typeof entries === 'string') throw new Error(entries)
-  const bytes = encodeSnapshot(entries.map((entry) => ({ ...entry, storedCount: 0 })))
-  const file = node.host.disk.open(path, 'write')
-  file.truncate(bytes.length)
-  file.writeSync([bytes], 0)
-  file.close()
+  keepLastBatches(node, 20)
   node.restart()
   const again = openLog(node, {}, { cleanShutdown: true, recoveryPoint: 20 })
   t.same([send(again, 8), send(again, 10)], [OUT_OF_ORDER, 'old duplicate'])

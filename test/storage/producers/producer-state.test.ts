@@ -10,6 +10,7 @@ import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../storage/producers/producer-snapshot.ts'
 import { ProducerState } from '../../../storage/producers/producer-state.ts'
 import { openLog } from '../logs.ts'
+import { keepLastBatches } from './kafka-snapshots.ts'
 
 interface Sent {
   readonly id?: bigint
@@ -212,6 +213,38 @@ t.test('a snapshot keeps what counts, and a damaged one is known', async (t) => 
   }
 })
 
+t.test('a reader that keeps the last entry of each producer finds what Kafka writes', async (t) => {
+  const producers = new Producers()
+  for (let sequence = 0; sequence < 7; sequence++) producers.send({ id: 1n, sequence, transactional: true })
+  const entry = producers.state.find(1n)!
+  entry.batches[3] = entry.lastTimestamp + 1000
+  const entriesOf = (one: typeof entry) => {
+    const bytes = Buffer.from(encodeSnapshot([one]))
+    return Array.from({ length: bytes.readInt32BE(6) }, (_, index) => bytes.subarray(10 + index * 46, 56 + index * 46))
+  }
+  const written = entriesOf(entry)
+  t.strictSame(written.slice(5), entriesOf({ ...entry, batches: entry.batches.slice(-4), storedCount: 0 }))
+  for (const earlier of written.slice(0, 5)) {
+    t.ok(earlier.readBigInt64BE(26) <= entry.lastTimestamp, 'an earlier entry does not expire after the last')
+    t.equal(earlier.readBigInt64BE(38), -1n, 'and opens no transaction')
+  }
+})
+
+t.test('a snapshot has the earlier batches of the 10,000 producers that wrote last', async (t) => {
+  const producers = new Producers()
+  for (const sequence of [0, 1]) for (let id = 10_001n; id >= 0n; id--) producers.send({ id, sequence })
+  const entries = decodeSnapshot(encodeSnapshot(producers.state.entries()))
+  if (typeof entries === 'string') throw new Error(entries)
+  const shortened = entries.filter(({ batches }) => batches.length === 4)
+  t.strictSame(
+    shortened.map(({ key, storedCount }) => [key, storedCount]),
+    [
+      [10_001, 2],
+      [10_000, 2],
+    ],
+  )
+})
+
 // The producers of a whole log
 
 const OLD_DUPLICATE = { errorCode: ErrorCode.NONE, duplicate: true, baseOffset: -1 }
@@ -222,39 +255,36 @@ function records(values: readonly string[], options: BatchOptions = {}): Uint8Ar
   return buildBatch({ timestamp: 1_767_225_600_000, ...options, records: all })
 }
 
-t.test(
-  'after a clean stop the five batches in flight are known when they come again, not the last alone',
-  async (t) => {
-    for (const segmentBytes of [1_000_000, 300]) {
-      const simulation = simulate(18)
-      const node = simulation.node('a')
-      const config = { segmentBytes, indexIntervalBytes: 1 }
-      const sent = (id: bigint, baseSequence: number): Uint8Array =>
-        records(['a', 'b'], { producerId: id, producerEpoch: 0, baseSequence })
-      const first = openLog(node, config)
-      for (const sequence of [0, 2, 4, 6, 8, 10])
-        for (const id of [1n, 2n]) first.append(sent(id, sequence), 0, 'client')
-      first.append(records(['a']), 0, 'client')
-      first.close()
-      node.restart()
-      const log = openLog(node, config, { cleanShutdown: true, recoveryPoint: 25 })
-      t.match(log.append(sent(2n, 12), 0, 'client'), { errorCode: 0, baseOffset: 25, duplicate: false })
-      for (const [index, sequence] of [2, 4, 6, 8, 10].entries()) {
-        const response = { errorCode: 0, duplicate: true, baseOffset: 4 + index * 4 }
-        t.match(
-          log.append(sent(1n, sequence), 0, 'client'),
-          response,
-          `sequence ${sequence}, segments of ${segmentBytes}`,
-        )
-      }
-      t.match(log.append(sent(1n, 0), 0, 'client'), OLD_DUPLICATE, 'a sixth')
-      t.match(log.append(sent(1n, 14), 0, 'client'), { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER }, 'a gap')
-      t.match(log.append(sent(1n, 12), 0, 'client'), { errorCode: 0, baseOffset: 27, duplicate: false })
-      t.match(log.append(sent(2n, 4), 0, 'client'), { errorCode: 0, duplicate: true, baseOffset: 10 })
-      t.match(log.append(sent(2n, 2), 0, 'client'), OLD_DUPLICATE)
+t.test('the five batches in flight are found in the log if the snapshot has the last alone', async (t) => {
+  for (const segmentBytes of [1_000_000, 300]) {
+    const simulation = simulate(18)
+    const node = simulation.node('a')
+    const config = { segmentBytes, indexIntervalBytes: 1 }
+    const sent = (id: bigint, baseSequence: number): Uint8Array =>
+      records(['a', 'b'], { producerId: id, producerEpoch: 0, baseSequence })
+    const first = openLog(node, config)
+    for (const sequence of [0, 2, 4, 6, 8, 10]) for (const id of [1n, 2n]) first.append(sent(id, sequence), 0, 'client')
+    first.append(records(['a']), 0, 'client')
+    first.close()
+    keepLastBatches(node, 25)
+    node.restart()
+    const log = openLog(node, config, { cleanShutdown: true, recoveryPoint: 25 })
+    t.match(log.append(sent(2n, 12), 0, 'client'), { errorCode: 0, baseOffset: 25, duplicate: false })
+    for (const [index, sequence] of [2, 4, 6, 8, 10].entries()) {
+      const response = { errorCode: 0, duplicate: true, baseOffset: 4 + index * 4 }
+      t.match(
+        log.append(sent(1n, sequence), 0, 'client'),
+        response,
+        `sequence ${sequence}, segments of ${segmentBytes}`,
+      )
     }
-  },
-)
+    t.match(log.append(sent(1n, 0), 0, 'client'), OLD_DUPLICATE, 'a sixth')
+    t.match(log.append(sent(1n, 14), 0, 'client'), { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER }, 'a gap')
+    t.match(log.append(sent(1n, 12), 0, 'client'), { errorCode: 0, baseOffset: 27, duplicate: false })
+    t.match(log.append(sent(2n, 4), 0, 'client'), { errorCode: 0, duplicate: true, baseOffset: 10 })
+    t.match(log.append(sent(2n, 2), 0, 'client'), OLD_DUPLICATE)
+  }
+})
 
 t.test('how far a log is searched for the batches of a producer is bounded', async (t) => {
   const simulation = simulate(19)
@@ -267,9 +297,10 @@ t.test('how far a log is searched for the batches of a producer is bounded', asy
     first.append(records([value]), 0, 'client')
   }
   first.close()
+  keepLastBatches(node, 33)
   node.restart()
   const log = openLog(node, {}, { cleanShutdown: true, recoveryPoint: 33 })
-  t.match(log.append(sent(0), 0, 'client'), OLD_DUPLICATE)
+  t.match(log.append(sent(0), 0, 'client'), { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER })
   t.match(log.append(sent(1), 0, 'client'), { errorCode: 0, duplicate: true, baseOffset: 21 })
 })
 
