@@ -80,6 +80,11 @@ export interface Connection {
   end(): void
   /** Closes now. Idempotent. */
   destroy(): void
+  /**
+   * As `destroy`, but the operating system also drops the bytes that it has not delivered. It would otherwise retransmit
+   * them for minutes, and a request that was given up could arrive after its repeat.
+   */
+  reset(): void
 }
 
 export const formatAddress = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`

@@ -108,7 +108,8 @@ export class PeerConnection implements ConnectionEvents {
   close(error: PeerError): PeerError {
     if (this.#error !== null) return this.#error
     this.#error = error
-    this.#socket.destroy()
+    if (error.reason === 'timeout') this.#socket.reset()
+    else this.#socket.destroy()
     this.#inFlight?.reject(error)
     this.#inFlight = null
     this.#onClosed(this)

@@ -101,8 +101,8 @@ export class PeerClient {
   }
 
   /** Fails every request that is queued or in flight; later ones connect again. */
-  abort(reason: string): void {
-    for (const attempt of [...this.#attempts].reverse()) attempt.fail(this.#error('closed', reason))
+  abort(message: string, reason: 'closed' | 'timeout' = 'closed'): void {
+    for (const attempt of [...this.#attempts].reverse()) attempt.fail(this.#error(reason, message))
   }
 
   close(): void {

@@ -37,6 +37,7 @@ import { descriptors } from './descriptors.ts'
 import { FairScheduler, type ScheduledTask } from './fair-scheduler.ts'
 import { setImmediate, setTimeout } from './globals.ts'
 import { Outbox, type OutboxOwner } from './outbox.ts'
+import { resetIfOpen } from './reset.ts'
 import { addressOf, networkError } from './socket-facts.ts'
 import { realClock, realTimers } from './time.ts'
 
@@ -434,6 +435,11 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
     this.#socket.destroy()
     // The descriptor is closed at once, while the 'close' event comes in a later turn.
     this.#uncountDescriptor()
+  }
+
+  reset(): void {
+    resetIfOpen(this.#socket)
+    this.destroy()
   }
 
   #uncountDescriptor(): void {

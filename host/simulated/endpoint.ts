@@ -158,6 +158,12 @@ export class Endpoint implements Connection {
     this.#close()
   }
 
+  reset(): void {
+    // Only what a cut holds back is still with the sender. A delayed packet arrives all the same.
+    if (this.#wire.isCut(this.local.host, this.remote.host)) this.#inTransit.fill('end')
+    this.destroy()
+  }
+
   /** The connection is lost. */
   fail(code: string, message: string): void {
     if (this.#isClosed) return

@@ -177,5 +177,6 @@ function killableConnection(real: Connection, resources: Resources): Connection 
     resume: () => real.resume(),
     end: () => real.end(),
     destroy: () => real.destroy(),
+    reset: () => real.reset(),
   }
 }

@@ -165,6 +165,21 @@ for (const subject of [...plain, secured]) {
       t.equal(client.error, null)
     })
 
+    t.test('a reset closes both ends', async (t) => {
+      const { client, server, listener } = await complete(pair(network))
+      client.send('a')
+      await complete(server.until((peer) => peer.receivedSize === 1))
+      server.send('b')
+      await complete(client.until((peer) => peer.receivedSize === 1))
+      client.connection.reset()
+      client.connection.reset()
+      await complete(server.until((peer) => peer.closes > 0))
+      await complete(client.until((peer) => peer.closes > 0))
+      await complete(listener.close())
+      t.strictSame([client.closes, client.error], [1, null])
+      if (subject === real || subject === secured) t.equal(server.error, 'ECONNRESET')
+    })
+
     t.test('a peer that does not read fills the sender, which drains when it reads again', async (t) => {
       const { client, server, listener } = await complete(pair(network))
       server.connection.pause()

@@ -103,7 +103,7 @@ export class PeerRouter {
 
   /** Fails the requests that wait for a broker, as if they had timed out. */
   abort(brokerId: number): void {
-    this.#clients.get(brokerId)?.client.abort('the broker does not respond')
+    this.#clients.get(brokerId)?.client.abort('the broker does not respond', 'timeout')
   }
 
   /** Fails what waits for brokers that were fenced or have registered again: a frozen process never responds. */

@@ -9,6 +9,7 @@ import { type Address, type Connection, type ConnectionEvents, NetworkError } fr
 import type { FairScheduler } from '../fair-scheduler.ts'
 import { setImmediate } from '../globals.ts'
 import { Outbox, type OutboxOwner } from '../outbox.ts'
+import { resetIfOpen } from '../reset.ts'
 import { addressOf, networkError } from '../socket-facts.ts'
 import { SendQueue } from './send-queue.ts'
 
@@ -145,6 +146,11 @@ export class TlsConnection implements Connection, OutboxOwner {
     this.#outbox?.drop()
     this.#socket?.destroy()
     this.#transport.destroy()
+  }
+
+  reset(): void {
+    if (!this.#endsWhenSent) resetIfOpen(this.#transport)
+    this.destroy()
   }
 
   onOutboxEmpty(): void {

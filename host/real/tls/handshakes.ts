@@ -1,6 +1,6 @@
 // TLS handshakes on accepted and on outgoing sockets. This module, and node:tls with it, is loaded on first use.
 
-import type { Socket } from 'node:net'
+import { connect as connectTcp, type Socket } from 'node:net'
 import { connect, createSecureContext, createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls'
 import type { Timer } from '../../host.ts'
 import { type Address, type Connection, NetworkError } from '../../network.ts'
@@ -146,18 +146,13 @@ export function connectTls({ host, port }: Address, options: TlsClientOptions, s
   return new Promise<Connection>((resolve, reject) => {
     const secureContext = clientContexts.get(options) ?? createSecureContext(contextOptions(options))
     clientContexts.set(options, secureContext)
-    const socket = connect({
-      host,
-      port,
-      ...nameOptions(host, options),
-      secureContext,
-      // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED has no effect.
-      rejectUnauthorized: true,
-    })
-    let isConnected = false
+    // The TCP socket is made here and not by node:tls, because only a plain socket can be reset.
+    const transport = connectTcp({ host, port, noDelay: true })
+    let socket: TLSSocket | undefined
     const fail = (error: NetworkError): void => {
       timer.cancel()
-      socket.destroy()
+      socket?.destroy()
+      transport.destroy()
       reject(error)
     }
     const timer = realTimers.after(HANDSHAKE_TIMEOUT_MS, () =>
@@ -166,19 +161,22 @@ export function connectTls({ host, port }: Address, options: TlsClientOptions, s
     const onError = (error: Error): void => {
       const isReset = networkError(error).code === 'ECONNRESET'
       const reason = isReset ? 'the peer closed the connection; does its listener use TLS?' : reasonOf(error)
-      fail(isConnected ? failure(`TLS handshake failed: ${reason}`) : networkError(error))
+      fail(socket === undefined ? networkError(error) : failure(`TLS handshake failed: ${reason}`))
     }
-    socket.on('error', onError)
-    socket.once('connect', () => {
-      isConnected = true
-      socket.setNoDelay(true)
-    })
-    socket.once('secureConnect', () => {
-      timer.cancel()
-      socket.off('error', onError)
-      const connection = new TlsConnection(socket, sends, null)
-      connection.secure(socket)
-      resolve(connection)
+    transport.on('error', onError)
+    transport.once('connect', () => {
+      // rejectUnauthorized is explicit, so that NODE_TLS_REJECT_UNAUTHORIZED has no effect.
+      const checks = { host, ...nameOptions(host, options), rejectUnauthorized: true }
+      const secured = connect({ socket: transport, secureContext, ...checks })
+      socket = secured
+      secured.on('error', onError)
+      secured.once('secureConnect', () => {
+        timer.cancel()
+        for (const one of [secured, transport]) one.off('error', onError)
+        const connection = new TlsConnection(transport, sends, null)
+        connection.secure(secured)
+        resolve(connection)
+      })
     })
   })
 }
