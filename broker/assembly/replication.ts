@@ -48,7 +48,7 @@ export function createReplicas(
   const retaining = { clock: host.clock, config, replicas, space: storage.environment.space }
   storage.environment.appliesRetention = (log) => appliesRetention(retaining, log)
   const createTopics: CreateTopics = (request) => channel.send('CreateTopics', request)
-  const leadership = new LeadershipCheck(metadata, calls)
+  const leadership = new LeadershipCheck(host.timers, metadata, calls)
   const coordinators = createCoordinators(
     (part) => ({ host: hostOf(part), config, metadata, replicas, router, leadership, createTopics }),
     () => channel.send('AllocateProducerIds', sender()),

@@ -1,13 +1,16 @@
 // Lets a leader prove that it had no successor with committed records when the check began. A write proves that by
 // being committed. A read does not, so a leader that was frozen or cut off would respond from an outdated state.
 //
-// A successor commits on all in-sync replicas, and at least on min.insync.replicas of them, and each of those knows its
-// epoch. So the leader asks the other replicas for their epochs, until too few remain to have done that.
+// A successor comes from the ISR or the ELR. It commits on at least min.insync.replicas replicas, and each of those knows
+// its epoch. So the leader asks the other replicas for their epochs, until too few remain to have done that.
 
+import type { Timers } from '../../host/host.ts'
+import { every } from '../../host/scheduling/every.ts'
 import { int32, uuid, versions } from '../../protocol/schema.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
+import type { FollowerProgress } from './isr.ts'
 import type { Partition } from './partition.ts'
 
 const ReadLeaderEpoch = privateCall(
@@ -18,12 +21,15 @@ const ReadLeaderEpoch = privateCall(
 )
 
 const TIMEOUT_MS = 2000
+const POLL_MS = 100
 
 export class LeadershipCheck {
+  readonly #timers: Timers
   readonly #metadata: { readonly image: MetadataImage }
   readonly #calls: PrivateCalls
 
-  constructor(metadata: { readonly image: MetadataImage }, calls: PrivateCalls) {
+  constructor(timers: Timers, metadata: { readonly image: MetadataImage }, calls: PrivateCalls) {
+    this.#timers = timers
     this.#metadata = metadata
     this.#calls = calls
     calls.serve(ReadLeaderEpoch, ({ topicId, index }) => ({
@@ -34,14 +40,18 @@ export class LeadershipCheck {
   /** False if a replica knows a later epoch, or too few respond. It is no promise if nobody has to be asked. */
   confirm(partition: Partition): boolean | Promise<boolean> {
     if (partition.leader === null) return false
-    const { members, replicas, followers } = partition.leader.isr
-    const asked = followers.map(({ brokerId }) => brokerId).filter((id) => members.includes(id))
+    const { isr } = partition.leader
+    const { replicas, followers } = isr
+    const state = this.#metadata.image.topics.byId(partition.topicId)?.partitions[partition.index]
+    const asked = followers.filter(
+      ({ brokerId: id }) => isr.isAwaited(id) || state?.eligibleLeaderReplicas.includes(id),
+    )
     if (asked.length === 0) return true
     const minimum = Math.min(partition.log.config.minInsyncReplicas, replicas.length)
     let neededCount = Math.min(asked.length, Math.max(1, replicas.length - minimum))
     const { promise, resolve } = Promise.withResolvers<boolean>()
-    const questions = asked.map(async (id) => {
-      const agrees = await this.#agrees(id, partition)
+    const questions = asked.map(async (follower) => {
+      const agrees = await this.#agreesOrFetches(follower, partition)
       if (agrees === false || (agrees && --neededCount === 0)) resolve(agrees)
     })
     return Promise.race([promise, Promise.all(questions).then(() => false)])
@@ -53,5 +63,22 @@ export class LeadershipCheck {
     if (broker !== undefined && !isMilena(broker)) return true
     const response = await this.#calls.attempt(brokerId, ReadLeaderEpoch, { topicId, index }, TIMEOUT_MS)
     return response === null ? undefined : response === UNKNOWN_CALL || response.leaderEpoch <= leaderEpoch
+  }
+
+  /**
+   * A follower that this broker cannot call may still fetch from it, and it does so only in the current epoch. The
+   * first fetch may have waited in a buffer, but the second was sent after the response to the first.
+   */
+  async #agreesOrFetches(follower: Readonly<FollowerProgress>, partition: Partition): Promise<boolean | undefined> {
+    const { promise, resolve } = Promise.withResolvers<boolean | undefined>()
+    const fetchTimes = new Set([follower.lastFetchMs])
+    let waitedMs = 0
+    const timer = every(this.#timers, POLL_MS, () => {
+      waitedMs += POLL_MS
+      if (fetchTimes.add(follower.lastFetchMs).size > 2) resolve(true)
+      else if (waitedMs >= TIMEOUT_MS) resolve(undefined)
+    })
+    const response = this.#agrees(follower.brokerId, partition).then((agrees) => agrees ?? promise)
+    return await Promise.race([promise, response]).finally(() => timer.cancel())
   }
 }

@@ -252,7 +252,10 @@ export class GroupCoordinator implements GroupShards {
     return { topics: assembleCommit(request.topics, split, codes) }
   }
 
-  /** A replaced coordinator must not respond: a consumer that is told of no offset may skip to the end of the log. */
+  /**
+   * A replaced coordinator must not respond: a consumer that is told of no offset may skip to the end of the log. Tools
+   * that list all offsets of a group get them unconfirmed, because they are needed most while replicas are down.
+   */
   fetchOffsets(
     context: GroupRequestContext,
     request: RequestOf<'OffsetFetch'>,
@@ -260,7 +263,8 @@ export class GroupCoordinator implements GroupShards {
     const confirmations = new Map<number, boolean | Promise<boolean>>()
     return fetchGroups(context.apiVersion, request, this.topics, async (group) => {
       const index = this.partitionOf(group.groupId)
-      if (index === undefined) return await this.#fetchGroup(group)
+      const isListing = group.topics === null && !group.requireStable
+      if (index === undefined || isListing) return await this.#fetchGroup(group)
       const confirmation = confirmations.get(index) ?? this.#confirmLeadership(index)
       confirmations.set(index, confirmation)
       // Without other replicas the offsets are read in this turn, before any later request of the connection.

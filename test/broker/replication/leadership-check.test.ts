@@ -2,7 +2,9 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { seed } from '../../host/implementations.ts'
 import { createTopics } from '../../sim/cluster/workload.ts'
+import { FaultyCluster } from '../../sim/faulty-cluster.ts'
 import { Replicated } from './replicated.ts'
 
 /** Node 1 is the controller, and node 2 the coordinator. */
@@ -20,8 +22,8 @@ async function commit(cluster, id, committedOffset) {
   return response.topics[0].partitions[0].errorCode
 }
 
-async function fetch(cluster, id) {
-  const request = { groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }], requireStable: false }
+async function fetch(cluster, id, asked = [{ name: 't', partitionIndexes: [0] }]) {
+  const request = { groupId: 'g', topics: asked, requireStable: false }
   const { errorCode, topics } = await (await cluster.connect(id)).request('OffsetFetch', 7, request)
   return errorCode === ErrorCode.NONE ? topics[0].partitions[0].committedOffset : errorCode
 }
@@ -48,4 +50,46 @@ await t.test('a coordinator does not wait for more replicas than a successor wou
     t.equal(await fetch(cluster, 2), 7n)
     cluster.node(id).resume()
   }
+})
+
+async function startOn(ids, replicas, minIsr) {
+  const cluster = new FaultyCluster({ 'min.insync.replicas': minIsr, 'offsets.topic.num.partitions': 1 }, seed)
+  await cluster.startAll(ids)
+  await createTopics({ cluster, placement: () => [1] }, { t: 1 })
+  await createTopics({ cluster, placement: () => replicas }, { __consumer_offsets: 1 })
+  await cluster.simulation.run(1000)
+  return cluster
+}
+
+await t.test('a coordinator that was the last in sync is replaced from the ELR', async (t) => {
+  const cluster = await startOn([1, 2, 3, 4], [2, 3, 4], '2')
+  const state = async () => (await cluster.partitions()).find(({ topic }) => topic === '__consumer_offsets')
+  const { network } = cluster.simulation
+  for (const id of [3, 4]) cluster.node(id).pause()
+  await cluster.simulation.run(4000)
+  t.same((await state()).isr, [2])
+  for (const other of ['node1', 'node3', 'node4']) {
+    network.cut('node2', other)
+    network.cut(other, 'node2')
+  }
+  for (const id of [3, 4]) cluster.node(id).resume()
+  await cluster.simulation.run(15_000)
+  t.equal(await commit(cluster, (await state()).leaderId, 7n), ErrorCode.NONE)
+  t.equal(await fetch(cluster, 2), ErrorCode.NOT_COORDINATOR)
+})
+
+await t.test('the fetches of a follower count if the coordinator cannot connect to it', async (t) => {
+  const cluster = await startOn([1, 2], [1, 2], '1')
+  cluster.simulation.network.block('node1', { host: 'node2', port: 9092 })
+  await cluster.simulation.run(20_000)
+  t.equal(await commit(cluster, 1, 7n), ErrorCode.NONE)
+  t.equal(await fetch(cluster, 1), 7n)
+})
+
+await t.test('a tool can list the offsets of a group while no commit would succeed', async (t) => {
+  const cluster = await start('1')
+  t.equal(await commit(cluster, 2, 7n), ErrorCode.NONE)
+  cluster.takeDown(1, 'kill')
+  t.equal(await fetch(cluster, 2), ErrorCode.NOT_COORDINATOR)
+  t.equal(await fetch(cluster, 2, null), 7n)
 })
