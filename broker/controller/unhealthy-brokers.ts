@@ -3,7 +3,14 @@
 //
 // A leadership moves only to a healthy broker, and so it cannot circle among unhealthy ones.
 
-import { hasEnoughHealthy, hasFault, healthFeature, isHealthy, recordedBits } from '../metadata/broker-health.ts'
+import {
+  hasEnoughHealthy,
+  hasFault,
+  healthFeature,
+  isHealthy,
+  LINK_BITS,
+  recordedBits,
+} from '../metadata/broker-health.ts'
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
 import { brokerRecord } from '../metadata/image-records.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
@@ -35,18 +42,19 @@ export function relieveUnhealthy(state: ControllerState): Decision<boolean> {
 function reliefOf({ image, config, sessions }: ControllerState, { topic, partition }: PartitionRef): Change | null {
   const { replicas, isr, leader, eligibleLeaderReplicas } = partition
   const minimum = Math.min(config.logConfigFor(topic.name).minInsyncReplicas, replicas.length)
-  const healthy = replicas.filter(
-    (id) =>
-      isHealthy(image, id) &&
-      canLead(image.brokers.get(id), partition) &&
-      sessions.silenceMs(id) <= MAX_SUCCESSOR_SILENCE_MS,
+  const candidates = replicas.filter(
+    (id) => canLead(image.brokers.get(id), partition) && sessions.silenceMs(id) <= MAX_SUCCESSOR_SILENCE_MS,
   )
+  // A broken link counts only where enough replicas remain without it. Too few may all be at its other end.
+  const ignoredBits = hasEnoughHealthy(image, candidates, minimum) ? 0 : LINK_BITS
+  const healthy = candidates.filter((id) => isHealthy(image, id, ignoredBits))
   const successors = healthy.filter((id) => isr.includes(id))
+  const givesWay = hasFault(image.brokers.get(leader), ignoredBits)
   if (successors.length > 0) {
     const rest = hasEnoughHealthy(image, successors, minimum)
       ? isr.filter((id) => !hasFault(image.brokers.get(id)))
       : isr
-    return { set: { isr: rest, leader: hasFault(image.brokers.get(leader)) ? successors[0]! : leader } }
+    return { set: { isr: rest, leader: givesWay ? successors[0]! : leader } }
   }
   // A leader that was cut off has dropped its followers from the ISR. Those in the ELR have all committed records.
   const hasEligible = isr.length === 1 && healthy.some((id) => eligibleLeaderReplicas.includes(id))

@@ -16,11 +16,15 @@ export const FAULTS = {
   unreachable: { bit: 8, text: 'its followers do not get its records' },
   key_unavailable: { bit: 16, text: 'it cannot get an encryption key that other brokers can' },
   link_broken: { bit: 32, text: 'it cannot reach a broker that other brokers can' },
+  links_broken: { bit: 64, text: 'it cannot reach several nodes that other brokers can' },
 } as const
 
 export type Fault = keyof typeof FAULTS
 
 export const FAULT_NAMES = Object.keys(FAULTS) as readonly Fault[]
+
+/** These faults may be the other end's just as well, and the broker still commits with the replicas that it reaches. */
+export const LINK_BITS = FAULTS.link_broken.bit | FAULTS.links_broken.bit
 
 const HEALTH_FEATURE = 'milena.health'
 /** Far above the tags that Kafka assigns, which count from 0. Its controllers skip a tag that they do not know. */
@@ -49,14 +53,14 @@ export function faultTextsOf(broker: BrokerImage): string[] {
   return Object.values(FAULTS).flatMap(({ bit, text }) => ((bits & bit) === 0 ? [] : [text]))
 }
 
-export function hasFault(broker: BrokerImage | undefined): boolean {
-  return (recordedBits(broker) ?? 0) !== 0
+export function hasFault(broker: BrokerImage | undefined, ignoredBits = 0): boolean {
+  return ((recordedBits(broker) ?? 0) & ~ignoredBits) !== 0
 }
 
 /** Whether the broker is registered, unfenced, not in controlled shutdown, and has reported no fault. */
-export function isHealthy({ brokers }: Pick<MetadataImage, 'brokers'>, brokerId: number): boolean {
+export function isHealthy({ brokers }: Pick<MetadataImage, 'brokers'>, brokerId: number, ignoredBits = 0): boolean {
   const broker = brokers.get(brokerId)
-  return broker !== undefined && !broker.fenced && !broker.inControlledShutdown && !hasFault(broker)
+  return broker !== undefined && !broker.fenced && !broker.inControlledShutdown && !hasFault(broker, ignoredBits)
 }
 
 /**

@@ -4,6 +4,7 @@
 import type { Host, Timer } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import type { Starvation } from '../../../host/scheduling/starvation.ts'
+import { countNodes } from '../../../protocol/broker-ids.ts'
 import type { DiskSpace } from '../../../storage/limits/disk-space.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { bitsOf, FAULTS, type Fault, recordedBits } from '../../metadata/broker-health.ts'
@@ -137,7 +138,7 @@ export class Health {
     if (cutOff.size < 2) cutOff.clear()
     else found.set('unreachable', listOf(cutOff))
     const lost = this.#links.check(limitRounds)
-    if (lost.length > 0) found.set('link_broken', listOf(lost))
+    if (lost.length > 0) found.set(countNodes(lost) > 1 ? 'links_broken' : 'link_broken', listOf(lost))
     this.#paths.checkAll()
     this.#unfencedRounds = image.brokers.get(config.nodeId)?.fenced === false ? this.#unfencedRounds + 1 : 0
     // The check waits a round, because the others do not call a broker that they still see as fenced.
@@ -154,7 +155,7 @@ export class Health {
     if (faultBits === 0) this.#selfFencing = 'undecided'
     else if (ignoresFaults || this.#selfFencing === 'fenced') {
       const minIsrOf = (topic: string) => config.logConfigFor(topic).minInsyncReplicas
-      this.#selfFencing = nextSelfFencing(this.#selfFencing, image, config.nodeId, minIsrOf)
+      this.#selfFencing = nextSelfFencing(this.#selfFencing, image, config.nodeId, minIsrOf, faultBits)
     }
     const wantsFence = this.#selfFencing === 'fenced'
     if (lifecycle.health.faultBits === faultBits && lifecycle.health.wantsFence === wantsFence) return

@@ -6,7 +6,7 @@
 // A change of leader fences such a request.
 
 import { countNodes, nodeOf } from '../../../protocol/broker-ids.ts'
-import { hasFault, isHealthy, recordedBits } from '../../metadata/broker-health.ts'
+import { FAULTS, hasFault, isHealthy, recordedBits } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import type { PathChecks } from './path-checks.ts'
@@ -15,6 +15,7 @@ import type { PathChecks } from './path-checks.ts'
 const ROUNDS_BEFORE_PROBE = 2
 /** Long enough for a broker to learn that the one of the rank before has become unhealthy. */
 const ROUNDS_PER_RANK = 3
+const ONE_LINK = FAULTS.link_broken.bit
 
 export interface LinkWatchOptions {
   readonly metadata: { readonly image: MetadataImage }
@@ -54,6 +55,9 @@ export class LinkWatch {
   #countRound(): void {
     const { metadata, router } = this.#options
     const before = this.#silences
+    // One broker that has lost several nodes gives way in place of all those that have lost only one.
+    const lost = [...before].filter(([id, one]) => one.isReachedByOthers && isHealthy(metadata.image, id, ONE_LINK))
+    const ignoredBits = countNodes(lost.map(([id]) => id)) > 1 ? ONE_LINK : 0
     this.#silences = new Map()
     for (const [id, sinceMs] of router.silentSinceMs) {
       const known = before.get(id)
@@ -63,7 +67,7 @@ export class LinkWatch {
           : { sinceMs, rounds: 0, healthyRounds: 0, isReachedByOthers: false, isChecking: false }
       this.#silences.set(id, silence)
       silence.rounds++
-      silence.healthyRounds = isHealthy(metadata.image, id) ? silence.healthyRounds + 1 : 0
+      silence.healthyRounds = isHealthy(metadata.image, id, ignoredBits) ? silence.healthyRounds + 1 : 0
       if (silence.rounds >= ROUNDS_BEFORE_PROBE && !silence.isChecking) void this.#checkLink(id, silence)
     }
   }

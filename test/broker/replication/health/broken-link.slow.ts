@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
+import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { seed } from '../../../host/implementations.ts'
 import { ChainWorkload } from '../../../sim/chain-workload.ts'
 import { createTopics } from '../../../sim/cluster/workload.ts'
@@ -10,6 +11,7 @@ import { ShareWorkload, WORKLOAD_PROPERTIES } from '../../delivery/share/share-w
 
 const UNHEALTHY = /^node(\d) .*this broker is unhealthy.*: (.*?) detail/
 const BROKEN_LINK = 'it cannot reach a broker that other brokers can'
+const BROKEN_LINKS = 'it cannot reach several nodes that other brokers can'
 const PROPERTIES = {
   ...WORKLOAD_PROPERTIES,
   'min.insync.replicas': '2',
@@ -34,6 +36,12 @@ const block = ({ simulation }, from, to) => simulation.network.block(`node${from
 
 /** Each time that a broker has become unhealthy, as its id and its fault. */
 const faultsOf = (cluster) => cluster.log().flatMap((line) => UNHEALTHY.exec(line)?.slice(1).join(': ') ?? [])
+
+function unhealthyIds(cluster) {
+  const changes = cluster.log().map((line) => /^node(\d) .*this broker is (un)?healthy/.exec(line) ?? [])
+  const isUnhealthy = new Map(changes.map(([, id, un]) => [Number(id), un !== undefined]))
+  return [...isUnhealthy.keys()].filter((id) => isUnhealthy.get(id)).sort()
+}
 
 /** The coordinators are on one broker, and the partitions of the workload on the other. */
 async function placeApart(cluster, coordinatorId, leaderId, stateTopic) {
@@ -105,7 +113,67 @@ await t.test('a broker that has lost several others gives way, and they do not',
   const { transactions } = chains
   await cluster.simulation.run(40_000)
   t.ok(chains.transactions > transactions + 1)
-  t.same(faultsOf(cluster), [`2: ${BROKEN_LINK}`])
+  t.same(faultsOf(cluster), [`2: ${BROKEN_LINKS}`])
+})
+
+async function produce(cluster) {
+  const { leaderId } = (await cluster.partitions()).find(({ topic }) => topic === 't')
+  const records = buildBatch({ records: [{ key: null, value: Buffer.from('x'), timestamp: 1 }] })
+  const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
+  const request = { transactionalId: null, acks: -1, timeoutMs: 10_000, topicData }
+  const { responses } = await (await cluster.connect(leaderId)).request('Produce', 9, request)
+  return responses[0].partitionResponses[0].errorCode
+}
+
+/** The restart shifts the broker's periodic requests, so that the others notice the cut before it does. */
+async function cutAfterRestart(cluster) {
+  await cluster.simulation.run(3500)
+  cluster.takeDown(4, 'stop')
+  await cluster.runUntil(() => cluster.stateOf(4) === 'down')
+  await cluster.startAll([4])
+  await cluster.simulation.run(22_000)
+  cut(cluster, [2, 4], [3, 4])
+}
+
+const blockFromBoth = (cluster) => [2, 3].map((from) => block(cluster, from, 4))
+
+for (const [name, replicas, inject] of [
+  ['two replicas cannot connect to the third', [2, 3, 4], blockFromBoth],
+  ['two replicas cannot connect to the preferred successor', [2, 4, 3], blockFromBoth],
+  ['the leader cannot connect to its only follower', [2, 3], (cluster) => block(cluster, 2, 3)],
+  ['two replicas notice before the third that it is cut off', [2, 3, 4], cutAfterRestart],
+  ['two replicas notice before the preferred successor that it is cut off', [2, 4, 3], cutAfterRestart],
+  [
+    'two pairs of nodes are cut off from each other',
+    [2, 3, 4],
+    (cluster) => cut(cluster, [2, 3], [2, 4], [5, 3], [5, 4]),
+  ],
+  [
+    'the leader and one follower are one of those pairs',
+    [3, 2, 4],
+    (cluster) => cut(cluster, [2, 3], [2, 4], [5, 3], [5, 4]),
+  ],
+]) {
+  await t.test(`acks=all succeeds when ${name}`, async (t) => {
+    const cluster = await start([1, 2, 3, 4, 5])
+    await createTopics({ cluster, placement: () => replicas }, { t: 1 })
+    await cluster.simulation.run(1000)
+    await inject(cluster)
+    const errorCodes = []
+    for (let round = 0; round < 5; round++) {
+      await cluster.simulation.run(20_000)
+      errorCodes.push(await produce(cluster))
+    }
+    t.same(errorCodes.slice(2), [0, 0, 0])
+  })
+}
+
+await t.test('a broker that notices late that it has lost several nodes gives way in their place', async (t) => {
+  const cluster = await start([1, 2, 3, 4])
+  await cutAfterRestart(cluster)
+  await cluster.simulation.run(90_000)
+  t.equal(faultsOf(cluster).at(-1), `4: ${BROKEN_LINKS}`)
+  t.same(unhealthyIds(cluster), [4])
 })
 
 await t.test('in an idle cluster one side of a cut gives way, and keeps to that', async (t) => {
@@ -116,7 +184,7 @@ await t.test('in an idle cluster one side of a cut gives way, and keeps to that'
   t.ok(faults.length >= 2)
   await cluster.simulation.run(120_000)
   t.same(faultsOf(cluster), faults)
-  t.equal(faults.length - cluster.countLogged('this broker is healthy again'), 2)
+  t.match(unhealthyIds(cluster).join(), /^(2,5|3,4)$/)
 })
 
 await t.test('nobody gives way to a broker that nobody reaches', async (t) => {
