@@ -161,7 +161,7 @@ export class ReplicaMove implements LogListener {
     }
     if (failure !== null) this.cancel(failure)
     // Also at offset 0: a log that was never written has no directory, and the copy needs one to rename.
-    if (!this.#isOver) this.#future.truncateFullyAndStartAt(first)
+    if (!this.#isOver) this.#future.truncateFullyAndStartAt(first, log.producers.snapshotBelow(first))
   }
 
   async #copyPiece(): Promise<void> {

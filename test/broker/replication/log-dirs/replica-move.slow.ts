@@ -6,7 +6,7 @@ import type { SimulatedNode } from '../../../../host/simulated/node.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
-import { Client, SimulatedBroker } from '../../../harness/broker.ts'
+import { batchOf, Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { batch, move, offsets, placesOf, TWO } from '../../../harness/log-dirs.ts'
 
 const encoder = new TextEncoder()
@@ -320,4 +320,20 @@ t.test('moves that are behind a low rate go on at once when it is raised', async
   await world.simulation.run(5000)
   const places = await Promise.all(names.map((name) => placesOf(client, name)))
   t.same(places.flat(), targets)
+})
+
+await t.test('after a move, the retry of a batch that has been deleted is still a duplicate', async (t) => {
+  const world = await SimulatedBroker.start(t, TWO)
+  const client = await world.connect()
+  await client.createTopic('t')
+  const numbered = (baseSequence) => batchOf(['a'], { producerId: 7n, producerEpoch: 0, baseSequence })
+  for (const sequence of [0, 1, 2]) await client.produce('t', numbered(sequence))
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: 3n }] }]
+  await client.request('DeleteRecords', 2, { topics, timeoutMs: 10_000 })
+  const to = (await placesOf(client, 't'))[0] === '/a' ? '/b' : '/a'
+  await move(client, 't', 0, to)
+  await world.simulation.run(2000)
+  t.strictSame(await placesOf(client, 't'), [to])
+  const { errorCode, baseOffset } = await client.produce('t', numbered(2))
+  t.strictSame([errorCode, Number(baseOffset)], [ErrorCode.NONE, 2])
 })
