@@ -1,7 +1,5 @@
 // A limit for all logs together, which the broker sets and measures (broker/data/produce/storage-limit.ts).
 
-import { maxEntriesSize } from '../producers/producer-snapshot.ts'
-
 export interface AppendLimit {
   /** Why this topic's logs take no more records, as leaders or as followers; null if they do. */
   refusal(topic: string): string | null
@@ -18,4 +16,4 @@ export interface AppendLimit {
 const FILES_SIZE = 16 * 1024
 
 /** What a segment takes besides its records: its files, and a snapshot of the log's producers. */
-export const segmentOverhead = (producerCount: number): number => FILES_SIZE + maxEntriesSize(producerCount)
+export const segmentOverhead = (snapshotSize: number): number => FILES_SIZE + snapshotSize

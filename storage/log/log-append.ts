@@ -140,7 +140,7 @@ function appendAssigned(
   if (local.isRollDue(config, bytes.length, firstMaxTimestamp(bytes, view), lastOffset)) {
     if (!local.isActiveEmpty) {
       local.beginSegment(config, log.producers.snapshotLater())
-      limit?.charge(log.topic, segmentOverhead(log.producers.state.size))
+      limit?.charge(log.topic, segmentOverhead(log.producers.snapshotSize))
     }
   }
   limit?.charge(log.topic, bytes.length)

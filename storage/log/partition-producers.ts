@@ -38,6 +38,7 @@ export class PartitionProducers {
   /** The state at an offset, cached between failed writes: a full disk must not cost a replay each time. */
   #beforeFailure: { readonly state: ProducerState; readonly writtenEndOffset: number } | null = null
   #highWatermark: number
+  #snapshotSize: number | null = null
   /**
    * Producers whose first batch, or first batch of a transaction, was rejected or rolled back. An unknown producer may
    * start with any sequence, so the batches in flight behind that one would be accepted without it. Kafka:
@@ -202,7 +203,14 @@ export class PartitionProducers {
   snapshotLater(): () => void {
     const bytes = encodeSnapshot(this.state.entries())
     const { logEndOffset } = this.#local
+    this.#snapshotSize = bytes.length
     return () => this.#snapshots.writeEncoded(bytes, logEndOffset)
+  }
+
+  /** The size of the latest roll's snapshot, or that of the loaded state before the first roll. Throws DiskError. */
+  get snapshotSize(): number {
+    this.#snapshotSize ??= encodeSnapshot(this.state.entries()).length
+    return this.#snapshotSize
   }
 
   /** The producers' retained batches below `offset`; empty if there are none. Throws DiskError. */

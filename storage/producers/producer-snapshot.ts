@@ -39,11 +39,6 @@ const NONE = -1
 /** Bounds the entries of earlier batches to 1.8 MB. The producers that wrote last get them, since those may retry. */
 const MAX_RECENT_PRODUCERS = 10_000
 
-/** The most bytes that the entries of this many producers can take. */
-export function maxEntriesSize(producerCount: number): number {
-  return (2 * producerCount + (BATCHES_KEPT - 1) * Math.min(producerCount, MAX_RECENT_PRODUCERS)) * ENTRY_SIZE
-}
-
 export function encodeSnapshot(producers: Iterable<ProducerEntry>): Uint8Array {
   const entries = [...producers]
   const recentOffset = recentOffsetOf(entries)

@@ -184,7 +184,7 @@ export class StorageLimit {
 const sum = (items: readonly { readonly size: number }[]): number => items.reduce((all, { size }) => all + size, 0)
 
 /** The overhead of each segment but the active one. The number of partitions has a limit of its own. */
-const overheadOf = (log: Log): number => (log.segments.length > 1 ? segmentOverhead(log.producers.state.size) : 0)
+const overheadOf = (log: Log): number => (log.segments.length > 1 ? segmentOverhead(log.producers.snapshotSize) : 0)
 
 /** Without the segments below the log start offset. The times never decrease, so sorting keeps a log's order. */
 function piecesOf(log: Log): Piece[] {

@@ -144,3 +144,23 @@ t.test('configs, ACLs, quotas and users share the metadata limit, and removing o
   t.equal(await annotate('first', text), ErrorCode.POLICY_VIOLATION)
   await world.stop()
 })
+
+await t.test('producers with one batch each take little of the storage limit', async (t) => {
+  const limitSize = 16 * 1024 * 1024
+  const world = await SimulatedBroker.start(t, { 'milena.limit.storage.bytes': String(limitSize) })
+  const client = await world.connect()
+  await client.createTopic('t')
+  const values = ['x'.repeat(3000)]
+  let storedSize = 0
+  for (let producerId = 1n; storedSize < limitSize; producerId++) {
+    const batch = batchOf(values, {
+      timestamp: world.node.host.clock.now(),
+      producerId,
+      producerEpoch: 0,
+      baseSequence: 0,
+    })
+    if ((await client.produce('t', batch, { acks: 1 })).errorCode !== ErrorCode.NONE) break
+    storedSize += batch.length
+  }
+  t.ok(storedSize > 0.75 * limitSize && storedSize < limitSize, `${storedSize} bytes`)
+})
