@@ -81,8 +81,8 @@ export interface Connection {
   /** Closes now. Idempotent. */
   destroy(): void
   /**
-   * As `destroy`, but the operating system also drops the bytes that it has not delivered. It would otherwise retransmit
-   * them for minutes, and a request that was given up could arrive after its repeat.
+   * As `destroy`, but the operating system also drops the bytes that it has not delivered. It would otherwise
+   * retransmit them for minutes, and a request that was given up could arrive after its repeat.
    */
   reset(): void
 }

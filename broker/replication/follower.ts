@@ -166,7 +166,7 @@ export class Follower implements LogListener {
   truncationPoint(offset: number): number {
     const { config, cleanedOffset, highWatermark } = this.#replica.log
     const compactedEnd = Math.max(cleanedOffset ?? 0, config.cleanupPolicy.includes('compact') ? highWatermark : 0)
-    return offset < compactedEnd ? 0 : offset
+    return offset < compactedEnd || this.#gaps.hasGapsOfOtherLeader ? 0 : offset
   }
 
   /** Nothing may be appended until it has settled. Rejects with DiskError. */

@@ -49,14 +49,27 @@ export class GapGuard {
     const { log, broker } = this.#replica
     if (this.#mayHaveCaughtUp && !beginsBeforeEpoch(batches, this.#leaderEpoch)) this.#decision = null
     this.#mayHaveCaughtUp = false
-    if (this.#isEmpty) this.#decision = { verdict: 'append' }
+    if (this.#isEmpty) {
+      this.#decision = { verdict: 'append' }
+      this.#replica.gapsLeaderId = null
+    }
+    if (this.hasGapsOfOtherLeader) return 'copy anew'
     const gapsEnd = endOfGaps(batches, log.logEndOffset)
     if (gapsEnd === NO_GAP) return 'append'
     this.#decision ??= this.#ask()
     const { verdict } = this.#decision
-    // This replica may lead later, and cannot tell what the gaps held.
-    if (verdict === 'append') log.purgedOffset = Math.max(log.purgedOffset, gapsEnd)
+    if (verdict === 'append') {
+      // This replica may lead later, and cannot tell what the gaps held.
+      log.purgedOffset = Math.max(log.purgedOffset, gapsEnd)
+      this.#replica.gapsLeaderId = this.#leaderId
+    }
     return verdict === 'copy anew' && broker.isElectable(this.#replica) ? 'wait' : verdict
+  }
+
+  /** After an unclean election, this leader may lack the records in favour of which the other one compacted. */
+  get hasGapsOfOtherLeader(): boolean {
+    const { gapsLeaderId, broker } = this.#replica
+    return (gapsLeaderId ?? this.#leaderId) !== this.#leaderId && !broker.isElectable(this.#replica)
   }
 
   /** The follower's log ends at or above the high watermark of a response. */

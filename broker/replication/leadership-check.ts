@@ -1,8 +1,8 @@
 // Lets a leader prove that it had no successor with committed records when the check began. A write proves that by
 // being committed. A read does not, so a leader that was frozen or cut off would respond from an outdated state.
 //
-// A successor comes from the ISR or the ELR. It commits on at least min.insync.replicas replicas, and each of those knows
-// its epoch. So the leader asks the other replicas for their epochs, until too few remain to have done that.
+// A successor comes from the ISR or the ELR. It commits on at least min.insync.replicas replicas, and each of those
+// knows its epoch. So the leader asks the other replicas for their epochs, until too few remain to have done that.
 
 import type { Timers } from '../../host/host.ts'
 import { every } from '../../host/scheduling/every.ts'

@@ -45,6 +45,7 @@ class LocalReplica implements Replica {
   readonly index: number
   readonly broker: ReplicaContext
   log: Log
+  gapsLeaderId: number | null = null
   /** Bytes appended since the start, and how many of them are visible: a fetch's minimum size counts the difference. */
   appendedSize = 0
   visibleSize = 0
@@ -178,6 +179,7 @@ export class Partition implements LogListener {
     const isNewEpoch = leaderEpoch !== this.#leaderEpoch
     this.#leaderEpoch = leaderEpoch
     this.#isIsrFull = state.replicas.every((id) => state.isr.includes(id))
+    if (state.isr.includes(this.#replica.broker.nodeId)) this.#replica.gapsLeaderId = null
     if (leaderId === this.#replica.broker.nodeId) {
       if (this.#leader === null) this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       this.#leader ??= new Leader(this.#replica, state, isFirst)

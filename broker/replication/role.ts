@@ -14,6 +14,8 @@ export interface Replica {
   /** Replaced when the replica moves to another log directory. */
   readonly log: Log
   readonly broker: ReplicaContext
+  /** The leader whose compacted records this replica has copied since it was last in the ISR; null if none. */
+  gapsLeaderId: number | null
   onAppended(size: number): void
   /** Makes everything below `offset` visible to consumers. Never lowers the high watermark. */
   raiseHighWatermark(offset: number): void
