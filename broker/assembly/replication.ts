@@ -21,6 +21,7 @@ export interface Replication {
   readonly replicas: ReplicaManager
   readonly router: PeerRouter
   readonly calls: PrivateCalls
+  readonly leadership: LeadershipCheck
   readonly coordinators: Coordinators
   readonly createTopics: CreateTopics
 }
@@ -56,7 +57,7 @@ export function createReplicas(
   shutdownHooks.push(() => coordinators.shareCoordinator.close())
   shutdownHooks.push(() => coordinators.groups.close())
   shutdownHooks.push(() => coordinators.transactions.close())
-  return { replicas, router, calls, coordinators, createTopics }
+  return { replicas, router, calls, leadership, coordinators, createTopics }
 }
 
 /** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */

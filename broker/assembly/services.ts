@@ -31,7 +31,7 @@ export function createServices(
 ): Services {
   const { host, config, nodeId, hostOf, shutdownHooks } = node
   const { metadata } = controlServices
-  const { replicas, router, calls, coordinators, createTopics } = replication
+  const { replicas, router, calls, leadership, coordinators, createTopics } = replication
   const { shareState, verifier } = coordinators
   const { requests: requestMemory, responses: consumerMemory } = node.budgets
   const queueStorage = new StorageQuota({ host: hostOf('service'), nodeId, config, metadata, replicas, catalog, calls })
@@ -75,7 +75,7 @@ export function createServices(
     ...controlServices,
     ...producing,
     responseMemory: consumerMemory,
-    fetches: new FetchService({ clock: host.clock, replicas, metadata, consumerMemory, followerMemory }),
+    fetches: new FetchService({ clock: host.clock, replicas, metadata, leadership, consumerMemory, followerMemory }),
     fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
     ...coordinators,
     privateCalls: calls,

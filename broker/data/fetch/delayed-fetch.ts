@@ -72,6 +72,7 @@ export class DelayedFetch extends Deadline {
   readonly #deadlines: Deadlines
   readonly #memory: FetchMemory
   readonly #done: () => void
+  #hold: Promise<unknown> | null = null
   #waiting = false
   #hasWaited = false
   /** The fetch is in `awake`, so `onAwake` will be called. */
@@ -130,8 +131,16 @@ export class DelayedFetch extends Deadline {
     this.#isTimeUp = limits.maxWaitMs <= 0
   }
 
+  /** To be called before `start`, which then reads nothing until the promise has resolved. */
+  holdUntil(hold: Promise<unknown>): void {
+    this.#hold = hold
+  }
+
   start(): void {
-    if (!this.#isDone) this.#read(this.#targets)
+    const hold = this.#hold
+    this.#hold = null
+    if (hold !== null) void hold.then(() => this.start())
+    else if (!this.#isDone) this.#read(this.#targets)
   }
 
   #read(targets: readonly FetchTarget[]): void {

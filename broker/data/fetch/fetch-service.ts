@@ -8,15 +8,20 @@ import type { Clock } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Leader } from '../../replication/leader.ts'
+import type { LeadershipCheck } from '../../replication/leadership-check.ts'
 import { NO_LEADER_EPOCH, type Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { DelayedFetch, type FetchLimits, type FetchMemory } from './delayed-fetch.ts'
 import type { FetchTarget } from './fetch-target.ts'
 
+/** Bounds the calls that one fetch causes. The consumer is told to ask again for any further partition. */
+const MAX_CONFIRMATIONS = 100
+
 export interface FetchServiceOptions {
   readonly clock: Clock
   readonly replicas: ReplicaManager
   readonly metadata: { readonly image: MetadataImage }
+  readonly leadership: LeadershipCheck
   readonly consumerMemory: FetchMemory
   /** Followers have a budget of their own, so that slow consumers cannot push them out of the ISR. */
   readonly followerMemory: FetchMemory
@@ -44,6 +49,7 @@ export class FetchService {
   ): DelayedFetch {
     const { clock, replicas, consumerMemory, followerMemory } = this.#options
     const nowMs = follower === null ? 0 : clock.monotonic()
+    let beyondEnd: FetchTarget[] | null = null
     for (let index = 0; index < targets.length; index++) {
       const target = targets[index]!
       if (mayRead !== null && !mayRead(target)) {
@@ -51,11 +57,38 @@ export class FetchService {
         continue
       }
       const partition = this.#resolve(target, limits)
-      if (follower !== null && partition?.leader) acknowledge(target, partition, partition.leader, follower, nowMs)
+      if (!partition?.leader) continue
+      if (follower !== null) acknowledge(target, partition, partition.leader, follower, nowMs)
+      else if (target.fetchOffset > partition.log.logEndOffset && !limits.readsStored) {
+        beyondEnd ??= []
+        beyondEnd.push(target)
+      }
     }
-    if (follower === null) return new DelayedFetch(targets, limits, replicas.deadlines, consumerMemory, done)
+    if (follower === null) {
+      const fetch = new DelayedFetch(targets, limits, replicas.deadlines, consumerMemory, done)
+      if (beyondEnd !== null) this.#confirmEnds(fetch, beyondEnd)
+      return fetch
+    }
     const onDone = replicas.leaderThrottle.isActive ? this.#throttle(targets, follower, done) : done
     return new DelayedFetch(targets, limits, replicas.deadlines, followerMemory, onDone)
+  }
+
+  /**
+   * An offset beyond the end of the log may be one that a successor has served. OFFSET_OUT_OF_RANGE from the replaced
+   * leader would make the consumer reset its position, and so skip records or read all of them again.
+   */
+  #confirmEnds(fetch: DelayedFetch, targets: readonly FetchTarget[]): void {
+    const confirmations: Promise<void>[] = []
+    for (const target of targets) {
+      const { partition } = target
+      const take = (isLeader: boolean): void => {
+        if (!isLeader) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+      }
+      const result = confirmations.length < MAX_CONFIRMATIONS && this.#options.leadership.confirm(partition!)
+      if (typeof result === 'boolean') take(result)
+      else confirmations.push(result.then(take))
+    }
+    if (confirmations.length > 0) fetch.holdUntil(Promise.all(confirmations))
   }
 
   /** Holds back records from a follower that is catching up. Returns `done`, extended to count what is sent. */

@@ -1,7 +1,8 @@
-// A group coordinator that has been replaced, and does not know it yet, must not respond with outdated offsets.
+// A leader that has been replaced, and does not know it yet, must not make a consumer lose its position.
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { batchOf } from '../../harness/broker.ts'
 import { seed } from '../../host/implementations.ts'
 import { createTopics } from '../../sim/cluster/workload.ts'
 import { FaultyCluster } from '../../sim/faulty-cluster.ts'
@@ -92,4 +93,16 @@ await t.test('a tool can list the offsets of a group while no commit would succe
   cluster.takeDown(1, 'kill')
   t.equal(await fetch(cluster, 2), ErrorCode.NOT_COORDINATOR)
   t.equal(await fetch(cluster, 2, null), 7n)
+})
+
+await t.test('only a leader that has no successor tells a consumer that its offset is beyond the end', async (t) => {
+  const cluster = await Replicated.with([2, 3, 1], { 'min.insync.replicas': '2' })
+  const fetchError = async (id, offset) => (await (await cluster.connect(id)).fetch('t', offset)).errorCode
+  t.equal(await fetchError(2, 1), ErrorCode.OFFSET_OUT_OF_RANGE)
+  for (const node of ['node1', 'node3']) cluster.simulation.network.cut('node2', node)
+  await cluster.simulation.run(2800)
+  t.equal((await (await cluster.connect(3)).produce('t', batchOf(['a']))).errorCode, ErrorCode.NONE)
+  t.equal(await fetchError(2, 1), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  t.equal(await fetchError(3, 1), ErrorCode.NONE)
+  t.equal(await fetchError(3, 2), ErrorCode.OFFSET_OUT_OF_RANGE)
 })
