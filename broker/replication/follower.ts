@@ -126,6 +126,12 @@ export class Follower implements LogListener {
     return result
   }
 
+  /** If the same broker leads in the very next epoch, no other one has led in between. */
+  carryGapsOver(leaderId: number, leaderEpoch: number): void {
+    const isUnbroken = leaderId === this.leaderId && leaderEpoch === this.leaderEpoch + 1
+    if (isUnbroken && this.#replica.gapsEpoch === this.leaderEpoch) this.#replica.setGapsEpoch(leaderEpoch)
+  }
+
   /** For batches that do not pass `judgeGaps`: their gaps, which end at this offset, may have held tombstones. */
   notePurged(offset: number): void {
     const { log } = this.#replica

@@ -21,7 +21,7 @@ import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import type { Replica } from './role.ts'
 
-/** `wait`: nothing is decided yet, and the batches have to be fetched again. */
+/** `wait`: the decision is not made or not durable yet, and the batches have to be fetched again. */
 export type GapVerdict = 'append' | 'wait' | 'copy anew'
 
 const cursor = new BatchCursor()
@@ -51,7 +51,7 @@ export class GapGuard {
     this.#mayHaveCaughtUp = false
     if (this.#isEmpty) {
       this.#decision = { verdict: 'append' }
-      this.#replica.gapsLeaderId = null
+      if (this.#replica.gapsEpoch !== this.#leaderEpoch) this.#replica.setGapsEpoch(null)
     }
     if (this.hasGapsOfOtherLeader) return 'copy anew'
     const gapsEnd = endOfGaps(batches, log.logEndOffset)
@@ -59,17 +59,18 @@ export class GapGuard {
     this.#decision ??= this.#ask()
     const { verdict } = this.#decision
     if (verdict === 'append') {
+      // After a restart, the log alone would not show whose gaps it has.
+      if (!this.#replica.setGapsEpoch(this.#leaderEpoch)) return 'wait'
       // This replica may lead later, and cannot tell what the gaps held.
       log.purgedOffset = Math.max(log.purgedOffset, gapsEnd)
-      this.#replica.gapsLeaderId = this.#leaderId
     }
     return verdict === 'copy anew' && broker.isElectable(this.#replica) ? 'wait' : verdict
   }
 
   /** After an unclean election, this leader may lack the records in favour of which the other one compacted. */
   get hasGapsOfOtherLeader(): boolean {
-    const { gapsLeaderId, broker } = this.#replica
-    return (gapsLeaderId ?? this.#leaderId) !== this.#leaderId && !broker.isElectable(this.#replica)
+    const { gapsEpoch, broker } = this.#replica
+    return (gapsEpoch ?? this.#leaderEpoch) !== this.#leaderEpoch && !broker.isElectable(this.#replica)
   }
 
   /** The follower's log ends at or above the high watermark of a response. */

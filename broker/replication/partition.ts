@@ -45,7 +45,7 @@ class LocalReplica implements Replica {
   readonly index: number
   readonly broker: ReplicaContext
   log: Log
-  gapsLeaderId: number | null = null
+  gapsEpoch: number | null = null
   /** Bytes appended since the start, and how many of them are visible: a fetch's minimum size counts the difference. */
   appendedSize = 0
   visibleSize = 0
@@ -61,6 +61,12 @@ class LocalReplica implements Replica {
     this.index = log.partition
     this.log = log
     this.broker = broker
+  }
+
+  setGapsEpoch(leaderEpoch: number | null): boolean {
+    if (leaderEpoch === null && this.gapsEpoch === null) return true
+    this.gapsEpoch = leaderEpoch
+    return this.broker.storeGapsEpoch(this)
   }
 
   onAppended(size: number): void {
@@ -107,8 +113,9 @@ export class Partition implements LogListener {
   #isIsrFull = false
   #purgeHolds = 0
 
-  constructor(topicId: string, log: Log, broker: ReplicaContext) {
+  constructor(topicId: string, log: Log, broker: ReplicaContext, gapsEpoch: number | null = null) {
     this.#replica = new LocalReplica(topicId, log, broker)
+    this.#replica.gapsEpoch = gapsEpoch
     this.topic = log.topic
     this.topicId = topicId
     this.index = log.partition
@@ -179,7 +186,8 @@ export class Partition implements LogListener {
     const isNewEpoch = leaderEpoch !== this.#leaderEpoch
     this.#leaderEpoch = leaderEpoch
     this.#isIsrFull = state.replicas.every((id) => state.isr.includes(id))
-    if (state.isr.includes(this.#replica.broker.nodeId)) this.#replica.gapsLeaderId = null
+    if (state.isr.includes(this.#replica.broker.nodeId)) this.#replica.setGapsEpoch(null)
+    else this.#follower?.carryGapsOver(leaderId, leaderEpoch)
     if (leaderId === this.#replica.broker.nodeId) {
       if (this.#leader === null) this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       this.#leader ??= new Leader(this.#replica, state, isFirst)

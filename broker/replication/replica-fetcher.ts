@@ -269,7 +269,10 @@ export class ReplicaFetcher {
     }
     fetched.isMatched = true
     if (records !== null && records.length > 0) {
-      if (!this.#mayAppend(fetched, records)) return
+      if (!this.#mayAppend(fetched, records)) {
+        follower.followLogStart(Number(data.logStartOffset))
+        return
+      }
       const result = follower.append(records)
       if (result.errorCode !== ErrorCode.NONE) {
         follower.followLogStart(Number(data.logStartOffset))

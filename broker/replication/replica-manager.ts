@@ -106,6 +106,7 @@ export class ReplicaManager {
         const state = metadata.image.topics.byId(topicId)?.partitions[index]
         return state !== undefined && (state.isr.includes(nodeId) || state.eligibleLeaderReplicas.includes(nodeId))
       },
+      storeGapsEpoch: ({ log, gapsEpoch }) => placement.directoryHolding(log)?.copiedGaps.set(log, gapsEpoch) ?? false,
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),
       onDamaged: ({ topicId, index }) => {
@@ -301,7 +302,8 @@ export class ReplicaManager {
     if (log === undefined) return undefined
     // The configuration may have changed while the log was opened.
     log.config = config.logConfigFor(topic.name)
-    const partition = new Partition(topic.id, log, this.#context)
+    const gapsEpoch = this.placement.directoryHolding(log)?.copiedGaps.epochOf(log)
+    const partition = new Partition(topic.id, log, this.#context, gapsEpoch)
     if (isFromEarlierRun) this.recovery.onOpened(partition, topic.partitions[index]!)
     register(this.#byName, topic.name, partition)
     register(this.#byId, topic.id, partition)

@@ -14,8 +14,10 @@ export interface Replica {
   /** Replaced when the replica moves to another log directory. */
   readonly log: Log
   readonly broker: ReplicaContext
-  /** The leader whose compacted records this replica has copied since it was last in the ISR; null if none. */
-  gapsLeaderId: number | null
+  /** The leader epoch in which this replica has copied compacted records since it was last in the ISR, if any. */
+  readonly gapsEpoch: number | null
+  /** Returns whether `gapsEpoch` is durable. If not, it soon will be. */
+  setGapsEpoch(leaderEpoch: number | null): boolean
   onAppended(size: number): void
   /** Makes everything below `offset` visible to consumers. Never lowers the high watermark. */
   raiseHighWatermark(offset: number): void
@@ -43,6 +45,8 @@ export interface ReplicaContext {
   readonly earlierProducersAt: EarlierProducersAt
   /** Whether this broker's latest metadata has the replica in the ISR or the ELR. */
   isElectable(replica: Replica): boolean
+  /** Stores the replica's `gapsEpoch` in its log directory. Returns whether it is durable already. */
+  storeGapsEpoch(replica: Replica): boolean
   /** Sends the proposal to the controller until it is decided. */
   submit(proposer: IsrProposer): void
   /** A copy of the log that is being made in another log directory is void from here on. */

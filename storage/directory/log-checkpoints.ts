@@ -12,7 +12,7 @@ import {
 import type { Log } from '../log/log.ts'
 import type { LogOptions } from '../log/log-options.ts'
 import { DirectoryCheckpoint } from './directory-checkpoint.ts'
-import { EndOffsetList } from './end-offset-list.ts'
+import { LogList } from './log-list.ts'
 
 type CheckpointedLog = Pick<
   LogOptions,
@@ -26,12 +26,16 @@ export class LogCheckpoints {
   readonly cleanedOffsets: DirectoryCheckpoint
   readonly all: readonly DirectoryCheckpoint[]
   /**
-   * The logs that lack records which they once had on disk. The checkpoints that prove a loss are soon rewritten, so
-   * without this list a second restart would let the replica pass for complete before the controller knows of the loss.
+   * The logs that lack records which they once had on disk, with their former end offsets. The checkpoints that prove a
+   * loss are soon rewritten, so without this list a second restart would let the replica pass for complete before the
+   * controller knows of the loss.
    */
-  readonly lost: EndOffsetList
-  /** The logs of elected replicas that are copying what they lack, and may have discarded records for that. */
-  readonly unfinishedCopies: EndOffsetList
+  readonly lost: LogList
+  /** The former end offsets of elected replicas that are copying what they lack, and may have discarded records. */
+  readonly unfinishedCopies: LogList
+  /** See copied-gaps.ts. */
+  readonly copiedGaps: LogList
+  readonly #lists: readonly LogList[]
   /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */
   readonly areEndsKnown: boolean
 
@@ -44,8 +48,10 @@ export class LogCheckpoints {
     this.highWatermarks = checkpoint(REPLICATION_OFFSET_CHECKPOINT, (log) => log.highWatermarkToCheckpoint)
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
-    this.lost = new EndOffsetList(host, directory, '.milena-lost-records')
-    this.unfinishedCopies = new EndOffsetList(host, directory, '.milena-unfinished-copies')
+    this.lost = new LogList(host, directory, '.milena-lost-records')
+    this.unfinishedCopies = new LogList(host, directory, '.milena-unfinished-copies')
+    this.copiedGaps = new LogList(host, directory, '.milena-copied-gaps')
+    this.#lists = [this.lost, this.unfinishedCopies, this.copiedGaps]
     this.areEndsKnown = this.recoveryPoints.entries().next().done !== true
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
   }
@@ -72,12 +78,12 @@ export class LogCheckpoints {
 
   /** The log's directory is gone. If the log is opened all the same, it reports what it has lost. */
   #noteLost(topic: string, partition: number): void {
-    this.lost.add(partitionDirectoryName(topic, partition), this.#endOffset(topic, partition))
+    this.lost.raise(partitionDirectoryName(topic, partition), this.#endOffset(topic, partition))
   }
 
   /** Startup has opened all logs: a later log with the name of one that is not here belongs to a new topic. */
   forgetLost(isHere: (name: string) => boolean): void {
-    for (const list of [this.lost, this.unfinishedCopies]) {
+    for (const list of this.#lists) {
       for (const name of list.names) if (!isHere(name)) list.delete(name)
       list.write()
     }
@@ -86,7 +92,7 @@ export class LogCheckpoints {
   of(topic: string, partition: number): CheckpointedLog {
     const { recoveryPoints, cleanedOffsets } = this
     return {
-      lostEndOffset: this.lost.endOffsetOf(partitionDirectoryName(topic, partition)),
+      lostEndOffset: this.lost.get(partitionDirectoryName(topic, partition)) ?? 0,
       recoveryPoint: recoveryPoints.offset(topic, partition),
       isRecoveryPointKnown: recoveryPoints.isSound,
       logStartOffset: this.logStartOffsets.offset(topic, partition),
@@ -112,7 +118,7 @@ export class LogCheckpoints {
 
   forget(topic: string, partition: number): void {
     for (const each of this.all) each.forget(topic, partition)
-    for (const list of [this.lost, this.unfinishedCopies]) list.delete(partitionDirectoryName(topic, partition))
+    for (const list of this.#lists) list.delete(partitionDirectoryName(topic, partition))
   }
 
   /** Afterwards no background write is in flight, and none will replace the files. */

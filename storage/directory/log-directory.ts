@@ -9,6 +9,7 @@
 //   cleaner-offset-checkpoint         how far each log is compacted
 //   .milena-lost-records              logs that have lost records, until the controller knows
 //   .milena-unfinished-copies         logs that an elected replica is copying from another one
+//   .milena-copied-gaps               logs that have copied compacted records and are not in sync yet
 //   <topic>-<partition>/              logs
 //
 // A log is opened when the metadata assigns it to this broker, so that its configuration is known; a partition that is
@@ -26,15 +27,16 @@ import type { LogConfig } from '../log/log-config.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
 import { claimDirectory } from './claimed-directory.ts'
 import { cleanShutdownEpoch, removeCleanShutdown } from './clean-shutdown.ts'
+import { CopiedGaps } from './copied-gaps.ts'
 import { DirectoryNames } from './directory-names.ts'
 import { DirectoryRetention } from './directory-retention.ts'
 import { shutDown } from './directory-shutdown.ts'
 import { DirectoryState } from './directory-state.ts'
 import { startTimers } from './directory-timers.ts'
-import type { EndOffsetList } from './end-offset-list.ts'
 import { FutureLogs } from './future-logs.ts'
 import { promoteFuture } from './future-promotion.ts'
 import { intervalsOf, type LogDirectoryOptions } from './log-directory-options.ts'
+import type { LogList } from './log-list.ts'
 import { type KnownLog, LogOpener } from './log-opener.ts'
 import type { MetaProperties } from './meta-properties.ts'
 import { PartitionDirectories } from './partition-directories.ts'
@@ -43,6 +45,7 @@ export class LogDirectory {
   readonly path: string
   readonly properties: MetaProperties
   readonly futures: FutureLogs
+  readonly copiedGaps: CopiedGaps
   readonly wasCleanShutdown: boolean
   /** The broker epoch at the last clean shutdown, or -1. The broker sends it when it registers (KIP-966). */
   readonly previousBrokerEpoch: number
@@ -90,6 +93,7 @@ export class LogDirectory {
       lock.release()
       throw error
     }
+    this.copiedGaps = new CopiedGaps(host, this.#state.checkpoints.copiedGaps, () => this.isClosed)
     const retention = new DirectoryRetention(host, this)
     const checkpointWriter = new CheckpointWriter(this.#state, () => retention.syncNewLogs())
     const opener = new LogOpener(this.#state, this.#directories, checkpointWriter)
@@ -169,7 +173,7 @@ export class LogDirectory {
 
   /** Whether the log was opened without records that it had on disk. It stays so across restarts until forgotten. */
   hasLostRecords(topic: string, partition: number): boolean {
-    return this.#state.checkpoints.lost.endOffsetOf(partitionDirectoryName(topic, partition)) > 0
+    return this.#state.checkpoints.lost.get(partitionDirectoryName(topic, partition)) !== undefined
   }
 
   /** Whether the log could have lost records without `hasLostRecords` showing it, even after a clean shutdown. */
@@ -185,7 +189,7 @@ export class LogDirectory {
 
   /** The offset that an unfinished copy into the log has to reach; 0 if there is none. It outlasts a restart. */
   unfinishedCopyEnd(topic: string, partition: number): number {
-    return this.#state.checkpoints.unfinishedCopies.endOffsetOf(partitionDirectoryName(topic, partition))
+    return this.#state.checkpoints.unfinishedCopies.get(partitionDirectoryName(topic, partition)) ?? 0
   }
 
   /** Durable at the end of this event-loop turn. The offset 0 ends the copy. */
@@ -193,13 +197,13 @@ export class LogDirectory {
     if (endOffset === this.unfinishedCopyEnd(topic, partition)) return
     const { unfinishedCopies } = this.#state.checkpoints
     const name = partitionDirectoryName(topic, partition)
-    unfinishedCopies.delete(name)
-    unfinishedCopies.add(name, endOffset)
+    if (endOffset > 0) unfinishedCopies.set(name, endOffset)
+    else unfinishedCopies.delete(name)
     this.#writeAfterTurn(unfinishedCopies)
   }
 
   /** One write covers all changes of an event-loop turn. */
-  #writeAfterTurn(list: EndOffsetList): void {
+  #writeAfterTurn(list: LogList): void {
     const state = this.#state
     state.environment.host.timers.endOfTurn(() => {
       if (!state.isClosed) list.write()

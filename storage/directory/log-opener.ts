@@ -106,7 +106,7 @@ export class LogOpener {
     const { lost } = this.#state.checkpoints
     if (log.logEndOffset >= formerEndOffset && !log.lacksStart) lost.delete(name)
     else {
-      lost.add(name, Math.max(formerEndOffset, log.logEndOffset))
+      lost.raise(name, Math.max(formerEndOffset, log.logEndOffset))
       lost.write()
     }
   }

@@ -83,6 +83,10 @@ export class LogPlacement {
     return this.#unopened.has(key) || this.#offline.has(key)
   }
 
+  directoryHolding(log: Log): LogDirectory | undefined {
+    return this.directories.find((directory) => directory.log(log.topic, log.partition) === log)
+  }
+
   markOffline(topicId: string, index: number): void {
     this.#offline.add(keyOf(topicId, index))
     this.#unopened.delete(keyOf(topicId, index))

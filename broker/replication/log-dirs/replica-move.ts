@@ -221,6 +221,10 @@ export class ReplicaMove implements LogListener {
       return true
     }
     if (!this.#copyRest(log)) return false
+    if (!target.copiedGaps.takeOver(log, this.#source.copiedGaps)) {
+      this.#giveUp('the list of incomplete logs cannot be written')
+      return true
+    }
     const { logStartOffset, highWatermark, cleanedOffset, logEndOffset } = log
     // The topic's settings may have changed since the copy began.
     this.#future.config = log.config

@@ -5,6 +5,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readOffsetCheckpoint } from '../../../storage/checkpoint.ts'
 import { CLEANER_OFFSET_CHECKPOINT } from '../../../storage/file-names.ts'
+import { move } from '../../harness/log-dirs.ts'
 import { committedBatches, contentsOf } from '../../sim/cluster/compacted-log.ts'
 import { Replicated } from './replicated.ts'
 
@@ -297,41 +298,84 @@ await t.test('after an unclean election, a replica gets back the records that it
   for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, ['kept', 'later', 'user'])
 })
 
+/** Node 3 has copied the first gaps of node 2's log. The value of `user` that made them is on no other node. */
+async function beginFirstCopy(sharedCount: number) {
+  const properties = { 'replica.fetch.max.bytes': '1', 'replica.high.watermark.checkpoint.interval.ms': '3600000' }
+  const configs = { ...CONFIGS, 'min.insync.replicas': '2', 'unclean.leader.election.enable': 'true' }
+  const cluster = await Replicated.with([2, 3], configs, { ...PROPERTIES, ...properties })
+  cluster.expectsErrors = true
+  await cluster.startAll([1, 2, 3, 4])
+  await cluster.reassign([2, 3, 4])
+  await cluster.until(({ isr }) => isr.length === 3)
+  await put(cluster, 'user', 'u')
+  for (let index = 0; index <= sharedCount; index++) await put(cluster, `shared${index}`, 'v')
+  await stop(cluster, 4)
+  await put(cluster, 'user', 'lost')
+  for (let index = 0; index < 20; index++) await put(cluster, `lost${index}`, 'v')
+  await compact(cluster)
+  await stop(cluster, 3)
+  cluster.wipe(3)
+  // The crash leaves the leader with a high watermark below its gaps.
+  cluster.takeDown(2, 'crash')
+  await cluster.startAll([2])
+  await cluster.until(({ leaderId }) => leaderId === 2, 400_000)
+  const launch = cluster.launch.bind(cluster)
+  cluster.launch = (id) => launch(id, id === 3 ? { 'log.dirs': '/data,/other' } : {})
+  cluster.beginStart(3)
+  await cluster.runUntil(() => cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
+  return cluster
+}
+
+async function electUncleanly(cluster: Replicated) {
+  cluster.wipe(2)
+  await cluster.startAll([4])
+  await cluster.simulation.run(30_000)
+  await cluster.until(({ leaderId }) => leaderId === 4, 400_000)
+}
+
+const INTERRUPTIONS = {
+  async 'a pause'(cluster: Replicated) {
+    cluster.node(3).pause()
+    await electUncleanly(cluster)
+    cluster.node(3).resume()
+  },
+  async 'a crash'(cluster: Replicated) {
+    cluster.takeDown(3, 'crash')
+    await electUncleanly(cluster)
+    await cluster.startAll([3])
+  },
+  async 'a move to another disk and a crash'(cluster: Replicated) {
+    cluster.takeDown(2, 'crash')
+    await move(await cluster.connect(3), 't', 0, '/other')
+    await cluster.runUntil(() => cluster.node(3).host.disk.exists('/other/t-0'))
+    await INTERRUPTIONS['a crash'](cluster)
+  },
+  async 'a pause in which the former leader returns'(cluster: Replicated) {
+    cluster.node(3).pause()
+    await electUncleanly(cluster)
+    await cluster.startAll([2])
+    await cluster.until(({ isr }) => isr.includes(2))
+    await stop(cluster, 4)
+    await cluster.until(({ leaderId }) => leaderId === 2)
+    await cluster.startAll([4])
+    await cluster.until(({ isr }) => isr.includes(4))
+    cluster.node(3).resume()
+  },
+}
+
 for (const [name, sharedCount] of [
   ['beyond', 0],
   ['short of', 20],
 ]) {
-  await t.test(`a first copy that is ${name} the end of an uncleanly elected leader begins again`, async (t) => {
-    const properties = { 'replica.fetch.max.bytes': '1', 'replica.high.watermark.checkpoint.interval.ms': '3600000' }
-    const configs = { ...CONFIGS, 'min.insync.replicas': '2', 'unclean.leader.election.enable': 'true' }
-    const cluster = await Replicated.with([2, 3], configs, { ...PROPERTIES, ...properties })
-    cluster.expectsErrors = true
-    await cluster.startAll([1, 2, 3, 4])
-    await cluster.reassign([2, 3, 4])
-    await cluster.until(({ isr }) => isr.length === 3)
-    await put(cluster, 'user', 'u')
-    for (let index = 0; index <= sharedCount; index++) await put(cluster, `shared${index}`, 'v')
-    await stop(cluster, 4)
-    await put(cluster, 'user', 'lost')
-    for (let index = 0; index < 20; index++) await put(cluster, `lost${index}`, 'v')
-    await compact(cluster)
-    await stop(cluster, 3)
-    cluster.wipe(3)
-    // The crash leaves the leader with a high watermark below its gaps.
-    cluster.takeDown(2, 'crash')
-    await cluster.startAll([2])
-    await cluster.until(({ leaderId }) => leaderId === 2, 400_000)
-    cluster.beginStart(3)
-    await cluster.runUntil(() => cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
-    cluster.node(3).pause()
-    cluster.wipe(2)
-    await cluster.startAll([4])
-    await cluster.simulation.run(30_000)
-    await cluster.until(({ leaderId }) => leaderId === 4, 400_000)
-    cluster.node(3).resume()
-    await cluster.until(({ isr }) => isr.includes(3))
-    await put(cluster, 'later', 'l')
-    await cluster.simulation.run(600)
-    for (const id of [4, 3]) t.ok((await read(cluster, id)).live.includes('user'), `node ${id}`)
-  })
+  for (const [cause, interrupt] of Object.entries(INTERRUPTIONS)) {
+    await t.test(`a first copy ${name} the end of an unclean leader begins again after ${cause}`, async (t) => {
+      const cluster = await beginFirstCopy(sharedCount)
+      await interrupt(cluster)
+      await cluster.until(({ isr }) => isr.includes(3))
+      await put(cluster, 'later', 'l')
+      await cluster.simulation.run(600)
+      for (const id of [4, 3]) t.ok((await read(cluster, id)).live.includes('user'), `node ${id}`)
+      for (const path of ['/data', '/other']) t.notOk(cluster.node(3).host.disk.exists(`${path}/.milena-copied-gaps`))
+    })
+  }
 }

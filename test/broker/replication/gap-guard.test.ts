@@ -23,6 +23,20 @@ t.test('a gap lies before, between or inside batches', async (t) => {
 
 const purgedTo = (offset: number) => ({ errorCode: ErrorCode.NONE, purgedOffset: BigInt(offset) })
 
+/** As in a log directory, a new `gapsEpoch` is not durable at once. */
+function replicaOf(log: object, broker: object) {
+  return {
+    log,
+    broker,
+    gapsEpoch: null,
+    setGapsEpoch(epoch: number | null) {
+      const isDurable = epoch === this.gapsEpoch
+      this.gapsEpoch = epoch
+      return isDurable
+    },
+  }
+}
+
 /** The verdict on a gap after the end of a log of the offsets 0 to 9, once the leader has responded. */
 async function verdictOn(
   response: object | null,
@@ -31,12 +45,13 @@ async function verdictOn(
   const producers = { state: { firstUnstableOffset: () => firstUnstable } }
   const log = { logStartOffset, logEndOffset: 10, purgedOffset: 0, producers }
   const guard = new GapGuard(
-    { log, broker: { purgedOffsetAt: async () => response, isElectable: () => isElectable } },
+    replicaOf(log, { purgedOffsetAt: async () => response, isElectable: () => isElectable }),
     1,
     0,
   )
   guard.judge(batchAt(20))
   await Promise.resolve()
+  guard.judge(batchAt(20))
   return [guard.judge(batchAt(20)), log.purgedOffset]
 }
 
@@ -56,6 +71,17 @@ t.test('a replica that may be elected does not discard its log', async (t) => {
   t.strictSame(await verdictOn(null, { isElectable: true }), ['wait', 0])
 })
 
+t.test('a gap is crossed only once its leader epoch is durable, and not in another epoch', async (t) => {
+  const producers = { state: { firstUnstableOffset: () => Infinity } }
+  const log = { logStartOffset: 0, logEndOffset: 0, purgedOffset: 0, producers }
+  const replica = replicaOf(log, { isElectable: () => false })
+  const guard = new GapGuard(replica, 1, 3)
+  t.strictSame([guard.judge(batchAt(20)), guard.judge(batchAt(20))], ['wait', 'append'])
+  log.logEndOffset = 22
+  t.equal(new GapGuard(replica, 1, 3).judge(batchAt(22)), 'append')
+  t.equal(new GapGuard(replica, 1, 5).judge(batchAt(22)), 'copy anew')
+})
+
 const CURRENT_EPOCH = 5
 
 /** A follower begins empty and reaches the high watermark before each batch. Every batch follows a gap. */
@@ -63,7 +89,7 @@ async function verdictsAtHighWatermark(...epochs: number[]) {
   const producers = { state: { firstUnstableOffset: () => Infinity } }
   const log = { logStartOffset: 0, logEndOffset: 0, purgedOffset: 0, producers }
   const broker = { purgedOffsetAt: async () => purgedTo(100), isElectable: () => false }
-  const guard = new GapGuard({ log, broker }, 1, CURRENT_EPOCH)
+  const guard = new GapGuard(replicaOf(log, broker), 1, CURRENT_EPOCH)
   const verdicts: string[] = []
   for (const epoch of epochs) {
     guard.onHighWatermarkReached()

@@ -1,5 +1,5 @@
-// A file that lists some logs of a directory, each with an end offset that the log has to reach again. The file has the
-// format of a checkpoint, and exists only while it has entries.
+// A file that lists some logs of a directory, each with a number. The file has the format of a checkpoint, and exists
+// only while it has entries.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -7,13 +7,14 @@ import { checkpointText, readCheckpoint, replaceFile } from '../checkpoint.ts'
 import { join } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
 
-export class EndOffsetList {
+export class LogList {
   readonly #host: Host
   readonly #directory: string
   readonly #fileName: string
   /** By the name of the log's directory. */
-  readonly #endOffsets = new Map<string, number>()
-  #hasChanged = false
+  readonly #values = new Map<string, number>()
+  /** The names whose entries differ from the file's. */
+  readonly #unwritten = new Set<string>()
 
   constructor(host: Host, directory: string, fileName: string) {
     this.#host = host
@@ -21,8 +22,8 @@ export class EndOffsetList {
     this.#fileName = fileName
     try {
       for (const line of readCheckpoint(host.disk, join(directory, fileName)) ?? []) {
-        const [name = '', offset] = line.split(' ')
-        if (Number.isSafeInteger(Number(offset))) this.#endOffsets.set(name, Number(offset))
+        const [name = '', value] = line.split(' ')
+        if (Number.isSafeInteger(Number(value))) this.#values.set(name, Number(value))
       }
     } catch (error) {
       if (!(error instanceof StorageFault)) throw error
@@ -31,36 +32,44 @@ export class EndOffsetList {
   }
 
   get names(): string[] {
-    return [...this.#endOffsets.keys()]
+    return [...this.#values.keys()]
   }
 
-  /** 0 if the log is not listed. */
-  endOffsetOf(name: string): number {
-    return this.#endOffsets.get(name) ?? 0
+  get(name: string): number | undefined {
+    return this.#values.get(name)
   }
 
-  add(name: string, endOffset: number): void {
-    if (endOffset <= this.endOffsetOf(name)) return
-    this.#endOffsets.set(name, endOffset)
-    this.#hasChanged = true
+  set(name: string, value: number): void {
+    if (value === this.get(name)) return
+    this.#values.set(name, value)
+    this.#unwritten.add(name)
+  }
+
+  /** As `set`, unless the log has a higher number. A log that is not listed counts as 0. */
+  raise(name: string, value: number): void {
+    if (value > (this.get(name) ?? 0)) this.set(name, value)
   }
 
   delete(name: string): void {
-    if (this.#endOffsets.delete(name)) this.#hasChanged = true
+    if (this.#values.delete(name)) this.#unwritten.add(name)
+  }
+
+  isWritten(name: string): boolean {
+    return !this.#unwritten.has(name)
   }
 
   /** Makes the changes durable. After a failure they hold for this process only. */
   write(): void {
-    if (!this.#hasChanged) return
+    if (this.#unwritten.size === 0) return
     const { disk, logger } = this.#host
-    const lines = Array.from(this.#endOffsets, ([name, offset]) => `${name} ${offset}`)
+    const lines = Array.from(this.#values, ([name, value]) => `${name} ${value}`)
     try {
       if (lines.length > 0) replaceFile(disk, this.#directory, this.#fileName, checkpointText(lines))
       else {
         disk.remove(join(this.#directory, this.#fileName))
         disk.syncDirectory(this.#directory)
       }
-      this.#hasChanged = false
+      this.#unwritten.clear()
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       logger.warn('a list of incomplete logs cannot be written', { file: this.#fileName, error: error.message })
