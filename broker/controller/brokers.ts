@@ -9,7 +9,7 @@
 import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { reportedBits } from '../metadata/broker-health.ts'
+import { reportedBits, reportedLostPeers } from '../metadata/broker-health.ts'
 import { hasTiering } from '../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
@@ -123,6 +123,7 @@ export function brokerHeartbeat(state: ControllerState, request: RequestOf<'Brok
   if (broker.epoch !== request.brokerEpoch) return beat([], { errorCode: ErrorCode.STALE_BROKER_EPOCH })
   sessions.touch(broker.id, broker.epoch)
   sessions.sawMetadata(broker.id, Number(request.currentMetadataOffset))
+  sessions.noteLostPeers(broker.id, reportedLostPeers(request))
   const isCaughtUp = request.currentMetadataOffset >= broker.epoch
   if (request.wantShutDown) return shutDown(state, broker, isCaughtUp)
   if (request.wantFence) {

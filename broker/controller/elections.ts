@@ -3,10 +3,18 @@
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { PartitionImage, TopicImage } from '../metadata/image.ts'
+import type { TopicImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type Decision, NO_ERROR } from './decision.ts'
-import { type ClusterState, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
+import { avoidsBroker, brokenLinkEnds } from './broken-links.ts'
+import { type ControllerState, type Decision, NO_ERROR } from './decision.ts'
+import {
+  type ClusterState,
+  NO_LEADER,
+  nextState,
+  type PartitionRef,
+  partitionsOf,
+  recordsFor,
+} from './partition-change.ts'
 
 type Response = ResponseInputOf<'ElectLeaders'>
 type TopicResult = Response['replicaElectionResults'][number]
@@ -93,20 +101,24 @@ function elect(
 }
 
 /** Gives partitions back to their preferred replicas where those are in sync. The response: whether more may remain. */
-export function electPreferredLeaders(state: ClusterState): Decision<boolean> {
-  return electWhere(state, ({ leader, replicas, isr }) => leader !== replicas[0] && isr.includes(replicas[0]!))
+export function electPreferredLeaders(state: ControllerState): Decision<boolean> {
+  const ends = brokenLinkEnds(state)
+  return electWhere(state, (ref) => {
+    const { leader, replicas, isr } = ref.partition
+    return leader !== replicas[0] && isr.includes(replicas[0]!) && !avoidsBroker(ref, replicas[0]!, ends)
+  })
 }
 
 /** Elects a leader for partitions without one, uncleanly where enabled. The response: whether more may remain. */
 export function electMissingLeaders(state: ClusterState): Decision<boolean> {
-  return electWhere(state, ({ leader }) => leader === NO_LEADER)
+  return electWhere(state, ({ partition }) => partition.leader === NO_LEADER)
 }
 
-function electWhere(state: ClusterState, isDue: (partition: PartitionImage) => boolean): Decision<boolean> {
+function electWhere(state: ClusterState, isDue: (ref: PartitionRef) => boolean): Decision<boolean> {
   const records: MetadataRecord[] = []
   for (const ref of partitionsOf(state.image)) {
     if (records.length === MAX_SCHEDULED_ELECTIONS) return { records, response: true }
-    if (!isDue(ref.partition)) continue
+    if (!isDue(ref)) continue
     const next = nextState(state, ref, { election: 'preferred' })
     if (next.leader !== ref.partition.leader) records.push(...recordsFor(state.image, ref, next))
   }

@@ -11,6 +11,8 @@ interface BrokerSession {
   lastContact: number
   /** The last metadata offset that the broker is known to have. */
   metadataOffset: number
+  /** The brokers that this one has last reported it cannot reach. */
+  lostPeerIds: readonly number[]
   /** In a controlled shutdown: the last record that moves a leader away, and when it was appended. */
   handOver: { readonly offset: number; readonly sinceMs: number } | null
 }
@@ -37,7 +39,7 @@ export class Sessions {
     this.#gaps.record(brokerId, epoch, lastContact)
     const session = this.#sessions.get(brokerId)
     if (session?.epoch === epoch) session.lastContact = lastContact
-    else this.#sessions.set(brokerId, { epoch, lastContact, metadataOffset: -1, handOver: null })
+    else this.#sessions.set(brokerId, { epoch, lastContact, metadataOffset: -1, lostPeerIds: [], handOver: null })
   }
 
   sawMetadata(brokerId: number, offset: number): void {
@@ -47,6 +49,15 @@ export class Sessions {
 
   metadataOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.metadataOffset ?? -1
+  }
+
+  noteLostPeers(brokerId: number, ids: readonly number[]): void {
+    const session = this.#sessions.get(brokerId)
+    if (session !== undefined) session.lostPeerIds = ids
+  }
+
+  lostPeersOf(brokerId: number): readonly number[] {
+    return this.#sessions.get(brokerId)?.lostPeerIds ?? []
   }
 
   beginHandOver(brokerId: number, offset: number): void {

@@ -14,6 +14,7 @@ import {
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
 import { brokerRecord } from '../metadata/image-records.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
+import { moveCoordinators } from './broken-links.ts'
 import { type ControllerState, canLead, type Decision, isActive } from './decision.ts'
 import { type Change, changePartition, type PartitionRef, partitionsOf } from './partition-change.ts'
 
@@ -36,15 +37,24 @@ export function relieveUnhealthy(state: ControllerState): Decision<boolean> {
     const change = unhealthy.some(({ id }) => ref.partition.isr.includes(id)) ? reliefOf(state, ref) : null
     if (change !== null) records.push(...changePartition(state, ref, change))
   }
+  // Only now is it known which leaderships the unhealthy brokers keep.
+  if (unhealthy.length > 0 && records.length === 0) {
+    records.push(...moveCoordinators(state, (ref) => candidatesOf(state, ref)))
+  }
   return { records, response: false, divisible: true, isRoutine: records.length === 0 }
 }
 
-function reliefOf({ image, config, sessions }: ControllerState, { topic, partition }: PartitionRef): Change | null {
-  const { replicas, isr, leader, eligibleLeaderReplicas } = partition
-  const minimum = Math.min(config.logConfigFor(topic.name).minInsyncReplicas, replicas.length)
-  const candidates = replicas.filter(
+function candidatesOf({ image, sessions }: ControllerState, { partition }: PartitionRef): number[] {
+  return partition.replicas.filter(
     (id) => canLead(image.brokers.get(id), partition) && sessions.silenceMs(id) <= MAX_SUCCESSOR_SILENCE_MS,
   )
+}
+
+function reliefOf(state: ControllerState, ref: PartitionRef): Change | null {
+  const { image, config } = state
+  const { replicas, isr, leader, eligibleLeaderReplicas } = ref.partition
+  const minimum = Math.min(config.logConfigFor(ref.topic.name).minInsyncReplicas, replicas.length)
+  const candidates = candidatesOf(state, ref)
   // A broken link counts only where enough replicas remain without it. Too few may all be at its other end.
   const ignoredBits = hasEnoughHealthy(image, candidates, minimum) ? 0 : LINK_BITS
   const healthy = candidates.filter((id) => isHealthy(image, id, ignoredBits))

@@ -28,7 +28,9 @@ export const LINK_BITS = FAULTS.link_broken.bit | FAULTS.links_broken.bit
 
 const HEALTH_FEATURE = 'milena.health'
 /** Far above the tags that Kafka assigns, which count from 0. Its controllers skip a tag that they do not know. */
-const HEARTBEAT_TAG = 10_000
+const FAULTS_TAG = 10_000
+/** The ids of the brokers at the other ends of broken links, as int32. The controller keeps them in memory only. */
+const LOST_PEERS_TAG = 10_001
 
 type Heartbeat = Pick<RequestOf<'BrokerHeartbeat'>, 'unknownTaggedFields'>
 
@@ -71,10 +73,23 @@ export function hasEnoughHealthy(image: MetadataImage, isr: readonly number[], m
   return isr.filter((id) => isHealthy(image, id)).length >= minInsyncReplicas
 }
 
-export function heartbeatFields(bits: number): Heartbeat {
-  return bits === 0 ? {} : { unknownTaggedFields: [{ tag: HEARTBEAT_TAG, bytes: Uint8Array.of(bits) }] }
+export function heartbeatFields(bits: number, lostPeerIds: readonly number[]): Heartbeat {
+  if (bits === 0) return {}
+  const faults = { tag: FAULTS_TAG, bytes: Uint8Array.of(bits) }
+  const ids = Buffer.alloc(4 * lostPeerIds.length)
+  for (const [index, id] of lostPeerIds.entries()) ids.writeInt32BE(id, 4 * index)
+  return { unknownTaggedFields: ids.length === 0 ? [faults] : [faults, { tag: LOST_PEERS_TAG, bytes: ids }] }
 }
 
-export function reportedBits({ unknownTaggedFields }: Heartbeat): number {
-  return unknownTaggedFields?.find(({ tag }) => tag === HEARTBEAT_TAG)?.bytes[0] ?? 0
+export function reportedBits(heartbeat: Heartbeat): number {
+  return taggedBytes(heartbeat, FAULTS_TAG)?.[0] ?? 0
+}
+
+export function reportedLostPeers(heartbeat: Heartbeat): number[] {
+  const ids = Buffer.from(taggedBytes(heartbeat, LOST_PEERS_TAG) ?? [])
+  return Array.from({ length: Math.floor(ids.length / 4) }, (_, index) => ids.readInt32BE(4 * index))
+}
+
+function taggedBytes({ unknownTaggedFields }: Heartbeat, wanted: number): Uint8Array | undefined {
+  return unknownTaggedFields?.find(({ tag }) => tag === wanted)?.bytes
 }

@@ -65,12 +65,14 @@ export class RegistrationError extends Error {}
 /** What heartbeats say about this broker's ability to commit. */
 export interface ReportedHealth {
   readonly faultBits: number
+  /** The brokers at the other ends of broken links. */
+  readonly lostPeerIds: readonly number[]
   /** For a controller that does not read the faults, fencing is the only way to move the leaderships. */
   readonly wantsFence: boolean
 }
 
 export class BrokerLifecycle {
-  health: ReportedHealth = { faultBits: 0, wantsFence: false }
+  health: ReportedHealth = { faultBits: 0, lostPeerIds: [], wantsFence: false }
   readonly #options: BrokerLifecycleOptions
   /** New with every process. */
   readonly incarnationId: string
@@ -273,7 +275,7 @@ export class BrokerLifecycle {
       wantShutDown,
       offlineLogDirs: [...offlineLogDirs()],
       cordonedLogDirs: metadata.image.metadataVersion < CORDONED_METADATA_VERSION ? null : [...cordonedLogDirs()],
-      ...heartbeatFields(this.health.faultBits),
+      ...heartbeatFields(this.health.faultBits, this.health.lostPeerIds),
     }
     return channel.send('BrokerHeartbeat', request, { timeoutMs: REQUEST_TIMEOUT_MS })
   }

@@ -20,8 +20,8 @@ const PROPERTIES = {
   'share.coordinator.state.topic.num.partitions': '1',
 }
 
-async function start(ids = [1, 2, 3]) {
-  const cluster = new FaultyCluster(PROPERTIES, seed)
+async function start(ids = [1, 2, 3], properties = {}) {
+  const cluster = new FaultyCluster({ ...PROPERTIES, ...properties }, seed)
   await cluster.startAll(ids)
   return cluster
 }
@@ -49,6 +49,9 @@ async function placeApart(cluster, coordinatorId, leaderId, stateTopic) {
   await createTopics({ cluster, placement }, { __consumer_offsets: 1, [stateTopic]: 1 })
   return () => [leaderId, coordinatorId, 1]
 }
+
+const coordinatorOf = async (cluster) =>
+  (await cluster.partitions()).find(({ topic }) => topic === '__transaction_state')
 
 const pace = ({ clientHost }) => ({ later: (run) => clientHost.timers.after(100, run) })
 
@@ -102,6 +105,45 @@ await t.test('a share group accepts all records while its state is on the other 
   await cluster.runUntilSettled(group.drain(50_000))
   t.same(group.faults, [])
   t.same(faultsOf(cluster), [`3: ${BROKEN_LINK}`])
+})
+
+for (const [name, [inject, yieldingId]] of Object.entries(FAULTS)) {
+  const otherId = 5 - yieldingId
+  for (const replicas of [[yieldingId], [yieldingId, 1]]) {
+    await t.test(`transactions on a partition with the replicas ${replicas} go on despite ${name}`, async (t) => {
+      const cluster = await start([1, 2, 3], { 'leader.imbalance.check.interval.seconds': '5' })
+      await placeApart(cluster, otherId, yieldingId, '__transaction_state')
+      const chains = await startChains(cluster, () => replicas)
+      const end = inject(cluster)
+      await cluster.simulation.run(3000)
+      const { transactions } = chains
+      await cluster.runUntil(() => chains.transactions > transactions + 1, 30_000)
+      await cluster.simulation.run(10_000)
+      const { leaderId, leaderEpoch } = await coordinatorOf(cluster)
+      await cluster.simulation.run(30_000)
+      t.match(await coordinatorOf(cluster), { leaderId, leaderEpoch }, 'the coordinator stays where it is')
+
+      end()
+      await cluster.simulation.run(30_000)
+      t.equal((await coordinatorOf(cluster)).leaderId, otherId, 'it returns with the link')
+      chains.finish()
+      await cluster.runUntil(() => chains.isDone)
+      t.ok(chains.verify().transactions > transactions)
+    })
+  }
+}
+
+await t.test('a share group accepts all records of an unreplicated partition at the end of a cut link', async (t) => {
+  const cluster = await start()
+  await placeApart(cluster, 2, 3, '__share_group_state')
+  const size = { partitionCount: 1, workerCount: 2, pace: pace(cluster) }
+  const group = new ShareWorkload(cluster.clientHost, cluster.bootstrap, new SeededRandom(seed), size)
+  await cluster.runUntilSettled(group.start(() => [3]))
+  await cluster.runUntilSettled(group.produce(150))
+  await cluster.runUntil(() => group.deliveries > 0)
+  cut(cluster, [2, 3])
+  await cluster.runUntilSettled(group.drain(50_000))
+  t.same(group.faults, [])
 })
 
 await t.test('a broker that has lost several others gives way, and they do not', async (t) => {
