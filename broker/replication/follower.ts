@@ -126,6 +126,11 @@ export class Follower implements LogListener {
     return result
   }
 
+  /** The log has to be copied anew, and nothing may be fetched from its end. */
+  get hasGapsOfOtherLeader(): boolean {
+    return this.#gaps.hasGapsOfOtherLeader
+  }
+
   /** If the same broker leads in the very next epoch, no other one has led in between. */
   carryGapsOver(leaderId: number, leaderEpoch: number): void {
     const isUnbroken = leaderId === this.leaderId && leaderEpoch === this.leaderEpoch + 1
@@ -172,7 +177,7 @@ export class Follower implements LogListener {
   truncationPoint(offset: number): number {
     const { config, cleanedOffset, highWatermark } = this.#replica.log
     const compactedEnd = Math.max(cleanedOffset ?? 0, config.cleanupPolicy.includes('compact') ? highWatermark : 0)
-    return offset < compactedEnd || this.#gaps.hasGapsOfOtherLeader ? 0 : offset
+    return offset < compactedEnd ? 0 : offset
   }
 
   /** Nothing may be appended until it has settled. Rejects with DiskError. */

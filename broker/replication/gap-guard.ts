@@ -49,11 +49,8 @@ export class GapGuard {
     const { log, broker } = this.#replica
     if (this.#mayHaveCaughtUp && !beginsBeforeEpoch(batches, this.#leaderEpoch)) this.#decision = null
     this.#mayHaveCaughtUp = false
-    if (this.#isEmpty) {
-      this.#decision = { verdict: 'append' }
-      if (this.#replica.gapsEpoch !== this.#leaderEpoch) this.#replica.setGapsEpoch(null)
-    }
-    if (this.hasGapsOfOtherLeader) return 'copy anew'
+    if (this.#isEmpty) this.#decision = { verdict: 'append' }
+    if (!this.#hasRecords && this.#replica.gapsEpoch !== this.#leaderEpoch) this.#replica.setGapsEpoch(null)
     const gapsEnd = endOfGaps(batches, log.logEndOffset)
     if (gapsEnd === NO_GAP) return 'append'
     this.#decision ??= this.#ask()
@@ -67,10 +64,14 @@ export class GapGuard {
     return verdict === 'copy anew' && broker.isElectable(this.#replica) ? 'wait' : verdict
   }
 
-  /** After an unclean election, this leader may lack the records in favour of which the other one compacted. */
+  /**
+   * After an unclean election, this leader may lack the records in favour of which the other one compacted. Such a log
+   * is discarded without a fetch, whose offset could bring the follower into the ISR just before it is empty.
+   */
   get hasGapsOfOtherLeader(): boolean {
     const { gapsEpoch, broker } = this.#replica
-    return (gapsEpoch ?? this.#leaderEpoch) !== this.#leaderEpoch && !broker.isElectable(this.#replica)
+    if (gapsEpoch === null || gapsEpoch === this.#leaderEpoch) return false
+    return this.#hasRecords && !broker.isElectable(this.#replica)
   }
 
   /** The follower's log ends at or above the high watermark of a response. */
@@ -85,11 +86,14 @@ export class GapGuard {
     this.#mayHaveCaughtUp = false
   }
 
+  get #hasRecords(): boolean {
+    const { log } = this.#replica
+    return log.logStartOffset < log.logEndOffset
+  }
+
   /** A transaction stays open when retention deletes its records, and still needs its marker. */
   get #isEmpty(): boolean {
-    const { log } = this.#replica
-    if (log.logStartOffset < log.logEndOffset) return false
-    return log.producers.state.firstUnstableOffset() === Number.POSITIVE_INFINITY
+    return !this.#hasRecords && this.#replica.log.producers.state.firstUnstableOffset() === Number.POSITIVE_INFINITY
   }
 
   #ask(): { verdict: GapVerdict } {

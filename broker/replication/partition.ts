@@ -186,8 +186,7 @@ export class Partition implements LogListener {
     const isNewEpoch = leaderEpoch !== this.#leaderEpoch
     this.#leaderEpoch = leaderEpoch
     this.#isIsrFull = state.replicas.every((id) => state.isr.includes(id))
-    if (state.isr.includes(this.#replica.broker.nodeId)) this.#replica.setGapsEpoch(null)
-    else this.#follower?.carryGapsOver(leaderId, leaderEpoch)
+    this.#updateGapsEpoch(state.isr, leaderId, leaderEpoch)
     if (leaderId === this.#replica.broker.nodeId) {
       if (this.#leader === null) this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       this.#leader ??= new Leader(this.#replica, state, isFirst)
@@ -198,6 +197,14 @@ export class Partition implements LogListener {
     }
     if (isNewEpoch) this.#notifyAll()
     return isNewEpoch
+  }
+
+  /** A replica in the ELR has been in the ISR, although this broker may not have seen that state. */
+  #updateGapsEpoch(isr: readonly number[], leaderId: number, leaderEpoch: number): void {
+    const replica = this.#replica
+    if (replica.gapsEpoch === null) return
+    if (isr.includes(replica.broker.nodeId) || replica.broker.isElectable(replica)) replica.setGapsEpoch(null)
+    else this.#follower?.carryGapsOver(leaderId, leaderEpoch)
   }
 
   /** For a replica without a role (leader-recovery.ts). The next role ends the copy too. */

@@ -146,12 +146,13 @@ export class ReplicaFetcher {
   async #round(): Promise<void> {
     const { host, leaderId, connect, sender } = this.#options
     const settings = this.#options.settings()
-    const { positions, nextRetryMs } = this.#positions()
+    const { positions, outdated, nextRetryMs } = this.#positions()
     const maxWaitMs = Math.ceil(Math.min(settings.maxWaitMs, nextRetryMs))
-    if (positions.size === 0) return this.#pause(Math.max(1, maxWaitMs))
+    if (positions.size === 0 && outdated.length === 0) return this.#pause(Math.max(1, maxWaitMs))
     this.#client ??= connect()
     const client = this.#client
     if (client === undefined) throw new PeerError('unreachable', `broker ${leaderId} has no inter-broker listener`)
+    if (outdated.length > 0) return this.#discardOutdated(client, outdated)
     const { brokerId: replicaId, brokerEpoch: replicaEpoch } = sender()
     const request = {
       ...this.#session.nextRequest(positions, settings.partitionMaxBytes),
@@ -213,6 +214,7 @@ export class ReplicaFetcher {
   #positions() {
     const now = this.#options.host.clock.monotonic()
     const positions = new Map<string, Position>()
+    const outdated: Fetched[] = []
     let nextRetryMs = Number.POSITIVE_INFINITY
     const { throttle } = this.#options
     const throttleMs = Math.min(throttle.delayMs, MAX_THROTTLE_DELAY_MS)
@@ -222,11 +224,15 @@ export class ReplicaFetcher {
         fetched.position = null
         fetched.retryAtMs = Math.max(fetched.retryAtMs, now + throttleMs)
       }
-      if (fetched.retryAtMs <= now) this.#guarded(fetched, () => this.#updatePosition(fetched))
+      const { follower } = fetched
+      if (fetched.retryAtMs <= now) {
+        if (follower.hasGapsOfOtherLeader && follower.discardOffset === null) outdated.push(fetched)
+        else this.#guarded(fetched, () => this.#updatePosition(fetched))
+      }
       if (fetched.position !== null) positions.set(key, fetched.position)
       else nextRetryMs = Math.min(nextRetryMs, fetched.retryAtMs - now)
     }
-    return { positions, nextRetryMs }
+    return { positions, outdated, nextRetryMs }
   }
 
   #updatePosition(fetched: Fetched): void {
@@ -300,6 +306,17 @@ export class ReplicaFetcher {
     this.#options.host.logger.warn('a replica may have missed tombstones, and copies the log anew', fields)
     follower.discardFrom(0)
     this.#delay(fetched)
+  }
+
+  /** A log is not discarded for a leader that has failed, so the leader has to respond first. */
+  async #discardOutdated(client: PeerClient, partitions: readonly Fetched[]): Promise<void> {
+    const ends = await this.#leaderOffsets(client, partitions, LATEST)
+    for (const fetched of partitions) {
+      const { follower } = fetched
+      if (follower.hasEnded || this.#isStopped) continue
+      if (ends.has(nameOf(follower)) && follower.hasGapsOfOtherLeader) this.#copyAnew(fetched)
+      else this.#delay(fetched)
+    }
   }
 
   #truncate(fetched: Fetched, toOffset: number): void {

@@ -365,6 +365,7 @@ const INTERRUPTIONS = {
 
 for (const [name, sharedCount] of [
   ['beyond', 0],
+  ['at', 4],
   ['short of', 20],
 ]) {
   for (const [cause, interrupt] of Object.entries(INTERRUPTIONS)) {
@@ -379,3 +380,51 @@ for (const [name, sharedCount] of [
     })
   }
 }
+
+await t.test('a follower that is about to discard its complete first copy does not join the ISR', async (t) => {
+  const configs = { ...CONFIGS, 'min.insync.replicas': '2' }
+  const cluster = await Replicated.with([2, 3], configs, { ...PROPERTIES, 'replica.fetch.max.bytes': '1' })
+  const hasSegment = (offset: number) =>
+    cluster.node(3).host.disk.exists(`/data/t-0/${`${offset}`.padStart(20, '0')}.log`)
+  cluster.expectsErrors = true
+  for (const value of ['old', 'new']) await put(cluster, 'user', value)
+  await compact(cluster)
+  for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
+  await cluster.simulation.run(1000)
+  const { live } = await read(cluster, 2)
+  await stop(cluster, 3)
+  cluster.wipe(3)
+  cluster.beginStart(3)
+  await cluster.runUntil(() => hasSegment(26))
+  cluster.node(3).pause()
+  await stop(cluster, 2)
+  await cluster.startAll([2])
+  await cluster.until(({ leaderId }) => leaderId === 2)
+  const topicData = [{ name: 't', partitionData: [{ index: 0, records: batchOf(cluster, 'user', 'newer') }] }]
+  await (await cluster.connect(2)).request('Produce', 9, {
+    acks: 1,
+    timeoutMs: 10_000,
+    transactionalId: null,
+    topicData,
+  })
+  await cluster.simulation.run(100)
+  cluster.node(3).resume()
+  await cluster.runUntil(() => !hasSegment(20))
+  cluster.takeDown(2, 'crash')
+  await cluster.simulation.run(30_000)
+  await cluster.startAll([2])
+  await cluster.until(({ isr }) => isr.length === 2, 400_000)
+  await cluster.simulation.run(2000)
+  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
+})
+
+await t.test('a first copy is not discarded for a leader that does not respond', async (t) => {
+  const cluster = await beginFirstCopy(0)
+  cluster.node(3).pause()
+  await electUncleanly(cluster)
+  cluster.simulation.network.block('node3', { host: 'node4', port: 9092 })
+  cluster.node(3).resume()
+  await cluster.simulation.run(20_000)
+  t.equal(cluster.countLogged(COPIES_ANEW), 0)
+  t.ok(cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
+})

@@ -78,8 +78,17 @@ t.test('a gap is crossed only once its leader epoch is durable, and not in anoth
   const guard = new GapGuard(replica, 1, 3)
   t.strictSame([guard.judge(batchAt(20)), guard.judge(batchAt(20))], ['wait', 'append'])
   log.logEndOffset = 22
-  t.equal(new GapGuard(replica, 1, 3).judge(batchAt(22)), 'append')
-  t.equal(new GapGuard(replica, 1, 5).judge(batchAt(22)), 'copy anew')
+  t.notOk(new GapGuard(replica, 1, 3).hasGapsOfOtherLeader)
+  t.ok(new GapGuard(replica, 1, 5).hasGapsOfOtherLeader)
+})
+
+t.test('a log without records has no gaps, even while a transaction is open', async (t) => {
+  const log = { logStartOffset: 20, logEndOffset: 20, producers: { state: { firstUnstableOffset: () => 5 } } }
+  const replica = { ...replicaOf(log, { isElectable: () => false }), gapsEpoch: 3 }
+  const guard = new GapGuard(replica, 1, 5)
+  t.notOk(guard.hasGapsOfOtherLeader)
+  t.equal(guard.judge(batchAt(20)), 'append')
+  t.equal(replica.gapsEpoch, null)
 })
 
 const CURRENT_EPOCH = 5
