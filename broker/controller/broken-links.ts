@@ -4,23 +4,20 @@
 
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
-import { isHealthy } from '../metadata/broker-health.ts'
+import { hasFault, isHealthy } from '../metadata/broker-health.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, isActive } from './decision.ts'
 import { changePartition, type PartitionRef, partitionsOf } from './partition-change.ts'
 
-/** The nodes at both ends of the links that were reported by a broker which still leads a partition. */
+/** The nodes at both ends of each broken link that has an unhealthy broker which still leads a partition. */
 export function brokenLinkEnds({ image, sessions }: ControllerState): Set<number> {
-  const ends = new Set<number>()
-  for (const broker of image.brokers.values()) {
-    const lostIds = sessions.lostPeersOf(broker.id)
-    if (lostIds.length === 0 || !isActive(broker)) continue
-    const leads = [...image.topics.values()].some(({ partitions }) =>
-      partitions.some((one) => one.leader === broker.id),
-    )
-    if (leads) for (const id of [broker.id, ...lostIds]) ends.add(nodeOf(id))
-  }
-  return ends
+  const links = [...image.brokers.values()]
+    .filter(isActive)
+    .flatMap(({ id }) => sessions.lostPeersOf(id).map((lostId) => [id, lostId]))
+  if (links.length === 0) return new Set()
+  const leaders = new Set(Array.from(partitionsOf(image), ({ partition }) => partition.leader))
+  const keepsPartitions = (id: number) => leaders.has(id) && hasFault(image.brokers.get(id))
+  return new Set(links.filter((ends) => ends.some(keepsPartitions)).flatMap((ends) => ends.map(nodeOf)))
 }
 
 export function avoidsBroker({ topic }: PartitionRef, brokerId: number, ends: ReadonlySet<number>): boolean {

@@ -74,7 +74,7 @@ export function hasEnoughHealthy(image: MetadataImage, isr: readonly number[], m
 }
 
 export function heartbeatFields(bits: number, lostPeerIds: readonly number[]): Heartbeat {
-  if (bits === 0) return {}
+  if (bits === 0 && lostPeerIds.length === 0) return {}
   const faults = { tag: FAULTS_TAG, bytes: Uint8Array.of(bits) }
   const ids = Buffer.alloc(4 * lostPeerIds.length)
   for (const [index, id] of lostPeerIds.entries()) ids.writeInt32BE(id, 4 * index)

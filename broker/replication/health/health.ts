@@ -7,7 +7,7 @@ import type { Starvation } from '../../../host/scheduling/starvation.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import type { DiskSpace } from '../../../storage/limits/disk-space.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { bitsOf, FAULTS, type Fault, LINK_BITS, recordedBits } from '../../metadata/broker-health.ts'
+import { bitsOf, FAULTS, type Fault, recordedBits } from '../../metadata/broker-health.ts'
 import type { BrokerLifecycle } from '../../metadata/broker-lifecycle.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -55,7 +55,6 @@ export class Health {
   readonly #links: LinkWatch
   readonly #busy: BusyFollowers
   readonly #faults = new Map<Fault, { readonly detail: string; readonly seenMs: number }>()
-  /** Those of the latest broken links. They count for as long as the fault does. */
   #lostPeerIds: readonly number[] = []
   #holdMs = FIRST_HOLD_MS
   #recoveredMs = Number.NEGATIVE_INFINITY
@@ -140,10 +139,8 @@ export class Health {
     if (cutOff.size < 2) cutOff.clear()
     else found.set('unreachable', listOf(cutOff))
     const lost = this.#links.check(limitRounds)
-    if (lost.length > 0) {
-      found.set(countNodes(lost) > 1 ? 'links_broken' : 'link_broken', listOf(lost))
-      this.#lostPeerIds = lost
-    }
+    if (lost.length > 0) found.set(countNodes(lost) > 1 ? 'links_broken' : 'link_broken', listOf(lost))
+    this.#lostPeerIds = this.#links.lostPeers(limitRounds)
     this.#paths.checkAll()
     this.#unfencedRounds = image.brokers.get(config.nodeId)?.fenced === false ? this.#unfencedRounds + 1 : 0
     // The check waits a round, because the others do not call a broker that they still see as fenced.
@@ -164,7 +161,7 @@ export class Health {
     }
     const wantsFence = this.#selfFencing === 'fenced'
     const before = lifecycle.health
-    lifecycle.health = { faultBits, lostPeerIds: (faultBits & LINK_BITS) === 0 ? [] : this.#lostPeerIds, wantsFence }
+    lifecycle.health = { faultBits, lostPeerIds: this.#lostPeerIds, wantsFence }
     if (before.faultBits !== faultBits || before.wantsFence !== wantsFence) lifecycle.report()
   }
 }

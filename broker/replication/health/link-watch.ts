@@ -52,6 +52,11 @@ export class LinkWatch {
     return broken.some(([, { healthyRounds }]) => healthyRounds >= dueRounds) ? ids : []
   }
 
+  /** The brokers at the other ends of broken links, whichever end gives way. */
+  lostPeers(limitRounds: number): number[] {
+    return [...this.#silences].filter(([, one]) => one.isReachedByOthers && one.rounds >= limitRounds).map(([id]) => id)
+  }
+
   #countRound(): void {
     const { metadata, router } = this.#options
     const before = this.#silences

@@ -146,6 +146,18 @@ await t.test('a share group accepts all records of an unreplicated partition at 
   t.same(group.faults, [])
 })
 
+await t.test('a coordinator moves on from a third node that cannot reach the partition either', async (t) => {
+  const cluster = await start([1, 2, 3, 4])
+  await createTopics({ cluster, placement: () => [2, 4, 1] }, { __consumer_offsets: 1, __transaction_state: 1 })
+  const chains = await startChains(cluster, () => [3])
+  cut(cluster, [2, 3])
+  block(cluster, 4, 3)
+  await cluster.simulation.run(3000)
+  const { transactions } = chains
+  await cluster.runUntil(() => chains.transactions > transactions + 1)
+  t.equal((await coordinatorOf(cluster)).leaderId, 1)
+})
+
 await t.test('a broker that has lost several others gives way, and they do not', async (t) => {
   const cluster = await start([1, 2, 3, 4])
   await placeApart(cluster, 2, 3, '__transaction_state')
