@@ -180,9 +180,22 @@ export class Follower implements LogListener {
     return offset < compactedEnd ? 0 : offset
   }
 
+  /**
+   * As `truncationPoint`, for a fetcher. A replica can still be in the ELR if another was elected in its absence
+   * (controller/absent-replicas.ts). It must leave the ELR before it empties its log, and gets null until then.
+   */
+  allowedTruncationPoint(offset: number): number | null {
+    const { broker } = this.#replica
+    const point = this.truncationPoint(offset)
+    if (point === offset || !broker.isElectable(this.#replica)) return point
+    return broker.giveUpEligibility(this.#replica) ? null : offset
+  }
+
   /** Nothing may be appended until it has settled. Rejects with DiskError. */
   truncateTo(offset: number): Promise<void> {
     this.#checkCurrent()
+    // A divergence may have removed the records already, and then there is no cut that would end the discarding.
+    if (offset === this.#discardOffset && offset >= this.fetchOffset) this.#discardOffset = null
     return this.#replica.log.truncateLater(offset, () => this.#beforeCut())
   }
 

@@ -328,7 +328,8 @@ export class ReplicaFetcher {
       return
     }
     this.#whileLeftOut(fetched, async () => {
-      const offset = follower.truncationPoint(toOffset)
+      const offset = follower.allowedTruncationPoint(toOffset)
+      if (offset === null) return
       await follower.truncateTo(offset)
       const fields = { partition: nameOf(follower), offset, removed: before - offset, leaderId }
       if (toOffset >= highWatermark) logger.info("log truncated to match the leader's", fields)

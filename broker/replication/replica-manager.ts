@@ -106,6 +106,7 @@ export class ReplicaManager {
         const state = metadata.image.topics.byId(topicId)?.partitions[index]
         return state !== undefined && (state.isr.includes(nodeId) || state.eligibleLeaderReplicas.includes(nodeId))
       },
+      giveUpEligibility: (replica) => placement.incomplete.withdrawBriefly(replica),
       storeGapsEpoch: ({ log, gapsEpoch }) => placement.directoryHolding(log)?.copiedGaps.set(log, gapsEpoch) ?? false,
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),

@@ -45,6 +45,8 @@ export interface ReplicaContext {
   readonly earlierProducersAt: EarlierProducersAt
   /** Whether this broker's latest metadata has the replica in the ISR or the ELR. */
   isElectable(replica: Replica): boolean
+  /** Asks the controller to remove the replica from the ISR and the ELR. False if this controller cannot do that. */
+  giveUpEligibility(replica: Replica): boolean
   /** Stores the replica's `gapsEpoch` in its log directory. Returns whether it is durable already. */
   storeGapsEpoch(replica: Replica): boolean
   /** Sends the proposal to the controller until it is decided. */

@@ -32,6 +32,8 @@ export class IncompleteReplicas {
   readonly #unreported = new Set<string>()
   /** The replicas that stay lost until `restore`. */
   readonly #withdrawn = new Set<ReplicaName>()
+  /** The replicas for which a request of `withdrawBriefly` is in flight. */
+  readonly #reporting = new Set<ReplicaName>()
 
   constructor(options: IncompleteReplicasOptions) {
     this.#options = options
@@ -85,6 +87,19 @@ export class IncompleteReplicas {
   /** Resolves to false if the partition needs the replica, or the outcome is unknown. `restore` must follow anyway. */
   async withdraw(replica: ReplicaName): Promise<boolean> {
     this.#withdrawn.add(replica)
+    return await this.#reportDamaged(replica)
+  }
+
+  /** As `withdraw`, but `admits` restores the replica as soon as the metadata shows it. Returns `canWithdraw`. */
+  withdrawBriefly(replica: ReplicaName): boolean {
+    if (!this.canWithdraw) return false
+    if (this.#reporting.has(replica)) return true
+    this.#reporting.add(replica)
+    void this.#reportDamaged(replica).then(() => this.#reporting.delete(replica))
+    return true
+  }
+
+  async #reportDamaged(replica: ReplicaName): Promise<boolean> {
     try {
       const errorCode = await this.#options.assignments.sendOnce(replica.topicId, replica.index, DIRECTORY.damaged)
       return errorCode === ErrorCode.NONE

@@ -39,6 +39,12 @@ async function put(cluster: Replicated, key: string, value: string | null) {
   await cluster.simulation.run(5)
 }
 
+async function putUnsynced(cluster: Replicated, key: string, value: string) {
+  const client = await cluster.connect((await cluster.state()).leaderId)
+  const topicData = [{ name: 't', partitionData: [{ index: 0, records: batchOf(cluster, key, value) }] }]
+  await client.request('Produce', 9, { acks: 1, timeoutMs: 10_000, transactionalId: null, topicData })
+}
+
 /** Enough rounds of compaction to remove aborted records, then to set a delete horizon, and to pass it. */
 async function compact(cluster: Replicated) {
   for (let round = 0; round < 5; round++) {
@@ -400,13 +406,7 @@ await t.test('a follower that is about to discard its complete first copy does n
   await stop(cluster, 2)
   await cluster.startAll([2])
   await cluster.until(({ leaderId }) => leaderId === 2)
-  const topicData = [{ name: 't', partitionData: [{ index: 0, records: batchOf(cluster, 'user', 'newer') }] }]
-  await (await cluster.connect(2)).request('Produce', 9, {
-    acks: 1,
-    timeoutMs: 10_000,
-    transactionalId: null,
-    topicData,
-  })
+  await putUnsynced(cluster, 'user', 'newer')
   await cluster.simulation.run(100)
   cluster.node(3).resume()
   await cluster.runUntil(() => !hasSegment(20))
@@ -425,6 +425,36 @@ await t.test('a first copy is not discarded for a leader that does not respond',
   cluster.simulation.network.block('node3', { host: 'node4', port: 9092 })
   cluster.node(3).resume()
   await cluster.simulation.run(20_000)
-  t.equal(cluster.countLogged(COPIES_ANEW), 0)
+  t.notOk(hasLogged(cluster, 3, COPIES_ANEW))
   t.ok(cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
+})
+
+await t.test('a replica leaves the ELR before it empties its log for a leader elected in its absence', async (t) => {
+  const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' }
+  const properties = { 'replica.fetch.max.bytes': '1', 'milena.replica.recovery.wait.ms': '10000' }
+  const cluster = await Replicated.with([2, 3], configs, properties)
+  cluster.expectsErrors = true
+  for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
+  const { live } = await read(cluster, 2)
+  await putUnsynced(cluster, 'key0', 'x'.repeat(50_000))
+  await cluster.simulation.run(700)
+  cluster.node(3).pause()
+  cluster.takeDown(2, 'crash')
+  const path = '/data/t-0/00000000000000000000.log'
+  const { disk } = cluster.node(2)
+  // The power failure has torn the last record, unless it has removed it.
+  const position = Buffer.from(disk.bytes(path)).indexOf('xxxxxxxx')
+  if (position >= 0) disk.flipBit(path, position, 0)
+  await cluster.simulation.run(40_000)
+  await cluster.startAll([2])
+  await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
+  await cluster.simulation.run(40_000)
+  cluster.node(3).resume()
+  await cluster.runUntil(() => hasLogged(cluster, 3, 'log truncated below its high watermark'))
+  cluster.takeDown(2, 'crash')
+  await cluster.simulation.run(30_000)
+  await cluster.startAll([2])
+  await cluster.until(({ isr }) => isr.length === 2, 400_000)
+  await cluster.simulation.run(2000)
+  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
 })

@@ -170,3 +170,27 @@ await t.test('a broker whose only disk fails gives up its leaderships', async (t
   t.strictSame((await cluster.state()).isr, [3])
   t.equal((await (await cluster.connect(3)).produce('t', batchOf(['b']))).errorCode, ErrorCode.NONE)
 })
+
+await t.test('a leader whose damage is above the high watermark follows again after its repair', async (t) => {
+  const properties = { 'replica.fetch.max.bytes': '1', 'replica.lag.time.max.ms': '30000' }
+  const cluster = await Replicated.with([2, 3], { 'segment.ms': '1' }, properties)
+  cluster.expectsErrors = true
+  const client = await cluster.connect(2)
+  const send = async (value: string, acks: number) => {
+    const records = batchOf([value], { timestamp: cluster.clientHost.clock.now() })
+    const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
+    await client.request('Produce', 9, { acks, timeoutMs: 10_000, transactionalId: null, topicData })
+    await cluster.simulation.run(3)
+  }
+  for (const value of ['a', 'b', 'c']) await send(value, -1)
+  cluster.node(3).pause()
+  // The large records push the damaged one out of the leader's memory.
+  for (const value of ['first', 'damaged', ...Array(40).fill('x'.repeat(900_000))]) await send(value, 1)
+  const { disk } = cluster.node(2)
+  const path = `${FOLDER}/00000000000000000004.log`
+  disk.flipBit(path, Buffer.from(disk.bytes(path)).indexOf('damaged'), 0)
+  cluster.node(3).resume()
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  await cluster.until(({ isr }) => isr.length === 2)
+  t.strictSame(await cluster.valuesAt(2), ['a', 'b', 'c', 'first'])
+})
