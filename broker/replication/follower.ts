@@ -233,7 +233,7 @@ export class Follower implements LogListener {
     this.#leaderHighWatermark = -1
   }
 
-  /** Only an unclean election makes a follower truncate below its high watermark. */
+  /** A follower truncates below its high watermark only for a leader elected uncleanly or in its absence. */
   get highWatermark(): number {
     return this.#replica.log.highWatermark
   }

@@ -16,7 +16,7 @@ export interface Replica {
   readonly broker: ReplicaContext
   /** The leader epoch in which this replica has copied compacted records since it was last in the ISR, if any. */
   readonly gapsEpoch: number | null
-  /** Returns whether `gapsEpoch` is durable. If not, it soon will be. */
+  /** Returns whether `gapsEpoch` is durable. If not, a write of it is queued. */
   setGapsEpoch(leaderEpoch: number | null): boolean
   onAppended(size: number): void
   /** Makes everything below `offset` visible to consumers. Never lowers the high watermark. */

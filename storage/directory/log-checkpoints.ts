@@ -33,7 +33,7 @@ export class LogCheckpoints {
   readonly lost: LogList
   /** The former end offsets of elected replicas that are copying what they lack, and may have discarded records. */
   readonly unfinishedCopies: LogList
-  /** See copied-gaps.ts. */
+  /** The leader epochs in which followers that are not in sync have copied compacted records (copied-gaps.ts). */
   readonly copiedGaps: LogList
   readonly #lists: readonly LogList[]
   /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */
