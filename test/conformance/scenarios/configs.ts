@@ -139,7 +139,9 @@ async function incrementalAlterConfigs(s: Session): Promise<void> {
       (body) =>
         configValue(body, 'cleanup.policy') === 'compact' &&
         hasSynonym(body, 'log.retention.ms', '7000000') &&
-        hasSynonym(body, 'log.retention.bytes', '9000000000'),
+        hasSynonym(body, 'log.retention.bytes', '9000000000') &&
+        // Kafka lists a broker's new default as a synonym before it applies that default to the topic.
+        configValue(body, 'retention.bytes') === '9000000000',
     )
     await alter('a broker, back again', [['log.retention.ms', DELETE, null]], NODE, BROKER)
     await alter('all brokers, back again', [['log.retention.bytes', DELETE, null]], '', BROKER)
