@@ -33,6 +33,7 @@ export async function fetchEndOffsets(
   const requests = Array.from(wanted, ([leaderId, topics]) =>
     router.toBroker(leaderId, {
       api: 'ListOffsets',
+      mayBeRelayed: true,
       timeoutMs: TIMEOUT_MS,
       local: () => {},
       request: () => ({

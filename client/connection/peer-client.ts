@@ -15,7 +15,7 @@ import type { PeerSecurity } from './peer-security.ts'
 import { logIn, type SaslClient, SaslClientError } from './sasl-login.ts'
 
 /** Kafka's default request.timeout.ms. */
-const DEFAULT_TIMEOUT_MS = 30_000
+export const DEFAULT_TIMEOUT_MS = 30_000
 const MAX_IN_FLIGHT_PER_API = 16
 const MAX_QUEUED_PER_API = 100_000
 const FIRST_BACKOFF_MS = 10

@@ -39,6 +39,7 @@ export async function appendAtLeader(
   const request = { transactionalId: null, acks: ACKS_ALL, timeoutMs, topicData }
   return route.router.toLeader(name, index, {
     api: 'Produce',
+    mayBeRelayed: true,
     local: () => new Promise<Appended>((resolve) => new LocalProduce(route, resolve).start(request)),
     request: () => ({ ...request, transactionalId: proofFor(route, name) }),
     result: resultOf,

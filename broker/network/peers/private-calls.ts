@@ -5,8 +5,10 @@
 //   calls.serve(Ping, ({ text }) => ({ text }))
 //   await calls.toLeader(topic, 0, Ping, { text: 'hello' })
 //
-// The sender uses the call's highest version, and repeats it in a lower one if the receiver asks for that.
+// The sender uses the call's highest version, and repeats it in a lower one if the receiver asks for that. A call that
+// has timed out may still arrive, also after its repeat (relay.ts).
 
+import { DEFAULT_TIMEOUT_MS } from '../../../client/connection/peer-client.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../../protocol/errors.ts'
 import type { Fields } from '../../../protocol/field.ts'
@@ -20,10 +22,16 @@ import { brokerProof, isBrokerProof } from '../../metadata/broker-proof.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from './router.ts'
 
-export interface PrivateCall<Request extends Fields, Response extends Fields> {
+interface CallMessages<Request extends Fields, Response extends Fields> {
   readonly name: string
   readonly request: Message<Request>
   readonly response: Message<Response>
+}
+
+export interface PrivateCall<Request extends Fields, Response extends Fields> extends CallMessages<Request, Response> {
+  /** Calls of one lane share the limit on requests in flight to a broker. */
+  readonly lane: string
+  readonly mayBeRelayed: boolean
 }
 
 export function privateCall<Request extends Fields, Response extends Fields>(
@@ -36,8 +44,16 @@ export function privateCall<Request extends Fields, Response extends Fields>(
     name,
     request: request(name, MILENA_CALL_KEY, of, requestFields),
     response: response(name, MILENA_CALL_KEY, of, responseFields),
+    lane: name,
+    mayBeRelayed: true,
   }
 }
+
+/** Declares a call that never goes through a third node, such as one that tests the path. */
+export const directCall: typeof privateCall = (...declaration) => ({
+  ...privateCall(...declaration),
+  mayBeRelayed: false,
+})
 
 /** A message with all its fields, since a call to this broker is not encoded and gets no defaults. */
 export type Body<F extends Fields> = Infer<Message<F>>
@@ -55,7 +71,7 @@ export interface PrivateCallsOptions {
 }
 
 interface Served {
-  readonly call: PrivateCall<Fields, Fields>
+  readonly call: CallMessages<Fields, Fields>
   readonly handle: (request: never) => unknown
 }
 
@@ -65,7 +81,6 @@ type Reply = Pick<MilenaCallResponse, 'errorCode' | 'maxCallVersion' | 'body'>
 export const UNKNOWN_CALL = 'unknown call'
 
 const NO_BODY = new Uint8Array(0)
-const DEFAULT_TIMEOUT_MS = 30_000
 
 export class PrivateCalls {
   readonly #options: PrivateCallsOptions
@@ -76,7 +91,7 @@ export class PrivateCalls {
   }
 
   serve<Request extends Fields, Response extends Fields>(
-    call: PrivateCall<Request, Response>,
+    call: CallMessages<Request, Response>,
     handle: PrivateHandler<Request, Response>,
   ): void {
     if (this.#served.has(call.name)) throw new Error(`assertion: the call ${call.name} is served twice`)
@@ -124,7 +139,8 @@ export class PrivateCalls {
       const encode = () => call.request.encodeBytes(body as never, callVersion)
       const reply: Reply | null = await router.toBroker<'MilenaCall', Reply | null>(brokerId, {
         api: 'MilenaCall',
-        lane: call.name,
+        lane: call.lane,
+        mayBeRelayed: call.mayBeRelayed,
         timeoutMs,
         request: () => ({ brokerProof: proof, callName: call.name, callVersion, body: encode() }),
         result: (received) => received,
@@ -163,7 +179,7 @@ export function refusal(errorCode: number): Reply {
   return { errorCode, maxCallVersion: -1, body: NO_BODY }
 }
 
-function decodeOrNull<F extends Fields>(message: Message<F>, bytes: Uint8Array, version: number): Body<F> | null {
+export function decodeOrNull<F extends Fields>(message: Message<F>, bytes: Uint8Array, version: number) {
   try {
     return message.decode(bytes, version) as Body<F>
   } catch (error) {

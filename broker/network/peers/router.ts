@@ -14,6 +14,8 @@ const NO_BROKER = -1
 /** One operation in both its forms, a function call and a request, with the same result. */
 export interface RoutedCall<Name extends ApiName, Result> extends SendOptions {
   readonly api: Name
+  /** The request may go around a broken link, through a third node (relay.ts). */
+  readonly mayBeRelayed?: boolean
   local(): Result | Promise<Result>
   request(): RequestInputOf<Name>
   result(response: ResponseOf<Name>): Result
@@ -30,6 +32,11 @@ export interface KeyedTopic {
   create(): Promise<void>
 }
 
+export interface Detour {
+  /** Returns undefined if the request has to go directly. */
+  send<Name extends ApiName, Result>(toId: number, call: RoutedCall<Name, Result>): Promise<Result> | undefined
+}
+
 export interface RouterOptions {
   readonly host: Host
   readonly nodeId: number
@@ -41,6 +48,7 @@ export interface RouterOptions {
 
 export class PeerRouter {
   readonly nodeId: number
+  detour: Detour | null = null
   readonly #options: RouterOptions
   /** By broker id. A new registration gets a new client, so that nothing waits on a connection to the old process. */
   readonly #clients = new Map<number, { readonly epoch: bigint; readonly client: PeerClient }>()
@@ -77,6 +85,8 @@ export class PeerRouter {
     if (brokerId === this.nodeId) return call.local()
     const client = this.#clientOf(brokerId)
     if (client === undefined) return call.unavailable()
+    const relayed = call.mayBeRelayed ? this.detour?.send(brokerId, call) : undefined
+    if (relayed !== undefined) return relayed
     if (!this.#silentSinceMs.has(brokerId)) this.#silentSinceMs.set(brokerId, this.#options.host.clock.monotonic())
     return client.send(call.api, call.request(), call).then(
       (response) => {

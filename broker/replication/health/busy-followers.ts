@@ -3,11 +3,11 @@
 
 import type { Host } from '../../../host/host.ts'
 import { bool, int32, versions } from '../../../protocol/schema.ts'
-import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
+import { directCall, type PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import type { ReplicaManager } from '../replica-manager.ts'
 
-const AskIfBusy = privateCall('AskIfBusy', versions(0, 0, { flexible: 0 }), { leaderId: int32() }, { isBusy: bool() })
+const AskIfBusy = directCall('AskIfBusy', versions(0, 0, { flexible: 0 }), { leaderId: int32() }, { isBusy: bool() })
 
 /** The time limit of a call, and also how long its response counts. */
 const VALID_MS = 1500

@@ -13,6 +13,7 @@ import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import { Relay } from '../../network/peers/relay.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import type { ReplicaManager } from '../replica-manager.ts'
 import { BusyFollowers } from './busy-followers.ts'
@@ -53,9 +54,9 @@ export class Health {
   readonly #disks: DiskWatch
   readonly #paths: PathChecks
   readonly #links: LinkWatch
+  readonly #relay: Relay
   readonly #busy: BusyFollowers
   readonly #faults = new Map<Fault, { readonly detail: string; readonly seenMs: number }>()
-  #lostPeerIds: readonly number[] = []
   #holdMs = FIRST_HOLD_MS
   #recoveredMs = Number.NEGATIVE_INFINITY
   #selfFencing: SelfFencing = 'undecided'
@@ -71,6 +72,8 @@ export class Health {
     this.#disks = new DiskWatch({ disk: host.disk, commits, replicas, space, stalls: this.#stalls })
     this.#paths = new PathChecks({ ...options, slowdown: () => options.starvation.slowdown })
     this.#links = new LinkWatch({ ...options, paths: this.#paths })
+    this.#relay = new Relay(options)
+    options.router.detour = this.#relay
     this.#busy = new BusyFollowers({ ...options, isHealthy: () => this.#faults.size === 0 })
     const startInCluster = ({ brokers }: MetadataImage) => {
       if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
@@ -140,7 +143,7 @@ export class Health {
     else found.set('unreachable', listOf(cutOff))
     const lost = this.#links.check(limitRounds)
     if (lost.length > 0) found.set(countNodes(lost) > 1 ? 'links_broken' : 'link_broken', listOf(lost))
-    this.#lostPeerIds = this.#links.lostPeers(limitRounds)
+    this.#relay.lostPeerIds = this.#links.lostPeers(limitRounds)
     this.#paths.checkAll()
     this.#unfencedRounds = image.brokers.get(config.nodeId)?.fenced === false ? this.#unfencedRounds + 1 : 0
     // The check waits a round, because the others do not call a broker that they still see as fenced.
@@ -161,7 +164,7 @@ export class Health {
     }
     const wantsFence = this.#selfFencing === 'fenced'
     const before = lifecycle.health
-    lifecycle.health = { faultBits, lostPeerIds: this.#lostPeerIds, wantsFence }
+    lifecycle.health = { faultBits, lostPeerIds: this.#relay.lostPeerIds, wantsFence }
     if (before.faultBits !== faultBits || before.wantsFence !== wantsFence) lifecycle.report()
   }
 }

@@ -1,9 +1,7 @@
-// Finds the brokers that this one cannot reach although a third node can. Transaction markers, share state and
-// forwarded requests go directly from one leader to another, and would wait for as long as such a link is broken. So
-// one of the two brokers declares itself unhealthy, and the controller moves its leaderships.
-//
-// Nothing is relayed through the third node, because a request on the direct path could then arrive after its repeat.
-// A change of leader fences such a request.
+// Finds the brokers that this one cannot reach although a third node can. Replication, transaction markers and
+// share state go directly from one broker to another, and would wait for as long as such a link is broken. So one of
+// the two brokers declares itself unhealthy, and the controller moves its leaderships. Other requests go through a
+// third node (network/peers/relay.ts).
 
 import { countNodes, nodeOf } from '../../../protocol/broker-ids.ts'
 import { FAULTS, hasFault, isHealthy, recordedBits } from '../../metadata/broker-health.ts'

@@ -5,11 +5,11 @@ import { PeerError } from '../../../client/connection/peer-error.ts'
 import { bool, bytes, int32, versions } from '../../../protocol/schema.ts'
 import { isHealthy, recordedBits } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
+import { directCall, type PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 
-const CheckPath = privateCall('CheckPath', versions(0, 0, { flexible: 0 }), { toId: int32() }, { isOpen: bool() })
-const ReadPadding = privateCall('ReadPadding', versions(0, 0, { flexible: 0 }), {}, { padding: bytes() })
+const CheckPath = directCall('CheckPath', versions(0, 0, { flexible: 0 }), { toId: int32() }, { isOpen: bool() })
+const ReadPadding = directCall('ReadPadding', versions(0, 0, { flexible: 0 }), {}, { padding: bytes() })
 
 /** More than a jumbo frame, because a path with a wrong MTU still carries small packets. */
 const PADDING_SIZE = 16 * 1024

@@ -7,13 +7,13 @@ import { isFurtherCore, nodeOf } from '../../../../protocol/broker-ids.ts'
 import { float64, versions } from '../../../../protocol/schema.ts'
 import { isMilena } from '../../../metadata/features.ts'
 import type { MetadataLoader } from '../../../metadata/loader.ts'
-import { type PrivateCalls, privateCall } from '../private-calls.ts'
+import { directCall, type PrivateCalls } from '../private-calls.ts'
 import { areClose, CLOCK_TOLERANCE_MS, type ClusterClock, type Reading } from './cluster-clock.ts'
 import { TimeSaver } from './saved-time.ts'
 
 const NOT_AGREED = -1
 /** Both in milliseconds since the Unix epoch. */
-const ReadClock = privateCall(
+const ReadClock = directCall(
   'ReadClock',
   versions(0, 0, { flexible: 0 }),
   {},
