@@ -3,9 +3,9 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type Infer, int16, int32, int64, uuid, versions } from '../../protocol/schema.ts'
-import { privateCall } from '../network/peers/private-calls.ts'
+import { directCall } from '../network/peers/private-calls.ts'
 
-export const GetPurgedOffset = privateCall(
+export const GetPurgedOffset = directCall(
   'GetPurgedOffset',
   versions(0, 0, { flexible: 0 }),
   { topicId: uuid(), index: int32(), leaderEpoch: int32() },

@@ -28,6 +28,7 @@ import { handlers, privateHandlers } from '../handlers/table.ts'
 import type { Services } from '../services.ts'
 import { CallerClient } from './caller-client.ts'
 import { dispatchInProcess } from './in-process.ts'
+import { mayArriveLate } from './late-arrival.ts'
 
 /** The broker as a caller. ACLs do not restrict it. */
 export const BROKER: Requester = {
@@ -121,7 +122,8 @@ export class LocalClient {
     // `Api` has lost the link between a name and its messages, hence the casts.
     api.request.encodeTo(writer, request as never, version)
     const body = { principal, host, port, listener, frame: writer.toBytes() }
-    const reply = await this.#services.privateCalls.toBroker(brokerId, ForwardRequest, body, timeoutMs)
+    const call = { ...ForwardRequest, mayBeRelayed: mayArriveLate(name, request) }
+    const reply = await this.#services.privateCalls.toBroker(brokerId, call, body, timeoutMs)
     if (reply?.frame == null) return null
     const reader = new Reader(reply.frame)
     ResponseHeader.decode(reader, api.responseHeaderVersion(version))

@@ -1,8 +1,9 @@
 // Takes requests around a broken link, through a third node. Leaderships move away from such a link
 // (replication/health/link-watch.ts), but a partition with too few replicas cannot, and would be out of reach.
 //
-// A relayed request may arrive after its repeat, if the third node pauses. Transaction markers and writes of share
-// state are not safe against that, and are never relayed: their coordinators move instead (controller/broken-links.ts).
+// A relayed request may arrive after its repeat, if the third node pauses. Transaction markers, share state and
+// changes of groups are not safe against that, and are never relayed. Their coordinators move instead
+// (controller/broken-links.ts).
 
 import { DEFAULT_TIMEOUT_MS } from '../../../client/connection/peer-client.ts'
 import { type Api, type ApiName, apis } from '../../../protocol/apis.ts'

@@ -4,6 +4,7 @@ import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import { startReassignments } from '../../../client/admin/reassignments.ts'
+import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { bodies, QueueCluster } from './queue-cluster.ts'
 
 const NOTICE_MS = 45_000
@@ -73,11 +74,15 @@ for (const [queueId, otherId] of [
       t.same(bodies(await cluster.ok('GET', `${group}/deadletters`)), ['bad'])
     })
 
+    await t.test('the other end counts the messages', async (t) => {
+      t.match(await cluster.counters(queue, at), [{ produced: 5, available: 0, dead: 1 }])
+    })
+
     await t.test('nothing is delivered again when the link returns', async (t) => {
       simulation.network.heal('node2', 'node3')
       await simulation.run(60_000)
       t.same(await cluster.receive(group), [])
-      t.match(await cluster.counters(queue, at), [{ produced: 5, available: 0, dead: 1 }])
+      t.match(await cluster.counters(queue), [{ produced: 5, dead: 1 }])
     })
   })
 }
@@ -97,3 +102,30 @@ await t.test('another node relays when the first one cannot', async (t) => {
   t.equal(status, 201)
   t.same(bodies(await cluster.receive(group, '', { node: 2 })), [1])
 })
+
+await t.test(
+  'a change of a group is not relayed, because a third node that pauses would deliver it late',
+  async (t) => {
+    const { cluster, topic } = await start(4)
+    const { nodes } = cluster
+    const moves = [{ topic: GROUP_TOPIC, partition: 0, to: [3] }]
+    t.same(await cluster.complete(startReassignments(nodes.localClient(1).as(BROKER), moves)), [])
+    await nodes.simulation.run(10_000)
+    await cut(cluster, [2, 3])
+    const topicId = nodes.services(1).metadata.image.topics.byName(topic).id
+    const ask = (from, api, request) =>
+      cluster.complete(nodes.localClient(from).toGroupCoordinator(BROKER, 'g', api, request))
+    const commit = (from, committedOffset) => {
+      const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: null }]
+    const topics = [{ name: topic, topicId, partitions }]
+      return ask(from, 'OffsetCommit', { groupId: 'g', memberId: '', generationIdOrMemberEpoch: -1, topics })
+    }
+    nodes.node(1).pause()
+    t.equal(await commit(2, 3n), null)
+    await commit(4, 1n)
+    nodes.node(1).resume()
+    await nodes.simulation.run(3000)
+    const groups = [{ groupId: 'g', topics: [{ name: topic, topicId, partitionIndexes: [0] }] }]
+    t.equal((await ask(2, 'OffsetFetch', { groups })).groups[0].topics[0].partitions[0].committedOffset, 1n)
+  },
+)
