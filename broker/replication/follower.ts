@@ -181,14 +181,22 @@ export class Follower implements LogListener {
   }
 
   /**
-   * As `truncationPoint`, for a fetcher. A replica can still be in the ELR if another was elected in its absence
-   * (controller/absent-replicas.ts). It must leave the ELR before it empties its log, and gets null until then.
+   * As `truncationPoint`, for a fetcher. A replica can still be eligible if another was elected in its absence
+   * (controller/absent-replicas.ts). It must give that up before it empties its log, and gets null until then.
    */
   allowedTruncationPoint(offset: number): number | null {
     const { broker } = this.#replica
     const point = this.truncationPoint(offset)
-    if (point === offset || !broker.isElectable(this.#replica)) return point
+    if (point === offset || !broker.isEligible(this.#replica)) return point
     return broker.giveUpEligibility(this.#replica) ? null : offset
+  }
+
+  /** As `discardFrom(0)`. Returns false, and discards nothing yet, while the replica gives up its eligibility. */
+  discardAll(): boolean {
+    const { broker } = this.#replica
+    if (broker.isEligible(this.#replica) && broker.giveUpEligibility(this.#replica)) return false
+    this.discardFrom(0)
+    return true
   }
 
   /** Nothing may be appended until it has settled. Rejects with DiskError. */

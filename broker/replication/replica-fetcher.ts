@@ -303,8 +303,8 @@ export class ReplicaFetcher {
   #copyAnew(fetched: Fetched): void {
     const { follower } = fetched
     const fields = { partition: nameOf(follower), endOffset: follower.fetchOffset, leaderId: follower.leaderId }
-    this.#options.host.logger.warn('a replica may have missed tombstones, and copies the log anew', fields)
-    follower.discardFrom(0)
+    const { logger } = this.#options.host
+    if (follower.discardAll()) logger.warn('a replica may have missed tombstones, and copies the log anew', fields)
     this.#delay(fetched)
   }
 

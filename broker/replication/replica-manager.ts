@@ -17,6 +17,7 @@ import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
+import { isEligible } from './log-comparison.ts'
 import type { LogPlacement } from './log-dirs/log-placement.ts'
 import { Partition } from './partition.ts'
 import type { PurgedOffsetAt } from './purged-offset.ts'
@@ -105,6 +106,10 @@ export class ReplicaManager {
       isElectable: ({ topicId, index }) => {
         const state = metadata.image.topics.byId(topicId)?.partitions[index]
         return state !== undefined && (state.isr.includes(nodeId) || state.eligibleLeaderReplicas.includes(nodeId))
+      },
+      isEligible: ({ topicId, index }) => {
+        const state = metadata.image.topics.byId(topicId)?.partitions[index]
+        return state !== undefined && isEligible(state, nodeId)
       },
       giveUpEligibility: (replica) => placement.incomplete.withdrawBriefly(replica),
       storeGapsEpoch: ({ log, gapsEpoch }) => placement.directoryHolding(log)?.copiedGaps.set(log, gapsEpoch) ?? false,

@@ -45,7 +45,9 @@ export interface ReplicaContext {
   readonly earlierProducersAt: EarlierProducersAt
   /** Whether this broker's latest metadata has the replica in the ISR or the ELR. */
   isElectable(replica: Replica): boolean
-  /** Asks the controller to remove the replica from the ISR and the ELR. False if this controller cannot do that. */
+  /** As `isElectable`, but also for the last known ELR, from which a replica is elected after a wait. */
+  isEligible(replica: Replica): boolean
+  /** Asks the controller to remove the replica from all three lists. False if this controller cannot do that. */
   giveUpEligibility(replica: Replica): boolean
   /** Stores the replica's `gapsEpoch` in its log directory. Returns whether it is durable already. */
   storeGapsEpoch(replica: Replica): boolean

@@ -429,32 +429,54 @@ await t.test('a first copy is not discarded for a leader that does not respond',
   t.ok(cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
 })
 
-await t.test('a replica leaves the ELR before it empties its log for a leader elected in its absence', async (t) => {
-  const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' }
-  const properties = { 'replica.fetch.max.bytes': '1', 'milena.replica.recovery.wait.ms': '10000' }
-  const cluster = await Replicated.with([2, 3], configs, properties)
-  cluster.expectsErrors = true
-  for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
-  const { live } = await read(cluster, 2)
-  await putUnsynced(cluster, 'key0', 'x'.repeat(50_000))
-  await cluster.simulation.run(700)
-  cluster.node(3).pause()
-  cluster.takeDown(2, 'crash')
-  const path = '/data/t-0/00000000000000000000.log'
-  const { disk } = cluster.node(2)
-  // The power failure has torn the last record, unless it has removed it.
-  const position = Buffer.from(disk.bytes(path)).indexOf('xxxxxxxx')
-  if (position >= 0) disk.flipBit(path, position, 0)
-  await cluster.simulation.run(40_000)
-  await cluster.startAll([2])
-  await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
-  await cluster.simulation.run(40_000)
-  cluster.node(3).resume()
-  await cluster.runUntil(() => hasLogged(cluster, 3, 'log truncated below its high watermark'))
-  cluster.takeDown(2, 'crash')
-  await cluster.simulation.run(30_000)
-  await cluster.startAll([2])
-  await cluster.until(({ isr }) => isr.length === 2, 400_000)
-  await cluster.simulation.run(2000)
-  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
-})
+const ABSENCES = {
+  'the ELR': { leave: () => {}, comeBack: (cluster) => cluster.node(3).resume() },
+  'the last known ELR': {
+    leave: (cluster) => cluster.takeDown(3, 'kill'),
+    comeBack: (cluster) => cluster.beginStart(3),
+  },
+}
+
+/** The high watermark of node 3 then outlasts a crash, and that of the other nodes does not. */
+async function checkpointOften(cluster: Replicated) {
+  const launch = cluster.launch.bind(cluster)
+  const often = { 'replica.high.watermark.checkpoint.interval.ms': '100' }
+  cluster.launch = (id, own = {}, ...rest) => launch(id, id === 3 ? { ...own, ...often } : own, ...rest)
+  await stop(cluster, 3)
+  await cluster.startAll([3])
+  await cluster.until(({ isr }) => isr.length === 2)
+}
+
+for (const [list, { leave, comeBack }] of Object.entries(ABSENCES)) {
+  await t.test(`a replica leaves ${list} before it empties its log for a leader elected in its absence`, async (t) => {
+    const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' }
+    const properties = { 'replica.fetch.max.bytes': '1', 'milena.replica.recovery.wait.ms': '10000' }
+    const cluster = await Replicated.with([2, 3], configs, properties)
+    cluster.expectsErrors = true
+    await checkpointOften(cluster)
+    for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
+    const { live } = await read(cluster, 2)
+    await putUnsynced(cluster, 'key0', 'x'.repeat(50_000))
+    await cluster.simulation.run(700)
+    cluster.node(3).pause()
+    cluster.takeDown(2, 'crash')
+    const path = '/data/t-0/00000000000000000000.log'
+    const { disk } = cluster.node(2)
+    // The power failure has torn the last record, unless it has removed it.
+    const position = Buffer.from(disk.bytes(path)).indexOf('xxxxxxxx')
+    if (position >= 0) disk.flipBit(path, position, 0)
+    leave(cluster)
+    await cluster.simulation.run(40_000)
+    await cluster.startAll([2])
+    await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
+    await cluster.simulation.run(40_000)
+    comeBack(cluster)
+    await cluster.runUntil(() => hasLogged(cluster, 3, 'log truncated below its high watermark'))
+    cluster.takeDown(2, 'crash')
+    await cluster.simulation.run(60_000)
+    await cluster.startAll([2])
+    await cluster.until(({ isr }) => isr.length === 2, 400_000)
+    await cluster.simulation.run(2000)
+    for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
+  })
+}
