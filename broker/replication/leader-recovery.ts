@@ -247,6 +247,7 @@ export class LeaderRecovery {
     const limitMs = waitLimitMs({
       ...doubted,
       own: endOf(partition.log),
+      isCompacted: partition.log.config.cleanupPolicy.includes('compact') || partition.log.cleanedOffset !== null,
       answers: [...election.answers.values()],
       silent,
       isControllerKafka: this.#options.isControllerKafka(),

@@ -81,6 +81,8 @@ export interface Inquiry {
   readonly own: LogEnd
   readonly doubt: Doubt
   readonly copy: BegunCopy | null
+  /** Only a log that is or has been compacted discards committed records for a copy. */
+  readonly isCompacted: boolean
   readonly answers: readonly OtherLog[]
   /** The replicas that have not responded. */
   readonly silent: readonly { readonly brokerId: number; readonly isFenced: boolean }[]
@@ -101,7 +103,7 @@ export function waitLimitMs(inquiry: Inquiry): number {
   // It would take two damaged replicas to hide a committed record.
   if (answers.some((other) => isWitness(state, other))) return forRunningMs
   if (doubt === 'lost' && !inquiry.acceptsLoss) return Number.POSITIVE_INFINITY
-  if (needsSource(inquiry)) return maxWaitMs
+  if (needsSource(inquiry)) return hasDiscarded(inquiry) && !inquiry.acceptsLoss ? Number.POSITIVE_INFINITY : maxWaitMs
   if (inquiry.acceptsLoss) return forRunningMs
   // The controller elects a crashed replica only when it has given up waiting for the ELR.
   const isAwaited = (id: number) => (doubt === 'changed' ? isEligible(state, id) : state.lastKnownElr.includes(id))
@@ -114,6 +116,11 @@ export function waitLimitMs(inquiry: Inquiry): number {
 /** Whether an unfinished copy needs records that none of the responding replicas has. */
 function needsSource({ copy, own, answers, acceptsLoss }: Inquiry): boolean {
   return copy !== null && [own, ...answers].every(({ endOffset }) => endOffset < neededEndOffset(copy, acceptsLoss))
+}
+
+/** To lead with such a log would make the source discard the only copy of those records when it returns. */
+function hasDiscarded({ copy, own, isCompacted }: Inquiry): boolean {
+  return isCompacted && copy !== null && own.endOffset < copy.formerEndOffset
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

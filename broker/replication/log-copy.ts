@@ -152,10 +152,16 @@ export async function copyLog(
     const gapsEnd = endOfGaps(batches, fetchOffset)
     const mayMissTombstones = gapsEnd !== NO_GAP && fetchOffset < response.purgedOffset && !mayCrossGaps
     if (divergingEndOffset !== NONE) {
-      await follower.truncateTo(follower.truncationPoint(follower.commonEnd(divergingEpoch, divergingEndOffset)))
+      const commonEnd = follower.commonEnd(divergingEpoch, divergingEndOffset)
+      const point = follower.truncationPoint(commonEnd)
+      const unreadable = point < commonEnd ? await checkSource(calls, follower, logStartOffset, commonEnd) : null
+      if (follower.hasEnded) return null
+      if (unreadable?.isFinal) onMixed()
+      else if (unreadable !== null) return unreadable
+      await follower.truncateTo(unreadable === null ? point : commonEnd)
     } else if (fetchOffset < logStartOffset || mayMissTombstones) {
       mayCrossGaps = true
-      const unreadable = await checkSource(calls, follower, logStartOffset)
+      const unreadable = await checkSource(calls, follower, logStartOffset, fetchOffset)
       if (follower.hasEnded) return null
       if (unreadable?.isFinal) {
         onMixed()
@@ -179,18 +185,23 @@ export async function copyLog(
   }
 }
 
-/** Reads the source's batches up to the follower's end, before the follower discards its own. null: all are sound. */
-async function checkSource(calls: PrivateCalls, follower: Follower, fromOffset: number): Promise<CopyFailure | null> {
-  const { topicId, index, leaderId: sourceId, fetchOffset } = follower
+/** Reads the source's batches in a range, before the follower discards its own. null: all are sound. */
+async function checkSource(
+  calls: PrivateCalls,
+  follower: Follower,
+  fromOffset: number,
+  endOffset: number,
+): Promise<CopyFailure | null> {
+  const { topicId, index, leaderId: sourceId } = follower
   const cursor = new BatchCursor()
-  for (let offset = fromOffset; offset < fetchOffset && !follower.hasEnded; ) {
+  for (let offset = fromOffset; offset < endOffset && !follower.hasEnded; ) {
     const asked = { topicId, index, lastEpoch: NONE, endOffset: offset }
     const response = await calls.toBroker(sourceId, ReadLogEnd, asked, READ_TIMEOUT_MS)
     if (response === null) return failure('no response')
     const { errorCode, batches } = response
     if (errorCode !== ErrorCode.NONE) return failure(errorName(errorCode), errorCode === ErrorCode.CORRUPT_MESSAGE)
     cursor.reset(batches, viewOf(batches), 0, batches.length)
-    for (; offset < fetchOffset && cursor.next(); offset = cursor.lastOffset + 1) {
+    for (; offset < endOffset && cursor.next(); offset = cursor.lastOffset + 1) {
       if (!cursor.verifyCrc()) return failure(`the batch at offset ${offset} is damaged`, true)
     }
     if (offset <= asked.endOffset) return failure('the copy does not advance')

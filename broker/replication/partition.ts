@@ -29,13 +29,11 @@ type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp
 type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueued' | 'writeFailure'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
 type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
+type Compaction = 'cleanedOffset' | 'purgedOffset'
 
 /** A log without the means to append, truncate or move an offset. */
 export type ReadableLog = Readonly<
-  Pick<
-    Log,
-    Offsets | Tiers | Reads | Copies | Epochs | Facts | DiskState | 'purgedOffset' | 'recoveryReport' | 'isRetry'
-  >
+  Pick<Log, Offsets | Tiers | Reads | Copies | Epochs | Facts | DiskState | Compaction | 'recoveryReport' | 'isRetry'>
 >
 
 /** The state that a Partition shares with its role, and with nobody else. */

@@ -447,36 +447,82 @@ async function checkpointOften(cluster: Replicated) {
   await cluster.until(({ isr }) => isr.length === 2)
 }
 
+const FIRST_SEGMENT = '/data/t-0/00000000000000000000.log'
+
+function damage(cluster: Replicated, id: number, text: string) {
+  const { disk } = cluster.node(id)
+  const position = Buffer.from(disk.bytes(FIRST_SEGMENT)).indexOf(text)
+  if (position >= 0) disk.flipBit(FIRST_SEGMENT, position, 0)
+}
+
+/** Node 2 leads again, without an acks=1 record that lies below the high watermark of the absent node 3. */
+async function electInAbsence(leave) {
+  const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' }
+  const properties = { 'replica.fetch.max.bytes': '1', 'milena.replica.recovery.wait.ms': '10000' }
+  const cluster = await Replicated.with([2, 3], configs, properties)
+  cluster.expectsErrors = true
+  await checkpointOften(cluster)
+  for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
+  const { live } = await read(cluster, 2)
+  await putUnsynced(cluster, 'key0', 'x'.repeat(50_000))
+  await cluster.simulation.run(700)
+  cluster.node(3).pause()
+  cluster.takeDown(2, 'crash')
+  // The power failure has torn the last record, unless it has removed it.
+  damage(cluster, 2, 'xxxxxxxx')
+  leave(cluster)
+  await cluster.simulation.run(40_000)
+  await cluster.startAll([2])
+  await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
+  await cluster.simulation.run(40_000)
+  return { cluster, live }
+}
+
+async function failAndReturn(cluster: Replicated, id: number) {
+  cluster.takeDown(id, 'crash')
+  await cluster.simulation.run(60_000)
+  await cluster.startAll([id])
+  await cluster.until(({ isr }) => isr.length === 2, 400_000)
+  await cluster.simulation.run(2000)
+}
+
 for (const [list, { leave, comeBack }] of Object.entries(ABSENCES)) {
   await t.test(`a replica leaves ${list} before it empties its log for a leader elected in its absence`, async (t) => {
-    const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' }
-    const properties = { 'replica.fetch.max.bytes': '1', 'milena.replica.recovery.wait.ms': '10000' }
-    const cluster = await Replicated.with([2, 3], configs, properties)
-    cluster.expectsErrors = true
-    await checkpointOften(cluster)
-    for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
-    const { live } = await read(cluster, 2)
-    await putUnsynced(cluster, 'key0', 'x'.repeat(50_000))
-    await cluster.simulation.run(700)
-    cluster.node(3).pause()
-    cluster.takeDown(2, 'crash')
-    const path = '/data/t-0/00000000000000000000.log'
-    const { disk } = cluster.node(2)
-    // The power failure has torn the last record, unless it has removed it.
-    const position = Buffer.from(disk.bytes(path)).indexOf('xxxxxxxx')
-    if (position >= 0) disk.flipBit(path, position, 0)
-    leave(cluster)
-    await cluster.simulation.run(40_000)
-    await cluster.startAll([2])
-    await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
-    await cluster.simulation.run(40_000)
+    const { cluster, live } = await electInAbsence(leave)
     comeBack(cluster)
     await cluster.runUntil(() => hasLogged(cluster, 3, 'log truncated below its high watermark'))
-    cluster.takeDown(2, 'crash')
-    await cluster.simulation.run(60_000)
-    await cluster.startAll([2])
-    await cluster.until(({ isr }) => isr.length === 2, 400_000)
-    await cluster.simulation.run(2000)
+    await failAndReturn(cluster, 2)
     for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
   })
 }
+
+/** Node 3 is elected, and will have to copy a record of a later epoch from node 2, which is down. */
+async function electDiverged() {
+  const { cluster, live } = await electInAbsence(ABSENCES['the last known ELR'].leave)
+  await putUnsynced(cluster, 'key1', 'y')
+  await cluster.simulation.run(700)
+  cluster.takeDown(2, 'kill')
+  await cluster.simulation.run(40_000)
+  await cluster.startAll([3])
+  await cluster.until(({ leaderId }) => leaderId === 3, 900_000)
+  return { cluster, live }
+}
+
+await t.test('an elected replica that has emptied its log for a copy waits for the source', async (t) => {
+  const { cluster, live } = await electDiverged()
+  cluster.beginStart(2)
+  await cluster.runUntil(() => cluster.node(3).disk.bytes(FIRST_SEGMENT).length === 0)
+  await failAndReturn(cluster, 2)
+  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
+})
+
+await t.test('an elected replica does not empty its log for a damaged source', async (t) => {
+  const { cluster, live } = await electDiverged()
+  // Recovery would cut the log at damage that is there before the start.
+  cluster.node(3).pause()
+  await cluster.startAll([2])
+  damage(cluster, 2, 'key7')
+  cluster.node(3).resume()
+  await cluster.simulation.run(60_000)
+  t.strictSame((await read(cluster, 3)).live, live)
+})

@@ -43,6 +43,9 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   t.equal(limitOf([2], { state: inElr, copy, answers: [log(3, 1, 20)] }), 2000, 'another replica can supply them')
   t.equal(limitOf([3], { ...unclean, copy }), 0, 'an unclean election gives those up')
   t.equal(limitOf([3], { ...unclean, copy: { ...copy, formerEndOffset: 11 } }), MAX_WAIT_MS, 'but not discarded ones')
+  const discarding = { copy: { ...copy, formerEndOffset: 11 }, isCompacted: true }
+  t.equal(limitOf([3], discarding), Number.POSITIVE_INFINITY, 'a compacted log may have discarded committed ones')
+  t.equal(limitOf([3], { ...discarding, ...unclean }), MAX_WAIT_MS, 'which an operator can give up')
   const underKafka = { state: inElr, isControllerKafka: true }
   t.equal(limitOf([2, 3], underKafka), 12_000, "under Kafka's controllers any replica may have been eligible")
   t.equal(limitOf([2], { ...underKafka, doubt: 'lost' }), Number.POSITIVE_INFINITY, 'a known loss is never served')
