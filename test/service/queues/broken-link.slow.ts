@@ -117,7 +117,7 @@ await t.test(
       cluster.complete(nodes.localClient(from).toGroupCoordinator(BROKER, 'g', api, request))
     const commit = (from, committedOffset) => {
       const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: null }]
-    const topics = [{ name: topic, topicId, partitions }]
+      const topics = [{ name: topic, topicId, partitions }]
       return ask(from, 'OffsetCommit', { groupId: 'g', memberId: '', generationIdOrMemberEpoch: -1, topics })
     }
     nodes.node(1).pause()
