@@ -26,6 +26,11 @@ export function isInternalTopic(name: string): boolean {
   return INTERNAL.has(name)
 }
 
+/** The topics of the group, transaction and share coordinators. */
+export function isKafkaInternalTopic(name: string): boolean {
+  return isInternalTopic(name) && !isReservedTopic(name)
+}
+
 /** An internal topic of Milena's own, which no client may change, not even a super user (security/acl/access.ts). */
 export function isReservedTopic(name: string): boolean {
   return name === AUDIT_TOPIC || name === CATALOG_TOPIC || name === MOVES_TOPIC

@@ -9,6 +9,7 @@
 import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { isKafkaInternalTopic } from '../../protocol/internal-topics.ts'
 import { reportedBits, reportedLostPeers } from '../metadata/broker-health.ts'
 import { hasTiering } from '../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
@@ -204,8 +205,10 @@ function shutDown(state: ControllerState, broker: BrokerImage, isCaughtUp: boole
     return beat(records, { isCaughtUp, isFenced: false })
   }
   if (isHandOverPending(state, id)) return beat([], { isCaughtUp, isFenced: false })
-  const rest = leavePartitions(state, { ...broker, fenced: true }, (partition) =>
-    staysWithSingleNode(image, partition) ? null : 'nothing',
+  // Kafka 4.4 may open this directory next. It would load a coordinator that still has a leader twice, and can take the
+  // end of the first load for that of the second. It then serves and stores a part of the state.
+  const rest = leavePartitions(state, { ...broker, fenced: true }, (partition, topic) =>
+    staysWithSingleNode(image, partition) && !isKafkaInternalTopic(topic) ? null : 'nothing',
   )
   return beat([...rest, change(YES)], { isCaughtUp, isFenced: true, shouldShutDown: true })
 }
@@ -276,11 +279,11 @@ export function unregisterBroker(
 function leavePartitions(
   state: ControllerState,
   broker: BrokerImage,
-  lossOf: (partition: PartitionImage) => Loss | null,
+  lossOf: (partition: PartitionImage, topic: string) => Loss | null,
 ): MetadataRecord[] {
   const records: MetadataRecord[] = []
   for (const ref of partitionsOf(state.image)) {
-    const lost = ref.partition.replicas.includes(broker.id) ? lossOf(ref.partition) : null
+    const lost = ref.partition.replicas.includes(broker.id) ? lossOf(ref.partition, ref.topic.name) : null
     if (lost !== null) records.push(...changePartition(state, ref, { broker, leaving: { brokerId: broker.id, lost } }))
   }
   return records
