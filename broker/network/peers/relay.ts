@@ -12,7 +12,7 @@ import { bytes, int16, int32, string, versions } from '../../../protocol/schema.
 import { recordedBits } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { type Body, decodeOrNull, directCall, type PrivateCalls } from './private-calls.ts'
-import type { Detour, PeerRouter, RoutedCall } from './router.ts'
+import type { PeerRouter, RequestRelay, RoutedCall } from './router.ts'
 
 const RELAYED_APIS: readonly ApiName[] = ['MilenaCall', 'Produce', 'ListOffsets']
 /** The third node gives up first, so that it has reset its connection by the time the sender repeats the request. */
@@ -30,7 +30,7 @@ export interface RelayOptions {
   readonly calls: PrivateCalls
 }
 
-export class Relay implements Detour {
+export class Relay implements RequestRelay {
   /** The brokers that this one cannot reach although a third node can. */
   lostPeerIds: readonly number[] = []
   readonly #options: RelayOptions

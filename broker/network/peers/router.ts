@@ -32,7 +32,7 @@ export interface KeyedTopic {
   create(): Promise<void>
 }
 
-export interface Detour {
+export interface RequestRelay {
   /** Returns undefined if the request has to go directly. */
   send<Name extends ApiName, Result>(toId: number, call: RoutedCall<Name, Result>): Promise<Result> | undefined
 }
@@ -48,7 +48,7 @@ export interface RouterOptions {
 
 export class PeerRouter {
   readonly nodeId: number
-  detour: Detour | null = null
+  relay: RequestRelay | null = null
   readonly #options: RouterOptions
   /** By broker id. A new registration gets a new client, so that nothing waits on a connection to the old process. */
   readonly #clients = new Map<number, { readonly epoch: bigint; readonly client: PeerClient }>()
@@ -85,7 +85,7 @@ export class PeerRouter {
     if (brokerId === this.nodeId) return call.local()
     const client = this.#clientOf(brokerId)
     if (client === undefined) return call.unavailable()
-    const relayed = call.mayBeRelayed ? this.detour?.send(brokerId, call) : undefined
+    const relayed = call.mayBeRelayed ? this.relay?.send(brokerId, call) : undefined
     if (relayed !== undefined) return relayed
     if (!this.#silentSinceMs.has(brokerId)) this.#silentSinceMs.set(brokerId, this.#options.host.clock.monotonic())
     return client.send(call.api, call.request(), call).then(

@@ -73,7 +73,7 @@ export class Health {
     this.#paths = new PathChecks({ ...options, slowdown: () => options.starvation.slowdown })
     this.#links = new LinkWatch({ ...options, paths: this.#paths })
     this.#relay = new Relay(options)
-    options.router.detour = this.#relay
+    options.router.relay = this.#relay
     this.#busy = new BusyFollowers({ ...options, isHealthy: () => this.#faults.size === 0 })
     const startInCluster = ({ brokers }: MetadataImage) => {
       if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
