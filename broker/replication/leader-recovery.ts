@@ -20,13 +20,16 @@ import {
   type BegunCopy,
   beginCopy,
   type Doubt,
+  hasDiscarded,
+  type Inquiry,
   isEligible,
   logAhead,
   neededEndOffset,
   type OtherLog,
+  possibleSources,
   waitLimitMs,
 } from './log-comparison.ts'
-import { copyLog, DescribeLogEnds, endOf, serveLogCopies } from './log-copy.ts'
+import { type CopyFailure, copyLog, DescribeLogEnds, endOf, serveLogCopies } from './log-copy.ts'
 import type { Partition } from './partition.ts'
 
 const POLL_MS = 50
@@ -59,6 +62,13 @@ interface Doubted {
   copy: BegunCopy | null
 }
 
+/** The failures of the copies from one source, since they last brought the log further. */
+interface Failures {
+  readonly endOffset: number
+  readonly firstMs: number
+  readonly lastMs: number
+}
+
 interface Election {
   readonly partition: Partition
   readonly doubted: Doubted
@@ -66,8 +76,10 @@ interface Election {
   /** When the wait for the other replicas began; null before. */
   sinceMs: number | null
   readonly answers: Map<number, OtherLog>
-  /** Replicas that run an older release, or whose records cannot be read. */
+  /** Replicas that run an older release, or whose records are damaged. */
   readonly useless: Set<number>
+  /** By source. */
+  readonly failures: Map<number, Failures>
   isCopying: boolean
   retryAtMs: number
 }
@@ -114,8 +126,9 @@ export class LeaderRecovery {
     return this.#options.directories.find((one) => one.log(topic, index) === log)
   }
 
-  #storeCopyEnd(partition: Partition, endOffset: number): void {
-    this.#directoryOf(partition)?.setUnfinishedCopyEnd(partition.topic, partition.index, endOffset)
+  /** Returns whether the offset is durable already. */
+  #storeCopyEnd(partition: Partition, endOffset: number): boolean {
+    return this.#directoryOf(partition)?.setUnfinishedCopyEnd(partition.topic, partition.index, endOffset) ?? false
   }
 
   #doubtAbout(partition: Partition): Doubt | null {
@@ -143,8 +156,8 @@ export class LeaderRecovery {
     }
     if (this.#elections.get(partition)?.leaderEpoch !== leaderEpoch) {
       const progress = { sinceMs: null, isCopying: false, retryAtMs: 0 }
-      const election = { partition, doubted, leaderEpoch, answers: new Map(), useless: new Set<number>(), ...progress }
-      this.#elections.set(partition, election)
+      const others = { answers: new Map(), useless: new Set<number>(), failures: new Map() }
+      this.#elections.set(partition, { partition, doubted, leaderEpoch, ...others, ...progress })
       this.#schedule(0)
     }
     return false
@@ -234,26 +247,38 @@ export class LeaderRecovery {
     const { partition, doubted } = election
     const nowMs = this.#options.host.clock.monotonic()
     if (this.#elections.get(partition) !== election || election.isCopying || nowMs < election.retryAtMs) return
-    if (this.#mustWait(election, nowMs)) return
-    const source = logAhead(doubted.state, endOf(partition.log), doubted.doubt, [...election.answers.values()])
+    const inquiry = this.#inquiryOf(election)
+    if (this.#mustWait(election, inquiry, nowMs)) return
+    const failingMs = new Map(Array.from(election.failures, ([id, { firstMs, lastMs }]) => [id, lastMs - firstMs]))
+    const source = logAhead(doubted.state, inquiry.own, doubted.doubt, possibleSources(inquiry, failingMs))
+    if (source === undefined && failingMs.size > 0) {
+      const fields = { partition: nameOf(partition), replicas: [...failingMs.keys()].join(',') }
+      this.#options.host.logger.warn('a restarted replica leads without the records that it could not copy', fields)
+    }
     if (source === undefined) this.#finish(election)
     else if (this.#copyCount < MAX_COPIES) void this.#copy(election, source)
   }
 
-  #mustWait(election: Election, nowMs: number): boolean {
-    const { host, config } = this.#options
+  /** Throws DiskError. */
+  #inquiryOf(election: Election): Inquiry {
     const { partition, doubted } = election
-    const silent = this.#silentOf(election)
-    const limitMs = waitLimitMs({
+    return {
       ...doubted,
       own: endOf(partition.log),
       isCompacted: partition.log.config.cleanupPolicy.includes('compact') || partition.log.cleanedOffset !== null,
       answers: [...election.answers.values()],
-      silent,
+      silent: this.#silentOf(election),
       isControllerKafka: this.#options.isControllerKafka(),
       acceptsLoss: this.#acceptsLoss(election),
-      maxWaitMs: config.get('milena.replica.recovery.wait.ms'),
-    })
+      maxWaitMs: this.#options.config.get('milena.replica.recovery.wait.ms'),
+    }
+  }
+
+  #mustWait(election: Election, inquiry: Inquiry, nowMs: number): boolean {
+    const { host } = this.#options
+    const { partition } = election
+    const { silent } = inquiry
+    const limitMs = waitLimitMs(inquiry)
     election.sinceMs ??= nowMs
     const waitedMs = nowMs - election.sinceMs
     const isOver = waitedMs >= limitMs
@@ -277,14 +302,17 @@ export class LeaderRecovery {
     const { brokerId: sourceId, endOffset } = source
     const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
     doubted.copy = beginCopy(doubted.copy, fields.fromOffset, source)
-    // The offset is durable before the first response can change the log.
-    this.#storeCopyEnd(partition, neededEndOffset(doubted.copy, this.#acceptsLoss(election)))
+    const neededOffset = neededEndOffset(doubted.copy, this.#acceptsLoss(election))
+    const isRecorded = () => this.#storeCopyEnd(partition, neededOffset)
+    // The write ends before the first response arrives.
+    this.#storeCopyEnd(partition, neededOffset)
     election.isCopying = true
     this.#copyCount++
-    const onMixed = () => host.logger.warn('a damaged replica is copied in part: deleted keys may return', fields)
-    const failure = await copyLog(calls, partition.beginCopy(sourceId), endOffset, onMixed).catch((error: unknown) => {
+    const onMixed = () => host.logger.warn('a damaged replica is copied in part: keys may return or be missing', fields)
+    const options = { endOffset, isRecorded, onMixed }
+    const failure = await copyLog(calls, partition.beginCopy(sourceId), options).catch((error): CopyFailure => {
       if (!(error instanceof DiskError)) throw error
-      return { reason: error.message, isFinal: false }
+      return { reason: error.message, cause: 'own disk' }
     })
     this.#copyCount--
     election.isCopying = false
@@ -297,11 +325,23 @@ export class LeaderRecovery {
       host.logger.info('an elected replica has copied the records that it lacked', fields)
       return this.#finish(election)
     }
+    // To lead after a discard would make the source remove its sound records beyond the damage too.
+    const isFinal =
+      failure.cause === 'damage' && this.#guarded(election, () => !hasDiscarded(this.#inquiryOf(election)))
     const message = 'an elected replica cannot copy the records that it lacks'
-    if (failure.isFinal || this.#warnings.take()) host.logger.warn(message, { ...fields, error: failure.reason })
-    if (failure.isFinal) election.useless.add(sourceId)
+    if (isFinal || this.#warnings.take()) host.logger.warn(message, { ...fields, error: failure.reason })
+    if (isFinal) election.useless.add(sourceId)
+    else if (failure.cause !== 'own disk') this.#noteFailure(election, sourceId)
     election.sinceMs = null
     election.retryAtMs = host.clock.monotonic() + COPY_RETRY_MS
+  }
+
+  #noteFailure({ partition, failures }: Election, sourceId: number): void {
+    const nowMs = this.#options.host.clock.monotonic()
+    const endOffset = partition.log.logEndOffset
+    const earlier = failures.get(sourceId)
+    const hasAdvanced = earlier === undefined || endOffset > earlier.endOffset
+    failures.set(sourceId, { ...(hasAdvanced ? { endOffset, firstMs: nowMs } : earlier), lastMs: nowMs })
   }
 
   #finish({ partition, doubted }: Election): void {

@@ -98,12 +98,15 @@ export interface Inquiry {
 export function waitLimitMs(inquiry: Inquiry): number {
   const { state, own, doubt, answers, silent, maxWaitMs } = inquiry
   if (silent.length === 0) return 0
+  if (hasDiscarded(inquiry) && !answers.some((other) => canRestore(inquiry, other))) {
+    return inquiry.acceptsLoss ? maxWaitMs : Number.POSITIVE_INFINITY
+  }
   const graceMs = Math.min(GRACE_MS, maxWaitMs)
   const forRunningMs = silent.some(({ isFenced }) => !isFenced) ? graceMs : 0
   // It would take two damaged replicas to hide a committed record.
   if (answers.some((other) => isWitness(state, other))) return forRunningMs
   if (doubt === 'lost' && !inquiry.acceptsLoss) return Number.POSITIVE_INFINITY
-  if (needsSource(inquiry)) return hasDiscarded(inquiry) && !inquiry.acceptsLoss ? Number.POSITIVE_INFINITY : maxWaitMs
+  if (needsSource(inquiry)) return maxWaitMs
   if (inquiry.acceptsLoss) return forRunningMs
   // The controller elects a crashed replica only when it has given up waiting for the ELR.
   const isAwaited = (id: number) => (doubt === 'changed' ? isEligible(state, id) : state.lastKnownElr.includes(id))
@@ -113,14 +116,36 @@ export function waitLimitMs(inquiry: Inquiry): number {
   return isConfirmed ? forRunningMs : graceMs
 }
 
+/**
+ * The logs from which the replica may copy. `failingMs` says, by broker, for how long copies have failed without
+ * progress. A replica that responds but cannot be read is tried at least as long as a silent one would be awaited.
+ */
+export function possibleSources(inquiry: Inquiry, failingMs: ReadonlyMap<number, number>): readonly OtherLog[] {
+  const { state, answers, acceptsLoss, maxWaitMs } = inquiry
+  const failing = answers.filter(({ brokerId }) => failingMs.has(brokerId))
+  const readable = answers.filter((other) => !failing.includes(other))
+  const silent = [...inquiry.silent, ...failing.map(({ brokerId }) => ({ brokerId, isFenced: false }))]
+  const isDispensable = acceptsLoss || readable.some((other) => isWitness(state, other))
+  const limitMs = Math.max(waitLimitMs({ ...inquiry, answers: readable, silent }), isDispensable ? 0 : maxWaitMs)
+  const usable = answers.filter((other) => readable.includes(other) || failingMs.get(other.brokerId)! < limitMs)
+  // Every log is a superset of an emptied one, including a stale log with a long uncommitted end.
+  const restoring = hasDiscarded(inquiry) ? usable.filter((other) => canRestore(inquiry, other)) : []
+  return restoring.length > 0 ? restoring : usable
+}
+
 /** Whether an unfinished copy needs records that none of the responding replicas has. */
 function needsSource({ copy, own, answers, acceptsLoss }: Inquiry): boolean {
   return copy !== null && [own, ...answers].every(({ endOffset }) => endOffset < neededEndOffset(copy, acceptsLoss))
 }
 
 /** To lead with such a log would make the source discard the only copy of those records when it returns. */
-function hasDiscarded({ copy, own, isCompacted }: Inquiry): boolean {
+export function hasDiscarded({ copy, own, isCompacted }: Inquiry): boolean {
   return isCompacted && copy !== null && own.endOffset < copy.formerEndOffset
+}
+
+/** Whether the other log is known to hold the committed records that the own one has discarded. */
+function canRestore({ state, copy }: Inquiry, other: OtherLog): boolean {
+  return isWitness(state, other) || Math.min(other.highWatermark, other.endOffset) >= (copy?.formerEndOffset ?? 0)
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

@@ -115,31 +115,41 @@ async function readFrom(log: ReadableLog | undefined, asked: Position): Promise<
 
 export interface CopyFailure {
   readonly reason: string
-  /** The source has damage where it would have to be read, so another attempt is useless. */
-  readonly isFinal: boolean
+  /** `damage`: the source has damage where it would have to be read. `source`: any other fault of the source. */
+  readonly cause: 'damage' | 'source' | 'own disk'
 }
 
-function failure(reason: string, isFinal = false): CopyFailure {
-  return { reason, isFinal }
+function failure(reason: string, cause: CopyFailure['cause'] = 'source'): CopyFailure {
+  return { reason, cause }
+}
+
+function failureOf(errorCode: number, reason = errorName(errorCode)): CopyFailure {
+  return failure(reason, errorCode === ErrorCode.CORRUPT_MESSAGE ? 'damage' : 'source')
+}
+
+export interface CopyOptions {
+  readonly endOffset: number
+  /** Whether a restart would know of the unfinished copy. Until then the log must not change. */
+  readonly isRecorded: () => boolean
+  /** The follower keeps records that it should have discarded, because the source's copies of them are damaged. */
+  readonly onMixed: () => void
 }
 
 /**
  * Makes the follower's log equal to that of its source, up to `endOffset`, and fsyncs it. Resolves to null once it is,
- * or when the follower has ended. Calls `onMixed` if the follower keeps records that it should have discarded, because
- * the source's copies of them are damaged. Rejects with DiskError.
+ * or when the follower has ended. Rejects with DiskError.
  */
 export async function copyLog(
   calls: PrivateCalls,
   follower: Follower,
-  endOffset: number,
-  onMixed: () => void,
+  { endOffset, isRecorded, onMixed }: CopyOptions,
 ): Promise<CopyFailure | null> {
   const { topicId, index, leaderId: sourceId } = follower
   let mayCrossGaps = follower.fetchOffset === follower.logStartOffset
   for (;;) {
     const isSettled = await new Promise<boolean>((resolve) => follower.whenSettled(resolve))
     if (follower.hasEnded) return null
-    if (!isSettled) return failure('the log cannot be written')
+    if (!isSettled) return failure('the log cannot be written', 'own disk')
     const { fetchOffset } = follower
     const lastEpoch = fetchOffset > follower.logStartOffset ? follower.lastFetchedEpoch : NONE
     const asked = { topicId, index, lastEpoch, endOffset: fetchOffset }
@@ -147,7 +157,8 @@ export async function copyLog(
     if (follower.hasEnded) return null
     if (response === null) return failure('no response')
     const { errorCode, logStartOffset, highWatermark, divergingEpoch, divergingEndOffset, batches } = response
-    if (errorCode !== ErrorCode.NONE) return failure(errorName(errorCode), errorCode === ErrorCode.CORRUPT_MESSAGE)
+    if (errorCode !== ErrorCode.NONE) return failureOf(errorCode)
+    if (!isRecorded()) return failure('the list of incomplete logs cannot be written', 'own disk')
     // The log may hold records whose tombstones the source has removed: see gap-guard.ts.
     const gapsEnd = endOfGaps(batches, fetchOffset)
     const mayMissTombstones = gapsEnd !== NO_GAP && fetchOffset < response.purgedOffset && !mayCrossGaps
@@ -156,14 +167,16 @@ export async function copyLog(
       const point = follower.truncationPoint(commonEnd)
       const unreadable = point < commonEnd ? await checkSource(calls, follower, logStartOffset, commonEnd) : null
       if (follower.hasEnded) return null
-      if (unreadable?.isFinal) onMixed()
+      // Compaction may have removed records in favour of those above `commonEnd`. To lose them by a truncation is worth
+      // it only if the source has committed others there.
+      if (unreadable?.cause === 'damage' && highWatermark > commonEnd) onMixed()
       else if (unreadable !== null) return unreadable
       await follower.truncateTo(unreadable === null ? point : commonEnd)
     } else if (fetchOffset < logStartOffset || mayMissTombstones) {
       mayCrossGaps = true
       const unreadable = await checkSource(calls, follower, logStartOffset, fetchOffset)
       if (follower.hasEnded) return null
-      if (unreadable?.isFinal) {
+      if (unreadable?.cause === 'damage') {
         onMixed()
         continue
       }
@@ -177,9 +190,8 @@ export async function copyLog(
       if (gapsEnd !== NO_GAP) follower.notePurged(gapsEnd)
       // The log keeps the bytes, and those of a response are reused.
       const { errorCode, errorMessage } = follower.append(new Uint8Array(batches))
-      if (errorCode !== ErrorCode.NONE) {
-        return failure(errorMessage ?? errorName(errorCode), errorCode === ErrorCode.CORRUPT_MESSAGE)
-      }
+      if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) return failure('the log cannot be written', 'own disk')
+      if (errorCode !== ErrorCode.NONE) return failureOf(errorCode, errorMessage ?? undefined)
     }
     if (follower.fetchOffset === fetchOffset) return failure('the copy does not advance')
   }
@@ -199,10 +211,10 @@ async function checkSource(
     const response = await calls.toBroker(sourceId, ReadLogEnd, asked, READ_TIMEOUT_MS)
     if (response === null) return failure('no response')
     const { errorCode, batches } = response
-    if (errorCode !== ErrorCode.NONE) return failure(errorName(errorCode), errorCode === ErrorCode.CORRUPT_MESSAGE)
+    if (errorCode !== ErrorCode.NONE) return failureOf(errorCode)
     cursor.reset(batches, viewOf(batches), 0, batches.length)
     for (; offset < endOffset && cursor.next(); offset = cursor.lastOffset + 1) {
-      if (!cursor.verifyCrc()) return failure(`the batch at offset ${offset} is damaged`, true)
+      if (!cursor.verifyCrc()) return failure(`the batch at offset ${offset} is damaged`, 'damage')
     }
     if (offset <= asked.endOffset) return failure('the copy does not advance')
   }

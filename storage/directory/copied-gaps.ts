@@ -34,14 +34,6 @@ export class CopiedGaps {
     return false
   }
 
-  /** For a log that is about to move here. Returns false if its entry cannot be made durable. */
-  takeOver(log: LogName, source: CopiedGaps): boolean {
-    const leaderEpoch = source.epochOf(log)
-    if (this.set(log, leaderEpoch) || leaderEpoch === null) return true
-    this.#list.write()
-    return this.set(log, leaderEpoch)
-  }
-
   #queueWrite(): void {
     if (this.#isWriteQueued) return
     this.#isWriteQueued = true

@@ -89,6 +89,11 @@ export class LogCheckpoints {
     }
   }
 
+  /** As `LogList.takeOver`, for all lists. */
+  takeOver(name: string, source: LogCheckpoints): boolean {
+    return this.#lists.every((list, place) => list.takeOver(name, source.#lists[place]!))
+  }
+
   of(topic: string, partition: number): CheckpointedLog {
     const { recoveryPoints, cleanedOffsets } = this
     return {

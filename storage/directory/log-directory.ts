@@ -192,14 +192,18 @@ export class LogDirectory {
     return this.#state.checkpoints.unfinishedCopies.get(partitionDirectoryName(topic, partition)) ?? 0
   }
 
-  /** Durable at the end of this event-loop turn. The offset 0 ends the copy. */
-  setUnfinishedCopyEnd(topic: string, partition: number, endOffset: number): void {
-    if (endOffset === this.unfinishedCopyEnd(topic, partition)) return
+  /**
+   * Returns whether the offset is durable. If not, it is written at the end of this event-loop turn. The offset 0 ends
+   * the copy.
+   */
+  setUnfinishedCopyEnd(topic: string, partition: number, endOffset: number): boolean {
     const { unfinishedCopies } = this.#state.checkpoints
     const name = partitionDirectoryName(topic, partition)
     if (endOffset > 0) unfinishedCopies.set(name, endOffset)
     else unfinishedCopies.delete(name)
+    if (unfinishedCopies.isWritten(name)) return true
     this.#writeAfterTurn(unfinishedCopies)
+    return false
   }
 
   /** One write covers all changes of an event-loop turn. */
@@ -247,6 +251,11 @@ export class LogDirectory {
   }
 
   // Moves between directories
+
+  /** Copies what `source` has noted about the records that the log lacks. Returns false if that is not durable. */
+  takeOverListEntries({ topic, partition }: Log, source: LogDirectory): boolean {
+    return this.#state.checkpoints.takeOver(partitionDirectoryName(topic, partition), source.#state.checkpoints)
+  }
 
   /** Makes one of `futures`, complete and closed, the partition's log, durably. Throws DiskError. */
   adopt(future: Log, known: KnownLog): Log {

@@ -54,6 +54,15 @@ export class LogList {
     if (this.#values.delete(name)) this.#unwritten.add(name)
   }
 
+  /** For a log that is about to move here. Returns false if its entry cannot be made durable. */
+  takeOver(name: string, source: LogList): boolean {
+    const value = source.get(name)
+    if (value === undefined) this.delete(name)
+    else this.set(name, value)
+    if (!this.isWritten(name)) this.write()
+    return value === undefined || this.isWritten(name)
+  }
+
   isWritten(name: string): boolean {
     return !this.#unwritten.has(name)
   }

@@ -221,7 +221,7 @@ export class ReplicaMove implements LogListener {
       return true
     }
     if (!this.#copyRest(log)) return false
-    if (!target.copiedGaps.takeOver(log, this.#source.copiedGaps)) {
+    if (!target.takeOverListEntries(log, this.#source)) {
       this.#giveUp('the list of incomplete logs cannot be written')
       return true
     }

@@ -1,80 +1,16 @@
 // Replicas of a compacted topic end with the same contents, whatever one of them has missed.
 
 import t from 'tap'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readOffsetCheckpoint } from '../../../storage/checkpoint.ts'
 import { CLEANER_OFFSET_CHECKPOINT } from '../../../storage/file-names.ts'
 import { move } from '../../harness/log-dirs.ts'
-import { committedBatches, contentsOf } from '../../sim/cluster/compacted-log.ts'
+import { batchOf, CONFIGS, compact, hasLogged, PROPERTIES, put, putUnsynced, read, stop } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const COPIES_ANEW = 'a replica may have missed tombstones, and copies the log anew'
 const HELD_BACK = 'tombstones are kept until all replicas of the partition are in sync'
-const CONFIGS = {
-  'cleanup.policy': 'compact',
-  'delete.retention.ms': '100',
-  'min.cleanable.dirty.ratio': '0',
-  'segment.ms': '1',
-}
-const PROPERTIES = {
-  'log.cleaner.backoff.ms': '100',
-  'transaction.state.log.num.partitions': '1',
-  'transaction.state.log.replication.factor': '1',
-  'transaction.state.log.min.isr': '1',
-}
-
 const start = (configs = {}, properties = {}) =>
   Replicated.with([1, 2, 3], { ...CONFIGS, ...configs }, { ...PROPERTIES, ...properties })
-
-function batchOf(cluster: Replicated, key: string, value: string | null, producer = {}) {
-  const records = [{ key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }]
-  return buildBatch({ timestamp: cluster.clientHost.clock.now(), records, ...producer })
-}
-
-async function put(cluster: Replicated, key: string, value: string | null) {
-  const client = await cluster.connect((await cluster.state()).leaderId)
-  const { errorCode } = await client.produce('t', batchOf(cluster, key, value))
-  if (errorCode !== ErrorCode.NONE) throw new Error(`${key} is refused with ${errorCode}`)
-  await cluster.simulation.run(5)
-}
-
-async function putUnsynced(cluster: Replicated, key: string, value: string) {
-  const client = await cluster.connect((await cluster.state()).leaderId)
-  const topicData = [{ name: 't', partitionData: [{ index: 0, records: batchOf(cluster, key, value) }] }]
-  await client.request('Produce', 9, { acks: 1, timeoutMs: 10_000, transactionalId: null, topicData })
-}
-
-/** Enough rounds of compaction to remove aborted records, then to set a delete horizon, and to pass it. */
-async function compact(cluster: Replicated) {
-  for (let round = 0; round < 5; round++) {
-    await put(cluster, 'filler', 'x')
-    await cluster.simulation.run(300)
-  }
-}
-
-/** The keys that a read_committed consumer finds in one replica, and all that are stored, with `marker` for any. */
-async function read(cluster: Replicated, id: number) {
-  const client = await cluster.connect(id)
-  const batches: Uint8Array[] = []
-  const keys = new Set<string>()
-  for (let offset = 0; ; ) {
-    const fetched = await client.fetch('t', offset, { rackId: 'any', isolationLevel: 1, maxWaitMs: 0 })
-    for (const { key } of fetched.read) keys.add(key![0] === 0 ? 'marker' : Buffer.from(key!).toString())
-    const committed = committedBatches(fetched)
-    batches.push(...committed.batches)
-    if (committed.nextOffset <= offset) {
-      const isStable = fetched.lastStableOffset === fetched.highWatermark
-      return { live: [...contentsOf(batches).keys()].sort(), stored: [...keys].sort(), isStable }
-    }
-    offset = committed.nextOffset
-  }
-}
-
-async function stop(cluster: Replicated, id: number) {
-  cluster.takeDown(id, 'stop')
-  await cluster.runUntil(() => cluster.stateOf(id) === 'down')
-}
 
 async function rejoin(cluster: Replicated) {
   await cluster.startAll()
@@ -223,9 +159,6 @@ async function loseSegment(cluster: Replicated, id: number) {
   cluster.node(id).disk.unlink(segmentPath(10))
   await cluster.configure({ 'milena.scrub.period.ms': '1000' }, id)
 }
-
-const hasLogged = (cluster: Replicated, id: number, text: string) =>
-  cluster.logLines(id).some((line) => line.includes(text))
 
 await t.test('a wiped replica that copies slowly misses no tombstone', async (t) => {
   const cluster = await withDistantTombstone()
@@ -427,102 +360,4 @@ await t.test('a first copy is not discarded for a leader that does not respond',
   await cluster.simulation.run(20_000)
   t.notOk(hasLogged(cluster, 3, COPIES_ANEW))
   t.ok(cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
-})
-
-const ABSENCES = {
-  'the ELR': { leave: () => {}, comeBack: (cluster) => cluster.node(3).resume() },
-  'the last known ELR': {
-    leave: (cluster) => cluster.takeDown(3, 'kill'),
-    comeBack: (cluster) => cluster.beginStart(3),
-  },
-}
-
-/** The high watermark of node 3 then outlasts a crash, and that of the other nodes does not. */
-async function checkpointOften(cluster: Replicated) {
-  const launch = cluster.launch.bind(cluster)
-  const often = { 'replica.high.watermark.checkpoint.interval.ms': '100' }
-  cluster.launch = (id, own = {}, ...rest) => launch(id, id === 3 ? { ...own, ...often } : own, ...rest)
-  await stop(cluster, 3)
-  await cluster.startAll([3])
-  await cluster.until(({ isr }) => isr.length === 2)
-}
-
-const FIRST_SEGMENT = '/data/t-0/00000000000000000000.log'
-
-function damage(cluster: Replicated, id: number, text: string) {
-  const { disk } = cluster.node(id)
-  const position = Buffer.from(disk.bytes(FIRST_SEGMENT)).indexOf(text)
-  if (position >= 0) disk.flipBit(FIRST_SEGMENT, position, 0)
-}
-
-/** Node 2 leads again, without an acks=1 record that lies below the high watermark of the absent node 3. */
-async function electInAbsence(leave) {
-  const configs = { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' }
-  const properties = { 'replica.fetch.max.bytes': '1', 'milena.replica.recovery.wait.ms': '10000' }
-  const cluster = await Replicated.with([2, 3], configs, properties)
-  cluster.expectsErrors = true
-  await checkpointOften(cluster)
-  for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
-  const { live } = await read(cluster, 2)
-  await putUnsynced(cluster, 'key0', 'x'.repeat(50_000))
-  await cluster.simulation.run(700)
-  cluster.node(3).pause()
-  cluster.takeDown(2, 'crash')
-  // The power failure has torn the last record, unless it has removed it.
-  damage(cluster, 2, 'xxxxxxxx')
-  leave(cluster)
-  await cluster.simulation.run(40_000)
-  await cluster.startAll([2])
-  await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
-  await cluster.simulation.run(40_000)
-  return { cluster, live }
-}
-
-async function failAndReturn(cluster: Replicated, id: number) {
-  cluster.takeDown(id, 'crash')
-  await cluster.simulation.run(60_000)
-  await cluster.startAll([id])
-  await cluster.until(({ isr }) => isr.length === 2, 400_000)
-  await cluster.simulation.run(2000)
-}
-
-for (const [list, { leave, comeBack }] of Object.entries(ABSENCES)) {
-  await t.test(`a replica leaves ${list} before it empties its log for a leader elected in its absence`, async (t) => {
-    const { cluster, live } = await electInAbsence(leave)
-    comeBack(cluster)
-    await cluster.runUntil(() => hasLogged(cluster, 3, 'log truncated below its high watermark'))
-    await failAndReturn(cluster, 2)
-    for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
-  })
-}
-
-/** Node 3 is elected, and will have to copy a record of a later epoch from node 2, which is down. */
-async function electDiverged() {
-  const { cluster, live } = await electInAbsence(ABSENCES['the last known ELR'].leave)
-  await putUnsynced(cluster, 'key1', 'y')
-  await cluster.simulation.run(700)
-  cluster.takeDown(2, 'kill')
-  await cluster.simulation.run(40_000)
-  await cluster.startAll([3])
-  await cluster.until(({ leaderId }) => leaderId === 3, 900_000)
-  return { cluster, live }
-}
-
-await t.test('an elected replica that has emptied its log for a copy waits for the source', async (t) => {
-  const { cluster, live } = await electDiverged()
-  cluster.beginStart(2)
-  await cluster.runUntil(() => cluster.node(3).disk.bytes(FIRST_SEGMENT).length === 0)
-  await failAndReturn(cluster, 2)
-  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
-})
-
-await t.test('an elected replica does not empty its log for a damaged source', async (t) => {
-  const { cluster, live } = await electDiverged()
-  // Recovery would cut the log at damage that is there before the start.
-  cluster.node(3).pause()
-  await cluster.startAll([2])
-  damage(cluster, 2, 'key7')
-  cluster.node(3).resume()
-  await cluster.simulation.run(60_000)
-  t.strictSame((await read(cluster, 3)).live, live)
 })

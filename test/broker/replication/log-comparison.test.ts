@@ -1,7 +1,7 @@
 // Replica 1 has been elected. Replica 2 was eligible until it crashed, and replica 3 was not.
 
 import t from 'tap'
-import { logAhead, waitLimitMs } from '../../../broker/replication/log-comparison.ts'
+import { logAhead, possibleSources, waitLimitMs } from '../../../broker/replication/log-comparison.ts'
 
 const state = { replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [], lastKnownElr: [2] }
 const own = { lastEpoch: 1, endOffset: 10 }
@@ -24,11 +24,13 @@ await t.test('the log to copy', async (t) => {
   t.equal(sourceOf([log(3, 2, 20)], 'lost'), 3, 'after a loss, the latest log if no eligible replica is left')
 })
 
-const limitOf = (silentIds, more = {}) => {
+function inquiryOf(silentIds, more = {}) {
   const silent = silentIds.map((brokerId) => ({ brokerId, isFenced: true }))
   const given = { copy: null, isControllerKafka: false, acceptsLoss: false, maxWaitMs: MAX_WAIT_MS }
-  return waitLimitMs({ state, own, doubt: 'crashed', answers: [], silent, ...given, ...more })
+  return { state, own, doubt: 'crashed', answers: [], silent, ...given, ...more }
 }
+
+const limitOf = (silentIds, more) => waitLimitMs(inquiryOf(silentIds, more))
 
 await t.test('the wait for replicas that do not respond', async (t) => {
   const inElr = { ...state, eligibleLeaderReplicas: [2], lastKnownElr: [] }
@@ -49,4 +51,25 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   const underKafka = { state: inElr, isControllerKafka: true }
   t.equal(limitOf([2, 3], underKafka), 12_000, "under Kafka's controllers any replica may have been eligible")
   t.equal(limitOf([2], { ...underKafka, doubt: 'lost' }), Number.POSITIVE_INFINITY, 'a known loss is never served')
+})
+
+const discarded = { copy: { committedEndOffset: 0, formerEndOffset: 20 }, isCompacted: true }
+
+await t.test('the replicas that can restore discarded records', async (t) => {
+  const limitWith = (answer) => limitOf([4], { ...discarded, answers: [answer] })
+  t.equal(limitWith(log(3, 1, 30)), Number.POSITIVE_INFINITY, 'not one that is merely long enough')
+  t.equal(limitWith(log(3, 1, 30, { highWatermark: 20 })), 2000, 'one that has committed as many')
+  t.equal(limitWith(log(2, 1, 15)), 0, 'an eligible one')
+})
+
+await t.test('the sources that remain', async (t) => {
+  const idsOf = (answers, failing, more) =>
+    possibleSources(inquiryOf([], { answers, ...more }), new Map(failing)).map(({ brokerId }) => brokerId)
+  const both = [log(2, 1, 30), log(3, 1, 30)]
+  t.same(idsOf([both[1]], [[3, MAX_WAIT_MS - 1]]), [3], 'one that fails is tried for the whole wait')
+  t.same(idsOf(both, [[2, MAX_WAIT_MS]]), [3], 'and no longer')
+  t.same(idsOf(both, [[3, 2000]]), [2], 'but only briefly beside an eligible replica')
+  t.same(idsOf(both, [[2, 2000]], { acceptsLoss: true }), [3], 'or in an unclean election')
+  t.same(idsOf(both, [[2, 1e9]], { doubt: 'lost' }), [2, 3], 'after a known loss it is tried without a limit')
+  t.same(idsOf(both, [[2, 1e9]], discarded), [2], 'and after a discard, which a stale log cannot make up for')
 })
