@@ -17,6 +17,7 @@ import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import { type PrivateCalls, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
 import {
+  afterCut,
   type BegunCopy,
   beginCopy,
   type Doubt,
@@ -302,14 +303,18 @@ export class LeaderRecovery {
     const { brokerId: sourceId, endOffset } = source
     const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
     doubted.copy = beginCopy(doubted.copy, fields.fromOffset, source)
-    const neededOffset = neededEndOffset(doubted.copy, this.#acceptsLoss(election))
-    const isRecorded = () => this.#storeCopyEnd(partition, neededOffset)
-    // The write ends before the first response arrives.
-    this.#storeCopyEnd(partition, neededOffset)
+    const acceptsLoss = this.#acceptsLoss(election)
+    const record = () => this.#storeCopyEnd(partition, neededEndOffset(doubted.copy!, acceptsLoss))
+    // The write ends before the next response arrives.
+    record()
     election.isCopying = true
     this.#copyCount++
     const onMixed = () => host.logger.warn('a damaged replica is copied in part: keys may return or be missing', fields)
-    const options = { endOffset, isRecorded, onMixed }
+    const onCut = (offset: number) => {
+      doubted.copy = afterCut(doubted.copy!, partition.log.logEndOffset, offset)
+      record()
+    }
+    const options = { endOffset, isRecorded: record, onMixed, onCut }
     const failure = await copyLog(calls, partition.beginCopy(sourceId), options).catch((error): CopyFailure => {
       if (!(error instanceof DiskError)) throw error
       return { reason: error.message, cause: 'own disk' }

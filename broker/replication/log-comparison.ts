@@ -62,13 +62,19 @@ export function logAhead(state: PartitionImage, own: LogEnd, doubt: Doubt, other
 export interface BegunCopy {
   /** The high watermark of the source. */
   readonly committedEndOffset: number
-  /** Where the own log ended before the first copy, or where the source's ends if that is earlier. */
+  /** Where the own log ended before the first copy, or where the source's ends or diverges if that is earlier. */
   readonly formerEndOffset: number
 }
 
 export function beginCopy(earlier: BegunCopy | null, ownEndOffset: number, source: OtherLog): BegunCopy {
   const formerEndOffset = Math.min(earlier?.formerEndOffset ?? ownEndOffset, source.endOffset)
   return { committedEndOffset: Math.min(source.highWatermark, source.endOffset), formerEndOffset }
+}
+
+/** The records from `offset` on are cut for good, so the copy need not bring as many back. */
+export function afterCut(copy: BegunCopy, ownEndOffset: number, offset: number): BegunCopy {
+  if (ownEndOffset < copy.formerEndOffset) return copy
+  return { ...copy, formerEndOffset: Math.min(copy.formerEndOffset, offset) }
 }
 
 /** The log lacks committed records, or some that it has discarded, until it reaches this offset. */
@@ -144,8 +150,12 @@ export function hasDiscarded({ copy, own, isCompacted }: Inquiry): boolean {
 }
 
 /** Whether the other log is known to hold the committed records that the own one has discarded. */
-function canRestore({ state, copy }: Inquiry, other: OtherLog): boolean {
-  return isWitness(state, other) || Math.min(other.highWatermark, other.endOffset) >= (copy?.formerEndOffset ?? 0)
+function canRestore({ state, copy, silent }: Inquiry, other: OtherLog): boolean {
+  const formerEndOffset = copy?.formerEndOffset ?? 0
+  if (Math.min(other.highWatermark, other.endOffset) >= formerEndOffset) return true
+  // A shorter witness may be damaged without knowing it, so the other eligible replicas have to respond too.
+  const isLast = !silent.some(({ brokerId }) => isEligible(state, brokerId))
+  return isWitness(state, other) && (other.endOffset >= formerEndOffset || isLast)
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

@@ -133,6 +133,8 @@ export interface CopyOptions {
   readonly isRecorded: () => boolean
   /** The follower keeps records that it should have discarded, because the source's copies of them are damaged. */
   readonly onMixed: () => void
+  /** The records from `offset` on are about to be cut for good, and the source has committed none in their place. */
+  readonly onCut: (offset: number) => void
 }
 
 /**
@@ -142,7 +144,7 @@ export interface CopyOptions {
 export async function copyLog(
   calls: PrivateCalls,
   follower: Follower,
-  { endOffset, isRecorded, onMixed }: CopyOptions,
+  { endOffset, isRecorded, onMixed, onCut }: CopyOptions,
 ): Promise<CopyFailure | null> {
   const { topicId, index, leaderId: sourceId } = follower
   let mayCrossGaps = follower.fetchOffset === follower.logStartOffset
@@ -171,6 +173,7 @@ export async function copyLog(
       // it only if the source has committed others there.
       if (unreadable?.cause === 'damage' && highWatermark > commonEnd) onMixed()
       else if (unreadable !== null) return unreadable
+      if (highWatermark <= commonEnd) onCut(commonEnd)
       await follower.truncateTo(unreadable === null ? point : commonEnd)
     } else if (fetchOffset < logStartOffset || mayMissTombstones) {
       mayCrossGaps = true

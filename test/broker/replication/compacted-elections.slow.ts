@@ -50,17 +50,19 @@ function damage(cluster: Replicated, id: number, text: string) {
   for (const place of placesOf(cluster, id, text)) cluster.node(id).disk.flipBit(...place, 0)
 }
 
-/**
- * Node 2 leads again, without the acks=1 records that lie below the high watermark of the absent node 3. Resolves to
- * the committed keys.
- */
-async function electInAbsence(cluster: Replicated, leave) {
+/** Writes keys with acks=all, and then new values of two of them with acks=1. Resolves to the keys. */
+async function writeKeys(cluster: Replicated) {
   for (let index = 0; index < KEY_COUNT; index++) await put(cluster, `key${index}`, 'v')
   const { live } = await read(cluster, 2)
   await putUnsynced(cluster, 'key0', 'x'.repeat(50_000))
   await cluster.simulation.run(5)
   await putUnsynced(cluster, 'key2', 'z')
   await cluster.simulation.run(700)
+  return live
+}
+
+/** Node 2 leads again, without the acks=1 records that lie below the high watermark of the absent node 3. */
+async function loseUnsynced(cluster: Replicated, leave) {
   cluster.node(3).pause()
   cluster.takeDown(2, 'crash')
   // The power failure has torn the first of them, unless it has removed it.
@@ -70,7 +72,6 @@ async function electInAbsence(cluster: Replicated, leave) {
   await cluster.startAll([2])
   await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
   await cluster.simulation.run(40_000)
-  return live
 }
 
 async function checkReplicas(t, cluster: Replicated, live: string[]) {
@@ -88,7 +89,8 @@ async function returnSource(t, cluster: Replicated, live: string[]) {
 for (const [list, { leave, comeBack }] of Object.entries(ABSENCES)) {
   await t.test(`a replica leaves ${list} before it empties its log for a leader elected in its absence`, async (t) => {
     const cluster = await start()
-    const live = await electInAbsence(cluster, leave)
+    const live = await writeKeys(cluster)
+    await loseUnsynced(cluster, leave)
     comeBack(cluster)
     await cluster.runUntil(() => hasLogged(cluster, 3, 'log truncated below its high watermark'))
     cluster.takeDown(2, 'crash')
@@ -113,15 +115,20 @@ await t.test('a replica from a backup leaves the last known ELR before it copies
 })
 
 /** Node 3 is elected, and will have to copy a record of a later epoch from node 2, which is down. */
-async function electDiverged(given?: Replicated) {
-  const cluster = given ?? (await start())
-  const live = await electInAbsence(cluster, ABSENCES['the last known ELR'].leave)
-  await putUnsynced(cluster, 'key1', 'y')
+async function electThird(cluster: Replicated) {
+  await putUnsynced(cluster, 'key1', 'uncommitted')
   await cluster.simulation.run(700)
   cluster.takeDown(2, 'kill')
   await cluster.simulation.run(40_000)
   await cluster.startAll([3])
   await cluster.until(({ leaderId }) => leaderId === 3, 900_000)
+}
+
+async function electDiverged(given?: Replicated) {
+  const cluster = given ?? (await start())
+  const live = await writeKeys(cluster)
+  await loseUnsynced(cluster, ABSENCES['the last known ELR'].leave)
+  await electThird(cluster)
   return { cluster, live }
 }
 
@@ -194,6 +201,27 @@ await t.test('a stale replica with a long uncommitted end does not replace the s
   await returnSource(t, cluster, live)
 })
 
+await t.test('a third eligible replica that recovery has cut does not replace the source', async (t) => {
+  const cluster = await start(undefined, { 'replica.lag.time.max.ms': '2000' })
+  await cluster.startAll([4])
+  await cluster.reassign([2, 3, 4])
+  await cluster.until(({ isr }) => isr.length === 3)
+  await put(cluster, 'first', 'v')
+  const live = await writeKeys(cluster)
+  // Both followers stay eligible only if they leave the ISR in the same check of the leader.
+  await cluster.simulation.run(270)
+  for (const id of [3, 4]) cluster.node(id).pause()
+  await putUnsynced(cluster, 'key3', 'z')
+  await cluster.until(({ isr }) => isr.length < 3)
+  t.same((await cluster.state()).isr, [2])
+  await loseUnsynced(cluster, () => [3, 4].map((id) => cluster.takeDown(id, 'kill')))
+  await electThird(cluster)
+  await emptyAndLoseSource(cluster)
+  damage(cluster, 4, 'key7')
+  await cluster.startAll([4])
+  await returnSource(t, cluster, live)
+})
+
 /** Node 2 gets a fault in one record after node 3 has emptied its log. */
 async function emptyAndDamageSource(cluster: Replicated) {
   await untilEmptied(cluster)
@@ -251,6 +279,13 @@ async function startSourceWith(cluster: Replicated, inject) {
 await t.test('an elected replica does not empty its log for a damaged source', async (t) => {
   const { cluster, live } = await electDiverged()
   await startSourceWith(cluster, () => damage(cluster, 2, 'key7'))
+  await checkReplicas(t, cluster, live)
+})
+
+await t.test('an elected replica does not wait for an uncommitted record that is damaged', async (t) => {
+  const { cluster, live } = await electDiverged()
+  await startSourceWith(cluster, () => damage(cluster, 2, 'uncommitted'))
+  t.ok(hasLogged(cluster, 3, 'cannot copy the records that it lacks'))
   await checkReplicas(t, cluster, live)
 })
 

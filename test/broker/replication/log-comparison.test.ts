@@ -59,7 +59,10 @@ await t.test('the replicas that can restore discarded records', async (t) => {
   const limitWith = (answer) => limitOf([4], { ...discarded, answers: [answer] })
   t.equal(limitWith(log(3, 1, 30)), Number.POSITIVE_INFINITY, 'not one that is merely long enough')
   t.equal(limitWith(log(3, 1, 30, { highWatermark: 20 })), 2000, 'one that has committed as many')
-  t.equal(limitWith(log(2, 1, 15)), 0, 'an eligible one')
+  t.equal(limitWith(log(2, 1, 15)), 0, 'the only eligible one')
+  const twoEligible = { ...discarded, state: { ...state, lastKnownElr: [2, 3] } }
+  t.equal(limitOf([3], { ...twoEligible, answers: [log(2, 1, 20)] }), 0, 'one of two, if it is long enough')
+  t.equal(limitOf([3], { ...twoEligible, answers: [log(2, 1, 15)] }), Number.POSITIVE_INFINITY, 'but not otherwise')
 })
 
 await t.test('the sources that remain', async (t) => {
