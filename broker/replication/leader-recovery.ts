@@ -21,9 +21,9 @@ import {
   type BegunCopy,
   beginCopy,
   type Doubt,
-  hasDiscarded,
   type Inquiry,
   isEligible,
+  knowsOfLoss,
   logAhead,
   neededEndOffset,
   type OtherLog,
@@ -266,7 +266,6 @@ export class LeaderRecovery {
     return {
       ...doubted,
       own: endOf(partition.log),
-      isCompacted: partition.log.config.cleanupPolicy.includes('compact') || partition.log.cleanedOffset !== null,
       answers: [...election.answers.values()],
       silent: this.#silentOf(election),
       isControllerKafka: this.#options.isControllerKafka(),
@@ -330,9 +329,8 @@ export class LeaderRecovery {
       host.logger.info('an elected replica has copied the records that it lacked', fields)
       return this.#finish(election)
     }
-    // To lead after a discard would make the source remove its sound records beyond the damage too.
-    const isFinal =
-      failure.cause === 'damage' && this.#guarded(election, () => !hasDiscarded(this.#inquiryOf(election)))
+    // To lead would make the source remove its sound records beyond the damage too.
+    const isFinal = failure.cause === 'damage' && this.#guarded(election, () => !knowsOfLoss(this.#inquiryOf(election)))
     const message = 'an elected replica cannot copy the records that it lacks'
     if (isFinal || this.#warnings.take()) host.logger.warn(message, { ...fields, error: failure.reason })
     if (isFinal) election.useless.add(sourceId)

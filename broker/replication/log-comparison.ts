@@ -60,7 +60,7 @@ export function logAhead(state: PartitionImage, own: LogEnd, doubt: Doubt, other
 
 /** A copy that this replica has begun. It may have discarded its own records for it. */
 export interface BegunCopy {
-  /** The high watermark of the source. */
+  /** The highest high watermark that a source has had. */
   readonly committedEndOffset: number
   /** Where the own log ended before the first copy, or where the source's ends or diverges if that is earlier. */
   readonly formerEndOffset: number
@@ -68,7 +68,8 @@ export interface BegunCopy {
 
 export function beginCopy(earlier: BegunCopy | null, ownEndOffset: number, source: OtherLog): BegunCopy {
   const formerEndOffset = Math.min(earlier?.formerEndOffset ?? ownEndOffset, source.endOffset)
-  return { committedEndOffset: Math.min(source.highWatermark, source.endOffset), formerEndOffset }
+  const committedAtSource = Math.min(source.highWatermark, source.endOffset)
+  return { committedEndOffset: Math.max(earlier?.committedEndOffset ?? 0, committedAtSource), formerEndOffset }
 }
 
 /** The records from `offset` on are cut for good, so the copy need not bring as many back. */
@@ -87,8 +88,6 @@ export interface Inquiry {
   readonly own: LogEnd
   readonly doubt: Doubt
   readonly copy: BegunCopy | null
-  /** Only a log that is or has been compacted discards committed records for a copy. */
-  readonly isCompacted: boolean
   readonly answers: readonly OtherLog[]
   /** The replicas that have not responded. */
   readonly silent: readonly { readonly brokerId: number; readonly isFenced: boolean }[]
@@ -104,7 +103,7 @@ export interface Inquiry {
 export function waitLimitMs(inquiry: Inquiry): number {
   const { state, own, doubt, answers, silent, maxWaitMs } = inquiry
   if (silent.length === 0) return 0
-  if (hasDiscarded(inquiry) && !answers.some((other) => canRestore(inquiry, other))) {
+  if (isIncomplete(inquiry) && !answers.some((other) => canRestore(inquiry, other))) {
     return inquiry.acceptsLoss ? maxWaitMs : Number.POSITIVE_INFINITY
   }
   const graceMs = Math.min(GRACE_MS, maxWaitMs)
@@ -112,7 +111,6 @@ export function waitLimitMs(inquiry: Inquiry): number {
   // It would take two damaged replicas to hide a committed record.
   if (answers.some((other) => isWitness(state, other))) return forRunningMs
   if (doubt === 'lost' && !inquiry.acceptsLoss) return Number.POSITIVE_INFINITY
-  if (needsSource(inquiry)) return maxWaitMs
   if (inquiry.acceptsLoss) return forRunningMs
   // The controller elects a crashed replica only when it has given up waiting for the ELR.
   const isAwaited = (id: number) => (doubt === 'changed' ? isEligible(state, id) : state.lastKnownElr.includes(id))
@@ -135,27 +133,27 @@ export function possibleSources(inquiry: Inquiry, failingMs: ReadonlyMap<number,
   const limitMs = Math.max(waitLimitMs({ ...inquiry, answers: readable, silent }), isDispensable ? 0 : maxWaitMs)
   const usable = answers.filter((other) => readable.includes(other) || failingMs.get(other.brokerId)! < limitMs)
   // Every log is a superset of an emptied one, including a stale log with a long uncommitted end.
-  const restoring = hasDiscarded(inquiry) ? usable.filter((other) => canRestore(inquiry, other)) : []
+  const restoring = isIncomplete(inquiry) ? usable.filter((other) => canRestore(inquiry, other)) : []
   return restoring.length > 0 ? restoring : usable
 }
 
-/** Whether an unfinished copy needs records that none of the responding replicas has. */
-function needsSource({ copy, own, answers, acceptsLoss }: Inquiry): boolean {
-  return copy !== null && [own, ...answers].every(({ endOffset }) => endOffset < neededEndOffset(copy, acceptsLoss))
+/** Whether the replica knows that it lacks records. If it led, their source would discard the only copy of them. */
+export function knowsOfLoss(inquiry: Inquiry): boolean {
+  return isIncomplete(inquiry) || (inquiry.doubt === 'lost' && !inquiry.acceptsLoss)
 }
 
-/** To lead with such a log would make the source discard the only copy of those records when it returns. */
-export function hasDiscarded({ copy, own, isCompacted }: Inquiry): boolean {
-  return isCompacted && copy !== null && own.endOffset < copy.formerEndOffset
+/** Whether an unfinished copy has yet to bring committed records, or those that the log has discarded for it. */
+function isIncomplete({ copy, own, acceptsLoss }: Inquiry): boolean {
+  return copy !== null && own.endOffset < neededEndOffset(copy, acceptsLoss)
 }
 
-/** Whether the other log is known to hold the committed records that the own one has discarded. */
-function canRestore({ state, copy, silent }: Inquiry, other: OtherLog): boolean {
-  const formerEndOffset = copy?.formerEndOffset ?? 0
-  if (Math.min(other.highWatermark, other.endOffset) >= formerEndOffset) return true
+/** Whether the other log is known to hold the records that an unfinished copy has yet to bring. */
+function canRestore({ state, copy, silent, acceptsLoss }: Inquiry, other: OtherLog): boolean {
+  const endOffset = copy === null ? 0 : neededEndOffset(copy, acceptsLoss)
+  if (Math.min(other.highWatermark, other.endOffset) >= endOffset) return true
   // A shorter witness may be damaged without knowing it, so the other eligible replicas have to respond too.
   const isLast = !silent.some(({ brokerId }) => isEligible(state, brokerId))
-  return isWitness(state, other) && (other.endOffset >= formerEndOffset || isLast)
+  return isWitness(state, other) && (other.endOffset >= endOffset || isLast)
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

@@ -1,7 +1,13 @@
 // Replica 1 has been elected. Replica 2 was eligible until it crashed, and replica 3 was not.
 
 import t from 'tap'
-import { logAhead, possibleSources, waitLimitMs } from '../../../broker/replication/log-comparison.ts'
+import {
+  beginCopy,
+  knowsOfLoss,
+  logAhead,
+  possibleSources,
+  waitLimitMs,
+} from '../../../broker/replication/log-comparison.ts'
 
 const state = { replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [], lastKnownElr: [2] }
 const own = { lastEpoch: 1, endOffset: 10 }
@@ -41,11 +47,11 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   t.equal(limitOf([2, 3], { state: inElr, doubt: 'changed' }), MAX_WAIT_MS, 'but not after a clean stop')
   const copy = { committedEndOffset: 20, formerEndOffset: 10 }
   const unclean = { state: inElr, acceptsLoss: true }
-  t.equal(limitOf([3], { state: inElr, copy }), MAX_WAIT_MS, 'the source of a copy has committed records')
-  t.equal(limitOf([2], { state: inElr, copy, answers: [log(3, 1, 20)] }), 2000, 'another replica can supply them')
+  t.equal(limitOf([3], { state: inElr, copy }), Number.POSITIVE_INFINITY, 'the source has committed records')
+  const answers = [log(3, 1, 20, { highWatermark: 20 })]
+  t.equal(limitOf([2], { state: inElr, copy, answers }), 2000, 'another replica can supply them')
   t.equal(limitOf([3], { ...unclean, copy }), 0, 'an unclean election gives those up')
-  t.equal(limitOf([3], { ...unclean, copy: { ...copy, formerEndOffset: 11 } }), MAX_WAIT_MS, 'but not discarded ones')
-  const discarding = { copy: { ...copy, formerEndOffset: 11 }, isCompacted: true }
+  const discarding = { copy: { ...copy, formerEndOffset: 11 } }
   t.equal(limitOf([3], discarding), Number.POSITIVE_INFINITY, 'a compacted log may have discarded committed ones')
   t.equal(limitOf([3], { ...discarding, ...unclean }), MAX_WAIT_MS, 'which an operator can give up')
   const underKafka = { state: inElr, isControllerKafka: true }
@@ -53,7 +59,7 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   t.equal(limitOf([2], { ...underKafka, doubt: 'lost' }), Number.POSITIVE_INFINITY, 'a known loss is never served')
 })
 
-const discarded = { copy: { committedEndOffset: 0, formerEndOffset: 20 }, isCompacted: true }
+const discarded = { copy: { committedEndOffset: 0, formerEndOffset: 20 } }
 
 await t.test('the replicas that can restore discarded records', async (t) => {
   const limitWith = (answer) => limitOf([4], { ...discarded, answers: [answer] })
@@ -63,6 +69,16 @@ await t.test('the replicas that can restore discarded records', async (t) => {
   const twoEligible = { ...discarded, state: { ...state, lastKnownElr: [2, 3] } }
   t.equal(limitOf([3], { ...twoEligible, answers: [log(2, 1, 20)] }), 0, 'one of two, if it is long enough')
   t.equal(limitOf([3], { ...twoEligible, answers: [log(2, 1, 15)] }), Number.POSITIVE_INFINITY, 'but not otherwise')
+})
+
+await t.test('a replica knows that it lacks records', async (t) => {
+  const knows = (more) => knowsOfLoss(inquiryOf([], more))
+  const copy = beginCopy(null, own.endOffset, log(2, 1, 30, { highWatermark: 11 }))
+  t.ok(knows({ copy }), 'below the high watermark of its source')
+  t.ok(knows({ copy: beginCopy(copy, own.endOffset, log(2, 1, 30)) }), 'even if a crash has lowered that')
+  t.notOk(knows({ copy, own: { ...own, endOffset: 11 } }), 'but not once it has reached it')
+  t.ok(knows({ doubt: 'lost' }), 'if its checkpoints prove a loss')
+  t.notOk(knows({ copy, doubt: 'lost', acceptsLoss: true }), 'unless an operator has given the records up')
 })
 
 await t.test('the sources that remain', async (t) => {

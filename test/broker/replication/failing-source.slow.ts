@@ -1,0 +1,92 @@
+// An elected replica learns that it lacks committed records, and the only replica that has them fails during the copy.
+// Node 1 is the controller. Node 2 is the last leader, and returns with a directory from a backup.
+
+import t from 'tap'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
+import { hasLogged, put, read, stop } from './compacted.ts'
+import { Replicated } from './replicated.ts'
+
+const SEGMENT = '/data/t-0/00000000000000000000.log'
+const KEYS = Array.from({ length: 6 }, (_, index) => `key${index}`)
+const WAIT_MS = 5000
+const PROPERTIES = { 'milena.replica.recovery.wait.ms': String(WAIT_MS), 'milena.journal.size': '0' }
+
+/** Node 3 runs and has all keys. Node 2 is down and has the first two. */
+async function withOldLeader() {
+  const cluster = await Replicated.with([2, 3], {}, PROPERTIES)
+  cluster.expectsErrors = true
+  for (const key of KEYS.slice(0, 2)) await put(cluster, key, 'v')
+  for (const id of [3, 2]) await stop(cluster, id)
+  const backup = StoppedDisk.copyOf(cluster, 2)
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 2)
+  // A copy reads a megabyte at a time, so each of these records takes a request.
+  for (const key of KEYS.slice(2)) await put(cluster, key, 'v'.repeat(600_000))
+  await cluster.simulation.run(1000)
+  for (const id of [3, 2]) await stop(cluster, id)
+  new StoppedDisk(cluster.node(2)).restore(backup)
+  await cluster.startAll([3])
+  return cluster
+}
+
+/** Each starts node 2, and resolves to a function that ends the fault. */
+const FAULTS = {
+  async 'has a damaged record'(cluster) {
+    const { disk } = cluster.node(3)
+    const position = Buffer.from(disk.bytes(SEGMENT)).indexOf('key3')
+    const flip = () => disk.flipBit(SEGMENT, position, 0)
+    flip()
+    cluster.beginStart(2)
+    return flip
+  },
+  async 'is gone'(cluster) {
+    cluster.beginStart(2)
+    await cluster.runUntil(() => Buffer.from(cluster.node(2).disk.bytes(SEGMENT)).includes('key2'))
+    cluster.takeDown(3, 'kill')
+    return () => cluster.startAll([3])
+  },
+}
+
+async function isServed(cluster: Replicated) {
+  const { errorCode } = await (await cluster.connect(2)).fetch('t', 0, { maxWaitMs: 0 })
+  return errorCode === ErrorCode.NONE
+}
+
+const WAYS_OUT = {
+  'allows unclean elections': (cluster) => cluster.configure({ 'unclean.leader.election.enable': 'true' }),
+  async 'unregisters it'(cluster) {
+    if (cluster.stateOf(3) !== 'down') await stop(cluster, 3)
+    await (await cluster.connect(1)).request('UnregisterBroker', 0, { brokerId: 3 })
+  },
+}
+
+for (const [fault, inject] of Object.entries(FAULTS)) {
+  await t.test(`committed records are not given up because their source ${fault}`, async (t) => {
+    const cluster = await withOldLeader()
+    const mend = await inject(cluster)
+    await cluster.simulation.run(6 * WAIT_MS)
+    t.notOk(await isServed(cluster))
+    t.ok(hasLogged(cluster, 2, 'cannot copy the records that it lacks'))
+    await stop(cluster, 2)
+    cluster.beginStart(2)
+    await cluster.simulation.run(6 * WAIT_MS)
+    t.notOk(await isServed(cluster), 'nor after a restart')
+    await mend()
+    await cluster.until(({ isr }) => isr.length === 2)
+    await cluster.simulation.run(1000)
+    for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
+  })
+
+  for (const [action, act] of Object.entries(WAYS_OUT)) {
+    await t.test(`the wait for a source that ${fault} ends when an operator ${action}`, async (t) => {
+      const cluster = await withOldLeader()
+      await inject(cluster)
+      await cluster.simulation.run(3 * WAIT_MS)
+      t.notOk(await isServed(cluster))
+      await act(cluster)
+      await cluster.simulation.run(3 * WAIT_MS)
+      t.ok(await isServed(cluster))
+    })
+  }
+}
