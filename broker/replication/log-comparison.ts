@@ -64,12 +64,15 @@ export interface BegunCopy {
   readonly committedEndOffset: number
   /** Where the own log ended before the first copy, or where the source's ends or diverges if that is earlier. */
   readonly formerEndOffset: number
+  /** The last leader epoch of a source that has had the committed records. A restart forgets it. */
+  readonly sourceEpoch?: number | undefined
 }
 
 export function beginCopy(earlier: BegunCopy | null, ownEndOffset: number, source: OtherLog): BegunCopy {
   const formerEndOffset = Math.min(earlier?.formerEndOffset ?? ownEndOffset, source.endOffset)
   const committedAtSource = Math.min(source.highWatermark, source.endOffset)
-  return { committedEndOffset: Math.max(earlier?.committedEndOffset ?? 0, committedAtSource), formerEndOffset }
+  if (earlier !== null && earlier.committedEndOffset > committedAtSource) return { ...earlier, formerEndOffset }
+  return { committedEndOffset: committedAtSource, formerEndOffset, sourceEpoch: source.lastEpoch }
 }
 
 /** The records from `offset` on are cut for good, so the copy need not bring as many back. */
@@ -103,7 +106,7 @@ export interface Inquiry {
 export function waitLimitMs(inquiry: Inquiry): number {
   const { state, own, doubt, answers, silent, maxWaitMs } = inquiry
   if (silent.length === 0) return 0
-  if (isIncomplete(inquiry) && !answers.some((other) => canRestore(inquiry, other))) {
+  if (isIncomplete(inquiry) && !hasEnoughAnswers(inquiry)) {
     return inquiry.acceptsLoss ? maxWaitMs : Number.POSITIVE_INFINITY
   }
   const graceMs = Math.min(GRACE_MS, maxWaitMs)
@@ -134,7 +137,7 @@ export function possibleSources(inquiry: Inquiry, failingMs: ReadonlyMap<number,
   const usable = answers.filter((other) => readable.includes(other) || failingMs.get(other.brokerId)! < limitMs)
   // Every log is a superset of an emptied one, including a stale log with a long uncommitted end.
   const restoring = isIncomplete(inquiry) ? usable.filter((other) => canRestore(inquiry, other)) : []
-  return restoring.length > 0 ? restoring : usable
+  return logAhead(state, inquiry.own, inquiry.doubt, restoring) === undefined ? usable : restoring
 }
 
 /** Whether the replica knows that it lacks records. If it led, their source would discard the only copy of them. */
@@ -148,12 +151,20 @@ function isIncomplete({ copy, own, acceptsLoss }: Inquiry): boolean {
 }
 
 /** Whether the other log is known to hold the records that an unfinished copy has yet to bring. */
-function canRestore({ state, copy, silent, acceptsLoss }: Inquiry, other: OtherLog): boolean {
-  const endOffset = copy === null ? 0 : neededEndOffset(copy, acceptsLoss)
-  if (Math.min(other.highWatermark, other.endOffset) >= endOffset) return true
+function canRestore({ state, copy, acceptsLoss }: Inquiry, other: OtherLog): boolean {
+  if (copy === null) return false
+  const endOffset = neededEndOffset(copy, acceptsLoss)
+  // Two logs that end in the same leader epoch are equal up to the end of the shorter one.
+  const isLikeSource = other.lastEpoch >= 0 && other.lastEpoch === copy.sourceEpoch
+  return other.endOffset >= endOffset && (other.highWatermark >= endOffset || isWitness(state, other) || isLikeSource)
+}
+
+/** Whether an unfinished copy needs no silent replica. */
+function hasEnoughAnswers(inquiry: Inquiry): boolean {
+  const { state, answers, silent } = inquiry
   // A shorter witness may be damaged without knowing it, so the other eligible replicas have to respond too.
-  const isLast = !silent.some(({ brokerId }) => isEligible(state, brokerId))
-  return isWitness(state, other) && (other.endOffset >= endOffset || isLast)
+  const haveAllEligible = !silent.some(({ brokerId }) => isEligible(state, brokerId))
+  return answers.some((other) => canRestore(inquiry, other) || (haveAllEligible && isWitness(state, other)))
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

@@ -1,4 +1,4 @@
-// An elected replica learns that it lacks committed records, and the only replica that has them fails during the copy.
+// An elected replica learns that it lacks committed records, and their source fails during the copy.
 // Node 1 is the controller. Node 2 is the last leader, and returns with a directory from a backup.
 
 import t from 'tap'
@@ -9,6 +9,8 @@ import { Replicated } from './replicated.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
 const KEYS = Array.from({ length: 6 }, (_, index) => `key${index}`)
+/** A copy reads a megabyte at a time, so each record with this value takes a request. */
+const LARGE = 'v'.repeat(600_000)
 const WAIT_MS = 5000
 const PROPERTIES = { 'milena.replica.recovery.wait.ms': String(WAIT_MS), 'milena.journal.size': '0' }
 
@@ -21,8 +23,7 @@ async function withOldLeader() {
   const backup = StoppedDisk.copyOf(cluster, 2)
   await cluster.startAll()
   await cluster.until(({ isr }) => isr.length === 2)
-  // A copy reads a megabyte at a time, so each of these records takes a request.
-  for (const key of KEYS.slice(2)) await put(cluster, key, 'v'.repeat(600_000))
+  for (const key of KEYS.slice(2)) await put(cluster, key, LARGE)
   await cluster.simulation.run(1000)
   for (const id of [3, 2]) await stop(cluster, id)
   new StoppedDisk(cluster.node(2)).restore(backup)
@@ -30,20 +31,30 @@ async function withOldLeader() {
   return cluster
 }
 
+/** Returns a function that undoes the damage. */
+function damageSource(cluster: Replicated) {
+  const { disk } = cluster.node(3)
+  const position = Buffer.from(disk.bytes(SEGMENT)).indexOf('key3')
+  const flip = () => disk.flipBit(SEGMENT, position, 0)
+  flip()
+  return flip
+}
+
+async function killSourceDuringCopy(cluster: Replicated) {
+  cluster.beginStart(2)
+  await cluster.runUntil(() => Buffer.from(cluster.node(2).disk.bytes(SEGMENT)).includes('key2'))
+  cluster.takeDown(3, 'kill')
+}
+
 /** Each starts node 2, and resolves to a function that ends the fault. */
 const FAULTS = {
   async 'has a damaged record'(cluster) {
-    const { disk } = cluster.node(3)
-    const position = Buffer.from(disk.bytes(SEGMENT)).indexOf('key3')
-    const flip = () => disk.flipBit(SEGMENT, position, 0)
-    flip()
+    const mend = damageSource(cluster)
     cluster.beginStart(2)
-    return flip
+    return mend
   },
   async 'is gone'(cluster) {
-    cluster.beginStart(2)
-    await cluster.runUntil(() => Buffer.from(cluster.node(2).disk.bytes(SEGMENT)).includes('key2'))
-    cluster.takeDown(3, 'kill')
+    await killSourceDuringCopy(cluster)
     return () => cluster.startAll([3])
   },
 }
@@ -89,4 +100,49 @@ for (const [fault, inject] of Object.entries(FAULTS)) {
       t.ok(await isServed(cluster))
     })
   }
+}
+
+/** As `withOldLeader`, and node 4 runs too. It has all keys, but is not eligible and has a stale high watermark. */
+async function withThirdReplica() {
+  const cluster = await Replicated.with([2, 3], { 'min.insync.replicas': '2' }, PROPERTIES)
+  cluster.expectsErrors = true
+  await cluster.startAll([4])
+  await cluster.reassign([2, 3, 4])
+  await cluster.until(({ isr }) => isr.length === 3)
+  for (const key of KEYS.slice(0, 2)) await put(cluster, key, 'v')
+  for (const id of [4, 3, 2]) await stop(cluster, id)
+  const backups = { 2: StoppedDisk.copyOf(cluster, 2), 3: StoppedDisk.copyOf(cluster, 3) }
+  await cluster.startAll([2])
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 3)
+  for (const key of KEYS.slice(2)) await put(cluster, key, LARGE)
+  cluster.takeDown(4, 'kill')
+  await cluster.until(({ isr }) => isr.length === 2)
+  // Node 3 writes its high watermark to disk meanwhile.
+  await cluster.simulation.run(12_000)
+  cluster.takeDown(3, 'kill')
+  await cluster.until(({ isr }) => isr.length === 1)
+  await stop(cluster, 2)
+  new StoppedDisk(cluster.node(2)).restore(backups[2])
+  await cluster.startAll([3, 4])
+  return { cluster, backup: backups[3] }
+}
+
+const LOSSES = {
+  'has a damaged record': FAULTS['has a damaged record'],
+  async 'returns from a backup'(cluster, backup) {
+    await killSourceDuringCopy(cluster)
+    new StoppedDisk(cluster.node(3)).restore(backup)
+    await cluster.startAll([3])
+  },
+}
+
+for (const [loss, inject] of Object.entries(LOSSES)) {
+  await t.test(`a replica that is not eligible replaces a source that ${loss}`, async (t) => {
+    const { cluster, backup } = await withThirdReplica()
+    await inject(cluster, backup)
+    await cluster.until(({ isr }) => isr.includes(2) && isr.includes(4))
+    await cluster.simulation.run(1000)
+    for (const id of [2, 4]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
+  })
 }

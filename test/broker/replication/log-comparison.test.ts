@@ -65,6 +65,8 @@ await t.test('the replicas that can restore discarded records', async (t) => {
   const limitWith = (answer) => limitOf([4], { ...discarded, answers: [answer] })
   t.equal(limitWith(log(3, 1, 30)), Number.POSITIVE_INFINITY, 'not one that is merely long enough')
   t.equal(limitWith(log(3, 1, 30, { highWatermark: 20 })), 2000, 'one that has committed as many')
+  const copy = beginCopy(null, own.endOffset, log(4, 2, 30, { highWatermark: 20 }))
+  t.equal(limitOf([4], { copy, answers: [log(3, 2, 20)] }), 2000, "one that is long enough in the source's epoch")
   t.equal(limitWith(log(2, 1, 15)), 0, 'the only eligible one')
   const twoEligible = { ...discarded, state: { ...state, lastKnownElr: [2, 3] } }
   t.equal(limitOf([3], { ...twoEligible, answers: [log(2, 1, 20)] }), 0, 'one of two, if it is long enough')
@@ -91,4 +93,7 @@ await t.test('the sources that remain', async (t) => {
   t.same(idsOf(both, [[2, 2000]], { acceptsLoss: true }), [3], 'or in an unclean election')
   t.same(idsOf(both, [[2, 1e9]], { doubt: 'lost' }), [2, 3], 'after a known loss it is tried without a limit')
   t.same(idsOf(both, [[2, 1e9]], discarded), [2], 'and after a discard, which a stale log cannot make up for')
+  const copy = beginCopy(null, own.endOffset, log(2, 1, 30, { highWatermark: 20 }))
+  const answers = [log(2, 1, 15, { isSuperset: true }), log(3, 1, 30, { isSuperset: true })]
+  t.same(idsOf(answers, [], { copy }), [3], 'an eligible replica that has become too short is not one')
 })
