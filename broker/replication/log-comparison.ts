@@ -106,7 +106,7 @@ export interface Inquiry {
 export function waitLimitMs(inquiry: Inquiry): number {
   const { state, own, doubt, answers, silent, maxWaitMs } = inquiry
   if (silent.length === 0) return 0
-  if (isIncomplete(inquiry) && !hasEnoughAnswers(inquiry)) {
+  if (isIncomplete(inquiry) && !hasEnoughAnswers(inquiry, inquiry.copy)) {
     return inquiry.acceptsLoss ? maxWaitMs : Number.POSITIVE_INFINITY
   }
   const graceMs = Math.min(GRACE_MS, maxWaitMs)
@@ -136,8 +136,8 @@ export function possibleSources(inquiry: Inquiry, failingMs: ReadonlyMap<number,
   const limitMs = Math.max(waitLimitMs({ ...inquiry, answers: readable, silent }), isDispensable ? 0 : maxWaitMs)
   const usable = answers.filter((other) => readable.includes(other) || failingMs.get(other.brokerId)! < limitMs)
   // Every log is a superset of an emptied one, including a stale log with a long uncommitted end.
-  const restoring = isIncomplete(inquiry) ? usable.filter((other) => canRestore(inquiry, other)) : []
-  return logAhead(state, inquiry.own, inquiry.doubt, restoring) === undefined ? usable : restoring
+  const best = isIncomplete(inquiry) ? bestSources(inquiry, inquiry.copy, usable) : []
+  return best.length > 0 ? best : usable
 }
 
 /** Whether the replica knows that it lacks records. If it led, their source would discard the only copy of them. */
@@ -146,25 +146,35 @@ export function knowsOfLoss(inquiry: Inquiry): boolean {
 }
 
 /** Whether an unfinished copy has yet to bring committed records, or those that the log has discarded for it. */
-function isIncomplete({ copy, own, acceptsLoss }: Inquiry): boolean {
+function isIncomplete(inquiry: Inquiry): inquiry is Inquiry & { readonly copy: BegunCopy } {
+  const { copy, own, acceptsLoss } = inquiry
   return copy !== null && own.endOffset < neededEndOffset(copy, acceptsLoss)
 }
 
-/** Whether the other log is known to hold the records that an unfinished copy has yet to bring. */
-function canRestore({ state, copy, acceptsLoss }: Inquiry, other: OtherLog): boolean {
-  if (copy === null) return false
-  const endOffset = neededEndOffset(copy, acceptsLoss)
+/** The offset up to which the other log is known to hold the records that the copy needs. */
+function restorableEndOffset({ state, acceptsLoss }: Inquiry, copy: BegunCopy, other: OtherLog): number {
   // Two logs that end in the same leader epoch are equal up to the end of the shorter one.
   const isLikeSource = other.lastEpoch >= 0 && other.lastEpoch === copy.sourceEpoch
-  return other.endOffset >= endOffset && (other.highWatermark >= endOffset || isWitness(state, other) || isLikeSource)
+  const knownEndOffset = isWitness(state, other) || isLikeSource ? other.endOffset : other.highWatermark
+  return Math.min(knownEndOffset, other.endOffset, neededEndOffset(copy, acceptsLoss))
+}
+
+/** The logs that restore the most of what the copy needs. Empty if none of them would be copied. */
+function bestSources(inquiry: Inquiry, copy: BegunCopy, others: readonly OtherLog[]): readonly OtherLog[] {
+  const { state, own, doubt } = inquiry
+  const endOffset = Math.max(own.endOffset + 1, ...others.map((other) => restorableEndOffset(inquiry, copy, other)))
+  const best = others.filter((other) => restorableEndOffset(inquiry, copy, other) === endOffset)
+  return logAhead(state, own, doubt, best) === undefined ? [] : best
 }
 
 /** Whether an unfinished copy needs no silent replica. */
-function hasEnoughAnswers(inquiry: Inquiry): boolean {
-  const { state, answers, silent } = inquiry
+function hasEnoughAnswers(inquiry: Inquiry, copy: BegunCopy): boolean {
+  const { state, answers, silent, acceptsLoss } = inquiry
+  const hasAll = (other: OtherLog) => restorableEndOffset(inquiry, copy, other) === neededEndOffset(copy, acceptsLoss)
+  if (bestSources(inquiry, copy, answers).some(hasAll)) return true
   // A shorter witness may be damaged without knowing it, so the other eligible replicas have to respond too.
   const haveAllEligible = !silent.some(({ brokerId }) => isEligible(state, brokerId))
-  return answers.some((other) => canRestore(inquiry, other) || (haveAllEligible && isWitness(state, other)))
+  return haveAllEligible && answers.some((other) => isWitness(state, other))
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

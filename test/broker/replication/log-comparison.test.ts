@@ -66,7 +66,9 @@ await t.test('the replicas that can restore discarded records', async (t) => {
   t.equal(limitWith(log(3, 1, 30)), Number.POSITIVE_INFINITY, 'not one that is merely long enough')
   t.equal(limitWith(log(3, 1, 30, { highWatermark: 20 })), 2000, 'one that has committed as many')
   const copy = beginCopy(null, own.endOffset, log(4, 2, 30, { highWatermark: 20 }))
-  t.equal(limitOf([4], { copy, answers: [log(3, 2, 20)] }), 2000, "one that is long enough in the source's epoch")
+  const limitBeside = (more) => limitOf([4], { copy, answers: [log(3, 2, 20, more)] })
+  t.equal(limitBeside({ isSuperset: true }), 0, "one that is long enough in the source's epoch")
+  t.equal(limitBeside({}), Number.POSITIVE_INFINITY, 'unless the own log diverges from it, so that it is not copied')
   t.equal(limitWith(log(2, 1, 15)), 0, 'the only eligible one')
   const twoEligible = { ...discarded, state: { ...state, lastKnownElr: [2, 3] } }
   t.equal(limitOf([3], { ...twoEligible, answers: [log(2, 1, 20)] }), 0, 'one of two, if it is long enough')
@@ -96,4 +98,14 @@ await t.test('the sources that remain', async (t) => {
   const copy = beginCopy(null, own.endOffset, log(2, 1, 30, { highWatermark: 20 }))
   const answers = [log(2, 1, 15, { isSuperset: true }), log(3, 1, 30, { isSuperset: true })]
   t.same(idsOf(answers, [], { copy }), [3], 'an eligible replica that has become too short is not one')
+})
+
+await t.test('if no replica has all that an emptied log needs, the one that restores the most is copied', async (t) => {
+  const copy = beginCopy(null, own.endOffset, log(2, 3, 20, { highWatermark: 20 }))
+  const emptied = { copy, own: { lastEpoch: -1, endOffset: 0 } }
+  const committed = log(3, 1, 15, { highWatermark: 15, isSuperset: true })
+  const sourcesBeside = (other) =>
+    possibleSources(inquiryOf([], { ...emptied, answers: [other, committed] }), new Map())
+  t.same(sourcesBeside(log(4, 2, 6, { highWatermark: 5, isSuperset: true })), [committed], 'not a later epoch')
+  t.same(sourcesBeside(log(2, 1, 3, { highWatermark: 3, isSuperset: true })), [committed], 'not an eligible replica')
 })
