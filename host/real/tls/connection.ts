@@ -11,6 +11,7 @@ import { setImmediate } from '../globals.ts'
 import { Outbox, type OutboxOwner } from '../outbox.ts'
 import { resetIfOpen } from '../reset.ts'
 import { addressOf, networkError } from '../socket-facts.ts'
+import { destroySockets } from './destroy.ts'
 import { SendQueue } from './send-queue.ts'
 
 /** Above this many unsent bytes `write` returns false. */
@@ -144,8 +145,7 @@ export class TlsConnection implements Connection, OutboxOwner {
   destroy(): void {
     this.#isDestroyed = true
     this.#outbox?.drop()
-    this.#socket?.destroy()
-    this.#transport.destroy()
+    destroySockets(this.#socket, this.#transport)
   }
 
   reset(): void {

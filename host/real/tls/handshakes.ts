@@ -17,6 +17,7 @@ import { networkError } from '../socket-facts.ts'
 import { realTimers } from '../time.ts'
 import { TlsConnection } from './connection.ts'
 import { contextOptions, nameOptions, trustClientsDirectly } from './context.ts'
+import { destroySockets } from './destroy.ts'
 
 /** Per listener. One more closes the oldest, so that peers which never finish cannot keep others out. */
 export const MAX_HANDSHAKES = 2048
@@ -117,7 +118,7 @@ export class TlsAcceptor {
     const connection = this.#connections.get(transport)
     if (connection === undefined) socket.destroy()
     else if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) {
-      socket.on('error', () => socket.destroy())
+      socket.on('error', () => destroySockets(socket, transport))
       this.#abort(transport, certificateFailure(socket))
     } else {
       this.#finish(transport)
@@ -129,7 +130,7 @@ export class TlsAcceptor {
     const transport = transportOf(socket)
     if (socket.authorizationError) this.#abort(transport, certificateFailure(socket))
     else this.#abort(transport, 'reason' in error ? failure(reasonOf(error)) : networkError(error))
-    socket.destroy()
+    destroySockets(socket, transport)
   }
 }
 
@@ -148,11 +149,10 @@ export function connectTls({ host, port }: Address, options: TlsClientOptions, s
     clientContexts.set(options, secureContext)
     // The TCP socket is made here and not by node:tls, because only a plain socket can be reset.
     const transport = connectTcp({ host, port, noDelay: true })
-    let socket: TLSSocket | undefined
+    let socket: TLSSocket | null = null
     const fail = (error: NetworkError): void => {
       timer.cancel()
-      socket?.destroy()
-      transport.destroy()
+      destroySockets(socket, transport)
       reject(error)
     }
     const timer = realTimers.after(HANDSHAKE_TIMEOUT_MS, () =>
@@ -161,7 +161,7 @@ export function connectTls({ host, port }: Address, options: TlsClientOptions, s
     const onError = (error: Error): void => {
       const isReset = networkError(error).code === 'ECONNRESET'
       const reason = isReset ? 'the peer closed the connection; does its listener use TLS?' : reasonOf(error)
-      fail(socket === undefined ? networkError(error) : failure(`TLS handshake failed: ${reason}`))
+      fail(socket === null ? networkError(error) : failure(`TLS handshake failed: ${reason}`))
     }
     transport.on('error', onError)
     transport.once('connect', () => {
