@@ -217,7 +217,9 @@ function responseFor(
   after: ShareMember,
 ): ShareHeartbeatResponse {
   const isFull = request.memberEpoch === 0 || request.rackId !== null || request.subscribedTopicNames !== null
-  const isNews = isFull || !equalAssignments(before.assigned, after.assigned)
+  // A member with the previous epoch has missed a response, which may have gone to a request that it had abandoned.
+  const hasMissedResponse = request.memberEpoch !== before.memberEpoch
+  const isNews = isFull || hasMissedResponse || !equalAssignments(before.assigned, after.assigned)
   return {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,

@@ -32,21 +32,21 @@ export async function shareGroupHeartbeat(
   if (fault !== null) return shareHeartbeatError(ErrorCode.INVALID_REQUEST, fault).response
   const loadError = groups.loadHashPackage()
   if (loadError !== null) return shareHeartbeatError(loadError.errorCode, loadError.errorMessage).response
-  const withClient = { ...request, ...clientOf(context) }
-  const beat = (epoch: number) =>
+  const beat = (sent: typeof request) =>
     groups.run<ShareHeartbeat>(
       request.groupId,
-      (machine, reply) => shareHeartbeat(machine, { ...withClient, memberEpoch: epoch }, reply),
+      (machine, reply) => shareHeartbeat(machine, { ...sent, ...clientOf(context) }, reply),
       shareHeartbeatError,
       // A member can always leave.
-      { addsState: epoch >= 0 },
+      { addsState: sent.memberEpoch >= 0 },
     )
   const senderEpoch = shareState.senderEpoch(request.groupId)
-  const { response, toInitialize } = await beat(request.memberEpoch)
+  const { response, toInitialize } = await beat(request)
   if (toInitialize.length === 0) return response
   // Kafka lets the member find out with its next heartbeat, which is five seconds away.
   if (!(await initialize(groups, shareState, request.groupId, senderEpoch, toInitialize))) return response
-  const second = await beat(response.memberEpoch)
+  // The client may have timed out and changed its subscription meanwhile, so the second heartbeat names none.
+  const second = await beat({ ...request, memberEpoch: response.memberEpoch, rackId: null, subscribedTopicNames: null })
   // A topic was created meanwhile. The next heartbeat delivers its partitions.
   if (second.toInitialize.length > 0) {
     await initialize(groups, shareState, request.groupId, senderEpoch, second.toInitialize)
