@@ -1,6 +1,7 @@
 """The librdkafka load client; history.ts has its contract."""
 
 import itertools
+import os
 import sys
 import threading
 import time
@@ -35,7 +36,10 @@ def delivered(error, message):
 
 
 def produce():
-    producer = Producer(common | {"enable.idempotence": True, "message.timeout.ms": 900_000})
+    own = {"enable.idempotence": True, "message.timeout.ms": 900_000}
+    if os.environ.get("ONE_IN_FLIGHT") == "true":
+        own["max.in.flight"] = 1
+    producer = Producer(common | own)
     for number in itertools.count(1):
         producer.produce(topic, str(number), partition=number % int(partitions), on_delivery=delivered)
         time.sleep(0.1)

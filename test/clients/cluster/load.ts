@@ -48,7 +48,8 @@ export class Load {
 
   /**
    * Creates the topics, and resolves when every client makes progress. The clients' errors go to `root`/NAME.log. With
-   * `hasKafka`, Java keeps one request in flight: Kafka refuses a retry that is older than the last five batches.
+   * `hasKafka`, Java and librdkafka keep one request in flight. Kafka refuses a retry that is older than the last five
+   * batches, and librdkafka writes records twice if a Kafka broker becomes the leader between two pipelined requests.
    */
   static async start(access: Access, root: string, { hasKafka = false } = {}): Promise<Load> {
     const topics = LOAD_TOPICS.map((topic) => ({ topic, numPartitions: PARTITIONS, replicationFactor: 3 }))
@@ -62,7 +63,7 @@ export class Load {
     const jvm = [...toolJvm, `-Done.in.flight=${hasKafka}`]
     const programs = {
       java: ['java', ...jvm, '-cp', `${await jars('streams')}/*`, join(import.meta.dirname, 'Load.java')],
-      librdkafka: [await python(), '-u', join(import.meta.dirname, 'load.py')],
+      librdkafka: ['env', `ONE_IN_FLIGHT=${hasKafka}`, await python(), '-u', join(import.meta.dirname, 'load.py')],
       'franz-go': [join(built, 'franz-go')],
       kafkajs: [process.execPath, '--no-warnings', join(import.meta.dirname, 'kafkajs-load.ts')],
     }
