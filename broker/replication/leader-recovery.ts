@@ -329,7 +329,7 @@ export class LeaderRecovery {
       host.logger.info('an elected replica has copied the records that it lacked', fields)
       return this.#finish(election)
     }
-    // To lead would make the source remove its sound records beyond the damage too.
+    // If this replica led, a damaged source would also remove its sound records beyond the damage.
     const isFinal = failure.cause === 'damage' && this.#guarded(election, () => !knowsOfLoss(this.#inquiryOf(election)))
     const message = 'an elected replica cannot copy the records that it lacks'
     if (isFinal || this.#warnings.take()) host.logger.warn(message, { ...fields, error: failure.reason })

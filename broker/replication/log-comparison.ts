@@ -168,8 +168,10 @@ function bestSources(inquiry: Inquiry, copy: BegunCopy, others: readonly OtherLo
 }
 
 /** Whether an unfinished copy needs no silent replica. */
-function hasEnoughAnswers(inquiry: Inquiry, copy: BegunCopy): boolean {
-  const { state, answers, silent, acceptsLoss } = inquiry
+function hasEnoughAnswers(inquiry: Inquiry, begun: BegunCopy): boolean {
+  const { state, own, answers, silent, acceptsLoss } = inquiry
+  // The source's high watermark may be stale, so after a discard a matching leader epoch does not end the wait for it.
+  const copy = own.endOffset < begun.formerEndOffset ? { ...begun, sourceEpoch: undefined } : begun
   const hasAll = (other: OtherLog) => restorableEndOffset(inquiry, copy, other) === neededEndOffset(copy, acceptsLoss)
   if (bestSources(inquiry, copy, answers).some(hasAll)) return true
   // A shorter witness may be damaged without knowing it, so the other eligible replicas have to respond too.

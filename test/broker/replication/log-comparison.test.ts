@@ -69,6 +69,8 @@ await t.test('the replicas that can restore discarded records', async (t) => {
   const limitBeside = (more) => limitOf([4], { copy, answers: [log(3, 2, 20, more)] })
   t.equal(limitBeside({ isSuperset: true }), 0, "one that is long enough in the source's epoch")
   t.equal(limitBeside({}), Number.POSITIVE_INFINITY, 'unless the own log diverges from it, so that it is not copied')
+  const emptied = { copy, own: { lastEpoch: -1, endOffset: 0 }, answers: [log(3, 2, 25, { isSuperset: true })] }
+  t.equal(limitOf([4], emptied), Number.POSITIVE_INFINITY, 'and not while the own log lacks discarded records')
   t.equal(limitWith(log(2, 1, 15)), 0, 'the only eligible one')
   const twoEligible = { ...discarded, state: { ...state, lastKnownElr: [2, 3] } }
   t.equal(limitOf([3], { ...twoEligible, answers: [log(2, 1, 20)] }), 0, 'one of two, if it is long enough')
