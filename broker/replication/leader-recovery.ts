@@ -82,6 +82,8 @@ interface Election {
   /** By source. */
   readonly failures: Map<number, Failures>
   isCopying: boolean
+  /** The last copy has succeeded, so only a log that extends its result is copied next. */
+  hasCopied: boolean
   retryAtMs: number
 }
 
@@ -156,7 +158,7 @@ export class LeaderRecovery {
       return true
     }
     if (this.#elections.get(partition)?.leaderEpoch !== leaderEpoch) {
-      const progress = { sinceMs: null, isCopying: false, retryAtMs: 0 }
+      const progress = { sinceMs: null, isCopying: false, hasCopied: false, retryAtMs: 0 }
       const others = { answers: new Map(), useless: new Set<number>(), failures: new Map() }
       this.#elections.set(partition, { partition, doubted, leaderEpoch, ...others, ...progress })
       this.#schedule(0)
@@ -251,7 +253,9 @@ export class LeaderRecovery {
     const inquiry = this.#inquiryOf(election)
     if (this.#mustWait(election, inquiry, nowMs)) return
     const failingMs = new Map(Array.from(election.failures, ([id, { firstMs, lastMs }]) => [id, lastMs - firstMs]))
-    const source = logAhead(doubted.state, inquiry.own, doubted.doubt, possibleSources(inquiry, failingMs))
+    const extendsOwn = (other: OtherLog) => other.isSuperset && other.endOffset > inquiry.own.endOffset
+    const sources = possibleSources(inquiry, failingMs).filter((other) => !election.hasCopied || extendsOwn(other))
+    const source = logAhead(doubted.state, inquiry.own, doubted.doubt, sources)
     if (source === undefined && failingMs.size > 0) {
       const fields = { partition: nameOf(partition), replicas: [...failingMs.keys()].join(',') }
       this.#options.host.logger.warn('a restarted replica leads without the records that it could not copy', fields)
@@ -301,6 +305,8 @@ export class LeaderRecovery {
     const { partition, doubted, answers } = election
     const { brokerId: sourceId, endOffset } = source
     const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
+    // A resumed copy prefers the log that is known to restore the most. A longer log may turn out to contain that one.
+    const isLast = doubted.copy === null || [...answers.values()].every((other) => other.endOffset <= endOffset)
     doubted.copy = beginCopy(doubted.copy, fields.fromOffset, source)
     const acceptsLoss = this.#acceptsLoss(election)
     const record = () => this.#storeCopyEnd(partition, neededEndOffset(doubted.copy!, acceptsLoss))
@@ -325,9 +331,12 @@ export class LeaderRecovery {
     partition.endCopy()
     // The answers describe the other logs in relation to the former own one.
     answers.clear()
+    election.sinceMs = null
+    election.hasCopied = failure === null
     if (failure === null) {
       host.logger.info('an elected replica has copied the records that it lacked', fields)
-      return this.#finish(election)
+      if (isLast) this.#finish(election)
+      return
     }
     // If this replica led, a damaged source would also remove its sound records beyond the damage.
     const isFinal = failure.cause === 'damage' && this.#guarded(election, () => !knowsOfLoss(this.#inquiryOf(election)))
@@ -335,7 +344,6 @@ export class LeaderRecovery {
     if (isFinal || this.#warnings.take()) host.logger.warn(message, { ...fields, error: failure.reason })
     if (isFinal) election.useless.add(sourceId)
     else if (failure.cause !== 'own disk') this.#noteFailure(election, sourceId)
-    election.sinceMs = null
     election.retryAtMs = host.clock.monotonic() + COPY_RETRY_MS
   }
 

@@ -8,6 +8,7 @@ import { hasLogged, put, read, stop } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
+const HIGH_WATERMARKS = '/data/replication-offset-checkpoint'
 const KEYS = Array.from({ length: 6 }, (_, index) => `key${index}`)
 /** A copy reads a megabyte at a time, so each record with this value takes a request. */
 const LARGE = 'v'.repeat(600_000)
@@ -146,3 +147,35 @@ for (const [loss, inject] of Object.entries(LOSSES)) {
     for (const id of [2, 4]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
   })
 }
+
+await t.test('a resumed copy from a shorter log goes on with a longer log that contains it', async (t) => {
+  const cluster = await Replicated.with([2, 3], {}, PROPERTIES)
+  cluster.expectsErrors = true
+  await cluster.startAll([4])
+  await cluster.reassign([2, 3, 4])
+  await cluster.until(({ isr }) => isr.length === 3)
+  for (const key of KEYS.slice(0, 2)) await put(cluster, key, 'v')
+  for (const id of [4, 3, 2]) await stop(cluster, id)
+  const backup = StoppedDisk.copyOf(cluster, 2)
+  const staleHighWatermarks = cluster.node(3).disk.bytes(HIGH_WATERMARKS)
+  await cluster.startAll([2])
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 3)
+  for (const key of KEYS.slice(2, 5)) await put(cluster, key, LARGE)
+  await cluster.simulation.run(1000)
+  await stop(cluster, 4)
+  await put(cluster, KEYS[5], LARGE)
+  await cluster.simulation.run(1000)
+  for (const id of [3, 2]) await stop(cluster, id)
+  new StoppedDisk(cluster.node(2)).restore(backup)
+  await cluster.startAll([3, 4])
+  await killSourceDuringCopy(cluster)
+  cluster.takeDown(2, 'kill')
+  // Node 3 has all keys, but node 4 now has the higher high watermark.
+  new StoppedDisk(cluster.node(3)).write(HIGH_WATERMARKS, staleHighWatermarks)
+  await cluster.startAll([3])
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 3)
+  await cluster.simulation.run(1000)
+  for (const id of [2, 3, 4]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
+})
