@@ -84,6 +84,8 @@ interface Election {
   isCopying: boolean
   /** The last copy has succeeded, so only a log that extends its result is copied next. */
   hasCopied: boolean
+  /** The copies that have ended, with or without success. */
+  endedCopies: number
   retryAtMs: number
 }
 
@@ -158,7 +160,7 @@ export class LeaderRecovery {
       return true
     }
     if (this.#elections.get(partition)?.leaderEpoch !== leaderEpoch) {
-      const progress = { sinceMs: null, isCopying: false, hasCopied: false, retryAtMs: 0 }
+      const progress = { sinceMs: null, isCopying: false, hasCopied: false, endedCopies: 0, retryAtMs: 0 }
       const others = { answers: new Map(), useless: new Set<number>(), failures: new Map() }
       this.#elections.set(partition, { partition, doubted, leaderEpoch, ...others, ...progress })
       this.#schedule(0)
@@ -230,14 +232,16 @@ export class LeaderRecovery {
   async #askAbout(brokerId: number, elections: readonly Election[]): Promise<boolean> {
     const questions = elections.flatMap((election) => {
       const { topicId, index, log } = election.partition
-      return this.#guarded(election, () => ({ election, position: { topicId, index, ...endOf(log) } })) ?? []
+      const position = this.#guarded(election, () => ({ topicId, index, ...endOf(log) }))
+      return position === undefined ? [] : { election, position, endedCopies: election.endedCopies }
     })
     const logs = questions.map(({ position }) => position)
     const response = await this.#options.calls.attempt(brokerId, DescribeLogEnds, { logs }, ASK_TIMEOUT_MS)
     if (response === null) return false
-    for (const [place, { election, position }] of questions.entries()) {
-      // An answer says how the other log relates to this one as it was.
-      if (election.isCopying || election.partition.log.writtenEndOffset !== position.endOffset) continue
+    for (const [place, { election, position, endedCopies }] of questions.entries()) {
+      // An answer says how the other log relates to this one as it was. A copy can change it and keep its end offset.
+      if (election.isCopying || election.endedCopies !== endedCopies) continue
+      if (election.partition.log.writtenEndOffset !== position.endOffset) continue
       const answer = response === UNKNOWN_CALL ? null : response.logs[place]
       if (answer === null) election.useless.add(brokerId)
       else if (answer?.errorCode === ErrorCode.NONE) election.answers.set(brokerId, { ...answer, brokerId })
@@ -326,6 +330,7 @@ export class LeaderRecovery {
     })
     this.#copyCount--
     election.isCopying = false
+    election.endedCopies++
     this.#schedule(0)
     if (this.#elections.get(partition) !== election) return
     partition.endCopy()
@@ -335,6 +340,7 @@ export class LeaderRecovery {
     election.hasCopied = failure === null
     if (failure === null) {
       host.logger.info('an elected replica has copied the records that it lacked', fields)
+      election.failures.delete(sourceId)
       if (isLast) this.#finish(election)
       return
     }
