@@ -4,7 +4,7 @@
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
-import { hasLogged, put, read, stop } from './compacted.ts'
+import { hasLogged, put, putUnsynced, read, stop } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
@@ -178,4 +178,49 @@ await t.test('a resumed copy from a shorter log goes on with a longer log that c
   await cluster.until(({ isr }) => isr.length === 3)
   await cluster.simulation.run(1000)
   for (const id of [2, 3, 4]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
+})
+
+await t.test('a late answer about the former log does not undo a resumed copy', async (t) => {
+  // Node 5 stays unfenced while it is frozen.
+  const properties = { ...PROPERTIES, 'broker.session.timeout.ms': '60000' }
+  const cluster = await Replicated.with([2, 3], { 'min.insync.replicas': '2' }, properties)
+  const { network } = cluster.simulation
+  cluster.expectsErrors = true
+  await cluster.startAll([4, 5])
+  await cluster.reassign([2, 3, 4, 5])
+  await cluster.until(({ isr }) => isr.length === 4)
+  await put(cluster, 'first', 'v')
+
+  // Node 2's backup gets one record that is never committed, and nodes 4 and 5 get two.
+  network.partition('node2', 'node3')
+  await putUnsynced(cluster, 'stale1', 'v')
+  await cluster.simulation.run(200)
+  const backup = StoppedDisk.copyOf(cluster, 2)
+  await putUnsynced(cluster, 'stale2', 'v')
+  await cluster.simulation.run(200)
+  for (const id of [2, 4, 5]) cluster.takeDown(id, 'kill')
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  network.heal('node2', 'node3')
+  await cluster.startAll([2])
+  await cluster.until(({ isr }) => isr.includes(2) && isr.length === 2)
+  await put(cluster, 'second', 'v')
+  cluster.takeDown(3, 'kill')
+  await cluster.until(({ leaderId }) => leaderId === 2)
+  await stop(cluster, 2)
+  new StoppedDisk(cluster.node(2)).restore(backup)
+  await cluster.startAll([3, 4, 5])
+
+  cluster.node(5).pause()
+  cluster.beginStart(2)
+  await cluster.until(({ leaderId }) => leaderId === 2)
+  await cluster.simulation.run(1000)
+  network.partition('node2', 'node3')
+  await cluster.runUntil(() => hasLogged(cluster, 2, 'cannot copy the records that it lacks'))
+  network.heal('node2', 'node3')
+  await cluster.runUntil(() => hasLogged(cluster, 2, 'has copied the records that it lacked'))
+  cluster.node(5).resume()
+  await cluster.until(({ isr }) => isr.length === 4)
+  await cluster.simulation.run(1000)
+  for (const id of [2, 3, 4, 5]) t.strictSame((await read(cluster, id)).live, ['first', 'second'], `node ${id}`)
+  t.notOk(hasLogged(cluster, 2, 'leads without'), 'and no loss is reported')
 })
