@@ -54,12 +54,17 @@ async function consume(): Promise<never> {
     )
     // Batches of a consumer that has crashed may still be under way.
     let isCurrent = true
+    // When a leadership moves, kafkajs may fetch the same records from both brokers. Such a repeat is skipped, but only
+    // within a generation, so that an outdated offset from the coordinator still shows.
+    const committedInGeneration = new Map<number, number>()
+    consumer.on(consumer.events.GROUP_JOIN, () => committedInGeneration.clear())
     try {
       await consumer.connect()
       await consumer.subscribe({ topic, fromBeginning: true })
       await consumer.run({
         autoCommit: false,
-        eachBatch: async ({ batch: { partition, messages } }) => {
+        eachBatch: async ({ batch: { partition, messages: fetched } }) => {
+          const messages = fetched.filter(({ offset }) => Number(offset) >= (committedInGeneration.get(partition) ?? 0))
           if (!isCurrent || messages.length === 0) return
           for (const { offset, value } of messages) print(`read ${partition} ${offset} ${value}`)
           const offset = String(Number(messages.at(-1)!.offset) + 1)
@@ -69,7 +74,10 @@ async function consume(): Promise<never> {
       // commitOffsets also resolves without a commit, when the consumer is stopping.
       consumer.on(consumer.events.COMMIT_OFFSETS, ({ payload }) => {
         if (!isCurrent) return
-        for (const { partition, offset } of payload.topics[0]?.partitions ?? []) print(`commit ${partition} ${offset}`)
+        for (const { partition, offset } of payload.topics[0]?.partitions ?? []) {
+          committedInGeneration.set(partition, Number(offset))
+          print(`commit ${partition} ${offset}`)
+        }
       })
       printError(await crashed)
     } catch (error) {
