@@ -6,10 +6,11 @@ import { buildScriptOf } from '../clients/built.ts'
 import { cacheDir } from '../clients/cache.ts'
 import { Child, run, until } from '../clients/harness.ts'
 
-/** Programs written against these commits keep working, and their data opens. A new release replaces `latest`. */
+/** Programs written against these commits keep working, and their data opens. A new release becomes `latest`. */
 const RELEASES = {
   first: 'b6b70f591475dc25128cc93b090db89faeaf1331',
-  latest: '898b9a1e308ed229322b30f420336f248c915e85',
+  second: '898b9a1e308ed229322b30f420336f248c915e85',
+  latest: 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542',
 }
 
 export const CURRENT = join(import.meta.dirname, '..', '..')
@@ -36,6 +37,14 @@ export async function buildRelease(release: keyof typeof RELEASES): Promise<stri
     rmSync(draft, { recursive: true, force: true })
   }
   return checkout
+}
+
+/** The releases that a check covers, by name: the first and the latest, or those on its command line. */
+export async function buildChosenReleases(): Promise<[name: string, checkout: string][]> {
+  const names = process.argv.length > 2 ? process.argv.slice(2) : ['first', 'latest']
+  const unknown = names.find((name) => !Object.hasOwn(RELEASES, name))
+  if (unknown !== undefined) throw new Error(`no release is named ${unknown}; choose from ${Object.keys(RELEASES)}`)
+  return await Promise.all(names.map(async (name) => [name, await buildRelease(name as keyof typeof RELEASES)]))
 }
 
 export async function build(checkout: string): Promise<void> {

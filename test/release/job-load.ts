@@ -1,4 +1,4 @@
-// Load that uses what the latest release lacks, on queues that it has created: de-duplication ids in a NORMAL queue,
+// Load that uses what release 898b9a1e lacks, on queues from before an upgrade: de-duplication ids in a NORMAL queue,
 // keys in a FIFO queue, and renewals and retry delays in both. Requests go to the upgraded nodes, while partitions and
 // coordinators may still be on the others. A feature may be refused until all are upgraded, but must not misbehave.
 
@@ -19,7 +19,8 @@ const DRAIN_LIMIT_MS = 300_000
 export interface JobCluster {
   /** The REST addresses of the upgraded nodes that are up. */
   readonly upgraded: () => string[]
-  readonly isMixed: () => boolean
+  /** A coordinator of release 898b9a1e does not store a retry delay, so the delay may end with its leader. */
+  readonly mayForgetDelays: () => boolean
   readonly random: SeededRandom
 }
 
@@ -145,8 +146,7 @@ export class JobLoad {
     }
     if (isFirst && number % 4 === 1 && (await settle({ status: 'renew', lock_seconds: 12 }))) this.#counts.renewals++
     if (isFirst && number % 4 === 2) {
-      // An old coordinator does not store the delay, so it may end with its leader.
-      const notBeforeMs = this.#cluster.isMixed() ? 0 : Date.now() + RETRY_DELAY_MS
+      const notBeforeMs = this.#cluster.mayForgetDelays() ? 0 : Date.now() + RETRY_DELAY_MS
       if (await settle({ status: 'fail', delay_time: RETRY_DELAY_MS })) {
         job.notBeforeMs = notBeforeMs
         this.#counts.delays++

@@ -1,4 +1,4 @@
-// The latest release and Apache Kafka serve the state of a queue group that has long locks, waiting retries, and more
+// Release 898b9a1e and Apache Kafka serve the state of a queue group that has long locks, waiting retries, and more
 // batches than one record of the default size holds. They ignore the locks and delays, and must lose nothing.
 //
 //   node --conditions=milena-source test/release/large-share-state.ts [coordinator] [release] [kafka]
@@ -31,7 +31,7 @@ const SETTINGS = [
 ]
 
 const report = new Report('large-share-state')
-const [release] = await Promise.all([buildRelease('latest'), build(CURRENT)])
+const [release] = await Promise.all([buildRelease('second'), build(CURRENT)])
 const children: Child[] = []
 
 async function start(checkout: string, args: readonly string[], folder: string): Promise<void> {

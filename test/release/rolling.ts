@@ -1,8 +1,9 @@
 // Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
-// With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids, which the release lacks.
+// With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
+// With --second, the nodes begin as release 898b9a1e, which lacks those features.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -22,9 +23,11 @@ import { buildRelease, CURRENT, commandOf } from './builds.ts'
 import { JobLoad } from './job-load.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
 
-const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' }, jobs: { type: 'boolean' } } })
+const { values } = parseArgs({
+  options: { seed: { type: 'string', default: '1' }, jobs: { type: 'boolean' }, second: { type: 'boolean' } },
+})
 const report = new Report('rolling-upgrade')
-const [release] = await Promise.all([buildRelease('latest'), buildClients()])
+const [release] = await Promise.all([buildRelease(values.second ? 'second' : 'latest'), buildClients()])
 const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
 const [etcdPort, firstPort] = [await reservePorts(2), await reservePorts(9)]
 const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 }])
@@ -73,7 +76,7 @@ await report.check('the run reaches its end', async () => {
   const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)))
   const cluster = {
     upgraded: () => addresses.filter((address, index) => nodes[index] === newNodes[index] && !down.has(address)),
-    isMixed: () => down.size > 0 || nodes.some((node) => oldNodes.includes(node)),
+    mayForgetDelays: () => !!values.second && (down.size > 0 || nodes.some((node) => oldNodes.includes(node))),
     random: new SeededRandom(Number(values.seed)),
   }
   const jobs = []

@@ -1,8 +1,8 @@
 // Programs written against a release keep working. The first release's flags, exit codes, exports, ready line, log
 // format, routes, metrics and properties are listed in released-surface.ts; the releases must pass these checks too,
-// which shows that the checks describe them. The latest release is asked for its surface (declared-surface.ts).
+// which shows that the checks describe them. Later releases are asked for their surface (declared-surface.ts).
 //
-//   node --conditions=milena-source test/release/surface.ts
+//   node --conditions=milena-source test/release/surface.ts [first] [second] [latest]
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ import { RESOURCE } from '../../broker/metadata/image.ts'
 import { reservePorts } from '../clients/brokers.ts'
 import { logIn, serviceProperties } from '../clients/dms/session.ts'
 import { expect, Report, run, until } from '../clients/harness.ts'
-import { build, buildRelease, CURRENT, commandOf, type Running, serve, stop } from './builds.ts'
+import { build, buildChosenReleases, CURRENT, commandOf, type Running, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
 import { DECLARED } from './declared-surface.ts'
 import { breakingChanges } from './openapi-changes.ts'
@@ -30,27 +30,28 @@ const WITH_HTTP = 'milena.http.listeners=http://127.0.0.1:0'
 const report = new Report('surface')
 const folder = mkdtempSync(join(tmpdir(), 'milena-surface-'))
 try {
-  const [first, latest] = await Promise.all([buildRelease('first'), buildRelease('latest'), build(CURRENT)])
-  for (const [name, checkout] of Object.entries({ first, latest, current: CURRENT })) {
+  const [releases] = await Promise.all([buildChosenReleases(), build(CURRENT)])
+  for (const [name, checkout] of [...releases, ['current', CURRENT] as const]) {
     await report.check(`${name}: help, version and exit codes`, () => checkCommand(checkout))
     await report.check(`${name}: flags and their precedence, ready line, text log`, () => checkFlags(checkout))
     await report.check(`${name}: properties, loggers, JSON log`, () => checkProperties(checkout))
     await report.check(`${name}: routes and metrics`, () => checkHttp(checkout))
     await report.check(`${name}: package and library`, () => checkLibrary(checkout))
   }
-  for (const [name, release] of Object.entries({ first, latest })) {
+  for (const [name, release] of releases) {
     await report.check(`every config name and API version of the ${name} release is still served`, async () => {
       assertNoneMissing(await listedNames(release), await listedNames(CURRENT))
     })
-  }
-  for (const [name, factsOf] of Object.entries(DECLARED)) {
-    await report.check(`the latest release's ${name} are all there`, async () => {
-      assertNoneMissing(await factsOf(latest), await factsOf(CURRENT))
+    if (name === 'first') continue
+    for (const [kind, factsOf] of Object.entries(DECLARED)) {
+      await report.check(`the ${name} release's ${kind} are all there`, async () => {
+        assertNoneMissing(await factsOf(release), await factsOf(CURRENT))
+      })
+    }
+    await report.check(`the ${name} release's REST requests are accepted, and get the same fields`, async () => {
+      assert.deepEqual(breakingChanges(await openApiOf(release), await openApiOf(CURRENT)), [])
     })
   }
-  await report.check("the latest release's REST requests are accepted, and get the same fields", async () => {
-    assert.deepEqual(breakingChanges(await openApiOf(latest), await openApiOf(CURRENT)), [])
-  })
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }

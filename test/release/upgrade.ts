@@ -1,6 +1,6 @@
 // A data directory of each release opens with the current code, however the release's process ended.
 //
-//   node --conditions=milena-source test/release/upgrade.ts
+//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [latest]
 
 import assert from 'node:assert/strict'
 import { globSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs'
@@ -10,7 +10,7 @@ import { RealEtcd } from '../broker/controller/backends/etcd/real-etcd.ts'
 import { reservePorts } from '../clients/brokers.ts'
 import { Report, refuse } from '../clients/harness.ts'
 import { assertServed } from '../clients/served.ts'
-import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
+import { build, buildChosenReleases, CURRENT, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
 import { assertWritten, read, resume, write } from './workload.ts'
@@ -40,12 +40,13 @@ const ENDINGS: readonly ShutdownHook[] = [
 const report = new Report('upgrade')
 const folder = mkdtempSync(join(tmpdir(), 'milena-upgrade-'))
 try {
-  const [first, latest] = await Promise.all([buildRelease('first'), buildRelease('latest'), build(CURRENT)])
-  for (const [name, release] of Object.entries({ first, latest })) {
+  const [releases] = await Promise.all([buildChosenReleases(), build(CURRENT)])
+  for (const [name, release] of releases) {
     for (const ending of ENDINGS) await report.check(`${name}: after ${ending.name}`, () => upgrade(release, ending))
     await report.check(`${name}: into a cluster on etcd, after kill -9`, () => importIntoEtcd(release))
+    if (name === 'first') continue // It has no service.
+    await report.check(`${name}: the service's data, after kill -9`, () => upgradeService(release))
   }
-  await report.check("latest: the service's data, after kill -9", () => upgradeService(latest))
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }
