@@ -24,6 +24,8 @@ export interface Disk {
   list(path: string): DirectoryEntry[]
   /** Replaces `to` atomically. No file that this moves or replaces may be open, because Windows would refuse. */
   rename(from: string, to: string): void
+  /** Gives a file a second name, which must be new. Some file systems refuse, with any reason. */
+  link(from: string, to: string): void
   /** Removes a file; no error when it is missing. */
   remove(path: string): void
   /** Like `remove`, in the thread pool. */

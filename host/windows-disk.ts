@@ -46,6 +46,10 @@ export function windowsDisk(disk: Disk, timers: Timers, block: (durationMs: numb
     restrict() {},
     list: (path) => disk.list(path),
     rename: (from, to) => repeated(() => disk.rename(from, to)),
+    link(from) {
+      // A file that is open under one name could keep the other from being renamed or removed.
+      throw new DiskError('denied', from, 'hard links are not used on Windows')
+    },
     remove,
     removeLater: (path, done) => queue.add(null, () => remove(path), done),
     removeDirectory: (path) => repeated(() => disk.removeDirectory(path)),

@@ -29,6 +29,8 @@ export interface StorageOptions {
   readonly poolWriteFromSize: number
   /** producer.id.expiration.ms, which may change while the logs are open. */
   producerIdExpirationMs: number
+  /** milena.set.aside.retention.ms, which may change too; -1 for no limit. */
+  setAsideRetentionMs: number
   /** milena.journal.size, in bytes per log directory. 0 disables the journal. */
   readonly journalSize: number
   /** The journal is created after this many awaited fsyncs that it could have saved. */
@@ -45,6 +47,7 @@ const defaultStorageOptions: StorageOptions = {
   slowWriteMs: 10,
   poolWriteFromSize: 128 * 1024,
   producerIdExpirationMs: 86_400_000,
+  setAsideRetentionMs: -1,
   journalSize: 0,
   journalAfterSyncs: 20,
   journalConcurrentFromSize: 16 * 1024,

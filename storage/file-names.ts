@@ -11,7 +11,7 @@
 //       leader-epoch-checkpoint  partition.metadata
 //     <number>+<topic>-<partition>/                      the same, if a disk that ignores case has the name in use
 //     <topic>-<partition>.<32 hex digits>-delete/        a partition that waits for its removal
-//     <topic>-<partition>.<32 hex digits>-stray/         one that the cluster says is not ours
+//     <topic>-<partition>.<32 hex digits>-stray/         one that the cluster says is not ours, or cut records
 //     <topic>-<partition>.<32 hex digits>-future/        a copy that will replace the partition (KIP-113)
 
 export const LOG_SUFFIX = '.log'
@@ -28,6 +28,8 @@ export const SWAP_SUFFIX = '.swap'
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
 /** A folder in a log directory while writes are deferred. Apache Kafka's refusal to start quotes the name. */
 export const DEFERRAL_MARKER = 'milena-must-start-first'
+/** The subfolder of a -stray folder that holds records which were cut (set-aside/description.ts). */
+export const RECORDS_FOLDER = 'records'
 export const PARTITION_METADATA = 'partition.metadata'
 export const META_PROPERTIES = 'meta.properties'
 export const LOCK = '.lock'
@@ -91,6 +93,11 @@ export function parsePartitionDirectory(directoryName: string): PartitionDirecto
   const plain = PARTITION.exec(name)
   if (plain === null) return null
   return { topic: plain[1]!, partition: Number(plain[2]), kind: 'partition' }
+}
+
+/** The hex digits in the name of a -delete, -stray or -future directory. */
+export function uniqueIdOf(path: string): string {
+  return path.slice(path.lastIndexOf('.') + 1, path.lastIndexOf('-'))
 }
 
 export function partitionDirectoryName(topic: string, partition: number): string {

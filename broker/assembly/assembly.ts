@@ -37,7 +37,15 @@ import {
   watchHealth,
 } from './serving.ts'
 import { type NodeSetup, setUpNode } from './setup.ts'
-import { type LogStorage, openAudit, openStorage, resumeClock, startCleaner, startScrubber } from './storage.ts'
+import {
+  expireSetAside,
+  type LogStorage,
+  openAudit,
+  openStorage,
+  resumeClock,
+  startCleaner,
+  startScrubber,
+} from './storage.ts'
 import { refuseDuringRestore, restoreGroups, restoreState, restoresState, startTiering } from './tiering.ts'
 
 /** Stops one part of the broker. */
@@ -96,6 +104,7 @@ export async function assemble(
   const catalogAndKeys = createCatalog(node, storage, control, replication)
   const tiering = await startTiering(node, storage, control, replication, catalogAndKeys)
   const clockWatch = watchClock(node, storage, control, replication)
+  await expireSetAside(node, storage, control)
   await startReplicas(storage, control, replication)
   freeFullFollowers(node, storage, replication)
   const cleaner = startCleaner(node, storage)

@@ -6,6 +6,7 @@ import { Scrubber } from '../../storage/scrub/scrubber.ts'
 import { cleanerSettings } from '../config/cleaner-settings.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { readSavedTime } from '../network/peers/clock/saved-time.ts'
 import { openLogDirs } from '../replication/log-dirs/open-log-dirs.ts'
 import type { AuditLog } from '../security/audit/audit-log.ts'
@@ -73,6 +74,26 @@ export async function openAudit(
     },
   )
   return audit
+}
+
+/** Needs a current image: until then nothing expires, because the retention may have been raised. */
+export async function expireSetAside(
+  { config }: NodeSetup,
+  { environment, directories }: LogStorage,
+  { metadata, hasMetadataCopy }: ControlPlane,
+): Promise<void> {
+  const applyRetention = (): void => {
+    environment.options.setAsideRetentionMs = config.get('milena.set.aside.retention.ms')
+  }
+  applyRetention()
+  metadata.subscribe((_image, { deletedTopics }) => {
+    applyRetention()
+    if (deletedTopics.length === 0) return
+    const deleted = new Set(deletedTopics.map(({ id }) => id))
+    for (const { setAside } of directories) setAside.removeTopics((topicId) => deleted.has(topicId))
+  })
+  const hasTopic = (topicId: string): boolean => metadata.image.topics.byId(topicId) !== undefined
+  for (const { setAside } of directories) await setAside.reconcile(hasTopic, hasMetadataCopy)
 }
 
 /** Compaction in the background, now that the logs are open. */

@@ -13,6 +13,7 @@ import {
   fsyncSync,
   ftruncate,
   ftruncateSync,
+  linkSync,
   mkdirSync,
   open,
   openSync,
@@ -187,6 +188,10 @@ export class RealDisk implements Disk {
 
   rename(from: string, to: string): void {
     attempt(from, () => renameSync(from, to))
+  }
+
+  link(from: string, to: string): void {
+    attempt(from, () => linkSync(from, to))
   }
 
   remove(path: string): void {

@@ -111,9 +111,19 @@ export class DiskSession implements Disk, FileSession {
       if (replaced instanceof Directory) {
         if (this.#disk.options.hasWindowsRules) throw diskError('denied', to)
         if (replaced.names().length > 0) throw diskError('exists', to)
-      } else this.#disk.grow(-replaced.allocatedSize)
+      } else if (--replaced.linkCount === 0) this.#disk.grow(-replaced.allocatedSize)
     }
     source.directory.move(source.name, target.directory, target.name)
+  }
+
+  link(from: string, to: string): void {
+    this.check('open', to)
+    const node = find(this.#root, from)
+    if (!(node instanceof FileContent)) throw diskError(node === undefined ? 'missing' : 'denied', from)
+    const { directory, name } = this.#parent(to)
+    if (directory.get(name) !== undefined) throw diskError('exists', to)
+    node.linkCount++
+    directory.set(name, node)
   }
 
   remove(path: string): void {
@@ -124,7 +134,7 @@ export class DiskSession implements Disk, FileSession {
     this.#checkNotOpen(path, node)
     const { directory, name } = this.#parent(path)
     directory.delete(name)
-    this.#disk.grow(-node.allocatedSize)
+    if (--node.linkCount === 0) this.#disk.grow(-node.allocatedSize)
   }
 
   removeLater(path: string, done: DiskCallback): void {
@@ -238,7 +248,8 @@ export class DiskSession implements Disk, FileSession {
 
   #checkNotOpen(path: string, node: Node): void {
     if (node instanceof FileContent) {
-      if (!this.#openCounts.has(node)) return
+      // A file with several names may be open under another one.
+      if (!this.#openCounts.has(node) || node.linkCount > 1) return
       if (this.#disk.options.hasWindowsRules) throw diskError('denied', path)
       throw new Error(`${path} is renamed or removed while it is open`)
     } else {

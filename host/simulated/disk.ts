@@ -61,7 +61,8 @@ export class SimulatedDisk implements Medium {
     const separator = path.lastIndexOf('/')
     const directory = find(this.#root, path.slice(0, separator))
     if (!(directory instanceof Directory)) throw diskError('missing', path)
-    this.grow(-this.file(path).allocatedSize)
+    const content = this.file(path)
+    if (--content.linkCount === 0) this.grow(-content.allocatedSize)
     directory.delete(path.slice(separator + 1))
     directory.sync()
   }
@@ -99,8 +100,17 @@ export class SimulatedDisk implements Medium {
   }
 }
 
-function usedSize(directory: Directory): number {
+/** Also counts the names of each file again. */
+function usedSize(directory: Directory, seen = new Set<FileContent>()): number {
   let size = 0
-  for (const node of directory.nodes()) size += node instanceof Directory ? usedSize(node) : node.allocatedSize
+  for (const node of directory.nodes()) {
+    if (node instanceof Directory) size += usedSize(node, seen)
+    else if (seen.has(node)) node.linkCount++
+    else {
+      seen.add(node)
+      node.linkCount = 1
+      size += node.allocatedSize
+    }
+  }
   return size
 }

@@ -31,6 +31,8 @@ export interface SyncSnapshot {
 
 export class FileContent {
   readonly unreadablePositions: number[] = []
+  /** The number of names that the file has. */
+  linkCount = 1
   #size = 0
   #pages = new Map<number, Page>()
   #durableSize = 0

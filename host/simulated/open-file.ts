@@ -18,7 +18,7 @@ export interface FileSession {
 
 export class OpenFile implements DiskFile {
   readonly path: string
-  readonly isLinked = false
+  readonly isLinked: boolean
   readonly #session: FileSession
   readonly #content: FileContent
   readonly #onClose: () => void
@@ -30,6 +30,7 @@ export class OpenFile implements DiskFile {
 
   constructor(path: string, session: FileSession, content: FileContent, mode: 'read' | 'write', onClose: () => void) {
     this.path = path
+    this.isLinked = content.linkCount > 1
     this.#session = session
     this.#content = content
     this.#mode = mode

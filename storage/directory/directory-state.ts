@@ -6,8 +6,10 @@ import { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
+import { SetAside } from '../set-aside/set-aside.ts'
 import type { DirectoryNames } from './directory-names.ts'
 import { LogCheckpoints } from './log-checkpoints.ts'
+import { randomHex } from './meta-properties.ts'
 
 export class DirectoryState {
   readonly environment: StorageEnvironment
@@ -18,6 +20,7 @@ export class DirectoryState {
   readonly partitions = new Map<string, Log | null>()
   readonly checkpoints: LogCheckpoints
   readonly journal: Journal
+  readonly setAside: SetAside
   isClosed = false
   readonly #onOffline: (error: DiskError) => void
   #fault: DiskError | null = null
@@ -35,6 +38,7 @@ export class DirectoryState {
     this.wasCleanShutdown = wasCleanShutdown
     this.#onOffline = onOffline
     this.checkpoints = new LogCheckpoints(environment.host, path, wasCleanShutdown)
+    this.setAside = new SetAside(this)
     this.journal = new Journal(environment, path, wasCleanShutdown, (error) => this.goOffline(error))
   }
 
@@ -49,6 +53,10 @@ export class DirectoryState {
 
   *logs(): IterableIterator<Log> {
     for (const log of this.partitions.values()) if (log !== null) yield log
+  }
+
+  uniquePath(topic: string, partition: number, kind: 'delete' | 'stray'): string {
+    return this.names.suffixedPath(topic, partition, randomHex(this.environment.host.random), kind)
   }
 
   /** Removes a partition from the registry and the checkpoints. */

@@ -11,6 +11,7 @@ import type { LogOpener } from './log-opener.ts'
 
 /** Retention is what frees a full disk, so there it does not wait for log.retention.check.interval.ms. */
 const FULL_DISK_RETENTION_MS = 2000
+const SET_ASIDE_CHECK_MS = 10_000
 
 interface PeriodicParts {
   readonly checkpointWriter: CheckpointWriter
@@ -33,6 +34,7 @@ export function startTimers(state: DirectoryState, intervals: DirectoryIntervals
       checkpointWriter.writeLater(state.checkpoints.highWatermarks)
     }),
     repeat(intervals.retentionCheckIntervalMs, () => void retention.apply(), intervals.firstRetentionCheckMs),
+    repeat(SET_ASIDE_CHECK_MS, () => state.setAside.removeExpired()),
     repeat(FULL_DISK_RETENTION_MS, () => retention.applyIfUrgent(space.reserveOf(state.path)?.isDiskFull === true)),
     repeat(intervals.flushCheckIntervalMs, () => {
       const now = host.clock.now()

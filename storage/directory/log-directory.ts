@@ -24,6 +24,7 @@ import { type PartitionDirectoryName, partitionDirectoryName } from '../file-nam
 import type { DiskSpace } from '../limits/disk-space.ts'
 import type { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
+import type { SetAside } from '../set-aside/set-aside.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
 import { claimDirectory } from './claimed-directory.ts'
 import { cleanShutdownEpoch, removeCleanShutdown } from './clean-shutdown.ts'
@@ -122,6 +123,11 @@ export class LogDirectory {
   /** After an unclean shutdown, a new log may exist only in the journal. */
   get journal(): Pick<Journal, 'has' | 'opening'> {
     return this.#state.journal
+  }
+
+  /** The records that were cut from the directory's logs. */
+  get setAside(): SetAside {
+    return this.#state.setAside
   }
 
   /** Records written to the journal since the process started. */

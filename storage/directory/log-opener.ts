@@ -78,6 +78,7 @@ export class LogOpener {
       isTopicIdSound,
       cleanShutdown: isOnDisk && state.wasCleanShutdown,
       journal,
+      setAside: state.setAside,
       ...(topic === CATALOG_TOPIC && environment.space.hasCatalogPart && { spendsReserve: 'catalog' }),
       removeOnceRecovered: (path) => this.#leftovers.set(path, name),
       directoryListener: this.#listener,

@@ -15,7 +15,6 @@ import { removeUnreadableTopicId } from '../log/partition-metadata.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
 import type { FutureLogs } from './future-logs.ts'
-import { randomHex } from './meta-properties.ts'
 
 export class PartitionDirectories {
   readonly #state: DirectoryState
@@ -44,6 +43,7 @@ export class PartitionDirectories {
         deleted.add(partitionDirectoryName(parsed.topic, parsed.partition))
         this.#removeLater(join(path, entry.name), 0)
       } else if (parsed.kind === 'future') futures.found(parsed.topic, parsed.partition, entry.name)
+      else this.#state.setAside.found(join(path, entry.name))
     }
     // A crash may come between the deletion of a log and that of its checkpoint lines.
     const wasDeleted = (name: string): boolean => !wasCleanShutdown && deleted.has(name)
@@ -104,9 +104,9 @@ export class PartitionDirectories {
 
   #rename(topic: string, partition: number, kind: 'delete' | 'stray'): string {
     const state = this.#state
-    const { disk, random } = state.environment.host
+    const { disk } = state.environment.host
     const name = partitionDirectoryName(topic, partition)
-    const path = state.names.suffixedPath(topic, partition, randomHex(random), kind)
+    const path = state.uniquePath(topic, partition, kind)
     disk.rename(state.names.pathOf(name), path)
     state.forget(topic, partition)
     state.names.release(name)

@@ -1,5 +1,6 @@
 // A file in each log directory that reserves space for a full disk. It is released piece by piece for the writes that
-// startup and cleanup need: the metadata log, checkpoints, and the new segment that lets retention delete the last one.
+// startup and cleanup need: the metadata log, checkpoints, the new segment that lets retention delete the last one,
+// and the copy of a small end that has to be cut from a log.
 //
 //   whole ── such a write finds no room: the file is shortened ──► spent: the directory's logs refuse appends
 //     ▲                                                              │ deletions, the operator
@@ -38,7 +39,13 @@ const FREE_SIZE_VALID_MS = 50
 const FULL_AFTER_FAILURE_MS = 3000
 
 /** How much of the reserve each use has to leave for the more important ones. */
-const KEPT_SIZES = { metadata: 0, checkpoint: SIZE / 4, segment: SIZE / 2, catalog: SIZE } as const
+const KEPT_SIZES = {
+  metadata: 0,
+  checkpoint: SIZE / 4,
+  segment: SIZE / 2,
+  setAside: (SIZE * 5) / 8,
+  catalog: SIZE,
+} as const
 
 export type ReserveUse = keyof typeof KEPT_SIZES
 

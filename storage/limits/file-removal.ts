@@ -12,7 +12,7 @@
 import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
-import { join, parentOf } from '../file-names.ts'
+import { join, parentOf, RECORDS_FOLDER } from '../file-names.ts'
 
 const STEP_SIZE = 16 * 1024 * 1024
 const PAUSE_MS = 10
@@ -68,7 +68,10 @@ export class FileRemovals {
     if (!isWanted(removal)) return
     const { disk } = this.#host
     for (const { name, isDirectory } of disk.list(removal.path)) {
-      if (!isDirectory) await this.#removeFile(removal, join(removal.path, name))
+      const path = join(removal.path, name)
+      if (!isDirectory) await this.#removeFile(removal, path)
+      // Any other folder may be a symbolic link to files that are not ours.
+      else if (name === RECORDS_FOLDER) await this.#removeDirectory({ ...removal, path })
     }
     if (isWanted(removal)) disk.removeDirectory(removal.path)
   }

@@ -5,6 +5,7 @@ import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { ReserveUse } from '../limits/disk-reserve.ts'
+import type { SetAside } from '../set-aside/set-aside.ts'
 import type { LogConfig } from './log-config.ts'
 import type { RemoteTier } from './remote-tier.ts'
 
@@ -41,6 +42,8 @@ export interface LogOptions {
   readonly removeOnceRecovered?: (path: string) => void
   /** The log directory's journal. A log without a topic id does not use it. */
   readonly journal?: Journal
+  /** Keeps what recovery cuts from the log. */
+  readonly setAside?: SetAside
   readonly directoryListener?: DirectoryListener
 }
 

@@ -37,6 +37,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   readonly writes: LogWrites
   readonly gate: AppendGate
   readonly directoryListener: LogOptions['directoryListener']
+  readonly setAside: LogOptions['setAside']
   config: LogConfig
   cleanedOffset: number | null
   listener: LogListener = IDLE_LISTENER
@@ -58,6 +59,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.recoveryReport = loaded.report
     this.lacksStart = loaded.lacksStart ?? false
     this.directoryListener = options.directoryListener
+    this.setAside = options.setAside
     this.config = options.config
     this.cleanedOffset = options.cleanedOffset ?? null
     this.epochs = loaded.epochs

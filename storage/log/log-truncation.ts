@@ -64,6 +64,7 @@ function* cutting(log: LogState, offset: number, beforeCut: () => void): Corouti
     yield syncOfDirectory(environment.host.disk, local.directory)
   }
   const { active } = local
+  if (log.setAside) yield* log.setAside.unlinking(log.topicId, log.partition, active)
   removeRecords(log, beforeCut, () => local.cutActive(offset))
   yield* active.syncFile()
 }

@@ -14,7 +14,7 @@ export type Rule = (file: SourceFile) => string[]
 const storageCommon = ['storage/limits', 'storage/read', 'storage/durability/commit']
 const storageBase = [...storageCommon, 'storage/durability/sync-files.ts', 'storage/environment.ts']
 const logFiles = [...storageBase, 'storage/segment', 'storage/durability/journal', 'storage/log/leader-epoch-cache.ts']
-const storageParts = [...logFiles, 'storage/producers', 'storage/durability']
+const storageParts = [...logFiles, 'storage/producers', 'storage/durability', 'storage/set-aside']
 const storageArrows: Readonly<Record<string, readonly string[]>> = {
   'storage/limits': [],
   'storage/read': [],
@@ -23,6 +23,7 @@ const storageArrows: Readonly<Record<string, readonly string[]>> = {
   'storage/environment.ts': storageCommon,
   'storage/segment': storageBase,
   'storage/producers': [...storageBase, 'storage/segment'],
+  'storage/set-aside': [...storageBase, 'storage/segment'],
   'storage/durability/journal': storageBase,
   'storage/log/leader-epoch-cache.ts': storageBase,
   'storage/durability': logFiles,

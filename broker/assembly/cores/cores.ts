@@ -151,6 +151,9 @@ export class Cores {
     const paths = layout.directoriesOf(core).filter((path) => exists(disk, path))
     try {
       if (this.#count(core) > 0) return false
+      for (const { path, setAside } of this.#options.services.replicas.directories) {
+        for (const own of layout.directoriesOf(core, [path])) if (paths.includes(own)) setAside.takeOver(own)
+      }
       for (const path of paths) if (await this.#hasRecords(path)) return false
       for (const path of paths) {
         disk.removeDirectory(path)

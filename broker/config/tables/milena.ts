@@ -52,6 +52,11 @@ export const milenaConfigs = {
     internal: true,
     doc: 'From so many bytes on, what waits for the journal is synced beside the record under way: by default a batch.',
   }),
+  'milena.set.aside.retention.ms': long(604_800_000, {
+    min: -1,
+    dynamic: 'cluster',
+    doc: 'How long records that were cut from a log stay on disk for an export; -1 keeps them until they are removed.',
+  }),
   'milena.scrub.enable': boolean(true, {
     dynamic: 'cluster',
     doc: 'Whether all logs are read in the background, to find damage before the records are needed.',

@@ -33,6 +33,8 @@ export class ControlPlane {
   /** The listener for clients that also takes the requests of brokers to the controller, if one does. */
   readonly sharedListener: string | null
   readonly metadata: MetadataLoader
+  /** The node has its own copy of the metadata from before this start, and so refuses older metadata. */
+  readonly hasMetadataCopy: boolean
   readonly lifecycle: BrokerLifecycle
   /** Resolves when this broker has to stop, because its node id is taken or its metadata is not the cluster's. */
   readonly failure: Promise<Error>
@@ -55,6 +57,7 @@ export class ControlPlane {
     const hasKey = config.get('milena.core.listener.key') !== null
     const ofCores = this.#hasOwnController && hasKey ? node.listeners.interBroker : null
     this.sharedListener = controllerListener === null ? (elected?.listenerName ?? ofCores) : null
+    this.hasMetadataCopy = (copy?.since ?? null) !== null
     this.metadata = new MetadataLoader({
       host: hostOf('metadata'),
       channel,

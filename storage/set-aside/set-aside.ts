@@ -1,0 +1,361 @@
+// The records that were cut from the logs of one log directory, with a folder for each cut (description.ts).
+//
+//   …-delete ── written and fsynced ──▶ …-stray ── retention, deletion of the topic, the operator ──▶ …-delete
+//
+// A start removes every -delete folder, so a crash leaves a folder either complete or not at all. The log is cut only
+// once the folder is durable. A folder stays when its replica moves to another directory or broker.
+
+import { DiskError } from '../../host/disk.ts'
+import { earliestTime } from '../../host/earliest-time.ts'
+import { CANCELLED, type Coroutine, cancellable, type IoWait, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
+import { ZERO_UUID } from '../../protocol/wire.ts'
+import { TMP_SUFFIX } from '../checkpoint.ts'
+import { syncOfDirectory } from '../durability/sync-files.ts'
+import type { StorageEnvironment } from '../environment.ts'
+import { join, parentOf, parsePartitionDirectory, RECORDS_FOLDER, uniqueIdOf } from '../file-names.ts'
+import type { Segment } from '../segment/segment.ts'
+import { StorageFault } from '../storage-fault.ts'
+import {
+  type Cut,
+  DESCRIPTION,
+  type Description,
+  encodeDescription,
+  keptPath,
+  readDescription,
+  type SetAsideReason,
+} from './description.ts'
+import { type KeptBatches, readKept, withKept } from './kept-batches.ts'
+import { type CutLog, piecesFrom } from './log-end.ts'
+import { areEqual, type Bytes, endOf, inMemory, type Piece, store } from './pieces.ts'
+
+/** Each cut in progress takes a thread of the pool, two file descriptors and up to 2 MiB. */
+const MAX_CONCURRENT_CUTS = 16
+const POLL_MS = 5
+/** A -delete folder with the name of the real topic would tell the next start that the log was deleted. */
+const UNLISTED_TOPIC = '__milena_set_aside'
+
+export interface SetAsideRecords extends Cut {
+  /** The 32 hex digits in the folder's name. */
+  readonly id: string
+  readonly createdAtMs: number
+  /** -1: never. */
+  readonly expiresAtMs: number
+  readonly size: number
+}
+
+export interface SetAsideDirectory {
+  readonly environment: StorageEnvironment
+  readonly path: string
+  readonly isClosed: boolean
+  /** The path for a new folder with a unique id. */
+  uniquePath(topic: string, partition: number, kind: 'delete' | 'stray'): string
+}
+
+interface Folder {
+  readonly id: string
+  readonly path: string
+  description: Description
+  /** One job at a time uses the folder, because it cannot be renamed while one of its files is open. */
+  readonly jobs: Semaphore
+}
+
+export class SetAside {
+  readonly #directory: SetAsideDirectory
+  readonly #environment: StorageEnvironment
+  readonly #folders = new Map<string, Folder>()
+  readonly #cuts = new Semaphore(MAX_CONCURRENT_CUTS)
+  /** A repeated cut waits for the first, whose folder it can then use. */
+  readonly #cutsByLog = new WeakMap<CutLog, Semaphore>()
+  /** The folders that a cut is reading or changing. Their removal waits. */
+  readonly #busy = new Set<Folder>()
+
+  constructor(directory: SetAsideDirectory) {
+    this.#directory = directory
+    this.#environment = directory.environment
+  }
+
+  // Listing and reading
+
+  /** Registers a -stray folder of the log directory, if it has a description. */
+  found(path: string): void {
+    const description = this.#descriptionIn(path)
+    if (description !== null) this.#add(path, description)
+  }
+
+  #descriptionIn(path: string): Description | null {
+    const { disk, logger } = this.#environment.host
+    try {
+      return readDescription(disk, path)
+    } catch (error) {
+      if (!(error instanceof DiskError || error instanceof StorageFault)) throw error
+      logger.warn('records that were set aside cannot be listed, and stay on disk', { error: error.message })
+      return null
+    }
+  }
+
+  #add(path: string, description: Description): Folder {
+    const folder = { id: uniqueIdOf(path), path, description, jobs: new Semaphore(1) }
+    this.#folders.set(folder.id, folder)
+    return folder
+  }
+
+  /** Oldest first. */
+  list(): readonly SetAsideRecords[] {
+    const all = [...this.#folders.values()].map((folder) => this.#recordsOf(folder))
+    return all.sort((a, b) => a.createdAtMs - b.createdAtMs)
+  }
+
+  #recordsOf({ id, description }: Folder): SetAsideRecords {
+    const { topic, topicId, partition, fromOffset, endOffset, highWatermark, reason, createdAtMs, files } = description
+    const retentionMs = this.#environment.options.setAsideRetentionMs
+    const expiresAtMs =
+      retentionMs >= 0 && Number.isSafeInteger(createdAtMs + retentionMs) ? createdAtMs + retentionMs : -1
+    const size = files.reduce((sum, file) => sum + file.size, 0)
+    const cut = { topic, topicId, partition, fromOffset, endOffset, highWatermark, reason }
+    return { id, ...cut, createdAtMs, expiresAtMs, size }
+  }
+
+  /** `position` is 0 or an earlier `nextPosition`. Rejects with DiskError, whose reason is 'missing' for a wrong id. */
+  async read(id: string, position: number, maxBytes: number): Promise<KeptBatches> {
+    if (!Number.isSafeInteger(position) || position < 0) throw new RangeError(`${position} is not a position`)
+    const folder = this.#folders.get(id)
+    if (folder === undefined) throw new DiskError('missing', this.#directory.path, 'has no such records set aside')
+    const steps = readKept(this.#environment, folder.path, folder.description.files, position, maxBytes)
+    return await folder.jobs.run(() => this.#run(steps))
+  }
+
+  // Setting aside
+
+  /**
+   * Durably keeps everything from the batch with `fromOffset` to the log's end, and leaves the log unchanged. Rejects
+   * with DiskError, whose reason is 'exhausted' if the log was closed, cut or appended to meanwhile.
+   */
+  async keep(log: CutLog, fromOffset: number, reason: SetAsideReason): Promise<void> {
+    const { topic, partition, highWatermark, logEndOffset: endOffset, cutCount } = log
+    if (fromOffset >= endOffset) return
+    const cut = { topic, topicId: log.topicId ?? ZERO_UUID, partition, fromOffset, endOffset, highWatermark, reason }
+    const isUnchanged = (): boolean => !log.isEnding && log.cutCount === cutCount && log.logEndOffset === endOffset
+    const ofLog = this.#cutsByLog.get(log) ?? new Semaphore(1)
+    this.#cutsByLog.set(log, ofLog)
+    while (isUnchanged() && log.writtenEndOffset < endOffset) await sleep(this.#environment.host.timers, POLL_MS)
+    await ofLog.run(() => this.#cuts.run(() => this.#run(this.#keepingEnd(log, cut), isUnchanged)))
+  }
+
+  *#keepingEnd(log: CutLog, cut: Cut): Coroutine {
+    for (;;) {
+      const { segments } = log
+      try {
+        const pieces = yield* piecesFrom(log, cut.fromOffset)
+        if (pieces.length > 0) yield* this.keeping({ ...cut, fromOffset: pieces[0]!.baseOffset }, pieces)
+        return
+      } catch (error) {
+        // Compaction or retention may have taken a segment away. They come to an end, since nothing is appended.
+        if (!(error instanceof DiskError) || log.segments === segments) throw error
+      }
+    }
+  }
+
+  /** Makes the pieces durable, from the disk's reserve if need be. Throws DiskError. */
+  *keeping(cut: Cut, pieces: readonly Piece[]): Coroutine {
+    const { host, space } = this.#environment
+    const freeSpaceFor = space.spender(this.#directory.path, 'setAside')
+    const files = pieces.map(({ baseOffset, size }) => ({ baseOffset, size }))
+    const description = { ...cut, createdAtMs: host.clock.now(), files }
+    for (;;) {
+      try {
+        if (!(yield* this.#renewing(description, pieces))) yield* this.#creating(description, pieces)
+        return yield this.#syncOfRenames()
+      } catch (error) {
+        if (!freeSpaceFor(error)) throw error
+      }
+    }
+  }
+
+  /** If an interrupted attempt at this cut has left a folder with the same bytes, restarts that folder's retention. */
+  *#renewing({ topicId, partition, createdAtMs }: Description, pieces: readonly Piece[]): Coroutine<boolean> {
+    for (const folder of this.#foldersOf(topicId, partition)) {
+      if (!(yield* this.#holds(folder, pieces))) continue
+      yield* this.#describing(folder, { ...folder.description, createdAtMs })
+      if (this.#folders.has(folder.id)) return true
+    }
+    return false
+  }
+
+  *#holds({ path, description }: Folder, pieces: readonly Piece[]): Coroutine<boolean> {
+    const sizes = new Map(description.files.map(({ baseOffset, size }) => [baseOffset, size]))
+    for (const piece of pieces) {
+      const { baseOffset, size } = piece
+      if (sizes.get(baseOffset) !== size || !this.#environment.host.disk.exists(keptPath(path, baseOffset)))
+        return false
+      if (!(yield* withKept(this.#environment, path, baseOffset, (kept) => areEqual(piece, endOf(kept))))) return false
+    }
+    return true
+  }
+
+  *#creating(description: Description, pieces: readonly Piece[]): Coroutine {
+    const { disk, logger } = this.#environment.host
+    const staged = this.#directory.uniquePath(UNLISTED_TOPIC, 0, 'delete')
+    const path = this.#directory.uniquePath(description.topic, description.partition, 'stray')
+    try {
+      disk.makeDirectory(join(staged, RECORDS_FOLDER))
+      for (const piece of pieces) yield* store(disk, piece, keptPath(staged, piece.baseOffset))
+      yield* store(disk, inMemory(encodeDescription(description)), join(staged, DESCRIPTION))
+      yield syncOfDirectory(disk, join(staged, RECORDS_FOLDER))
+      yield syncOfDirectory(disk, staged)
+      disk.rename(staged, path)
+    } finally {
+      // The next attempt needs the space at once if the disk is full.
+      if (!this.#directory.isClosed && disk.exists(staged)) disk.removeDirectory(staged)
+    }
+    const { createdAtMs: _created, expiresAtMs: _expires, ...fields } = this.#recordsOf(this.#add(path, description))
+    logger[fields.fromOffset < fields.highWatermark ? 'warn' : 'info']('records are set aside', fields)
+  }
+
+  /**
+   * To be run before a segment's file is shortened. A cut that never took place may have left a hard link to it, which
+   * becomes a copy. Throws DiskError.
+   */
+  *unlinking(topicId: string | null, partition: number, { baseOffset }: Segment): Coroutine {
+    const environment = this.#environment
+    const { disk } = environment.host
+    for (const { path: folder } of this.#foldersOf(topicId, partition)) {
+      const path = keptPath(folder, baseOffset)
+      if (!disk.exists(path)) continue
+      const file = disk.open(path, 'read')
+      file.close()
+      if (!file.isLinked) continue
+      yield* withKept(environment, folder, baseOffset, (kept) => this.#staging(path, endOf(kept)))
+      yield* this.#replacing(path)
+    }
+  }
+
+  /** Each folder stays in its place until the next is asked for. */
+  *#foldersOf(topicId: string | null, partition: number): Generator<Folder> {
+    for (const folder of this.#folders.values()) {
+      if (folder.description.partition !== partition || folder.description.topicId !== topicId) continue
+      this.#busy.add(folder)
+      try {
+        yield folder
+      } finally {
+        this.#busy.delete(folder)
+      }
+    }
+  }
+
+  *#describing(folder: Folder, description: Description): Coroutine {
+    const path = join(folder.path, DESCRIPTION)
+    folder.description = description
+    yield* this.#staging(path, inMemory(encodeDescription(description)))
+    yield* this.#replacing(path)
+  }
+
+  *#staging(path: string, bytes: Bytes): Coroutine {
+    const { disk } = this.#environment.host
+    disk.remove(path + TMP_SUFFIX)
+    yield* store(disk, bytes, path + TMP_SUFFIX)
+  }
+
+  *#replacing(path: string): Coroutine {
+    const { disk } = this.#environment.host
+    disk.rename(path + TMP_SUFFIX, path)
+    yield syncOfDirectory(disk, parentOf(path))
+  }
+
+  /** Moves the folders of an unused log directory on the same file system into this one. Throws DiskError. */
+  takeOver(directory: string): void {
+    const { disk } = this.#environment.host
+    for (const { name } of disk.list(directory)) {
+      const [from, to] = [join(directory, name), join(this.#directory.path, name)]
+      const description = parsePartitionDirectory(name)?.kind === 'stray' ? this.#descriptionIn(from) : null
+      if (description === null) continue
+      disk.rename(from, to)
+      this.#add(to, description)
+    }
+    disk.syncDirectory(this.#directory.path)
+  }
+
+  // Removal
+
+  /** The records leave the list at once. Resolves to false for an unknown id. Rejects with DiskError. */
+  async remove(id: string, cause = 'requested'): Promise<boolean> {
+    const folder = this.#folders.get(id)
+    if (folder === undefined) return false
+    const { timers, logger } = this.#environment.host
+    this.#folders.delete(id)
+    while (this.#busy.has(folder)) await sleep(timers, POLL_MS)
+    await folder.jobs.run(() => this.#run(this.#removing(folder)))
+    const { topic, partition } = folder.description
+    logger.info('records that were set aside are removed', { id, topic, partition, cause })
+    return true
+  }
+
+  *#removing(folder: Folder): Coroutine {
+    const { host, removals } = this.#environment
+    const path = this.#directory.uniquePath(UNLISTED_TOPIC, 0, 'delete')
+    if (!host.disk.exists(folder.path)) return
+    try {
+      host.disk.rename(folder.path, path)
+    } catch (error) {
+      this.#folders.set(folder.id, folder)
+      throw error
+    }
+    yield this.#syncOfRenames()
+    removals.add({ path, isDirectory: true, what: 'a set-aside folder', isWanted: () => !this.#directory.isClosed })
+  }
+
+  removeExpired(): void {
+    if (this.#folders.size === 0) return
+    const now = earliestTime(this.#environment.host.clock)
+    for (const { id, expiresAtMs } of this.list()) {
+      if (expiresAtMs >= 0 && expiresAtMs <= now) void this.#logFailure(this.remove(id, 'retention'))
+    }
+  }
+
+  removeTopics(isDeleted: (topicId: string) => boolean): void {
+    for (const { id, description } of this.#folders.values()) {
+      if (isDeleted(description.topicId)) void this.#logFailure(this.remove(id, 'topic deleted'))
+    }
+  }
+
+  /**
+   * Handles the topics that the metadata lacks at a start. They were deleted if it `isContinuous` with what this node
+   * knew before. Otherwise it may come from a backup, and their records are left to retention for good.
+   */
+  async reconcile(hasTopic: (topicId: string) => boolean, isContinuous: boolean): Promise<void> {
+    const settle = (folder: Folder): Promise<unknown> => {
+      if (isContinuous) return this.remove(folder.id, 'topic deleted')
+      const steps = this.#describing(folder, { ...folder.description, isOrphan: true })
+      return folder.jobs.run(() => this.#cuts.run(() => this.#run(steps)))
+    }
+    const isUnsettled = ({ description }: Folder): boolean => !description.isOrphan && !hasTopic(description.topicId)
+    await Promise.all([...this.#folders.values()].filter(isUnsettled).map((one) => this.#logFailure(settle(one))))
+  }
+
+  async #logFailure(change: Promise<unknown>): Promise<void> {
+    try {
+      await change
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      if (this.#directory.isClosed) return
+      this.#environment.host.logger.warn('a set-aside folder cannot be changed', { error: error.message })
+    }
+  }
+
+  /** Thousands of cuts after a failover share the fsyncs of the log directory. */
+  #syncOfRenames(): IoWait {
+    const { host, directorySyncs } = this.#environment
+    const { path } = this.#directory
+    directorySyncs.added(path)
+    return { inLoop: () => host.disk.syncDirectory(path), inPool: (done) => directorySyncs.sync(path, done) }
+  }
+
+  async #run<Result>(steps: Coroutine<Result>, isUnchanged = (): boolean => true): Promise<Result> {
+    const isWanted = (): boolean => !this.#directory.isClosed && isUnchanged()
+    const budget = new TimeBudget(this.#environment.host)
+    const result = isWanted() ? await budget.run(cancellable(isWanted, steps)) : CANCELLED
+    if (result !== CANCELLED) return result
+    throw new DiskError('exhausted', this.#directory.path, 'the log has changed or been closed meanwhile')
+  }
+}
