@@ -26,6 +26,7 @@ interface LogEntry {
 }
 
 const NO_SPACE = /no space left|the (disk|database) is full/
+const IO_ERROR = 'input/output error'
 /** The errors that injected faults explain. */
 const EXPLAINED = [
   NO_SPACE,
@@ -174,9 +175,10 @@ export class FaultyCluster extends SimulatedCluster {
     this.#fail(new assert.AssertionError({ message: `a broker logs: ${line}` }))
   }
 
-  /** A full disk may fail a start or a clean stop, which ends the process. */
+  /** A full disk, or one that is expected to fail, may fail a start or a clean stop, which ends the process. */
   #onExit(id: number, error: unknown): void {
-    if (!NO_SPACE.test(String(error))) this.#fail(error)
+    const isInjected = String(error).includes(IO_ERROR) && this.#expectedErrors.get(id)?.test(IO_ERROR)
+    if (!isInjected && !NO_SPACE.test(String(error))) this.#fail(error)
     this.note(`node ${id} exits: ${error}`)
     this.takeDown(id, 'kill')
   }

@@ -109,23 +109,25 @@ export interface CampaignOptions {
   readonly onLog?: ((line: string) => void) | undefined
 }
 
+/** The named rows of a table; undefined if it has none of them. */
+export function narrowed<T>(choices: Choices<T>, names: readonly string[]): Choices<T> | undefined {
+  const rows = Object.entries(choices).filter(([name]) => names.includes(name))
+  return rows.length > 0 ? Object.fromEntries(rows) : undefined
+}
+
 /** Narrows each table of which a row is named. */
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
     (name) => !(name in BACKENDS || name in BALANCING || name in WORKLOADS || name in FAULTS_WITH_ETCD),
   )
   if (unknown.length > 0) throw new Error(`the campaign has no backend, workload or fault named ${unknown}`)
-  const narrowed = <T>(choices: Choices<T>) => {
-    const rows = Object.entries(choices).filter(([name]) => names.includes(name))
-    return rows.length > 0 ? Object.fromEntries(rows) : undefined
-  }
   const needsEtcd = names.some((name) => name in FAULTS_WITH_ETCD && !(name in FAULTS))
-  const backends = narrowed(BACKENDS) ?? (needsEtcd ? { threeEtcds: BACKENDS['threeEtcds']! } : undefined)
+  const backends = narrowed(BACKENDS, names) ?? (needsEtcd ? { threeEtcds: BACKENDS['threeEtcds']! } : undefined)
   return {
     backends,
-    balancing: narrowed(BALANCING),
-    workloads: narrowed(WORKLOADS),
-    faults: narrowed(FAULTS_WITH_ETCD),
+    balancing: narrowed(BALANCING, names),
+    workloads: narrowed(WORKLOADS, names),
+    faults: narrowed(FAULTS_WITH_ETCD, names),
   }
 }
 
@@ -202,7 +204,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
 }
 
 /** Short timeouts and intervals, so that faults meet them. */
-function brokerProperties(random: SeededRandom): Record<string, string> {
+export function brokerProperties(random: SeededRandom): Record<string, string> {
   return {
     ...WORKLOAD_PROPERTIES,
     ...EXPIRY_PROPERTIES,

@@ -72,7 +72,7 @@ export const partition: Fault = ({ cluster, random }) => {
 
 type Link = readonly [from: string, to: string]
 
-function cutAll(cluster: FaultyCluster, links: readonly Link[]): () => void {
+export function cutAll(cluster: FaultyCluster, links: readonly Link[]): () => void {
   const { network } = cluster.simulation
   const names = links.map((link) => link.join('>')).join(' ')
   cluster.note(`cut ${names}`)

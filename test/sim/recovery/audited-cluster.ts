@@ -1,0 +1,84 @@
+// A cluster that shows the audits each disk operation, power loss and destruction, and collects what they find.
+
+import type { DiskErrorReason } from '../../../host/disk.ts'
+import type { DiskOperation } from '../../../host/simulated/disk-options.ts'
+import { JOURNAL_NAME } from '../../../storage/durability/journal/journal-layout.ts'
+import { LOG_SUFFIX, parentOf } from '../../../storage/file-names.ts'
+import { FaultyCluster, type Outage } from '../faulty-cluster.ts'
+import { StoppedDisk } from '../stopped-disk.ts'
+import { type Check, RecordAudit } from './record-audit.ts'
+import { SEGMENT, StoredRecords } from './stored-records.ts'
+import type { Topic } from './topics.ts'
+
+/** Sees each disk operation before it happens, and may fail it. */
+export type DiskHook = (nodeId: number, operation: DiskOperation, path: string) => DiskErrorReason | null
+
+export const isInPartition = ({ partition }: Topic, path: string): boolean => path.startsWith(`/data/${partition}`)
+export const isFolder = (path: string): boolean => parentOf(path) === '/data'
+
+export function mayRemoveRecords(operation: DiskOperation, path: string): boolean {
+  return ['truncate', 'rename', 'remove'].includes(operation) && (SEGMENT.test(path) || isFolder(path))
+}
+
+export class AuditedCluster extends FaultyCluster {
+  readonly audits: RecordAudit[] = []
+  readonly diskHooks = new Set<DiskHook>()
+  /** The first failure of each check. The run goes on, to show what follows from it. */
+  readonly problems = new Map<Check, string>()
+
+  get time(): string {
+    return `${(Math.floor(this.simulation.nowMs) / 1000).toFixed(3)} s`
+  }
+
+  audit(topics: readonly Topic[]): void {
+    const disks = new Map(this.nodeIds.map((id) => [id, new StoredRecords(this.node(id).disk)]))
+    this.audits.push(...topics.map((topic) => new RecordAudit(topic, disks, this)))
+    for (const [id, records] of disks) {
+      const audits = this.auditsOf(id)
+      this.node(id).disk.fault = (operation, path) => {
+        const audit = audits.find(({ topic }) => isInPartition(topic, path))
+        if (operation === 'write' && path.includes(audit ? LOG_SUFFIX : JOURNAL_NAME)) records.beforeWrite(path)
+        if (audit && mayRemoveRecords(operation, path)) audit.beforeChange(id, `${operation} ${path}`)
+        let reason: DiskErrorReason | null = null
+        for (const hook of this.diskHooks) reason ??= hook(id, operation, path)
+        return reason
+      }
+    }
+  }
+
+  auditsOf(id: number): RecordAudit[] {
+    return this.audits.filter(({ topic }) => topic.replicas.includes(id))
+  }
+
+  report(check: Check, problem: string): void {
+    if (this.problems.has(check)) return
+    this.problems.set(check, `check ${check} fails at ${this.time}: ${problem}`)
+    this.note(this.problems.get(check)!)
+  }
+
+  checkDisks(): void {
+    for (const audit of this.audits) audit.checkDisks()
+  }
+
+  override takeDown(id: number, outage: Outage): void {
+    if (outage === 'crash') this.checkDisks()
+    super.takeDown(id, outage)
+    if (outage === 'crash') for (const audit of this.auditsOf(id)) audit.afterPowerLoss(id)
+  }
+
+  /** Changes the files of these partitions on a node. The node loses power first, unless it is down. */
+  destroy(id: number, audits: readonly RecordAudit[], change: (disk: StoppedDisk) => void): void {
+    if (this.stateOf(id) !== 'down') this.takeDown(id, 'crash')
+    this.checkDisks()
+    change(new StoppedDisk(this.node(id)))
+    for (const audit of audits) audit.afterDestruction(id)
+    this.checkDisks()
+  }
+
+  hasReportedUncleanElection({ partition, replicas }: Topic): boolean {
+    const warnings = replicas.flatMap((id) => this.node(id).logger.events.filter(({ level }) => level === 'warn'))
+    return warnings.some(({ message, fields }) => {
+      return message.startsWith('unclean leader election') && fields['partition'] === partition
+    })
+  }
+}

@@ -1,0 +1,159 @@
+// One run of the recovery campaign. Unlike the cluster campaign, it destroys any number of copies and lets the wait for
+// absent replicas expire. So records may be lost, but never by a broker's own doing (record-audit.ts).
+//
+//   start ──▶ ( fault ─ destroy data of stopped nodes ─ some return, one by one ) … ──▶ all return ──▶ verify
+
+import { SeededRandom } from '../../../host/simulated/random.ts'
+import { brokerProperties, type Choices, draw, narrowed, retry, whyNotInSync } from '../cluster/campaign.ts'
+import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
+import { shuffled } from '../cluster/faults.ts'
+import { BurstPace } from '../cluster/pace.ts'
+import { type CommittedLogs, ReplicaAudit } from '../cluster/replica-audit.ts'
+import { damageOnDisks } from '../cluster/stored-logs.ts'
+import { withCluster } from '../faulty-cluster.ts'
+import { AuditedCluster } from './audited-cluster.ts'
+import { armCopyFault, STRIKES } from './copy-faults.ts'
+import { claimDestruction, DESTRUCTIONS, FAULTS, type Run, start, takeSnapshot } from './faults.ts'
+import { createTopic, describe, type Topic, Writer } from './topics.ts'
+
+const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
+/** The faults explain errors about disks and lost records, which the checks judge. They explain no bug. */
+const EXPLAINED = /^(?!.*(assertion|TypeError|RangeError|ReferenceError|while it is open|after its close))/is
+
+/** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
+export function runRecovery(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
+  const unknown = only.filter((name) => !Object.hasOwn({ ...BACKENDS, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }, name))
+  if (unknown.length > 0) throw new Error(`the recovery campaign has no backend or fault named ${unknown}`)
+  const random = new SeededRandom(-seed)
+  const [backend, etcdMembers] = draw(narrowed(BACKENDS, only) ?? BACKENDS, random)
+  const waitMs = random.pick([1000, 1000, 1000, 2000, 4000])
+  const properties = {
+    ...brokerProperties(random),
+    ...(etcdMembers > 0 && ETCD_PROPERTIES),
+    'milena.replica.recovery.wait.ms': String(waitMs),
+    'replica.fetch.max.bytes': random.pick(['1', '300', '1048576']),
+    'log.cleaner.backoff.ms': random.pick(['300', '1000']),
+  }
+  const cluster = new AuditedCluster(properties, seed, { etcdMembers })
+  const counts: Record<string, number> = { [backend]: 1 }
+  return withCluster(cluster, onLog, async () => {
+    const { simulation } = cluster
+    simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
+    cluster.note(`${backend}, a wait of ${waitMs} ms`)
+    await cluster.startAll(random.chance(0.25) ? [1, 2, 3, 4] : [1, 2, 3])
+    for (const id of cluster.nodeIds) cluster.expectErrors(id, EXPLAINED)
+    const topics = [await createTopic(cluster, random, false), await createTopic(cluster, random, true)]
+    cluster.audit(topics)
+    const pace = new BurstPace(simulation)
+    const setting = { host: cluster.clientHost, broker: cluster.bootstrap, pace }
+    const writers = topics.map((topic) => new Writer({ ...setting, name: topic.name }, topic, random.fork()))
+    const run: Run = {
+      ...{ cluster, random, pace, partitions: [], mayDestroyCopy: false, snapshots: new Map(), active: new Set() },
+      destructionsLeft: random.pick([1, 1, 2, 6]),
+      count(name) {
+        counts[name] = (counts[name] ?? 0) + 1
+      },
+    }
+    const errors: unknown[] = []
+    try {
+      for (const writer of writers) writer.start()
+      await commitMore(run, topics)
+      await injectFaults(run, only, waitMs)
+      await verify(run, topics, writers)
+    } catch (error) {
+      errors.push(error)
+    }
+    errors.push(...writers.flatMap(({ fault }) => fault ?? []))
+    if (cluster.problems.size > 0) throw new Error([...[...cluster.problems.values()].sort(), ...errors].join(' | '))
+    if (errors.length > 0) throw errors[0]
+    const records = topics.reduce((sum, { committed }) => sum + committed.size, 0)
+    return { ...counts, records, events: simulation.eventCount }
+  })
+}
+
+/** When it returns, all faults have ended. */
+async function injectFaults(run: Run, only: readonly string[], waitMs: number): Promise<void> {
+  const { cluster, random, pace, active } = run
+  const rows = <T>(choices: Choices<T>) => narrowed(choices, only) ?? choices
+  const drawCounted = <T>(choices: Choices<T>) => {
+    const [name, value] = draw(rows(choices), random)
+    run.count(name)
+    return value
+  }
+  const downIds = () => shuffled(cluster.nodeIds, random).filter((id) => cluster.stateOf(id) === 'down')
+  // The next step meets the reaction to this one, or a fencing, or the end of the wait at the controller and a replica.
+  const pass = async () => {
+    await cluster.simulation.run(
+      random.pick([20, 300, 1500, 1500 + waitMs, 1500 + 2 * waitMs]) * (0.5 + random.fraction()),
+    )
+    if (random.chance(0.6)) await pace.burst(random.between(0, 200))
+    if (random.chance(0.3)) takeSnapshot(run, random.pick(cluster.replaceableNodeIds))
+    cluster.checkDisks()
+    cluster.check()
+  }
+  const copyFaultChance = random.pick([0, 0.5, 1, 1])
+  for (const id of cluster.replaceableNodeIds) takeSnapshot(run, id)
+  await pace.burst(random.between(50, 300))
+  for (let left = random.between(2, 3); left > 0; left--) {
+    for (let count = random.between(1, 2); count > 0; count--) await drawCounted(FAULTS)(run)
+    if (random.chance(0.5)) await pass()
+    for (const id of downIds()) if (random.chance(0.35) && claimDestruction(run, id)) drawCounted(DESTRUCTIONS)(run, id)
+    for (const end of active) if (random.chance(0.6) && active.delete(end)) end()
+    for (const id of downIds()) {
+      // Nothing happens while the only controller is away.
+      if (left > 1 && cluster.replaceableNodeIds.includes(id) && random.chance(0.3)) continue
+      if (random.chance(copyFaultChance)) armCopyFault(run, id, rows(STRIKES))
+      await start(run, id)
+      if (random.chance(0.8)) await pass()
+    }
+  }
+  await pass()
+  // A fault that has just been triggered strikes first.
+  await cluster.simulation.run(0)
+  cluster.note('all faults end')
+  cluster.diskHooks.clear()
+  for (const end of active) end()
+}
+
+async function verify(run: Run, topics: readonly Topic[], writers: readonly Writer[]): Promise<void> {
+  const { cluster } = run
+  const logs = await converge(run, topics, writers).catch((error: Error) => {
+    cluster.check()
+    cluster.report('D', `${error.message.split('\n')[0]}; the partitions are ${topics.map(describe).join(' and ')}`)
+    return null
+  })
+  cluster.checkDisks()
+  if (logs === null) return
+  for (const audit of cluster.audits) {
+    if (cluster.hasReportedUncleanElection(audit.topic)) run.count('uncleanPartitions')
+    else if (audit.destroyedCopyCount <= 1) {
+      audit.checkServed(logs.get(audit.topic.partition)!)
+      run.count('losslessPartitions')
+    }
+  }
+}
+
+/** Check D: without an operator, each partition gets a full ISR and accepts writes, and its replicas agree. */
+async function converge(run: Run, topics: readonly Topic[], writers: readonly Writer[]): Promise<CommittedLogs> {
+  const { cluster } = run
+  await cluster.startAll()
+  await retry(cluster, () => whyNotInSync(cluster))
+  await commitMore(run, topics)
+  for (const writer of writers) writer.stop()
+  return retry(cluster, async () => {
+    const partitions = await cluster.partitions()
+    const compacted = partitions.filter(({ topic }) => topics.some((one) => one.name === topic && one.isCompacted))
+    const audit = new ReplicaAudit(cluster, partitions, compacted, () => 0)
+    return (await whyNotInSync(cluster)) ?? (await damageOnDisks(cluster)) ?? audit.readAll(partitions)
+  })
+}
+
+/** Runs the simulation until each topic has acknowledged another write. */
+async function commitMore({ cluster, pace }: Run, topics: readonly Topic[]): Promise<void> {
+  const sizes = topics.map(({ committed }) => committed.size)
+  await retry(cluster, async () => {
+    await pace.burst(50)
+    const stalled = topics.find(({ committed }, index) => committed.size === sizes[index])
+    return stalled && `${stalled.partition} acknowledges no write`
+  })
+}
