@@ -106,6 +106,7 @@ export async function assemble(
   const clockWatch = watchClock(node, storage, control, replication)
   await expireSetAside(node, storage, control)
   await startReplicas(storage, control, replication)
+  catalogAndKeys.encryption.onLogsOpened()
   freeFullFollowers(node, storage, replication)
   const cleaner = startCleaner(node, storage)
   const scrubber = startScrubber(node, storage)

@@ -32,6 +32,7 @@ import {
 import { bootstrapRecords, MIN_ISR } from './bootstrap.ts'
 import { brokerHeartbeat, fenceStale, registerBroker } from './brokers.ts'
 import { alterClientQuotas } from './client-quotas.ts'
+import { noteDataKey } from './data-key-note.ts'
 import type { ControllerState, Decision } from './decision.ts'
 import {
   createDelegationToken,
@@ -71,7 +72,8 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   DeleteTopics: deleteTopics,
   CreatePartitions: createPartitions,
   AlterConfigs: alterConfigsForUser,
-  IncrementalAlterConfigs: incrementalAlterConfigsForUser,
+  IncrementalAlterConfigs: (state, request) =>
+    noteDataKey(state, request) ?? incrementalAlterConfigsForUser(state, request),
   BrokerRegistration: registerBroker,
   BrokerHeartbeat: brokerHeartbeat,
   AllocateProducerIds: allocateProducerIds,

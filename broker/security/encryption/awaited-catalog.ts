@@ -1,10 +1,12 @@
-// Stands in for a log's cipher while it is unknown whether its topic is encrypted, until the catalog is loaded and
-// the other brokers have been asked for their lists. Appends wait or fail. Clear batches are read and copied as usual.
+// Stands in for a log's cipher after a start, while it is unknown whether its topic is encrypted (encryption.ts).
+// Appends wait or fail. Clear batches are read and copied as usual.
 
 import type { Host } from '../../../host/host.ts'
 import { KeyUnavailable, type LogCipher } from '../../../storage/log-cipher.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { settledOrLate } from './key-ring.ts'
+
+const NO_LISTS = 'other nodes have not sent their lists of encrypted topics'
 
 export class AwaitedCatalog implements LogCipher {
   readonly copyProblem = null
@@ -22,7 +24,7 @@ export class AwaitedCatalog implements LogCipher {
 
   get appendProblem(): string {
     const { exists, isLoaded, problem } = this.#catalog
-    const cause = exists && !isLoaded ? problem : 'no other node has sent its list of encrypted topics'
+    const cause = exists && !isLoaded ? `${NO_LISTS}, and ${problem}` : NO_LISTS
     return `it is unknown whether the topic is encrypted, because ${cause}`
   }
 

@@ -2,15 +2,18 @@
 //
 //   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
 //
-// A topic is encrypted if its config says so, the catalog has keys for it, or some node has seen it have keys. The
-// last two rules hold when the config is lost, as under Apache Kafka, which drops configs that it does not know. A node
-// that knows of a master key on any node, or has ever known an encrypted topic, therefore appends to no user topic
-// before it has loaded the catalog and asked the other nodes. Other nodes do not depend on the catalog.
+// A topic is encrypted if its config says so, or if it has ever had a key. The config can be lost, as under Apache
+// Kafka, which drops configs that it does not know. A key is therefore recorded in the catalog, in the controller's
+// notes (key-notes.ts), and in each node's list (key-marker.ts).
+//
+// A node that knows of a master key on any node, or has ever known an encrypted topic, appends to no user topic after
+// its start until it has asked the other nodes for their lists, and has one complete record: the catalog, or else the
+// notes, or else the lists.
 //
 // If any registered broker encrypts by default, all do, so that a node which lacks the setting stores nothing in the
 // clear.
 
-import type { Host } from '../../../host/host.ts'
+import type { Host, Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { string, uuid, versions } from '../../../protocol/schema.ts'
 import { type CipherOwner, KeyUnavailable, type LogCipher, type LogCiphers } from '../../../storage/log-cipher.ts'
@@ -25,6 +28,7 @@ import { AwaitedCatalog } from './awaited-catalog.ts'
 import { Nonces } from './batch-sealer.ts'
 import { KeyMaintenance } from './key-maintenance.ts'
 import { KeyMarker } from './key-marker.ts'
+import { KeyNotes } from './key-notes.ts'
 import { KeyRing, type KeyRingOptions } from './key-ring.ts'
 import { DATA_KEYS, KeyStore, SECRETS } from './key-store.ts'
 import { KeyWatch } from './key-watch.ts'
@@ -43,12 +47,14 @@ const EncryptTopic = privateCall(
 )
 
 const ENABLE = 'milena.encryption.enable'
+/** The catalog gets this long to load, because the notes lack the keys that were made under another controller. */
+const CATALOG_WAIT_MS = 1000
 
 export interface EncryptionOptions {
   readonly host: Host
   readonly config: BrokerConfig
   readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
-  readonly controller: Pick<ControllerChannel, 'send'>
+  readonly controller: Pick<ControllerChannel, 'send' | 'isKafka'>
   readonly catalog: Catalog
   readonly replicas: SealedSearchOptions['replicas']
   readonly calls: PrivateCalls
@@ -69,12 +75,17 @@ export class Encryption implements LogCiphers {
   readonly #parts: KeyRingOptions & PartitionCipherOptions
   readonly #maintenance: KeyMaintenance
   readonly #marker: KeyMarker
+  readonly #notes: KeyNotes
+  readonly #sealed: SealedSearch
   readonly #lists: ListExchange
   readonly #errors: LogRateLimiter
   /** By topic id. */
   readonly #topics = new Map<string, EncryptedTopic>()
-  /** The cipher of every user topic until the catalog is loaded and the other nodes are asked; then null. */
-  #untilLoaded: AwaitedCatalog | null = null
+  /** The cipher of every user topic until this node knows which topics are encrypted; then null. */
+  #untilKnown: AwaitedCatalog | null = null
+  #catalogWait: Timer | null = null
+  #hasSearchedLogs = false
+  #isStopped = false
   /** Whether one of `brokers` was started with encryption as its default. */
   #default: { readonly brokers: object; readonly isOn: boolean } | null = null
 
@@ -83,25 +94,28 @@ export class Encryption implements LogCiphers {
     const { host, metadata, catalog, calls, master } = options
     this.#options = options
     this.#errors = new LogRateLimiter(host.clock)
-    const store = new KeyStore(host, catalog, master, metadata, new SealedSearch(options))
+    this.#notes = new KeyNotes(options)
+    this.#sealed = new SealedSearch(options)
+    const store = new KeyStore(host, catalog, master, metadata, this.#sealed, (id) => this.#beforeFirstKey(id))
     const onFailure = (owner: string, problem: string) => this.#report(owner, problem)
     this.keyWatch = new KeyWatch({ host, nodeId: options.config.nodeId, metadata, calls, store })
     this.#parts = { host, metadata, catalog, store, nonces: new Nonces(host.random), onFailure }
-    this.#maintenance = new KeyMaintenance({ ...options, store })
+    this.#maintenance = new KeyMaintenance({ ...options, store, notes: this.#notes })
     const secretKeys = new KeyRing(this.#parts, SECRETS)
     this.secrets = new Secrets(secretKeys, host.random)
     this.#marker = new KeyMarker(host, options.directories, (id) => metadata.image.topics.byId(id) !== undefined)
     for (const id of this.#marker.topicIds) this.#topic(id)
+    for (const { name } of metadata.image.topics.values()) this.#listIfNoted(name)
     this.#lists = new ListExchange({
       ...options,
       nodeId: options.config.nodeId,
       topicIds: this.#marker.topicIds,
       onListed: (topicId) => this.#list(topicId),
-      onAsked: () => this.#endWaitIfLoaded(),
+      onAsked: () => this.#endWaitIfKnown(),
     })
     const mayHaveKeys =
       master.isConfigured || this.#marker.wasFound || isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE)
-    if (mayHaveKeys && !this.#isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
+    if (mayHaveKeys && !this.#knowsTopics) this.#untilKnown = new AwaitedCatalog(host, catalog)
     catalog.subscribe(DATA_KEYS, (owner, entry) => {
       if (entry === undefined) this.#topics.delete(owner)
       else if (owner !== SECRETS) this.#marker.add(owner)
@@ -112,19 +126,28 @@ export class Encryption implements LogCiphers {
       }
       if (owner === SECRETS) this.#maintenance.request()
     })
-    catalog.onStatusChange(() => this.#endWaitIfLoaded())
-    metadata.subscribe((_image, { deletedTopics, changedConfigs }) => {
+    catalog.onStatusChange(() => this.#endWaitIfKnown())
+    metadata.subscribe((_image, { deletedTopics, changedConfigs, changedBrokers }) => {
+      for (const { name } of changedConfigs) this.#listIfNoted(name)
       for (const { id } of deletedTopics) {
         this.#topics.delete(id)
         this.#marker.remove(id)
       }
-      if (deletedTopics.length > 0) this.#endWaitIfLoaded()
+      if (deletedTopics.length > 0 || changedBrokers.size > 0) this.#endWaitIfKnown()
       if (deletedTopics.length > 0 || changedConfigs.length > 0) this.#maintenance.request()
     })
     calls.serve(EncryptTopic, async ({ topicId }) => ({ problem: await this.#encryptTopic(topicId) }))
   }
 
+  /** To be called once the logs are open and recovered. */
+  onLogsOpened(): void {
+    if (this.#untilKnown === null) return
+    this.#catalogWait = this.#options.host.timers.after(CATALOG_WAIT_MS, () => void this.#searchLogs())
+  }
+
   stop(): void {
+    this.#isStopped = true
+    this.#catalogWait?.cancel()
     this.#maintenance.stop()
     this.keyWatch.stop()
     this.#lists.stop()
@@ -133,12 +156,12 @@ export class Encryption implements LogCiphers {
 
   of({ topic, topicId, partition, config }: CipherOwner): LogCipher | null {
     const isConfigured = config.isEncrypted || this.#isEncryptedByOthers(topic)
-    if (topicId === null || (!isConfigured && this.#topics.size === 0 && this.#untilLoaded === null)) return null
+    if (topicId === null || (!isConfigured && this.#topics.size === 0 && this.#untilKnown === null)) return null
     let known = this.#topics.get(topicId)
     if (known === undefined) {
       const isEncrypted = isConfigured || this.#topics.has(config.encryptedWithTopicId ?? '')
-      if ((!isEncrypted && this.#untilLoaded === null) || !mayBeEncrypted(topic)) return null
-      if (!isEncrypted) return this.#untilLoaded
+      if ((!isEncrypted && this.#untilKnown === null) || !mayBeEncrypted(topic)) return null
+      if (!isEncrypted) return this.#untilKnown
       known = this.#topic(topicId)
     }
     known.ciphers[partition] ??= new PartitionCipher(this.#parts, known.ring, topicId, partition)
@@ -154,30 +177,57 @@ export class Encryption implements LogCiphers {
    * letters. If the source is encrypted, the whole derived topic is from then on. Rejects with KeyUnavailable.
    */
   async inherit(source: string, derived: string, index: number): Promise<void> {
-    const { config, metadata, calls } = this.#options
+    const { metadata, calls } = this.#options
     const idOf = (name: string) => metadata.image.topics.byName(name)?.id
-    await this.#untilLoaded?.loadKeys()
-    if (this.#untilLoaded !== null) throw new KeyUnavailable(this.#untilLoaded.appendProblem)
+    await this.#untilKnown?.loadKeys()
+    if (this.#untilKnown !== null) throw new KeyUnavailable(this.#untilKnown.appendProblem)
     const sourceId = idOf(source)
     // The caller may still hold records of a source that was deleted, and nothing says whether it was encrypted.
     if (sourceId === undefined) throw new KeyUnavailable(`the topic ${source} does not exist`)
-    const isConfigured = config.logConfigFor(source).isEncrypted || this.#isEncryptedByOthers(source)
-    if (!this.#topics.has(sourceId) && !isConfigured) return
+    if (!this.#topics.has(sourceId) && !this.#isConfigured(source)) return
     const topicId = idOf(derived)
     const response = topicId === undefined ? null : await calls.toLeader(derived, index, EncryptTopic, { topicId })
     const problem = response === null ? 'it has no leader that responds' : response.problem
     if (problem !== null) throw new KeyUnavailable(`${derived} cannot be encrypted: ${problem}`)
   }
 
-  get #isLoaded(): boolean {
+  get #knowsTopics(): boolean {
     const { catalog } = this.#options
-    return (catalog.isLoaded || !catalog.exists) && this.#lists.hasAsked
+    const hasOtherRecord = this.#hasSearchedLogs && (this.#notes.areKept || this.#lists.isComplete)
+    return (catalog.isLoaded || !catalog.exists || hasOtherRecord) && this.#lists.hasAsked
   }
 
-  #endWaitIfLoaded(): void {
-    if (!this.#isLoaded) return
-    this.#untilLoaded?.end()
-    this.#untilLoaded = null
+  #endWaitIfKnown(): void {
+    if (!this.#knowsTopics) return
+    this.#untilKnown?.end()
+    this.#untilKnown = null
+  }
+
+  /** Completes this node's list, whose file may be missing or damaged, or be that of release 898b9a1e. */
+  async #searchLogs(): Promise<void> {
+    for (const { id, name } of this.#options.metadata.image.topics.values()) {
+      if (this.#untilKnown === null || this.#isStopped) return
+      const isSealed = mayBeEncrypted(name) && !this.#topics.has(id) && (await this.#sealed.findsLocally(id))
+      if (isSealed && !this.#isStopped) this.#list(id)
+    }
+    this.#hasSearchedLogs = true
+    this.#endWaitIfKnown()
+  }
+
+  /** While the controller is down no config can change, so the config is enough until key maintenance adds the note. */
+  async #beforeFirstKey(topicId: string): Promise<void> {
+    const topic = this.#options.metadata.image.topics.byId(topicId)
+    if (topic === undefined || (await this.#notes.add(topic)) || this.#isConfigured(topic.name)) return
+    throw new KeyUnavailable('the controller has not yet recorded that the topic is encrypted')
+  }
+
+  #isConfigured(topic: string): boolean {
+    return this.#options.config.logConfigFor(topic).isEncrypted || this.#isEncryptedByOthers(topic)
+  }
+
+  #listIfNoted(name: string): void {
+    const topic = this.#options.metadata.image.topics.byName(name)
+    if (topic !== undefined && mayBeEncrypted(name) && this.#notes.has(name)) this.#list(topic.id)
   }
 
   #list(topicId: string): void {

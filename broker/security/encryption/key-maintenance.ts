@@ -1,6 +1,6 @@
 // What the catalog's leader does to the stored keys, periodically and after a config change: it wraps them under a new
-// master key, adds the versions that are due, removes the keys of deleted topics, and sets milena.encryption.enable
-// again on topics that have keys. Every step is a conditional write, so a pass can stop anywhere and be repeated.
+// master key, adds the versions that are due, removes the keys of deleted topics, and restores the config and the
+// note of topics that have keys. Every step is a conditional write, so a pass can stop anywhere and be repeated.
 
 import type { Host } from '../../../host/host.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
@@ -12,6 +12,7 @@ import { type Entry, remove } from '../../coordinator/catalog/entries.ts'
 import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import type { KeyNotes } from './key-notes.ts'
 import { DATA_KEYS, type KeyStore, SECRETS, type StoredKeys } from './key-store.ts'
 import { type MasterKey, masterVersionOf } from './master-key.ts'
 
@@ -30,6 +31,7 @@ export interface KeyMaintenanceOptions {
   readonly catalog: Catalog
   readonly master: MasterKey
   readonly store: KeyStore
+  readonly notes: KeyNotes
 }
 
 export class KeyMaintenance {
@@ -99,13 +101,14 @@ export class KeyMaintenance {
   }
 
   async #maintainTopic(entry: Entry<StoredKeys>): Promise<void> {
-    const { host, config, metadata, catalog, store } = this.#options
+    const { host, config, metadata, catalog, store, notes } = this.#options
     const { image } = metadata
     const topic = image.topics.byId(entry.key)
     if (topic === undefined) {
       if (image.offset > entry.value.metadataOffset) await catalog.write([remove(DATA_KEYS, entry.key, entry.revision)])
       return
     }
+    await notes.add(topic)
     const { isEncrypted, minKeyVersion, keyRotationMs } = config.logConfigFor(topic.name)
     if (!isEncrypted && !this.#unsettable.has(topic.id)) await this.#enable(topic.name, topic.id)
     const { versions } = entry.value

@@ -37,6 +37,7 @@ export class KeyStore {
   readonly #master: MasterKey
   readonly #metadata: { readonly image: MetadataImage }
   readonly #sealed: SealedSearch
+  readonly #beforeFirstKey: (topicId: string) => Promise<void>
 
   constructor(
     host: Host,
@@ -44,7 +45,9 @@ export class KeyStore {
     master: MasterKey,
     metadata: { readonly image: MetadataImage },
     sealed: SealedSearch,
+    beforeFirstKey: (topicId: string) => Promise<void>,
   ) {
+    this.#beforeFirstKey = beforeFirstKey
     this.#sealed = sealed
     this.#host = host
     this.#catalog = catalog
@@ -59,8 +62,11 @@ export class KeyStore {
     for (;;) {
       const entry = this.#catalog.get(DATA_KEYS, owner)
       if (entry !== undefined) return entry.value
-      if (owner !== SECRETS && (await this.#sealed.finds(owner))) return await this.#existing(owner)
-      if (owner !== SECRETS) await this.checkMasterKey()
+      if (owner !== SECRETS) {
+        if (await this.#sealed.finds(owner)) return await this.#existing(owner)
+        await this.checkMasterKey()
+        await this.#beforeFirstKey(owner)
+      }
       const value = { metadataOffset: this.#metadata.image.offset, versions: [await this.#newKey(owner, 1)] }
       await this.#catalog.write([put(DATA_KEYS, owner, value, ABSENT)])
     }

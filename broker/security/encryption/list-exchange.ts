@@ -1,17 +1,22 @@
-// Copies the other brokers' lists of encrypted topics (key-marker.ts). A node that is new, or was down, has no other
-// way to learn of a topic that has lost both its config and its key. Each broker is asked until it has responded once
-// in its epoch, and only in a cluster where some broker has a master key.
+// Copies the other brokers' lists of encrypted topics (key-marker.ts). Where the controller keeps no notes, a node that
+// is new or was down has no other way to learn of a topic without its config and its key. Each broker is asked until it
+// has responded once in its epoch, and only in a cluster where some broker has a master key.
 
 import type { Host, Timer } from '../../../host/host.ts'
 import { nodeOf } from '../../../protocol/broker-ids.ts'
-import { array, uuid, versions } from '../../../protocol/schema.ts'
+import { array, bool, uuid, versions } from '../../../protocol/schema.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { isListedByAny, isMilena, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
 import type { BrokerImage } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 
-const ListEncrypted = privateCall('ListEncrypted', versions(0, 0, { flexible: 0 }), {}, { topicIds: array(uuid()) })
+const ListEncrypted = privateCall(
+  'ListEncrypted',
+  versions(0, 0, { flexible: 0 }),
+  {},
+  { topicIds: array(uuid()), hasLoadedCatalog: bool({ tag: 0 }) },
+)
 
 /** Well below the time for which an append waits after a start. */
 const TIMEOUT_MS = 2000
@@ -40,6 +45,7 @@ export class ListExchange {
   /** By broker id, the epoch in which the broker has responded. */
   readonly #responded = new Map<number, bigint>()
   #retry: Timer | null = null
+  #hasCatalogsList = false
   #isAsking = false
   #isStopped = false
 
@@ -47,13 +53,17 @@ export class ListExchange {
     const { metadata, catalog, calls, topicIds } = options
     this.#options = options
     this.hasAsked = this.#peers().length === 0
-    calls.serve(ListEncrypted, () => ({ topicIds: [...topicIds] }))
-    catalog.onStatusChange(() => void this.#askAll())
-    metadata.subscribe((_image, { changedBrokers, deletedTopics }) => {
-      if (changedBrokers.size > 0 || deletedTopics.length > 0) void this.#askAll()
+    calls.serve(ListEncrypted, () => ({ topicIds: [...topicIds], hasLoadedCatalog: catalog.isLoaded }))
+    metadata.subscribe((_image, { changedBrokers }) => {
+      if (changedBrokers.size > 0) void this.#askAll()
     })
     // A broker that was alone at its registration is unfenced already.
     void this.#askAll()
+  }
+
+  /** Whether a broker that has loaded the catalog has responded, or else every registered one. */
+  get isComplete(): boolean {
+    return this.#hasCatalogsList || this.#peers().every(({ id }) => this.#responded.has(id))
   }
 
   stop(): void {
@@ -63,8 +73,8 @@ export class ListExchange {
 
   /** Other brokers refuse this one until they know its registration, and it appends nothing before it is unfenced. */
   get #isReady(): boolean {
-    const { metadata, nodeId, catalog } = this.#options
-    return metadata.image.brokers.get(nodeId)?.fenced === false && (catalog.isLoaded || !catalog.exists)
+    const { metadata, nodeId } = this.#options
+    return metadata.image.brokers.get(nodeId)?.fenced === false
   }
 
   async #askAll(): Promise<void> {
@@ -76,11 +86,11 @@ export class ListExchange {
     this.#isAsking = false
     if (this.#isStopped) return
     const { host, nodeId, onAsked } = this.#options
-    const isComplete = this.#unasked().length === 0
-    this.hasAsked ||= isComplete || [...this.#responded.keys()].some((id) => nodeOf(id) !== nodeOf(nodeId))
+    const hasAll = this.#unasked().length === 0
+    this.hasAsked ||= hasAll || [...this.#responded.keys()].some((id) => nodeOf(id) !== nodeOf(nodeId))
     onAsked()
     const delayMs = this.hasAsked ? RETRY_MS : RETRY_WHILE_APPENDS_WAIT_MS
-    if (!isComplete) this.#retry = host.timers.after(delayMs, () => void this.#askAll())
+    if (!hasAll) this.#retry = host.timers.after(delayMs, () => void this.#askAll())
   }
 
   async #ask({ id, epoch }: BrokerImage): Promise<void> {
@@ -88,7 +98,9 @@ export class ListExchange {
     const response = await calls.attempt(id, ListEncrypted, {}, TIMEOUT_MS)
     if (response === null || this.#isStopped) return
     this.#responded.set(id, epoch)
-    if (response !== UNKNOWN_CALL) for (const topicId of response.topicIds) onListed(topicId)
+    if (response === UNKNOWN_CALL) return
+    this.#hasCatalogsList ||= response.hasLoadedCatalog
+    for (const topicId of response.topicIds) onListed(topicId)
   }
 
   #unasked(): BrokerImage[] {

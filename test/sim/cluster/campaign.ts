@@ -162,9 +162,8 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     const pace = new BurstPace(simulation)
     cluster.note(`${backend}, workload ${name}, replication factor ${replicationFactor}`)
     const workload = await start({ cluster, placement, pace })
-    const hasMasterKey = 'milena.encryption.key' in properties
     // Waiting for the checker's writes makes faults last, so the other seeds keep them short and overlapping.
-    const liveness = random.chance(0.4) ? await Liveness.start({ cluster, placement, pace }, hasMasterKey) : null
+    const liveness = random.chance(0.4) ? await Liveness.start({ cluster, placement, pace }) : null
     const partitions = await cluster.partitions()
     const compacted = await compactedOf(cluster, partitions)
     const audit = new ReplicaAudit(cluster, partitions, compacted, (topic) => workload.keptOffset?.(topic) ?? 0)

@@ -5,7 +5,6 @@ import { strict as assert } from 'node:assert'
 import { NetworkError } from '../../../host/network.ts'
 import type { ApiName, RequestInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { WireClient } from '../../harness/wire-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
@@ -30,17 +29,15 @@ export class Liveness {
   writeCount = 0
   readonly #cluster: FaultyCluster
   readonly #firstProcesses: ReadonlySet<unknown>
-  readonly #hasMasterKey: boolean
 
-  private constructor(cluster: FaultyCluster, hasMasterKey: boolean) {
+  private constructor(cluster: FaultyCluster) {
     this.#cluster = cluster
-    this.#hasMasterKey = hasMasterKey
     this.#firstProcesses = new Set(cluster.brokers.values())
   }
 
-  static async start(stage: Stage, hasMasterKey: boolean): Promise<Liveness> {
+  static async start(stage: Stage): Promise<Liveness> {
     await createTopics(stage, { [TOPIC]: PARTITION_COUNT })
-    return new Liveness(stage.cluster, hasMasterKey)
+    return new Liveness(stage.cluster)
   }
 
   /** Runs the simulation, with the present faults in force, until each partition that could commit has done so. */
@@ -51,7 +48,7 @@ export class Liveness {
     const written = new Set<number>()
     cluster.note('the liveness check begins')
     for (;;) {
-      const due = (await cluster.runUntilSettled(this.#due())).filter(({ index }) => !written.has(index))
+      const due = (await cluster.runUntilSettled(this.#writable())).filter(({ index }) => !written.has(index))
       if (due.length === 0) break
       assert.ok(simulation.nowMs < endMs, `no write succeeds in ${WRITE_BOUND_MS} ms: ${JSON.stringify(due)}`)
       for (const partition of due) cluster.watch(this.#write(partition, () => written.add(partition.index)))
@@ -85,20 +82,13 @@ export class Liveness {
     }
   }
 
-  /** A restarted node with a master key appends nothing before it has loaded the catalog, which must be served. */
-  async #due(): Promise<Writable[]> {
-    const writable = await this.#writable(TOPIC)
-    if (!this.#hasMasterKey || (await this.#writable(CATALOG_TOPIC)).length > 0) return writable
-    return writable.filter(({ replicaNodes }) => !replicaNodes.some((id) => this.#hasRestarted(id)))
-  }
-
   /**
    * The partitions with enough well replicas that reach each other and the controller, of which one is known to have
    * all committed records. Each is described as one of those replicas sees it.
    */
-  async #writable(name: string): Promise<Writable[]> {
+  async #writable(): Promise<Writable[]> {
     const well = this.#cluster.nodeIds.filter((id) => this.#isWell(id) && this.#haveController([id]))
-    const request = { topics: [{ name }], responsePartitionLimit: PARTITION_COUNT, cursor: null }
+    const request = { topics: [{ name: TOPIC }], responsePartitionLimit: PARTITION_COUNT, cursor: null }
     const views = await Promise.all(well.map((id) => this.#send(id, 'DescribeTopicPartitions', 0, request)))
     const found = new Map<number, Writable>()
     for (const [place, view] of views.entries()) {

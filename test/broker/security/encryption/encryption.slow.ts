@@ -1,9 +1,11 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import type { Properties } from '../../../../broker/config/properties.ts'
 import { ABSENT, catalogKind, put as putEntry, remove } from '../../../../broker/coordinator/catalog/entries.ts'
 import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
 import { refusal as callRefusal, PrivateCalls } from '../../../../broker/network/peers/private-calls.ts'
+import { KeyNotes } from '../../../../broker/security/encryption/key-notes.ts'
 import { DATA_KEYS } from '../../../../broker/security/encryption/key-store.ts'
+import { NOTE_DATA_KEY } from '../../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchSize, computeCrc, viewOf } from '../../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
@@ -46,6 +48,13 @@ function keyVersions(stored: Uint8Array): number[] {
 function withChecksum(bytes: Uint8Array): Uint8Array {
   viewOf(bytes).setUint32(at.CRC, computeCrc(bytes, viewOf(bytes), 0))
   return bytes
+}
+
+/** As under Apache Kafka's controllers. */
+function withoutNotes(t: Test): void {
+  const original = Object.getOwnPropertyDescriptor(KeyNotes.prototype, 'areKept')!
+  Object.defineProperty(KeyNotes.prototype, 'areKept', { get: () => false })
+  t.teardown(() => Object.defineProperty(KeyNotes.prototype, 'areKept', original))
 }
 
 async function offsetAt(client: Client, name: string, timestamp: number) {
@@ -295,7 +304,7 @@ t.test('a missing or wrong key gives an error and cuts nothing; a lost config do
   t.notMatch(nodes.log(1), masterKey(1))
 })
 
-t.test('a damaged catalog is not truncated, and nothing is appended until it is restored', async (t) => {
+t.test('a damaged catalog is not truncated, and only plain topics are served until it is restored', async (t) => {
   const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
   let client = await nodes.connect(1)
   await client.createTopic('secret')
@@ -306,15 +315,11 @@ t.test('a damaged catalog is not truncated, and nothing is appended until it is 
     await nodes.start(1, properties)
     client = await nodes.connect(1)
   }
-  // Without its settings, only the marker in the directory tells the node that there are keys.
   await restartWithFlippedBit({})
   await client.createTopic('other')
-  for (const [name, errorMessage] of [
-    ['secret', /no keys yet.*CORRUPT_MESSAGE/],
-    ['other', /unknown whether the topic is encrypted.*CORRUPT_MESSAGE/],
-  ] as const) {
-    t.match(await client.produce(name, marked('HIDDEN')), { errorCode: KAFKA_STORAGE_ERROR, errorMessage })
-  }
+  t.equal((await client.produce('other', marked('VISIBLE'))).errorCode, NONE)
+  const refusal = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /no keys yet.*CORRUPT_MESSAGE/ }
+  t.match(await client.produce('secret', marked('HIDDEN')), refusal)
   t.equal((await client.fetch('secret', 0)).errorCode, KAFKA_STORAGE_ERROR)
   await nodes.simulation.run(5_000)
   t.match(nodes.log(1), /catalog: it cannot be read/)
@@ -323,6 +328,7 @@ t.test('a damaged catalog is not truncated, and nothing is appended until it is 
 })
 
 t.test('a topic stays encrypted after a restart although its config and its data key are both lost', async (t) => {
+  withoutNotes(t)
   const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
   let client = await nodes.connect(1)
   const names = ['first', 'second']
@@ -348,6 +354,7 @@ t.test('a topic stays encrypted after a restart although its config and its data
 })
 
 t.test('a node that joins after a topic has lost its config and its key keeps the topic encrypted', async (t) => {
+  withoutNotes(t)
   const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
   const { simulation } = nodes
   const client = await nodes.connect(1)
@@ -455,18 +462,60 @@ t.test("a node that lacks the other nodes' settings stores nothing in the clear"
   t.strictSame(nodes.filesWith(2, 'HIDDEN'), [])
 })
 
-t.test('a new node without settings waits for the catalog if another node has a master key', async (t) => {
-  const nodes = await Nodes.start(1)
-  for (const key of ['a', 'b']) {
-    await nodes.simulation.complete(nodes.services(1).catalog.write([putEntry(catalogKind('thing'), key, 1, ABSENT)]))
+/** Nodes 1 and 2 are stopped. `secret` has lost its config, and has a record only on node 2. The catalog is damaged. */
+async function withoutCatalog() {
+  const nodes = await Nodes.start(2, { ...WITH_KEY, ...ENCRYPTED })
+  const client = await nodes.connect(1)
+  await createReplicated(client, 'open', [1], { [ENABLE]: 'false' })
+  await createReplicated(client, 'secret', [2])
+  const topics = [{ name: 'secret', count: 2, assignments: [{ brokerIds: [1] }] }]
+  await client.request('CreatePartitions', 3, { topics, timeoutMs: 10_000, validateOnly: false })
+  await nodes.simulation.run(100)
+  await (await nodes.connect(2)).produce('secret', marked('HIDDEN'))
+  await nodes.simulation.run(2_000)
+  for (const id of [2, 1]) {
+    await nodes.stop(id)
+    nodes.node(id).disk.flipBit(segmentOf('__milena_catalog'), at.RECORDS + 10, 0)
   }
-  await nodes.stop(1)
-  nodes.node(1).disk.flipBit(segmentOf('__milena_catalog'), at.RECORDS + 10, 0)
+  for (const id of [1, 2]) await nodes.start(id)
+  for (const id of [2, 1]) await nodes.stop(id)
+  // Node 1 now knows as little as a node that was down when the key was made.
+  nodes.node(1).host.disk.remove('/data/milena-encrypted')
+  const produce = async (id: number, name: string, index = 0) =>
+    (await nodes.connect(id)).produce(name, marked(name === 'open' ? 'VISIBLE' : 'HIDDEN'), { index })
+  return { nodes, produce }
+}
+
+const NO_KEYS = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /catalog is unavailable/ }
+
+t.test('a lone node without the catalog tells plain topics from encrypted ones by the metadata', async (t) => {
+  const { nodes, produce } = await withoutCatalog()
   await nodes.start(1)
-  await nodes.start(2, {})
-  const client = await nodes.connect(2)
-  await createReplicated(client, 'any', [2])
-  t.match(await client.produce('any', batchOf(['a'])), { errorMessage: /unknown whether the topic is encrypted/ })
+  t.equal((await produce(1, 'open')).errorCode, NONE)
+  t.match(await produce(1, 'secret', 1), NO_KEYS)
+  t.strictSame(nodes.filesWith(1, 'HIDDEN'), [])
+  const { id } = nodes.services(1).metadata.image.topics.byName('open')!
+  const forged = await setConfig(await nodes.connect(1), 'open', NOTE_DATA_KEY, id)
+  t.equal(forged, ErrorCode.INVALID_CONFIG, 'no client can add the note')
+})
+
+t.test('without the catalog and the notes, a node needs the lists of all nodes', async (t) => {
+  withoutNotes(t)
+  const { nodes, produce } = await withoutCatalog()
+  await nodes.start(1)
+  t.match(await produce(1, 'secret', 1), { errorMessage: /unknown whether the topic is encrypted/ })
+  await nodes.start(2)
+  t.equal((await produce(1, 'open')).errorCode, NONE)
+  t.match(await produce(1, 'secret', 1), NO_KEYS)
+})
+
+t.test('a log with sealed records stays encrypted without the catalog, the notes and the lists', async (t) => {
+  withoutNotes(t)
+  const { nodes, produce } = await withoutCatalog()
+  nodes.node(2).host.disk.remove('/data/milena-encrypted')
+  for (const id of [1, 2]) await nodes.start(id)
+  await nodes.simulation.run(3_000)
+  t.match(await produce(2, 'secret'), NO_KEYS)
 })
 
 t.test('a cluster without encryption appends while the catalog cannot be read', async (t) => {
