@@ -2,6 +2,7 @@
 
 import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { serveSpace } from '../controller/balance/space-report.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { type Coordinators, createCoordinators } from '../coordinator/coordinators.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
@@ -43,6 +44,7 @@ export function createReplicas(
   const calls = new PrivateCalls({ router, metadata, listener })
   control.usePeers(calls)
   const { directories, offlinePaths } = storage
+  serveSpace(host, config, directories, calls)
   const peers = { channel, router, calls, sender }
   const replicas = createReplicaManager({ host, config, metadata, ...peers, directories, offlinePaths })
   shutdownHooks.push(() => replicas.stop())

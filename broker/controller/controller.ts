@@ -21,6 +21,7 @@ import { UNLIMITED } from '../network/quotas/mutation-quota.ts'
 import { AbsentReplicas, absenceCheckIntervalMs } from './absent-replicas.ts'
 import { createAcls, deleteAcls } from './acls.ts'
 import { alterPartition } from './alter-partition.ts'
+import type { Peers } from './balance/space.ts'
 import { Upkeep } from './balance/upkeep.ts'
 import {
   alterConfigsForUser,
@@ -119,6 +120,7 @@ export interface Tenure {
 export interface ControllerOptions {
   /** Absent for a controller that lives as long as its node. */
   readonly tenure?: Tenure
+  readonly peers: Peers
   readonly host: Host
   readonly quorum: Quorum
   readonly clusterId: string
@@ -139,7 +141,7 @@ export class Controller {
   readonly #sessions: Sessions
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
-  readonly #upkeep: Upkeep
+  readonly upkeep: Upkeep
   /** When each kind of scheduled work last ran, on the monotonic clock. */
   readonly #ranAtMs: { preferred: number; missing: number; absent: number; relief: number; tokens: number }
   #replay: MetadataReplay
@@ -186,7 +188,7 @@ export class Controller {
       onFailed: (error, final) => this.#failed(error, final),
     }
     this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, this.#load())
-    this.#upkeep = new Upkeep(options.host, (decide) => this.#run(decide))
+    this.upkeep = new Upkeep(options.host, options.peers, (decide) => this.#run(decide))
     this.#probes.update(this.image.brokers)
     this.#scheduleTick()
     this.#suspectPredecessor()
@@ -420,7 +422,7 @@ export class Controller {
       this.#runIfDue('tokens', config.get('delegation.token.expiry.check.interval.ms'), (state) =>
         removeExpiredTokens(state, earliestTime(this.#host.clock)),
       )
-      this.#upkeep.tick({ image: this.image, config })
+      this.upkeep.tick({ image: this.image, config })
       if (this.#stopped === null) this.#scheduleTick()
     })
   }

@@ -1,11 +1,11 @@
-// The controller's own moves, and the replicas that wait for one. Every node reports them from its metadata.
+// The controller's own moves, and the replicas that wait for one.
 
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import { MOVE_REASONS } from '../../protocol/controller-notes.ts'
 import { automaticMoves } from '../metadata/controller-notes.ts'
 import type { MetricSources } from './sources.ts'
 
-export function balanceFamilies({ metadata }: MetricSources): Family[] {
+export function balanceFamilies({ metadata, activeController }: MetricSources): Family[] {
   return [
     family('milena_automatic_moves', 'gauge', 'Partitions that the controller is moving by itself, by reason.', () => {
       const moves = [...automaticMoves(metadata.image.configs).values()].flatMap((ofTopic) => Object.values(ofTopic))
@@ -21,5 +21,11 @@ export function balanceFamilies({ metadata }: MetricSources): Family[] {
       }
       return count
     }),
+    single(
+      'milena_replicas_without_space',
+      'gauge',
+      'Missing replicas for which no node has the disk space; 0 except on the active controller.',
+      () => activeController()?.upkeep.unplacedCount ?? 0,
+    ),
   ]
 }

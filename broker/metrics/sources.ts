@@ -41,6 +41,7 @@ export interface MetricSources {
   /** null without tiered storage. */
   readonly tiering: TieringStatus | null
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
+  readonly activeController: () => { readonly upkeep: { readonly unplacedCount: number } } | null
   readonly metadata: MetadataLoader
   readonly router: PeerRouter
   readonly replicas: ReplicaManager

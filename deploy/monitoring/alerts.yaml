@@ -67,6 +67,14 @@ groups:
           summary: "{{ $labels.job }} has {{ $value }} partitions that refuse acks=all."
           runbook_url: docs/guides/alerts.md#partitions-are-unavailable
 
+      - alert: MilenaNoSpaceForReplicas
+        expr: milena_replicas_without_space{job=~".*milena.*"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} lacks {{ $value }} replicas for which no node has the disk space."
+          runbook_url: docs/guides/alerts.md#replicas-have-no-space
+
       - alert: MilenaPartitionsUnderReplicated
         expr: sum by (namespace, job) (kafka_server_replicamanager_underreplicatedpartitions{job=~".*milena.*"}) > 0
         for: 10m

@@ -102,6 +102,7 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaCertificateAboutToExpire: between(20, certificate, `${6 * DAY}x20`, `${8 * DAY}x20`),
   MilenaLoginsFailing: between(25, logins, '0+120x25', '0+30x25'),
   MilenaAuditRecordsDropped: between(10, one(`milena_audit_dropped_records_total{${NODE}}`), '0x4 3x5', '3x10'),
+  MilenaNoSpaceForReplicas: lasting('milena_replicas_without_space', 10),
   MilenaClockWrong: lasting('milena_clock_alarm', 10),
   MilenaMainThreadSaturated: between(25, busy, '0+55x25', '0+40x25'),
   MilenaMemoryBudgetExhausted: between(11, memory, '95x20', '50x20'),

@@ -81,6 +81,8 @@ export interface OpenBackend {
   readonly activeController: () => Controller | null
   /** The error for the operator when the metadata cannot be read, written or served. */
   readonly errorOf: (kind: 'unwritable' | 'unserved', reason: string) => Error
+  /** Lets this node's controller call brokers, and lets nodes tell each other of a new controller without etcd. */
+  usePeers?(calls: PrivateCalls): void
   /** Present if any node may become the controller. */
   readonly elected?: ElectedBackend
   /** Present if the controller is another node, for good. */
@@ -102,8 +104,6 @@ export interface MetadataCopy {
 export interface ElectedBackend extends MetadataCopy {
   /** The listener at which other brokers reach this node as the controller. */
   readonly listenerName: string
-  /** Lets this node and the others tell each other of a new controller while one of them cannot use etcd. */
-  usePeers(calls: PrivateCalls): void
   /** To be called once the listener serves. */
   onReachable(): void
   /** Leaves the controller's role to the other nodes. The channel fails from here on. */

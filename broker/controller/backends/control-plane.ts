@@ -110,7 +110,7 @@ export class ControlPlane {
   }
 
   usePeers(calls: PrivateCalls): void {
-    this.#backend.elected?.usePeers(calls)
+    this.#backend.usePeers?.(calls)
   }
 
   async loadMetadata(): Promise<void> {

@@ -7,6 +7,7 @@ import { sessionTimeoutMs } from '../../config/session-timing.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { LogMark } from '../../metadata/observer.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { Controller } from '../controller.ts'
 import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
 import { EtcdChannel } from './etcd/channel.ts'
@@ -69,6 +70,7 @@ function open(
     problem: (): string | null => election.problem,
   })
   let metadata: MetadataLoader | undefined
+  let peers: PrivateCalls | null = null
   let announcing: Timer | undefined
   shutdownHooks.push(() => announcing?.cancel())
   const election = new Election({
@@ -82,7 +84,15 @@ function open(
     leaseMs: (factor) => sessionTimeoutMs(config, 0, factor),
     slowdown,
     createController: (quorum, tenure) =>
-      new Controller({ host, quorum, clusterId, config: new BrokerConfig(properties), tenure, starvation }),
+      new Controller({
+        host,
+        quorum,
+        clusterId,
+        config: new BrokerConfig(properties),
+        tenure,
+        starvation,
+        peers: () => peers,
+      }),
     listenerName: listeners.interBroker,
     brokers: () => metadata!.image.brokers,
     applied: () => metadata!.mark,
@@ -103,6 +113,12 @@ function open(
     channel,
     activeController: () => election.controller,
     errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
+    usePeers(calls) {
+      peers = calls
+      const brokers = () => [...(metadata?.image.brokers.values() ?? [])]
+      const brokerIds = () => brokers().flatMap(({ id, fenced }) => (id === nodeId || fenced ? [] : id))
+      election.usePeers({ calls, brokerIds })
+    },
     elected: {
       listenerName: endpoint.name,
       since,
@@ -113,11 +129,6 @@ function open(
         loader.subscribe((image) => copy.update(image, loader.mark))
         loader.onHalt = (reason) => void Promise.all([close(reason), copy.flush()])
         election.poll()
-      },
-      usePeers(calls) {
-        const brokers = () => [...(metadata?.image.brokers.values() ?? [])]
-        const brokerIds = () => brokers().flatMap(({ id, fenced }) => (id === nodeId || fenced ? [] : id))
-        election.usePeers({ calls, brokerIds })
       },
       onReachable() {
         election.isReachable = true

@@ -5,6 +5,7 @@ import { METADATA_COPY, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { logDirPath, logDirPaths } from '../../config/log-dir-path.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { LocalChannel } from '../channel.ts'
 import { Controller } from '../controller.ts'
 import { LocalQuorum } from '../local-quorum.ts'
@@ -58,7 +59,9 @@ function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints)
   shutdownHooks.push(() => quorum.close())
   // The controller has its own configuration, because its image is ahead of the broker's.
   const controllerConfig = new BrokerConfig(properties)
+  let peers: PrivateCalls | null = null
   const controller = new Controller({
+    peers: () => peers,
     host: hostOf('controller'),
     quorum,
     clusterId,
@@ -73,6 +76,9 @@ function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints)
     ...(probation && { probation }),
     channel: new LocalChannel(host, controller),
     activeController: () => controller,
+    usePeers(calls) {
+      peers = calls
+    },
     errorOf: (kind, reason) =>
       kind === 'unserved'
         ? new StorageFault(path, reason)

@@ -1,10 +1,9 @@
 // Planned moves that wait for their turn. A plan is made from one image, over as many rounds as it needs; moves.ts
 // checks each move against the current image before it starts.
 
-import type { Steps } from '../../../client/planner/steps.ts'
 import type { Clock } from '../../../host/host.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { PlannedMove } from './plans.ts'
+import type { PlannedMove, Planning } from './plans.ts'
 
 /** How long planning may occupy the controller in one round. */
 const SLICE_MS = 25
@@ -13,17 +12,19 @@ const MIN_PAUSE_MS = 1000
 
 export class Backlog {
   moves = new Set<PlannedMove>()
+  /** Of the last plan. */
+  unplacedCount = 0
   #nodes = ''
   /** What the last plan was made from. */
   #image: MetadataImage | null = null
-  #planning: { readonly steps: Steps<PlannedMove[]>; readonly sinceMs: number } | null = null
+  #planning: { readonly steps: Planning; readonly sinceMs: number } | null = null
   #notBeforeMs = 0
 
   /**
    * `nodes` describes the nodes that a plan would use. While they stay the same, a plan is replaced only when it has
    * been carried out. Returns true if a new plan has moves.
    */
-  refresh(clock: Clock, image: MetadataImage, nodes: string, plan: () => Steps<PlannedMove[]>): boolean {
+  refresh(clock: Clock, image: MetadataImage, nodes: string, plan: () => Planning): boolean {
     if (nodes !== this.#nodes) this.clear()
     const startMs = clock.monotonic()
     if (this.#planning === null) {
@@ -37,12 +38,22 @@ export class Backlog {
     while (clock.monotonic() - startMs < SLICE_MS) {
       const step = steps.next()
       if (!step.done) continue
-      this.moves = new Set(step.value)
       this.#planning = null
+      if (step.value === null) {
+        this.outdate()
+        return false
+      }
+      this.moves = new Set(step.value.moves)
+      this.unplacedCount = step.value.unplacedCount
       this.#notBeforeMs = startMs + Math.max(MIN_PAUSE_MS, startMs - sinceMs)
       return this.moves.size > 0
     }
     return false
+  }
+
+  /** The next plan is made even if the metadata stays the same. */
+  outdate(): void {
+    this.#image = null
   }
 
   clear(): void {

@@ -3,7 +3,6 @@
 // milena.auto.balance.enable. A plan is kept until it is carried out or its nodes change, and only the moves in
 // progress are stored, so a new controller simply plans again.
 
-import type { Steps } from '../../../client/planner/steps.ts'
 import type { Host } from '../../../host/host.ts'
 import { hasFault } from '../../metadata/broker-health.ts'
 import { brokerNotes } from '../../metadata/controller-notes.ts'
@@ -14,7 +13,8 @@ import { Backlog } from './backlog.ts'
 import { planCores } from './core-plans.ts'
 import { type MoveEvent, reviewMoves, startMoves } from './moves.ts'
 import { NodeWatch } from './node-watch.ts'
-import { type PlannedMove, planBalance, planRepairs } from './plans.ts'
+import { type Planning, planBalance, planRepairs } from './plans.ts'
+import { type Peers, SpaceSurvey } from './space.ts'
 
 /** A node must be fit for this long before a repair uses it, so that nodes started together are seen together. */
 const REPAIR_SETTLE_MS = 5000
@@ -23,6 +23,7 @@ const SETTLE_MS = 30_000
 
 export class Balancer {
   readonly #host: Host
+  readonly #space: SpaceSurvey
   readonly #nodes = new NodeWatch()
   readonly #repairs = new Backlog()
   readonly #balancing = new Backlog()
@@ -30,8 +31,13 @@ export class Balancer {
   readonly #announced = new Map<string, string>()
   #pausedUntilMs = 0
 
-  constructor(host: Host) {
+  constructor(host: Host, peers: Peers) {
     this.#host = host
+    this.#space = new SpaceSurvey(host, peers)
+  }
+
+  get unplacedCount(): number {
+    return this.#repairs.unplacedCount
   }
 
   /** Looks after the moves in progress, also those of an earlier controller, and also if balancing is now off. */
@@ -63,20 +69,28 @@ export class Balancer {
       return { records: [], response: [] }
     }
     const targets = nodes.fitFor(Math.min(delayMs, REPAIR_SETTLE_MS))
+    const space = this.#space
+    if (space.takeRetry()) for (const backlog of [this.#repairs, this.#balancing]) backlog.outdate()
     this.#refresh(this.#repairs, image, `${targets} ${gone} ${failed}`, function* () {
-      const repairs = yield* planRepairs(state, targets, { nodes: gone, directories: failed })
-      return repairs.length > 0 ? repairs : yield* planCores(image, targets)
+      const repairs = yield* planRepairs(state, targets, { nodes: gone, directories: failed }, space)
+      if (repairs === null || repairs.moves.length > 0) return repairs
+      return { ...repairs, moves: yield* planCores(image, targets) }
     })
+    this.#announce(
+      'warn',
+      'replicas are missing, and no node has the disk space for them',
+      this.unplacedCount > 0 ? targets : [],
+    )
     // A node that is restarting, or has just joined, would change the result.
     const isSettled =
       nodes.downFor(0).length === gone.length &&
       nodes.fitFor(0).length === nodes.fitFor(Math.min(delayMs, SETTLE_MS)).length
     if (this.#repairs.moves.size > 0 || !isEnabled || !isSettled) {
       this.#balancing.clear()
-      return startMoves(state, this.#repairs.moves)
+      return this.#startFrom(this.#repairs, state)
     }
-    this.#refresh(this.#balancing, image, String(targets), () => planBalance(image, targets))
-    return startMoves(state, this.#balancing.moves)
+    this.#refresh(this.#balancing, image, String(targets), () => planBalance(image, targets, space))
+    return this.#startFrom(this.#balancing, state)
   }
 
   /** To be called once the decision is committed. */
@@ -87,7 +101,12 @@ export class Balancer {
     }
   }
 
-  #refresh(backlog: Backlog, image: MetadataImage, nodes: string, plan: () => Steps<PlannedMove[]>): void {
+  #startFrom({ moves }: Backlog, state: ClusterState): Decision<readonly MoveEvent[]> {
+    const budget = moves.size === 0 ? null : this.#space.budget(state.image)
+    return budget === null ? { records: [], response: [] } : startMoves(state, moves, budget)
+  }
+
+  #refresh(backlog: Backlog, image: MetadataImage, nodes: string, plan: () => Planning): void {
     if (!backlog.refresh(this.#host.clock, image, nodes, plan)) return
     const [first] = backlog.moves
     this.#host.logger.info('automatic moves planned', { reason: first!.reason, partitions: backlog.moves.size })

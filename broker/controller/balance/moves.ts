@@ -21,6 +21,7 @@ import { alterReassignments } from '../reassignments.ts'
 import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { NotesEdit } from './notes-edit.ts'
 import { isMovable, isVacated, type PlannedMove } from './plans.ts'
+import type { SpaceBudget } from './space.ts'
 
 /** Moves that one decision starts, whose records must fit into one batch. */
 const MAX_STARTED = 200
@@ -28,7 +29,7 @@ const MAX_STARTED = 200
 const MAX_NOTES_SIZE = 24_000
 
 export interface MoveEvent extends PlannedMove {
-  readonly outcome: 'started' | 'complete' | 'withdrawn' | 'cancelled by a user'
+  readonly outcome: 'started' | "made within a user's reassignment" | 'complete' | 'withdrawn' | 'cancelled by a user'
   /** The targets that have failed, if the move was withdrawn. */
   readonly failedIds?: readonly number[]
 }
@@ -115,9 +116,13 @@ function withdraw(
 
 /**
  * Starts as many of the planned moves as the limit of each receiving node allows, and removes them from `planned`. It
- * also removes those that the cluster has outdated.
+ * also removes those that the cluster has outdated, or for which the space is gone.
  */
-export function startMoves(state: ClusterState, planned: Set<PlannedMove>): Decision<readonly MoveEvent[]> {
+export function startMoves(
+  state: ClusterState,
+  planned: Set<PlannedMove>,
+  budget: SpaceBudget,
+): Decision<readonly MoveEvent[]> {
   const { image, config } = state
   const changes = new Changes(state)
   const limit = config.get('milena.auto.balance.max.moves')
@@ -143,6 +148,10 @@ export function startMoves(state: ClusterState, planned: Set<PlannedMove>): Deci
     planned.delete(move)
     const isDue = (one: PlannedMove) => !started.has(`${one.topic}-${one.partition}`) && isCurrent(image, one)
     if (!isDue(move) || (move.reason === 'balance' && !together.every(isDue))) continue
+    // A move between the cores of a node frees as much space as it takes.
+    const receivers = move.reason === 'cores' ? [] : addedReplicas(move)
+    if (!receivers.every((id) => budget.fits(move, id))) continue
+    for (const id of receivers) budget.take(move, id)
     for (const one of together.filter(isDue)) {
       if (!start(changes, image, one)) continue
       started.add(`${one.topic}-${one.partition}`)
@@ -170,8 +179,13 @@ function isCurrent(image: MetadataImage, move: PlannedMove): boolean {
 function start(changes: Changes, image: MetadataImage, move: PlannedMove): boolean {
   if (!changes.reassign(move, move.to)) return false
   const { topic, partition, reason, to } = move
-  const { replicas, addingReplicas } = image.topics.partition(topic, partition)!
-  const from = replicas.filter((id) => !addingReplicas.includes(id))
+  const current = image.topics.partition(topic, partition)!
+  // A user's reassignment gets another target, and stays the user's: it keeps its throttle, and is never withdrawn.
+  if (isReassigning(current) && topicNotes(image.configs, topic).moves?.[partition] === undefined) {
+    changes.events.push({ ...move, outcome: "made within a user's reassignment" })
+    return true
+  }
+  const from = current.replicas.filter((id) => !current.addingReplicas.includes(id))
   changes.notes.setMove(topic, partition, { reason, from, to })
   // A node that loses the topic's replicas to a rebuild may get its share again when it returns.
   if (reason === 'rebuild') for (const id of move.from) if (!to.includes(id)) changes.notes.setVacated(topic, id, false)

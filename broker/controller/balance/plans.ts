@@ -1,7 +1,7 @@
 // The controller's own plans. An inlet that lies on the same brokers as its topic is left out of them: moves.ts makes
 // it follow its topic.
 
-import { canJoin, Draft } from '../../../client/planner/draft.ts'
+import { canJoin, Draft, type Slot } from '../../../client/planner/draft.ts'
 import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../../client/planner/layout.ts'
 import type { Steps } from '../../../client/planner/steps.ts'
 import type { MoveReason } from '../../../protocol/controller-notes.ts'
@@ -11,10 +11,22 @@ import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
+import type { SpaceBudget, SpaceSurvey } from './space.ts'
 
 export interface PlannedMove extends Move {
   readonly reason: MoveReason
 }
+
+export interface Plan {
+  readonly moves: readonly PlannedMove[]
+  /** The replicas that some node could take, if it had the disk space. */
+  readonly unplacedCount: number
+}
+
+/** The result is null if the plan needs the nodes' free space, and has to be made again when that is known. */
+export type Planning = Steps<Plan | null>
+
+const NO_PLAN: Plan = { moves: [], unplacedCount: 0 }
 
 /** What has been down for the whole delay. */
 export interface Gone {
@@ -27,8 +39,8 @@ export interface Gone {
 const TOLERANCE = 0.1
 
 /**
- * Whether the controller may move the partition now. It needs a leader to copy from, and a user's reassignment is never
- * replaced. Only a rebuild replaces a move of the controller, and balancing waits until all replicas are in sync.
+ * Whether the controller may move the partition now. It needs a leader to copy from. Only a rebuild changes a move in
+ * progress, and that of a user only if it cannot end. Balancing waits until all replicas are in sync.
  */
 export function isMovable(
   image: MetadataImage,
@@ -38,22 +50,63 @@ export function isMovable(
   const partition = image.topics.partition(topic, index)
   if (partition === undefined || partition.leader === NO_LEADER) return false
   const isAutomatic = topicNotes(image.configs, topic).moves?.[index] !== undefined
-  if (isReassigning(partition) || isAutomatic) return isAutomatic && reason === 'rebuild'
+  if (isReassigning(partition) || isAutomatic) return reason === 'rebuild' && (isAutomatic || isStuck(image, partition))
   return reason !== 'balance' || partition.isr.length === partition.replicas.length
+}
+
+/** Whether the reassignment waits for a new replica that is down, or only for enough of the others to be in sync. */
+function isStuck(image: MetadataImage, partition: PartitionImage): boolean {
+  const behind = partition.addingReplicas.filter((id) => !partition.isr.includes(id))
+  const isDown = (id: number) =>
+    image.brokers.get(id)?.fenced !== false || failedDirectoryOf(image, partition, id) !== null
+  return behind.length === 0 || behind.some(isDown)
 }
 
 export function isVacated({ configs }: MetadataImage, topic: string, brokerId: number): boolean {
   return topicNotes(configs, topic).vacated?.includes(brokerId) ?? false
 }
 
-export function* planRepairs(state: ClusterState, targets: readonly number[], gone: Gone): Steps<PlannedMove[]> {
-  const rebuilds = yield* planRebuild(state.image, targets, gone)
-  return rebuilds.length > 0 ? rebuilds : yield* planGrowth(state, targets)
+export function* planRepairs(
+  state: ClusterState,
+  targets: readonly number[],
+  gone: Gone,
+  space: SpaceSurvey,
+): Planning {
+  const rebuild = yield* planRebuild(state.image, targets, gone, space)
+  if (rebuild === null || rebuild.moves.length > 0) return rebuild
+  const growth = yield* planGrowth(state, targets, space)
+  return growth && { ...growth, unplacedCount: rebuild.unplacedCount + growth.unplacedCount }
+}
+
+/** A draft that gives replicas only to the nodes with the space for them. */
+class Repairs extends Draft {
+  unplacedCount = 0
+  readonly #budget: SpaceBudget
+
+  constructor(layout: Layout, budget: SpaceBudget) {
+    super(layout)
+    this.#budget = budget
+  }
+
+  /** Replaces the replica on `leaving`, or adds one. Returns false if it cannot. `avoided` are the last choice. */
+  place(slot: Slot, leaving: number | null, avoided: readonly number[] = []): boolean {
+    const fits = (id: number) => this.#budget.fits(slot, id)
+    const target =
+      this.bestTarget(slot, leaving, (id) => !avoided.includes(id) && fits(id)) ?? this.bestTarget(slot, leaving, fits)
+    if (target === undefined) {
+      if (this.bestTarget(slot, leaving) !== undefined) this.unplacedCount++
+      return false
+    }
+    this.#budget.take(slot, target)
+    if (leaving === null) this.append(slot, target)
+    else this.replace(slot, leaving, target)
+    return true
+  }
 }
 
 /** Replaces the replicas that are gone where a target is free. Partitions with the fewest copies come first. */
-function* planRebuild(image: MetadataImage, targets: readonly number[], gone: Gone): Steps<PlannedMove[]> {
-  if (gone.nodes.length === 0 && gone.directories.length === 0) return []
+function* planRebuild(image: MetadataImage, targets: readonly number[], gone: Gone, space: SpaceSurvey): Planning {
+  if (gone.nodes.length === 0 && gone.directories.length === 0) return NO_PLAN
   const isGone = (partition: PartitionImage, id: number) =>
     gone.nodes.includes(id) || gone.directories.includes(failedDirectoryOf(image, partition, id) ?? '')
   const goneOf = ({ topic, partition }: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
@@ -65,42 +118,41 @@ function* planRebuild(image: MetadataImage, targets: readonly number[], gone: Go
   const isDue = (one: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
     goneOf(one, ids).some((id) => targets.some((target) => canJoin(ids, target, id))) &&
     isMovable(image, one, 'rebuild')
-  if (!layout.partitions.some((one) => isDue(one, one.replicas))) return []
-  const draft = new Draft(layout)
+  if (!layout.partitions.some((one) => isDue(one, one.replicas))) return NO_PLAN
+  const budget = space.budget(image)
+  if (budget === null) return null
+  const draft = new Repairs(layout, budget)
   // No reassignment may name an unregistered broker, so those are replaced first.
   const byUrgency = (a: number, b: number) => Number(image.brokers.has(a)) - Number(image.brokers.has(b)) || a - b
   const due = draft.slots.filter((slot) => isDue(slot, slot.from)).sort((a, b) => a.isr.length - b.isr.length)
   for (const slot of due) {
     yield
-    for (const id of goneOf(slot, slot.from).sort(byUrgency)) {
-      const target = draft.bestTarget(slot, id)
-      if (target !== undefined) draft.replace(slot, id, target)
-    }
+    const { removingReplicas } = image.topics.partition(slot.topic, slot.partition)!
+    for (const id of goneOf(slot, slot.from).sort(byUrgency)) draft.place(slot, id, removingReplicas)
   }
-  return due
+  const moves = due
     .filter(({ from, to }) => !sameMembers(from, to))
-    .map(({ topic, partition, from, to }) => ({ reason: 'rebuild', topic, partition, from, to }))
+    .map(({ topic, partition, from, to }): PlannedMove => ({ reason: 'rebuild', topic, partition, from, to }))
+  return { moves, unplacedCount: draft.unplacedCount }
 }
 
 /** Adds the replicas that growth.ts asks for. */
-function* planGrowth(state: ClusterState, targets: readonly number[]): Steps<PlannedMove[]> {
+function* planGrowth(state: ClusterState, targets: readonly number[], space: SpaceSurvey): Planning {
   const factors = shortTopics(state, targets)
-  if (factors.size === 0) return []
-  const draft = new Draft(yield* layoutOf(state.image, targets))
+  if (factors.size === 0) return NO_PLAN
+  const budget = space.budget(state.image)
+  if (budget === null) return null
+  const draft = new Repairs(yield* layoutOf(state.image, targets), budget)
   for (const slot of draft.slots.filter((one) => factors.has(one.topic) && isMovable(state.image, one, 'growth'))) {
     yield
-    while (slot.to.length < factors.get(slot.topic)!) {
-      const target = draft.bestTarget(slot, null)
-      if (target === undefined) break
-      draft.append(slot, target)
-    }
+    while (slot.to.length < factors.get(slot.topic)!) if (!draft.place(slot, null)) break
   }
-  return draft.moves().map((move) => ({ reason: 'growth', ...move }))
+  return { moves: draft.moves().map((move) => ({ reason: 'growth', ...move })), unplacedCount: draft.unplacedCount }
 }
 
 /** Returns inlets to their topics, or else evens out replicas and preferred leaders if they are out of tolerance. */
-export function* planBalance(image: MetadataImage, targets: readonly number[]): Steps<PlannedMove[]> {
-  if (automaticMoves(image.configs).size > 0) return []
+export function* planBalance(image: MetadataImage, targets: readonly number[], space: SpaceSurvey): Planning {
+  if (automaticMoves(image.configs).size > 0) return NO_PLAN
   const layout = yield* layoutOf(image, targets)
   const mayGive = (one: Omit<Move, 'from' | 'to'>, id: number) =>
     !isVacated(image, one.topic, id) && isMovable(image, one, 'balance')
@@ -111,16 +163,22 @@ export function* planBalance(image: MetadataImage, targets: readonly number[]): 
     const isAllowed = addedReplicas(move).every((id) => targets.includes(id) && mayGive(move, id))
     return isAllowed && parent.isr.length === parent.replicas.length ? move : []
   })
-  if (reunions.length > 0) return reunions.map((move) => ({ reason: 'balance', ...move }))
-  if (!isUneven(layout, targets, (ids) => ids) && !isUneven(layout, targets, (ids) => ids.slice(0, 1))) return []
-  const draft = new Draft(layout, mayGive)
+  const isEven = !isUneven(layout, targets, (ids) => ids) && !isUneven(layout, targets, (ids) => ids.slice(0, 1))
+  if (reunions.length === 0 && isEven) return NO_PLAN
+  const budget = space.budget(image)
+  if (budget === null) return null
+  const planOf = (moves: Move[]): Plan => ({ ...NO_PLAN, moves: moves.map((move) => ({ reason: 'balance', ...move })) })
+  // Each move is checked alone here. moves.ts adds up their sizes when it starts them.
+  const fitting = reunions.filter((move) => addedReplicas(move).every((id) => budget.fits(move, id)))
+  if (fitting.length > 0 || isEven) return planOf(fitting)
+  const draft = new Draft(layout, (slot, id) => mayGive(slot, id) && budget.fits(slot, id))
   yield* draft.spreadReplicas()
   // Moving a topic's replicas upsets its leaders, so the user's choice of them cannot be kept.
   const moved = new Set(draft.moves().map(({ topic }) => topic))
   yield* draft.levelLeaders((slot, id) =>
     moved.has(slot.topic) ? isMovable(image, slot, 'balance') : mayGive(slot, id),
   )
-  return draft.moves().map((move) => ({ reason: 'balance', ...move }))
+  return planOf(draft.moves())
 }
 
 function isUneven(

@@ -12,6 +12,7 @@ import type { ClusterState } from '../partition-change.ts'
 import { eligibleBrokers } from './assignments.ts'
 import type { Balancer } from './balancer.ts'
 import { raiseMinIsr, shortTopics } from './growth.ts'
+import type { Peers } from './space.ts'
 
 const INTERVAL_MS = 250
 
@@ -28,13 +29,15 @@ type Run = <Response>(decide: (state: ControllerState) => Decision<Response>) =>
 
 export class Upkeep {
   readonly #host: Host
+  readonly #peers: Peers
   readonly #run: Run
   #balancer: Balancer | null = null
   #checked: MetadataImage | null = null
   /** Infinite while a round runs. */
   #nextRoundMs = 0
 
-  constructor(host: Host, run: Run) {
+  constructor(host: Host, peers: Peers, run: Run) {
+    this.#peers = peers
     this.#host = host
     // Most rounds change nothing, and must then cost no request to etcd.
     this.#run = (decide) =>
@@ -42,6 +45,11 @@ export class Upkeep {
         const decision = decide(state)
         return { ...decision, isRoutine: decision.records.length === 0 }
       })
+  }
+
+  /** The replicas that a rebuild or growth cannot place for lack of disk space. */
+  get unplacedCount(): number {
+    return this.#balancer?.unplacedCount ?? 0
   }
 
   tick(state: ClusterState): void {
@@ -64,7 +72,7 @@ export class Upkeep {
     if (state.image !== this.#checked) {
       this.#checked = state.image
       if (this.#balancer === null && needsBalancer(state))
-        this.#balancer = new (await loadBalancer()).Balancer(this.#host)
+        this.#balancer = new (await loadBalancer()).Balancer(this.#host, this.#peers)
       for (const { topic, minIsr } of await this.#run(raiseMinIsr)) {
         const subject = topic === '' ? "the cluster's min.insync.replicas" : 'min.insync.replicas of a topic'
         this.#host.logger.info(`${subject} is raised, as in a new cluster`, { ...(topic !== '' && { topic }), minIsr })

@@ -65,6 +65,7 @@ export class MetadataMachine {
     })
     const controllerConfig = new BrokerConfig(this.properties)
     const controller = new Controller({
+      peers: () => null,
       host,
       quorum,
       clusterId: CLUSTER_ID,

@@ -2,10 +2,8 @@
 // rebuilds, and interrupt them. After the faults one node stays down until its replicas have been rebuilt.
 
 import { strict as assert } from 'node:assert'
-import { listUserReassignments } from '../../../client/admin/reassignments.ts'
 import { listTopics } from '../../../client/admin/topics.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
-import { partitionKey } from '../../../client/partitions.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import type { Target } from './faults.ts'
 
@@ -41,14 +39,7 @@ export async function loseNode({ cluster, random, pace }: Target): Promise<void>
       .filter(({ leader, replicas }) => leader !== null && replicas.includes(lost))
       .filter(({ replicas, isr }) => spare.some((id) => !replicas.includes(id) || !isr.includes(id)))
     if (left.length === 0) break
-    if (simulation.nowMs < endMs) continue
-    // A reassignment of the campaign may reach the controller late. If it still waits for the lost node, the controller
-    // must leave it alone; any other has had the time to end.
-    const pending = await cluster.runUntilSettled(listUserReassignments(client))
-    const waiting = new Set(pending.filter(({ to }) => to.includes(lost)).map(partitionKey))
-    const kept = left.filter((one) => !waiting.has(partitionKey(one)))
-    assert.ok(kept.length === 0, `node ${lost} keeps replicas: ${JSON.stringify(kept)}`)
-    break
+    assert.ok(simulation.nowMs < endMs, `node ${lost} keeps replicas: ${JSON.stringify(left)}`)
   }
   client.close()
   await cluster.startAll()

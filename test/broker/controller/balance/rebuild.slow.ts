@@ -182,3 +182,40 @@ t.test("no client can change the controller's notes", async (t) => {
     await t.rejects(forged, { message: new RegExp(NOTES) }, `of '${subject}'`)
   }
 })
+
+t.test("a user's reassignment to a node that stays down gets another target, and stays the user's", async (t) => {
+  const cluster = await Balanced.with(4)
+  await cluster.create('t', [[1, 2]])
+  await cluster.create('other', [[2], [4]])
+  await cluster.fill('t')
+  cluster.takeDown(3, 'kill')
+  await cluster.reassign('t', [[1, 3]])
+  await cluster.reaches(() => cluster.replicas('t'), [[1, 4]])
+  t.strictSame([await cluster.read('t'), cluster.startedCount], [WRITTEN, 0])
+})
+
+t.test('a rebuild uses only the space that there is, reports the rest, and goes on when there is more', async (t) => {
+  const cluster = await Balanced.with(4, { ...ENABLED, 'milena.http.listeners': 'http://0.0.0.0:9644' })
+  const state = async () => {
+    const { body } = await cluster.runUntilSettled(cluster.node(1).http.request(9644, 'GET', '/metrics'))
+    const unplaced = Number(/^milena_replicas_without_space (\d+)$/m.exec(Buffer.concat(body).toString())![1])
+    return { unplaced, replicas: (await cluster.load('t')).replicas }
+  }
+  const leaveUsable = (id: number, size: number) => {
+    const { disk } = cluster.node(id)
+    disk.options.capacity = Math.ceil((disk.usedSize + size) / 0.95)
+  }
+  await cluster.create('t', Array(2).fill([1, 2]))
+  for (const partition of [0, 0, 0, 1, 1, 1]) await cluster.fill('t', partition)
+  // Each partition has 360 KB.
+  leaveUsable(3, 300_000)
+  leaveUsable(4, 600_000)
+  cluster.takeDown(2, 'kill')
+  await cluster.reaches(state, { unplaced: 1, replicas: [2, 1, 0, 1] })
+  await cluster.simulation.run(12_000)
+  t.strictSame(await state(), { unplaced: 1, replicas: [2, 1, 0, 1] })
+  t.equal(cluster.countLogged('replicas are missing, and no node has the disk space for them'), 1)
+  leaveUsable(3, 600_000)
+  await cluster.reaches(state, { unplaced: 0, replicas: [2, 0, 1, 1] })
+  t.equal(cluster.countLogged('automatic move withdrawn'), 0)
+})
