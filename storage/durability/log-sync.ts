@@ -1,7 +1,7 @@
 // Tracks which bytes and files of one log are not durable, and schedules the syncs that make them so. sync-choice.ts
 // chooses between the journal, a group commit and a background fsync.
 //
-//   written(segment)  ended(segment)  topicIdWritten  entriesAdded   what the next fsync must cover
+//   written(segment)  ended(segment)  topicIdWritten  entriesAdded   what the next fsync must cover (unsynced.ts)
 //   want(offset) ──► queue ──► GroupCommit ──► startSync ──► SyncRun ──► finishSync ──► durableEndOffset, listener
 //
 // One fsync of the log's own files runs at a time, and covers everything written before it starts. A truncation during
@@ -21,7 +21,7 @@ import { DiskError } from '../../host/disk.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { join, PARTITION_METADATA, parentOf } from '../file-names.ts'
+import { parentOf } from '../file-names.ts'
 import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Tail } from '../read/tail-cache.ts'
@@ -35,6 +35,7 @@ import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journal/journaled-log.ts
 import { chooseSync } from './sync-choice.ts'
 import { syncOfDirectory, syncOfPath } from './sync-files.ts'
 import { SyncRun } from './sync-run.ts'
+import { Unsynced } from './unsynced.ts'
 
 /** The backoff after an fsync that could not open its file, for lack of file descriptors. */
 const RETRY_AFTER_MS = 100
@@ -45,15 +46,7 @@ const WRITE_BEHIND_SIZE = 512 * 1024
 /** Write-behind also requires this many awaited fsyncs since the log's last one. Rare offset commits stay below it. */
 const WRITE_BEHIND_AFTER_SYNCS = 10
 
-/** The directory entries that a crash could lose: those of the log's files, or that of its directory as well. */
-type NewEntries = 'none' | 'files' | 'directory'
-
-const directorySyncCounts: Readonly<Record<NewEntries, number>> = { none: 0, files: 1, directory: 2 }
-
 const NOT_JOURNALED = -1
-/** Shared empty arrays, never modified: most logs have nothing to sync. */
-const NONE: readonly string[] = []
-const NO_SEGMENTS: Segment[] = []
 
 export interface SyncedLog {
   readonly segments: readonly Segment[]
@@ -100,19 +93,15 @@ export class LogSync implements Syncable, JournaledLog {
   #lastWriteSize = 0
   #awaitedCountAtLastSync: number
   #run: SyncRun | null = null
-  /** The segments written or rolled since their last fsync, oldest first. */
-  #segments: Segment[] = NO_SEGMENTS
-  /** partition.metadata needs an fsync. A flag costs less than its path, and thousands of logs may wait a minute. */
-  #isTopicIdWritten = false
-  /** The fsync in flight covers partition.metadata. */
-  #isTopicIdInFlight = false
-  #newEntries: NewEntries = 'none'
+  /** What the next fsync must cover. The one in flight holds its own part. */
+  #unsynced: Unsynced
   /** Counts added directory entries, so that a directory fsync can detect entries added while it ran. */
   #entriesVersion = 0
 
   constructor(environment: StorageEnvironment, log: SyncedLog, endOffset: number, journal: Journal | null) {
     this.#environment = environment
     this.#log = log
+    this.#unsynced = new Unsynced(log.directory)
     this.#journal = log.topicId === null ? null : journal
     this.#durableEndOffset = endOffset
     this.#fileEndOffset = endOffset
@@ -132,7 +121,7 @@ export class LogSync implements Syncable, JournaledLog {
   get recoveryPoint(): number {
     const { writing } = this.#log
     let point = Math.min(this.#fileEndOffset, this.truncatingFrom)
-    for (const segments of [this.#segments, this.#run?.segments ?? []]) {
+    for (const segments of [this.#unsynced.segments, this.#run?.covered.segments ?? []]) {
       for (const segment of segments) if (segment !== writing) point = Math.min(point, segment.baseOffset)
     }
     return point
@@ -144,7 +133,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#fileEndOffset = durableEndOffset
     this.#assertOffsets()
     for (const segment of segments) {
-      if (segment === this.#log.segments.at(-1)) this.#changed(segment)
+      if (segment === this.#log.segments.at(-1)) this.#unsynced.addSegment(segment)
       else this.ended(segment)
     }
     this.queue()
@@ -153,12 +142,7 @@ export class LogSync implements Syncable, JournaledLog {
   written(segment: Segment, size: number): void {
     this.#unsyncedSize += size
     this.#lastWriteSize = size
-    this.#changed(segment)
-  }
-
-  #changed(segment: Segment): void {
-    if (this.#segments.length === 0) this.#segments = [segment]
-    else if (this.#segments[this.#segments.length - 1] !== segment) this.#segments.push(segment)
+    this.#unsynced.addSegment(segment)
   }
 
   /**
@@ -166,34 +150,25 @@ export class LogSync implements Syncable, JournaledLog {
    * it.
    */
   ended(segment: Segment): void {
-    this.#changed(segment)
+    this.#unsynced.addSegment(segment)
     this.#hasRolledSegment = true
   }
 
   topicIdWritten(): void {
-    this.#isTopicIdWritten = true
+    this.#unsynced.hasTopicId = true
   }
 
   /** Files were created in the log's directory. `isNew`: the directory itself is new too. */
   entriesAdded(isNew: boolean): void {
     this.#entriesVersion++
-    if (isNew) this.#newEntries = 'directory'
-    else if (this.#newEntries === 'none') this.#newEntries = 'files'
+    this.#unsynced.addEntries(isNew)
   }
 
-  get #paths(): readonly string[] {
-    return this.#isTopicIdWritten ? [this.#topicIdPath] : NONE
-  }
-
-  get #topicIdPath(): string {
-    return join(this.#log.directory, PARTITION_METADATA)
-  }
-
-  /** The directories with entries that a crash could lose. */
-  get #directories(): readonly string[] {
-    const { directory } = this.#log
-    if (this.#newEntries === 'none') return NONE
-    return this.#newEntries === 'files' ? [directory] : [parentOf(directory), directory]
+  /** Includes the work of the fsync in flight, which may yet fail. */
+  #allUnsynced(): Unsynced {
+    const all = this.#run?.covered.mergedWith(this.#unsynced) ?? this.#unsynced
+    all.retain(this.#log.segments)
+    return all
   }
 
   /** Requests that the records below `endOffset` become durable. Nothing starts until `queue` is called. */
@@ -255,12 +230,12 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   get #hasNewEntries(): boolean {
-    return this.#newEntries !== 'none' || (this.#run !== null && this.#run.directories.length > 0)
+    return this.#unsynced.directoryCount > 0 || (this.#run !== null && this.#run.covered.directoryCount > 0)
   }
 
   /** Starts a background fsync if the log has journaled records and directory entries that are not durable. */
   requestDirectorySync(): void {
-    if (this.#newEntries !== 'none' && this.#fileEndOffset < this.#durableEndOffset) this.syncOwnFile()
+    if (this.#unsynced.directoryCount > 0 && this.#fileEndOffset < this.#durableEndOffset) this.syncOwnFile()
   }
 
   /** Some records are durable in the journal alone, and a crash could lose the log's directory entries. */
@@ -276,12 +251,10 @@ export class LogSync implements Syncable, JournaledLog {
     if (!this.needsDirectorySync) return
     const { disk } = this.#environment.host
     const version = this.#entriesVersion
-    const directories = new Set([...this.#directories, ...(this.#run?.directories ?? [])])
-    if (this.#isTopicIdWritten || this.#isTopicIdInFlight) yield syncOfPath(disk, this.#topicIdPath)
+    const { paths, directories } = this.#allUnsynced()
+    for (const path of paths) yield syncOfPath(disk, path)
     for (const path of directories) yield syncOfDirectory(disk, path)
-    if (version !== this.#entriesVersion) return
-    this.#isTopicIdWritten = false
-    this.#newEntries = 'none'
+    if (version === this.#entriesVersion) this.#unsynced.clearNames()
   }
 
   // For the journal
@@ -322,8 +295,7 @@ export class LogSync implements Syncable, JournaledLog {
     if (index < 0 && this.#lastWriteSize <= limit) tail.noteMiss()
     const size = index < 0 ? -1 : tail.sizeFrom(index, writtenEndOffset, limit)
     if (size < 0 || size > limit) return NOT_JOURNALED
-    const syncs = this.#segments.length + (this.#isTopicIdWritten ? 1 : 0) + directorySyncCounts[this.#newEntries]
-    return journal.admits(syncs) ? size : NOT_JOURNALED
+    return journal.admits(this.#unsynced.syncCount) ? size : NOT_JOURNALED
   }
 
   /** Adds as many whole chunks of the tail cache as fit. */
@@ -404,24 +376,20 @@ export class LogSync implements Syncable, JournaledLog {
     this.#assertOffsets()
     const { disk } = this.#environment.host
     const { segments: all, writing, writtenEndOffset } = this.#log
-    const segments = this.#segments
-    const paths = this.#paths
-    const directories = this.#directories
+    const covered = this.#unsynced
+    const { segments } = covered
     // A first fsync in the background includes the leader epochs, which saves thousands of logs that work at a stop.
-    const isFirst = this.#newEntries !== 'none' && !this.isAwaited
-    this.#segments = NO_SEGMENTS
+    const isFirst = this.#unsynced.directoryCount > 0 && !this.isAwaited
+    this.#unsynced = new Unsynced(covered.directory)
     this.#hasRolledSegment = false
     this.#isOwnFileDue = false
     this.#unsyncedSize = 0
     this.#awaitedCountAtLastSync = this.#environment.commits.awaitedCount
-    this.#isTopicIdInFlight = this.#isTopicIdWritten
-    this.#isTopicIdWritten = false
-    this.#newEntries = 'none'
-    let sidePaths = paths
+    let sidePaths = covered.paths
     for (const segment of segments) {
       if (segment !== writing) sidePaths = [...sidePaths, ...sideFiles(disk, segment, all)]
     }
-    const run = new SyncRun(writtenEndOffset, this.#environment, segments, sidePaths, directories, () => ended(this))
+    const run = new SyncRun(writtenEndOffset, this.#environment, covered, sidePaths, () => ended(this))
     this.#run = run
     // Recovery will not scan a rolled segment again, so it cannot rebuild that segment's leader epochs.
     const hasEnded = segments.some((segment) => segment !== writing)
@@ -445,25 +413,21 @@ export class LogSync implements Syncable, JournaledLog {
   finishSync(): void {
     const run = this.#run
     if (run === null) return
-    this.#run = null
     const { error } = run
-    if (error?.reason === 'exhausted') this.#retry(run, error)
-    this.#isTopicIdInFlight = false
+    if (error?.reason === 'exhausted') this.#retry(error)
+    this.#run = null
     if (error?.reason !== 'exhausted') this.#completed(run.endOffset, error)
   }
 
   /** The run could not open or write a file. No data is lost, so all its work is scheduled again. */
-  #retry(run: SyncRun, error: DiskError): void {
+  #retry(error: DiskError): void {
     const { clock, logger, timers } = this.#environment.host
-    const { segments, writing } = this.#log
     this.#retryLogLimiter ??= new LogRateLimiter(clock)
     if (this.#retryLogLimiter.take())
       logger.warn('an fsync could not be completed and will be retried', { error: error.message })
-    const unsynced = new Set([...run.segments, ...this.#segments])
-    this.#segments = [...unsynced].filter((segment) => segments.includes(segment))
-    this.#hasRolledSegment = this.#segments.some((segment) => segment !== writing)
-    this.#isTopicIdWritten ||= this.#isTopicIdInFlight
-    if (run.directories.length > 0) this.entriesAdded(run.directories.includes(parentOf(this.#log.directory)))
+    this.#unsynced = this.#allUnsynced()
+    this.#entriesVersion++
+    this.#hasRolledSegment = this.#unsynced.segments.some((segment) => segment !== this.#log.writing)
     this.#isOwnFileDue = true
     this.#isRetryDue = true
     timers.after(RETRY_AFTER_MS, () => {
@@ -517,14 +481,14 @@ export class LogSync implements Syncable, JournaledLog {
     if (!this.#isStopped) this.#assertOffsets()
     this.#journal?.synced(this, this.#fileEndOffset)
     this.#wanted = Math.min(this.#wanted, offset)
-    this.#segments = this.#segments.filter((segment) => segments.includes(segment))
+    this.#unsynced.retain(segments)
     const active = segments.at(-1)
-    if (active !== undefined && !this.#segments.includes(active)) this.#segments.push(active)
+    if (active !== undefined) this.#unsynced.addSegment(active)
   }
 
   /** Segments have been removed from the log, and need no fsync. */
   deleted(): void {
-    this.#segments = this.#segments.filter((segment) => this.#log.segments.includes(segment))
+    this.#unsynced.retain(this.#log.segments)
   }
 
   /** Prevents any further sync from starting. */
@@ -549,10 +513,8 @@ export class LogSync implements Syncable, JournaledLog {
   /** Everything that a close must fsync, including the work of an fsync in flight. Call it after `stop`. */
   take(): { segments: ReadonlySet<Segment>; paths: string[]; directories: string[] } {
     const { disk } = this.#environment.host
-    const { segments } = this.#log
-    const run = this.#run
-    const unsynced = [...(run?.segments ?? []), ...this.#segments].filter((segment) => segments.includes(segment))
-    const paths = [...this.#paths, ...(run?.sidePaths ?? []).filter((path) => disk.exists(path))]
-    return { segments: new Set(unsynced), paths, directories: [...this.#directories, ...(run?.directories ?? [])] }
+    const { segments, paths, directories } = this.#allUnsynced()
+    const inFlight = (this.#run?.sidePaths ?? []).filter((path) => !paths.includes(path) && disk.exists(path))
+    return { segments: new Set(segments), paths: [...paths, ...inFlight], directories: [...directories] }
   }
 }

@@ -9,14 +9,14 @@ import { type DiskSpace, isDiskFailure } from '../limits/disk-space.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { DirectorySyncs } from './commit/directory-syncs.ts'
+import type { Unsynced } from './unsynced.ts'
 
 export class SyncRun {
   /** The offset up to which the log is durable if the run succeeds. */
   endOffset: number
   error: DiskError | null = null
-  readonly segments: readonly Segment[]
+  readonly covered: Unsynced
   readonly sidePaths: readonly string[]
-  directories: readonly string[]
   readonly #disk: Disk
   readonly #directorySyncs: DirectorySyncs
   readonly #space: DiskSpace
@@ -30,15 +30,13 @@ export class SyncRun {
   constructor(
     endOffset: number,
     { host, directorySyncs, space }: Pick<StorageEnvironment, 'host' | 'directorySyncs' | 'space'>,
-    segments: readonly Segment[],
+    covered: Unsynced,
     sidePaths: readonly string[],
-    directories: readonly string[],
     done: () => void,
   ) {
     this.endOffset = endOffset
-    this.segments = segments
+    this.covered = covered
     this.sidePaths = sidePaths
-    this.directories = directories
     this.#disk = host.disk
     this.#directorySyncs = directorySyncs
     this.#space = space
@@ -59,8 +57,7 @@ export class SyncRun {
   /** Call it before `start`. The checkpoint is fsynced with the files, and renamed before the directory fsyncs. */
   addEpochs(epochs: NextCheckpoint): void {
     this.#epochs = epochs
-    const directory = parentOf(epochs.path)
-    if (!this.directories.includes(directory)) this.directories = [...this.directories, directory]
+    this.covered.addEntries(false)
   }
 
   /** The log no longer owns its directory, so the checkpoint must not be renamed into it. */
@@ -71,7 +68,7 @@ export class SyncRun {
   start(): void {
     // One extra count until all fsyncs have started, because the last completion starts the next phase.
     this.#pendingCount = 1
-    for (const segment of this.segments) this.#syncSegment(segment)
+    for (const segment of this.covered.segments) this.#syncSegment(segment)
     for (const path of this.sidePaths) this.#syncPath(path)
     if (this.#epochs !== null) this.#syncPath(this.#epochs.path)
     this.#onEnded(null)
@@ -92,7 +89,7 @@ export class SyncRun {
    */
   #writeDeferred(segment: Segment): boolean {
     try {
-      if (this.segments.length === 1) segment.writeDeferred()
+      if (this.covered.segments.length === 1) segment.writeDeferred()
       else this.#space.spendOn(parentOf(segment.directory), 'segment', () => segment.writeDeferred())
       return true
     } catch (error) {
@@ -146,7 +143,7 @@ export class SyncRun {
     for (const segment of this.#pinned) segment.unpin()
     this.closeSideFiles()
     if (this.error === null) this.#commitEpochs()
-    if (this.error === null && this.directories.length > 0) this.#syncDirectories()
+    if (this.error === null && this.covered.directoryCount > 0) this.#syncDirectories()
     else this.#done()
   }
 
@@ -166,8 +163,8 @@ export class SyncRun {
 
   /** Directories are fsynced after the files, so that a durable entry never points to missing data. */
   #syncDirectories(): void {
-    this.#pendingCount = this.directories.length
-    for (const directory of this.directories) this.#directorySyncs.sync(directory, this.#onEnded)
+    this.#pendingCount = this.covered.directoryCount
+    for (const directory of this.covered.directories) this.#directorySyncs.sync(directory, this.#onEnded)
   }
 
   /** A failed fsync takes precedence over a file that could not be opened. */
