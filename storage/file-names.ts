@@ -26,8 +26,8 @@ export const CLEANED_SUFFIX = '.cleaned'
 export const SWAP_SUFFIX = '.swap'
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
-/** A folder in a log directory while writes are deferred. Apache Kafka's refusal to start quotes the name. */
-export const DEFERRAL_MARKER = 'milena-must-start-first'
+/** A folder in a log directory while its journal is in use. Apache Kafka's refusal to start quotes the name. */
+export const JOURNAL_MARKER = 'milena-must-start-first'
 /** The subfolder of a -stray folder that holds records which were cut (set-aside/description.ts). */
 export const RECORDS_FOLDER = 'records'
 export const PARTITION_METADATA = 'partition.metadata'

@@ -22,7 +22,6 @@ export async function shutDown(
 ): Promise<void> {
   const { host, unclosed } = state.environment
   const isMetadataClosed = ![...unclosed].some((directory) => directory.endsWith(`/${METADATA_LOG}`))
-  state.journal.deferralBuffers.stop()
   const areClosed = await closeLogs(host, [...state.logs()], () => state.checkpoints.stop())
   checkpointWriter.writeAll(areClosed)
   const isClean = isRecovered && isMetadataClosed && areClosed && state.fault === null

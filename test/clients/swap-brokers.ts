@@ -5,7 +5,7 @@ import { strict as assert } from 'node:assert'
 import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { realHost } from '../../host/real/host.ts'
-import { DEFERRAL_MARKER } from '../../storage/file-names.ts'
+import { JOURNAL_MARKER } from '../../storage/file-names.ts'
 import { WireClient } from '../harness/wire-client.ts'
 import { sourceCommand } from './built.ts'
 import { Child, refuse, sleep, until } from './harness.ts'
@@ -63,8 +63,8 @@ export class SwapDirectory {
   }
 
   async #kafka(): Promise<Running> {
-    // Milena was killed while it deferred writes, and the manual says to start and stop it once.
-    if (existsSync(join(this.#dir, 'data', DEFERRAL_MARKER))) await (await this.#milena()).stop(true)
+    // Milena was killed while it used its journal, and the manual says to start and stop it once.
+    if (existsSync(join(this.#dir, 'data', JOURNAL_MARKER))) await (await this.#milena()).stop(true)
     const child = await startKafka(this.#dir, this.#port, this.#controllerPort, this.#settings)
     return {
       stop: async (isClean) => {

@@ -1,8 +1,9 @@
 // The journal's two files as a pair: which one is being written, how much room it has, and the order in which both
 // are invalidated. Each switch to the other file begins a new generation.
 
+import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
-import { join } from '../../file-names.ts'
+import { JOURNAL_MARKER, join } from '../../file-names.ts'
 import { JournalFile } from './journal-file.ts'
 import { JOURNAL_FILES, SECTOR_SIZE, toSectors } from './journal-layout.ts'
 import type { JournaledLog } from './journaled-log.ts'
@@ -82,6 +83,24 @@ export class JournalFiles {
     this.other.beginGeneration(full.generation + 1, this.#host.random.below(0xffffffff))
     this.#current = this.other
     for (const log of [...full.dependents.keys()]) log.syncOwnFile()
+  }
+
+  /**
+   * Kafka does not read the journal, and would silently drop the records that only the journal has. It refuses to start
+   * on a directory with a folder that is not a partition. The caller fsyncs the directory. Throws DiskError.
+   */
+  mark(): void {
+    this.#host.disk.makeDirectory(join(this.directory, JOURNAL_MARKER))
+  }
+
+  /** Call it when no log depends on the files. A marker that stays does no harm to Milena. */
+  unmark(): void {
+    try {
+      this.#host.disk.removeDirectory(join(this.directory, JOURNAL_MARKER))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#host.logger.warn('the folder that keeps Kafka from starting cannot be removed', { error: error.message })
+    }
   }
 
   /** The older file goes first: entries must not outlive the truncation records that cancel them. Throws DiskError. */

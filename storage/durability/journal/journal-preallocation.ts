@@ -46,6 +46,8 @@ export class JournalPreallocation {
     if (this.#incomplete.length > 0) this.#files.invalidate()
     // A file that an earlier run left shorter is extended: its records belong to invalidated generations.
     for (const file of this.#incomplete) if (file.size === 0 || file.size > fileSize) file.empty()
+    // The directory fsync that opens the journal covers the marker, so no record waits for it.
+    this.#files.mark()
     this.#writePart()
   }
 

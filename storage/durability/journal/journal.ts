@@ -17,6 +17,7 @@
 //   logs' own files.
 // - Two records may be in flight. A torn record was never acknowledged, and does not hide the next one.
 // - After an unclean stop no generation begins until every log in the journal is recovered and fsynced.
+// - The folder milena-must-start-first is durable before the first record, and stays while a log depends on a record.
 // - A clean stop invalidates the journal.
 //
 // This file holds the state machine (journal-state.ts). Its parts: journal-files.ts, journal-recovery.ts,
@@ -75,7 +76,7 @@ export class Journal implements PreallocationOwner {
     this.#environment = environment
     this.#onFailed = onFailed
     this.#files = files
-    this.deferralBuffers = new DeferralBuffers(host, directory)
+    this.deferralBuffers = new DeferralBuffers(host)
     this.#preallocation = new JournalPreallocation(environment, files, this)
     this.#writer = new JournalWriter(environment, files, this.#preallocation, this)
     this.#erasure = new JournalErasure(host, files, wasCleanShutdown, () => this.#tryErase())
@@ -132,7 +133,7 @@ export class Journal implements PreallocationOwner {
       return
     }
     this.#recovery.clear()
-    this.deferralBuffers.unmark()
+    this.#files.unmark()
     const isEnabled = this.#files.fileSize > 0
     this.#state = isEnabled ? 'idle' : 'off'
     this.#attempt(() => {
@@ -224,6 +225,7 @@ export class Journal implements PreallocationOwner {
     }
     if (!this.#writer.isIdle || !this.#erasure.isDrained) return false
     this.#state = 'idle'
+    this.#files.unmark()
     this.#attempt(() => this.#erase())
     return true
   }
@@ -244,7 +246,7 @@ export class Journal implements PreallocationOwner {
       if (isClean) this.#files.invalidate()
       if (isClean && this.#erasure.isNeeded) this.#erasure.erase()
     } finally {
-      this.deferralBuffers.close(isClean)
+      if (isClean) this.#files.unmark()
       this.#erasure.cancel()
       this.#state = 'off'
       for (const file of this.#files.all) file.close()
@@ -266,6 +268,7 @@ export class Journal implements PreallocationOwner {
 
   onPrepareFailed(error: DiskError): void {
     this.#switchOff(error)
+    this.#files.unmark()
     this.#attempt(() => this.#files.remove())
   }
 

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { DEFERRAL_MARKER } from '../../../../storage/file-names.ts'
+import { JOURNAL_MARKER } from '../../../../storage/file-names.ts'
 import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 
 const SEGMENT = '/data/mixed-0/00000000000000000000.log'
@@ -25,7 +25,7 @@ async function setUp(t) {
     void others[index].send('Produce', 9, { acks: -1, timeoutMs: 10_000, topicData })
     await simulation.run(5)
   }
-  t.ok(node.disk.names('/data').includes(DEFERRAL_MARKER))
+  t.ok(node.disk.names('/data').includes(JOURNAL_MARKER))
   t.notOk(Buffer.from(node.disk.bytes(SEGMENT)).includes('waiting'))
   const valuesAfterKill = async () => {
     node.kill()
