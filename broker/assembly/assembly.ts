@@ -93,7 +93,10 @@ export async function assemble(
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
-  if (isControllerOnly(node)) return asController(node, storage, ports, control)
+  if (isControllerOnly(node)) {
+    await expireSetAside(node, storage, control)
+    return asController(node, storage, ports, control)
+  }
   refuseDuringRestore(node, control)
   await register(storage, control, replication)
   if (restoresState(node, control)) {

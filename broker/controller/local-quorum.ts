@@ -26,6 +26,7 @@ import { isNoSpace } from '../../storage/limits/disk-space.ts'
 import { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, UNLIMITED } from '../../storage/log/log-config.ts'
 import { topicIdText } from '../../storage/log/partition-metadata.ts'
+import type { SetAside } from '../../storage/set-aside/set-aside.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { NotCommitted, TooManyRecords } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
@@ -56,6 +57,8 @@ export interface LocalQuorumOptions {
   readonly controllerEndpoint: { readonly name: string; readonly host: string; readonly port: number }
   readonly cleanShutdown: boolean
   readonly segmentBytes: number
+  /** Keeps the torn end that a start cuts from the log. */
+  readonly setAside?: SetAside
 }
 
 const IDLE: QuorumListener = { onCommit() {}, onFailed() {} }
@@ -118,6 +121,7 @@ export class LocalQuorum implements Quorum {
       config,
       logStartOffset,
       cleanShutdown,
+      ...(options.setAside && { setAside: options.setAside }),
     })
     this.#logSize = this.#log.size
     const isNew = this.#log.logEndOffset === 0

@@ -10,6 +10,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import { catalogKind } from '../coordinator/catalog/entries.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
+import type { LogPlacement } from '../replication/log-dirs/log-placement.ts'
 import type { ReplicaRepairs } from '../replication/replica-repairs.ts'
 import type { Ownership } from './ownership.ts'
 
@@ -24,6 +25,7 @@ export interface TieringContext {
   /** As `catalog.sync`, for thousands of callers at once. */
   readonly syncCatalog: () => Promise<void>
   readonly repairs: Pick<ReplicaRepairs, 'copiesOf' | 'check' | 'transactionsOpenAt'>
+  readonly placement: Pick<LogPlacement, 'directories'>
   readonly store: ObjectStore
   readonly reader: BucketReader
   readonly ownership: Ownership

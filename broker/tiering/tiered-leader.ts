@@ -14,7 +14,7 @@ import type { TopicConfigValues } from '../config/log-configs.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
 import { hasTiering } from '../metadata/features.ts'
 import type { Partition } from '../replication/partition.ts'
-import { alignmentOf } from './alignment.ts'
+import { type Alignment, alignmentOf } from './alignment.ts'
 import { messageOf, type TieringContext } from './context.ts'
 import { findDamage, UnreadableLog } from './damage.ts'
 import { ManifestWriter } from './manifest-writer.ts'
@@ -123,6 +123,8 @@ export class TieredLeader {
     const alignment = alignmentOf(partition.log, this.manifest)
     if (alignment !== 'continues') {
       const { endOffset } = this.manifest!
+      await this.#setAside(this.manifest!, alignment)
+      if (task.isStopped) return null
       const fields = { partition: `${partition.topic}-${partition.index}`, logEndOffset: partition.log.logEndOffset }
       host.logger.warn('a log lacks records of the bucket, and goes on after them', { ...fields, endOffset })
       partition.startLocallyAt(endOffset, alignment === 'keeps-tail')
@@ -132,6 +134,18 @@ export class TieredLeader {
     this.#events.onAdmitted()
     this.#task.wake()
     return null
+  }
+
+  /** Keeps the local records that the alignment drops, unless the bucket is known to have them. */
+  async #setAside({ endOffset, lastEpoch }: Manifest, alignment: Alignment): Promise<void> {
+    for (const directory of this.#context.placement.directories) {
+      const log = directory.log(this.partition.topic, this.partition.index)
+      if (log === null || log !== this.partition.log) continue
+      const { logStartOffset, logEndOffset } = log
+      if (logEndOffset < endOffset && log.epochForOffset(logEndOffset - 1) === lastEpoch) return
+      const toOffset = alignment === 'keeps-tail' ? endOffset : logEndOffset
+      await directory.setAside.keep(log, logStartOffset, 'replaced', toOffset)
+    }
   }
 
   #lead(isCurrent: boolean): Task {

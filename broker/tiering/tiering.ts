@@ -38,7 +38,7 @@ const RECOVERING = 1
 
 export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog'> {
   readonly clusterId: string
-  readonly replicas: Pick<ReplicaManager, 'partitionById' | 'retakeRole' | 'repairs'>
+  readonly replicas: Pick<ReplicaManager, 'placement' | 'partitionById' | 'retakeRole' | 'repairs'>
 }
 
 export class Tiering implements TierGate, TieringStatus {
@@ -67,6 +67,7 @@ export class Tiering implements TierGate, TieringStatus {
       ...{ host, config, metadata, catalog, store, reader },
       syncCatalog: sharedRuns(() => catalog.sync()),
       repairs: replicas.repairs,
+      placement: replicas.placement,
       ownership: new Ownership({ host, config, catalog, store, clusterId, adopted: config.get('milena.remote.adopt') }),
       uploads: new Semaphore(PARALLEL_UPLOADS),
       uploadQuota: new TokenBucket(1),

@@ -2,6 +2,8 @@
 // removing the deleted ones. Source: LogManager.asyncDelete.
 
 import { DiskError } from '../../host/disk.ts'
+import { replaceFile } from '../checkpoint.ts'
+import { batchesOf, bytesOf } from '../durability/journal/journal-replay.ts'
 import {
   join,
   METADATA_LOG,
@@ -11,10 +13,13 @@ import {
   withoutNumber,
 } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
-import { removeUnreadableTopicId } from '../log/partition-metadata.ts'
+import { readTopicId, removeUnreadableTopicId } from '../log/partition-metadata.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
 import type { FutureLogs } from './future-logs.ts'
+
+/** Record batches as in a segment. Kafka would take a name that ends in .log for a segment of the stray log. */
+const JOURNALED_BATCHES = 'milena-journaled-batches'
 
 export class PartitionDirectories {
   readonly #state: DirectoryState
@@ -99,7 +104,18 @@ export class PartitionDirectories {
     const name = partitionDirectoryName(topic, partition)
     if (state.log(topic, partition) !== null) throw new Error(`assertion: ${name} is marked stray while it is open`)
     removeUnreadableTopicId(state.environment.host.disk, state.names.pathOf(name))
+    state.attempt(`copy of the journal's entries of ${name}`, () => this.#copyJournalEntries(name, partition))
     this.#rename(topic, partition, 'stray')
+  }
+
+  /** The journal is about to be emptied, and may have acknowledged records that the stray log lacks. */
+  #copyJournalEntries(name: string, partition: number): void {
+    const { environment, names, journal } = this.#state
+    const { disk } = environment.host
+    const directory = names.pathOf(name)
+    const topicId = readTopicId(disk, directory)
+    const batches = topicId === null ? [] : [...batchesOf(journal.entriesOf(topicId, partition))]
+    if (batches.length > 0) replaceFile(disk, directory, JOURNALED_BATCHES, bytesOf(batches))
   }
 
   #rename(topic: string, partition: number, kind: 'delete' | 'stray'): string {

@@ -7,6 +7,8 @@
 //                       │   recovery point  │   └ removed: nothing after a cut can be trusted to follow it
 //                       └ scanned from here └ cut
 //
+// Whatever is cut or removed is set aside first (recovery-cut.ts).
+//
 // Damage below the recovery point is not a torn write. If fsynced batches follow it, it is reported and left in place:
 // a truncation would delete acknowledged records and reuse their offsets.
 //
@@ -24,8 +26,7 @@
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchLeaderEpoch, batchMaxTimestamp } from '../../protocol/records/batch.ts'
 import type { JournalEntry } from '../durability/journal/journal-contents.ts'
-import { batchesBehind, crcOf, firstOffset, holdsOffset, type LogEnd } from '../durability/journal/journal-replay.ts'
-import type { StorageEnvironment } from '../environment.ts'
+import { batchesBehind, crcOf, firstOffset, holdsOffset, type Replay } from '../durability/journal/journal-replay.ts'
 import {
   join,
   LOG_SUFFIX,
@@ -47,6 +48,7 @@ import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
 import { keepMissingStart } from './missing-start.ts'
 import { readTopicId } from './partition-metadata.ts'
+import { keepEnd, keepUnreplayed, type RecoveredLog } from './recovery-cut.ts'
 import { completeSwaps } from './swap-files.ts'
 
 const INTERNAL_PREFIX = '__'
@@ -68,9 +70,7 @@ export interface RecoveryReport {
   readonly hasChangedSinceStop?: true
 }
 
-interface LoadOptions {
-  readonly environment: StorageEnvironment
-  readonly directory: string
+interface LoadOptions extends RecoveredLog {
   readonly config: LogConfig
   readonly epochs: LeaderEpochCache
   readonly snapshots: ProducerSnapshots
@@ -81,10 +81,7 @@ interface LoadOptions {
   /** A gap below this offset was made by compaction. */
   readonly gapsAllowedBelow: number
   readonly cleanShutdown: boolean
-  readonly topic: string
   readonly isTopicIdSound?: boolean
-  /** The checkpoints prove that the log once reached this offset. */
-  readonly knownEndOffset: number
   /** Everything below was on disk before this start. */
   readonly syncedOffset: number
   readonly removeOnceRecovered?: (path: string) => void
@@ -168,7 +165,9 @@ function* cutAtDamagedEpoch(loaded: LoadedSegments, options: LoadOptions): Corou
     const damaged = yield* checkEpochs({ ...options, ...loaded, leaderEpoch, recentOffset, hasMetMismatch })
     isInUse = damaged === null
     if (damaged === null) return null
-    yield* removeSegments(environment, segments.slice(segments.indexOf(damaged.segment) + 1))
+    const later = segments.slice(segments.indexOf(damaged.segment) + 1)
+    yield* keepEnd(options, damaged.segment, { position: damaged.position, offset: damaged.startOffset }, later)
+    yield* removeSegments(environment, later)
     yield* damaged.segment.cutFile(damaged.position)
     const reason = `the batch at offset ${damaged.startOffset} has the damaged leader epoch ${damaged.epoch}`
     environment.host.logger.warn('log recovered', { log: directory, reason })
@@ -372,7 +371,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   // Milena checkpoints the recovery point before compaction leaves gaps. If that file was damaged, nothing is known.
   const isGapDamage = !config.cleanupPolicy.includes('compact') || options.isRecoveryPointKnown !== false
   let next = start
-  let bytesCut = 0
+  let position = 0
   let reason: string | null = null
   let lastCrc: number | null = null
   let isSparse = false
@@ -397,17 +396,24 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
     isSparse = result.isSparse
     // Compaction rewrites batches.
     lastCrc = segment.baseOffset >= (options.cleanedOffset ?? 0) ? result.lastCrc : null
-    bytesCut += result.bytesCut
+    position = result.position
     if (result.reason !== null)
       reason = `${result.reason} at ${result.position} of ${segmentFileName(segment.baseOffset, LOG_SUFFIX)}`
   }
   const removed = segments.slice(count)
-  for (const segment of removed) bytesCut += segment.size
   const kept = segments.slice(0, count)
-  yield* removeSegments(environment, removed)
-  if (reason !== null) snapshots.truncateTo(next)
+  const last = kept.at(-1)!
+  const bytesCut = removed.reduce((sum, { size }) => sum + size, last.size - position)
   const epochOf = (offset: number): number => options.epochs.epochForOffset(offset)
-  const replayed = replay(kept, options, producers, { offset: next, lastCrc, epochOf })
+  const journaled = batchesBehind({ offset: next, lastCrc, epochOf }, options.journaled)
+  yield* keepUnreplayed(options, journaled.left)
+  if (reason !== null) {
+    yield* keepEnd(options, last, { position, offset: next }, removed, journaled.batches)
+    yield* last.cutFile(position)
+    yield* removeSegments(environment, removed)
+    snapshots.truncateTo(next)
+  }
+  const replayed = replay(kept, options, producers, next, journaled)
   next = replayed.nextOffset
   const scanned = kept.slice(first)
   for (const segment of scanned) {
@@ -433,14 +439,14 @@ function replay(
   segments: Segment[],
   options: LoadOptions,
   producers: ProducerState,
-  end: LogEnd,
+  endOffset: number,
+  { batches, reason, mayBeTorn }: Replay,
 ): { nextOffset: number; count: number } {
   const { environment, directory, snapshots, config } = options
-  const { batches, reason, mayBeTorn } = batchesBehind(end, options.journaled)
   const level = mayBeTorn ? 'warn' : 'error'
   if (reason !== null) environment.host.logger[level]('not all of the journal fits the log', { log: directory, reason })
   let segment = segments[segments.length - 1]!
-  let nextOffset = end.offset
+  let nextOffset = endOffset
   for (const { bytes, view, at, size, baseOffset, lastOffset } of batches) {
     if (segment.size > 0 && (segment.size > config.segmentBytes - size || !segment.canHold(lastOffset))) {
       segment.writePending()
@@ -475,7 +481,7 @@ interface SegmentRecovery {
   readonly lastCrc: number | null
   /** Compaction has removed records from the segment. */
   readonly isSparse: boolean
-  readonly bytesCut: number
+  /** The end of the last sound batch. */
   readonly position: number
   readonly reason: string | null
 }
@@ -506,7 +512,7 @@ function* recoverSegment(
       return true
     })
     const { position, reason } = end
-    const result = { nextOffset: end.offset, lastCrc, isSparse, bytesCut: size - position, position, reason }
+    const result = { nextOffset: end.offset, lastCrc, isSparse, position, reason }
     if (reason === null) return result
     // A coordinator cannot load past damage, and an operator cannot make it skip offsets as a consumer can.
     const isCoordinatorLog = options.topic.startsWith(INTERNAL_PREFIX) && options.topic !== CATALOG_TOPIC
@@ -516,7 +522,6 @@ function* recoverSegment(
     const sound = mayStay ? yield* findSound(segment, end, size, maxOffset) : null
     const resume = sound ?? (mayStay && isFollowedBySynced ? { position: size, offset: following.baseOffset } : null)
     if (resume === null) {
-      yield* segment.cutFile(position)
       // Below the recovery point nothing may be missing: the disk has lost what it had promised to keep.
       const point = Math.min(syncedOffset, knownEndOffset)
       return end.offset < point ? { ...result, reason: `${reason}, below the recovery point ${point}` } : result

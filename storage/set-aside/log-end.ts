@@ -5,7 +5,7 @@ import type { Boundary } from '../segment/batch-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { findCut } from '../segment/segment-cut.ts'
 import { isUnreadable } from '../segment/segment-damage.ts'
-import { endOf, type Piece, whileInLog, wholeOf } from './pieces.ts'
+import { type Piece, partOf, whileInLog, wholeOf } from './pieces.ts'
 
 export interface CutLog {
   readonly topic: string
@@ -21,14 +21,25 @@ export interface CutLog {
 }
 
 /** Leaves out the deleted records below the log start offset. The log must be written. Throws DiskError. */
-export function* piecesFrom(log: CutLog, wantedOffset: number): Coroutine<Piece[]> {
+export function* piecesFrom(log: CutLog, wantedOffset: number, endOffset = log.logEndOffset): Coroutine<Piece[]> {
   const { segments, logEndOffset } = log
   const offset = Math.max(wantedOffset, log.logStartOffset, segments[0]!.baseOffset)
-  if (offset >= logEndOffset) return []
-  const first = segments.findLast(({ baseOffset }) => baseOffset <= offset)!
-  const later = segments.filter(({ baseOffset }) => baseOffset > offset).map(wholeOf)
-  const from = yield* whileInLog(first, boundaryOf(first, offset, later[0]?.baseOffset ?? logEndOffset))
-  return [endOf(first, from), ...later].filter(({ size }) => size > 0)
+  if (offset >= endOffset) return []
+  const pieces: Piece[] = []
+  for (const [index, segment] of segments.entries()) {
+    const nextOffset = segments[index + 1]?.baseOffset ?? logEndOffset
+    if (nextOffset <= offset || segment.baseOffset >= endOffset) continue
+    pieces.push(yield* whileInLog(segment, pieceOf(segment, nextOffset, offset, endOffset)))
+  }
+  return pieces.filter(({ size }) => size > 0)
+}
+
+function* pieceOf(segment: Segment, nextOffset: number, offset: number, endOffset: number): Coroutine<Piece> {
+  if (segment.baseOffset > offset && nextOffset <= endOffset) return wholeOf(segment)
+  const from = yield* boundaryOf(segment, Math.max(offset, segment.baseOffset), nextOffset)
+  const to = endOffset < nextOffset ? yield* boundaryOf(segment, endOffset, nextOffset) : undefined
+  // If `endOffset` lies inside a batch or in damage, the rest of the segment is kept too.
+  return partOf(segment, from, to?.offset === endOffset ? to.position : segment.writtenSize)
 }
 
 function* boundaryOf(segment: Segment, offset: number, endOffset: number): Coroutine<Boundary> {

@@ -42,8 +42,12 @@ export function inMemory(bytes: Uint8Array): Bytes {
   }
 }
 
-export function endOf(segment: Segment, from: Boundary = { position: 0, offset: segment.baseOffset }): Piece {
-  const size = segment.writtenSize - from.position
+export function partOf(
+  segment: Segment,
+  from: Boundary = { position: 0, offset: segment.baseOffset },
+  endPosition = segment.writtenSize,
+): Piece {
+  const size = endPosition - from.position
   return {
     baseOffset: from.offset,
     size,
@@ -56,7 +60,7 @@ export function endOf(segment: Segment, from: Boundary = { position: 0, offset: 
 }
 
 export function wholeOf(segment: Segment): Piece {
-  return { ...endOf(segment), linkable: segment }
+  return { ...partOf(segment), linkable: segment }
 }
 
 export function* whileInLog<Result>(segment: Segment, steps: Coroutine<Result>): Coroutine<Result> {

@@ -28,7 +28,7 @@ import {
 } from './description.ts'
 import { type KeptBatches, readKept, withKept } from './kept-batches.ts'
 import { type CutLog, piecesFrom } from './log-end.ts'
-import { areEqual, type Bytes, endOf, inMemory, type Piece, store } from './pieces.ts'
+import { areEqual, type Bytes, inMemory, type Piece, partOf, store } from './pieces.ts'
 
 /** Each cut in progress takes a thread of the pool, two file descriptors and up to 2 MiB. */
 const MAX_CONCURRENT_CUTS = 16
@@ -129,17 +129,17 @@ export class SetAside {
   // Setting aside
 
   /**
-   * Durably keeps everything from the batch with `fromOffset` to the log's end, and leaves the log unchanged. Rejects
+   * Durably keeps the batches that hold [fromOffset, endOffset), and leaves the log unchanged. Rejects
    * with DiskError, whose reason is 'exhausted' if the log was closed, cut or appended to meanwhile.
    */
-  async keep(log: CutLog, fromOffset: number, reason: SetAsideReason): Promise<void> {
-    const { topic, partition, highWatermark, logEndOffset: endOffset, cutCount } = log
+  async keep(log: CutLog, fromOffset: number, reason: SetAsideReason, endOffset = log.logEndOffset): Promise<void> {
+    const { topic, partition, highWatermark, logEndOffset, cutCount } = log
     if (fromOffset >= endOffset) return
     const cut = { topic, topicId: log.topicId ?? ZERO_UUID, partition, fromOffset, endOffset, highWatermark, reason }
-    const isUnchanged = (): boolean => !log.isEnding && log.cutCount === cutCount && log.logEndOffset === endOffset
+    const isUnchanged = (): boolean => !log.isEnding && log.cutCount === cutCount && log.logEndOffset === logEndOffset
     const ofLog = this.#cutsByLog.get(log) ?? new Semaphore(1)
     this.#cutsByLog.set(log, ofLog)
-    while (isUnchanged() && log.writtenEndOffset < endOffset) await sleep(this.#environment.host.timers, POLL_MS)
+    while (isUnchanged() && log.writtenEndOffset < logEndOffset) await sleep(this.#environment.host.timers, POLL_MS)
     await ofLog.run(() => this.#cuts.run(() => this.#run(this.#keepingEnd(log, cut), isUnchanged)))
   }
 
@@ -147,7 +147,7 @@ export class SetAside {
     for (;;) {
       const { segments } = log
       try {
-        const pieces = yield* piecesFrom(log, cut.fromOffset)
+        const pieces = yield* piecesFrom(log, cut.fromOffset, cut.endOffset)
         if (pieces.length > 0) yield* this.keeping({ ...cut, fromOffset: pieces[0]!.baseOffset }, pieces)
         return
       } catch (error) {
@@ -189,7 +189,7 @@ export class SetAside {
       const { baseOffset, size } = piece
       if (sizes.get(baseOffset) !== size || !this.#environment.host.disk.exists(keptPath(path, baseOffset)))
         return false
-      if (!(yield* withKept(this.#environment, path, baseOffset, (kept) => areEqual(piece, endOf(kept))))) return false
+      if (!(yield* withKept(this.#environment, path, baseOffset, (kept) => areEqual(piece, partOf(kept))))) return false
     }
     return true
   }
@@ -226,7 +226,7 @@ export class SetAside {
       const file = disk.open(path, 'read')
       file.close()
       if (!file.isLinked) continue
-      yield* withKept(environment, folder, baseOffset, (kept) => this.#staging(path, endOf(kept)))
+      yield* withKept(environment, folder, baseOffset, (kept) => this.#staging(path, partOf(kept)))
       yield* this.#replacing(path)
     }
   }

@@ -32,7 +32,7 @@ export async function localBackend(node: NodeContext): Promise<MetadataBackend> 
 
 export function openLocalQuorum(
   { config, nodeId }: NodeContext,
-  { environment, metadata }: NodeStorage,
+  { environment, metadata, first }: NodeStorage,
   { advertised, controllerListener }: NodeEndpoints,
 ): LocalQuorum {
   if (metadata === null) throw new Error('assertion: a controller has no metadata directory')
@@ -43,6 +43,7 @@ export function openLocalQuorum(
     directoryId: metadata.directoryId,
     controllerEndpoint: controllerListener ?? { ...advertised[0]!, name: 'CONTROLLER' },
     cleanShutdown: metadata.wasCleanShutdown,
+    setAside: first.setAside,
     segmentBytes: config.get('metadata.log.segment.bytes'),
   })
 }

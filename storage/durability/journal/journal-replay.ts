@@ -31,6 +31,8 @@ export interface ReplayedBatch {
 
 export interface Replay {
   readonly batches: readonly ReplayedBatch[]
+  /** The batches that are not replayed, although the log may lack them. */
+  readonly left: readonly ReplayedBatch[]
   /** Why replay stopped early; null if every batch was replayed. */
   readonly reason: string | null
   /** Only the last entry is left, behind a gap. A power failure during two concurrent records leaves that too. */
@@ -45,32 +47,36 @@ export interface LogEnd {
   epochOf(offset: number): number
 }
 
-const NOTHING: Replay = { batches: [], reason: null }
+const NOTHING: Replay = { batches: [], left: [], reason: null }
 
 export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Replay {
   const batches: ReplayedBatch[] = []
   let next = end.offset
-  for (const batch of batchesOf(entries)) {
+  const all = [...batchesOf(entries)]
+  for (const [index, batch] of all.entries()) {
     if (batch.lastOffset < next) {
       const isLast = batch.lastOffset + 1 === end.offset && batches.length === 0
       if (isLast && end.lastCrc !== null && end.lastCrc !== crcOf(batch)) {
-        return { batches: [], reason: `the batch at ${batch.baseOffset} differs between the journal and the log` }
+        const reason = `the batch at ${batch.baseOffset} differs between the journal and the log`
+        return { batches: [], left: all, reason }
       }
       continue
     }
     // A follower copies the gaps that compaction has left in the leader's log.
     if (batch.baseOffset < next || batch.entryOffset > next) {
       const reason = `the log ends at ${next}, but the journal continues at ${batch.baseOffset}`
-      return { batches, reason, mayBeTorn: batch.entryOffset > next && batch.bytes === entries.at(-1)?.batches }
+      const mayBeTorn = batch.entryOffset > next && batch.bytes === entries.at(-1)?.batches
+      return { batches, left: all.slice(index), reason, mayBeTorn }
     }
     const epoch = batchLeaderEpoch(batch.view, batch.at)
     if (epoch < end.epochOf(next)) {
-      return { batches, reason: `the batch at ${next} has epoch ${epoch}, below the log's ${end.epochOf(next)}` }
+      const reason = `the batch at ${next} has epoch ${epoch}, below the log's ${end.epochOf(next)}`
+      return { batches, left: all.slice(index), reason }
     }
     batches.push(batch)
     next = batch.lastOffset + 1
   }
-  return batches.length === 0 ? NOTHING : { batches, reason: null }
+  return batches.length === 0 ? NOTHING : { batches, left: [], reason: null }
 }
 
 /** The offset from which on the journal holds the log's records; null if it has none. */
@@ -87,7 +93,11 @@ export function holdsOffset(entries: readonly JournalEntry[], offset: number): b
   return false
 }
 
-function* batchesOf(entries: readonly JournalEntry[]): Generator<ReplayedBatch> {
+export function bytesOf(batches: readonly ReplayedBatch[]): Uint8Array {
+  return Buffer.concat(batches.map(({ bytes, at, size }) => bytes.subarray(at, at + size)))
+}
+
+export function* batchesOf(entries: readonly JournalEntry[]): Generator<ReplayedBatch> {
   for (const { batches: bytes, baseOffset: entryOffset, endOffset } of entries) {
     const view = viewOf(bytes)
     let position = 0

@@ -125,3 +125,11 @@ t.test('a topic that old metadata has lacked does not count as deleted at a late
   await simulation.complete(again.setAside.reconcile(() => false, true))
   t.same(await kept(again), [range(30, 35)])
 })
+
+t.test('a cut leaves out deleted records, and can end before the log does', async (t) => {
+  const { simulation, directory, log, kept } = await filledLog(10)
+  log.updateHighWatermark(35)
+  log.deleteRecordsBefore(3)
+  await simulation.complete(directory.setAside.keep(log, 0, 'replaced', 24))
+  t.same(await kept(), [range(3, 24)])
+})
