@@ -38,12 +38,14 @@ const FREE_SIZE_VALID_MS = 50
 /** A failed write marks the disk as full for at least this long: an exceeded quota does not show in the free space. */
 const FULL_AFTER_FAILURE_MS = 3000
 
+/** The part of the reserve that the copies of cut records may take. */
+export const SET_ASIDE_SIZE = (SIZE * 3) / 8
 /** How much of the reserve each use has to leave for the more important ones. */
 const KEPT_SIZES = {
   metadata: 0,
   checkpoint: SIZE / 4,
   segment: SIZE / 2,
-  setAside: (SIZE * 5) / 8,
+  setAside: SIZE - SET_ASIDE_SIZE,
   catalog: SIZE,
 } as const
 

@@ -10,7 +10,7 @@ import type { Boundary } from '../segment/batch-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { Cut } from '../set-aside/description.ts'
 import { eachSound } from '../set-aside/kept-batches.ts'
-import { everyChunk, inMemory, type Piece, partOf, wholeOf } from '../set-aside/pieces.ts'
+import { CopyTooLarge, everyChunk, inMemory, type Piece, partOf, wholeOf } from '../set-aside/pieces.ts'
 import type { LogOptions } from './log-options.ts'
 
 export interface RecoveredLog
@@ -50,7 +50,7 @@ export function* keepEnd(
   } catch (error) {
     // A full disk leaves half a batch, and only an open log frees space. The metadata log was checked before.
     const isTorn = (soundEnd < 0 && from.offset >= knownEndOffset) || log.spendsReserve === 'metadata'
-    if (!isTorn || !isNoSpace(error)) throw error
+    if (!isTorn || !(isNoSpace(error) || error instanceof CopyTooLarge)) throw error
     const fields = { log: log.directory, offset: from.offset }
     environment.host.logger.warn('a torn write is cut without a copy, because the disk is full', fields)
   }

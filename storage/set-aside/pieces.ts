@@ -9,7 +9,8 @@
 import { type Disk, DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfPath } from '../durability/sync-files.ts'
-import { LOG_SUFFIX } from '../file-names.ts'
+import { LOG_SUFFIX, parentOf } from '../file-names.ts'
+import { SET_ASIDE_SIZE } from '../limits/disk-reserve.ts'
 import type { Boundary } from '../segment/batch-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { isUnreadable } from '../segment/segment-damage.ts'
@@ -20,6 +21,8 @@ import type { KeptFile } from './description.ts'
 const CHUNK_SIZE = 1024 * 1024
 /** A copy is fsynced in steps, because one fsync of a gigabyte would delay those of the logs. */
 const SYNC_SIZE = 16 * CHUNK_SIZE
+/** A large copy leaves this much free for the other logs. */
+const SPARE_SIZE = 1024 * 1024
 const SECTOR_SIZE = 512
 
 export interface Bytes {
@@ -99,6 +102,7 @@ function* tryRead(segment: Segment, target: Uint8Array, position: number): Corou
 /** Creates the file and fsyncs it. */
 export function* store(disk: Disk, bytes: Bytes, path: string): Coroutine {
   if (bytes.linkable !== undefined && tryLink(disk, bytes.linkable, path)) return yield syncOfPath(disk, path)
+  if (bytes.size > SET_ASIDE_SIZE) checkSpace(disk, bytes.size, path)
   const file = disk.open(path, 'write')
   try {
     for (let position = 0; position < bytes.size; position += CHUNK_SIZE) {
@@ -111,6 +115,19 @@ export function* store(disk: Disk, bytes: Bytes, path: string): Coroutine {
   } finally {
     file.close()
   }
+}
+
+/** Its reason is not 'full', because no write has failed and the reserve cannot help. */
+export class CopyTooLarge extends DiskError {
+  constructor(path: string, neededSize: number) {
+    super('exhausted', path, `${neededSize} bytes of disk space must be free to set records aside`)
+  }
+}
+
+/** Each attempt at a copy that cannot fit would fill the disk, and make the appends of all other logs fail. */
+function checkSpace(disk: Disk, size: number, path: string): void {
+  const { freeSize, totalSize } = disk.space(parentOf(path))
+  if (totalSize > 0 && freeSize < size + SPARE_SIZE) throw new CopyTooLarge(path, size + SPARE_SIZE)
 }
 
 function tryLink(disk: Disk, segment: Segment, path: string): boolean {

@@ -59,6 +59,20 @@ for (const subject of subjects(t)) {
       again.close()
     })
 
+    t.test('a hard link outlasts the first name, except on Windows, which makes none', async (t) => {
+      const [first, second] = [`${directory}/first`, `${directory}/second`]
+      const file = disk.open(first, 'write')
+      file.writeSync([bytes('shared')], 0)
+      file.close()
+      const link = () => reasonOf(() => disk.link(first, second))
+      if (disk.durabilityGap !== undefined) return void t.equal(link(), 'denied')
+      t.same([link(), link()], ['nothing thrown', 'exists'])
+      const linked = disk.open(second, 'read')
+      disk.remove(first)
+      t.same([linked.isLinked, readAll(linked)], [true, 'shared'])
+      linked.close()
+    })
+
     t.test('a write with a callback never calls back inside the call', async (t) => {
       const file = disk.open(`${directory}/b`, 'write')
       let returned = false

@@ -11,6 +11,8 @@ import type { BrokerProcessOptions } from '../../../host/broker-process.ts'
 import type { Host } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { writeFile } from '../../../storage/checkpoint.ts'
+import { DESCRIPTION, encodeDescription } from '../../../storage/set-aside/description.ts'
 import { createReplicated, Nodes } from '../../harness/nodes.ts'
 import { FakeBroker } from '../../service/instances/fake-brokers.ts'
 
@@ -117,6 +119,20 @@ t.test('a directory with logs that the metadata does not know is served as leavi
     ['1'],
   )
   t.match(machine.nodes.log(1), /directory of a former core is kept/)
+})
+
+t.test('core 0 takes over the records that a removed core has set aside', async (t) => {
+  const machine = new Machine()
+  const { disk, clock } = machine.host
+  const name = `t-0.${'a'.repeat(32)}-stray`
+  const cut = { topic: 't', topicId: 'id', partition: 0, fromOffset: 0, endOffset: 1, highWatermark: 1 }
+  const description = encodeDescription({ ...cut, reason: 'diverged', createdAtMs: clock.now(), files: [] })
+  disk.makeDirectory(`/data/milena-cores/1/${name}`)
+  writeFile(disk, `/data/milena-cores/1/${name}/${DESCRIPTION}`, description)
+  await machine.start({ 'milena.cores': '1', 'milena.set.aside.retention.ms': '15000' })
+  t.strictSame([disk.exists('/data/milena-cores'), disk.exists(`/data/${name}`)], [false, true])
+  await machine.run(30)
+  t.notOk(disk.exists(`/data/${name}`), 'they expire there')
 })
 
 t.test('a new core waits until no node of an earlier release could be the controller', async (t) => {

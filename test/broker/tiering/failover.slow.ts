@@ -58,6 +58,24 @@ t.test('an unclean election loses nothing that is in the bucket', async (t) => {
   t.strictSame(await cluster.consume(), cluster.written)
 })
 
+t.test('an elected replica sets aside its records whose offsets the bucket has from another leader', async (t) => {
+  const cluster = await TieredCluster.start({ ...EAGER, 'unclean.leader.election.enable': 'true' }, [3, 2])
+  const replace = async (oldId: number, newId: number) => {
+    cluster.nodes.node(oldId).kill()
+    await cluster.restart(newId)
+    await cluster.until(leads(cluster, newId), 600_000)
+  }
+  await cluster.tier(2)
+  await cluster.nodes.stop(2)
+  await (await cluster.nodes.connect(3)).produce(TOPIC, batchOf(['only on node 3']))
+  await replace(3, 2)
+  await cluster.tier(3, 3)
+  await replace(2, 3)
+  const { disk } = cluster.nodes.node(3)
+  const folder = `/data/${disk.names('/data').find((name) => name.endsWith('-stray'))}/records`
+  t.ok(Buffer.concat(disk.names(folder).map((name) => disk.bytes(`${folder}/${name}`))).includes('only on node 3'))
+})
+
 t.test('a leader that is paused in an upload harms nothing when it resumes', async (t) => {
   const cluster = await TieredCluster.start(EAGER, [2, 3])
   await cluster.tier(2)

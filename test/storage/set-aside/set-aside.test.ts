@@ -1,7 +1,7 @@
 // Setting the end of an open log aside: what is kept, what it costs, and when it goes.
 
 import t from 'tap'
-import { DIRECTORY, openDirectory, readAllOffsets, TOPIC_ID } from '../logs.ts'
+import { append, DIRECTORY, openDirectory, readAllOffsets, TOPIC_ID } from '../logs.ts'
 import { BATCH_SIZE, CONFIG, filledLog, range } from './cuts.ts'
 
 const FIRST = `${DIRECTORY}/00000000000000000000.log`
@@ -103,6 +103,18 @@ t.test('a small cut on a full disk uses the reserve', async (t) => {
   node.disk.options.capacity = node.disk.usedSize
   await keep(1)
   t.same(await kept(), [range(1, 35)])
+})
+
+t.test('a copy that cannot fit neither fills the disk nor spends its reserve', async (t) => {
+  const { simulation, node, directory, log, keep } = await filledLog(11)
+  node.disk.options.capacity = 1 << 24
+  directory.space.protect('/data')
+  log.config = { ...CONFIG, segmentBytes: 1 << 24 }
+  append(log, 'v'.repeat(1_000_000))
+  await simulation.run(100)
+  node.disk.options.capacity = node.disk.usedSize + 200_000
+  await t.rejects(keep(35), /bytes of disk space must be free/)
+  t.same(directory.space.fullDirectories(), [])
 })
 
 t.test('a cut outlasts its replica, and goes after its retention', async (t) => {

@@ -1,0 +1,51 @@
+// Records that were set aside follow the metadata: they go with their topic or their retention, and not before.
+
+import t from 'tap'
+import { METADATA_COPY } from '../../../storage/file-names.ts'
+import { batchOf } from '../../harness/broker.ts'
+import { Replicated } from '../replication/replicated.ts'
+
+/** Node 2 has cut a damaged batch, and its replica has since moved to node 3. */
+async function withCut() {
+  const cluster = await Replicated.with([2])
+  cluster.expectsErrors = true
+  const { disk } = cluster.node(2)
+  const whileDown = async (act: () => unknown): Promise<void> => {
+    cluster.takeDown(2, 'stop')
+    await cluster.runUntil(() => cluster.stateOf(2) === 'down')
+    await act()
+    await cluster.startAll()
+  }
+  await (await cluster.connect(2)).produce('t', batchOf(['value']))
+  await whileDown(() => disk.flipBit('/data/t-0/00000000000000000000.log', 65, 0))
+  await cluster.reassign([3])
+  await cluster.runUntil(() => !disk.names('/data').includes('t-0'))
+  const deleteTopic = async () =>
+    (await cluster.connect(1)).request('DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 10_000 })
+  const cutCount = async (afterMs = 1000): Promise<number> => {
+    await cluster.simulation.run(afterMs)
+    return disk.names('/data').filter((name) => name.endsWith('-stray')).length
+  }
+  return { cluster, disk, whileDown, deleteTopic, cutCount }
+}
+
+await t.test('they outlast a reassignment, and go with their topic', async (t) => {
+  const { deleteTopic, cutCount } = await withCut()
+  t.equal(await cutCount(), 1)
+  await deleteTopic()
+  t.equal(await cutCount(), 0)
+})
+
+await t.test('they go if the topic was deleted while the broker was down', async (t) => {
+  const { whileDown, deleteTopic, cutCount } = await withCut()
+  await whileDown(deleteTopic)
+  t.equal(await cutCount(), 0)
+})
+
+await t.test('only their retention removes them if the metadata could be from a backup', async (t) => {
+  const { cluster, disk, whileDown, deleteTopic, cutCount } = await withCut()
+  await whileDown(() => deleteTopic().then(() => disk.unlink(`/data/${METADATA_COPY}`)))
+  t.equal(await cutCount(), 1)
+  await cluster.configure({ 'milena.set.aside.retention.ms': '1000' }, 2)
+  t.equal(await cutCount(20_000), 0)
+})
