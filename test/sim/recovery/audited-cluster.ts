@@ -37,7 +37,10 @@ export class AuditedCluster extends FaultyCluster {
       const audits = this.auditsOf(id)
       this.node(id).disk.fault = (operation, path) => {
         const audit = audits.find(({ topic }) => isInPartition(topic, path))
-        if (operation === 'write' && path.includes(audit ? LOG_SUFFIX : JOURNAL_NAME)) records.beforeWrite(path)
+        const isJournalWrite = operation === 'write' && path.includes(JOURNAL_NAME)
+        if (isJournalWrite || (audit && operation === 'write' && path.includes(LOG_SUFFIX))) records.beforeWrite(path)
+        // A write to the journal may cancel entries that no segment holds yet.
+        if (isJournalWrite) for (const each of audits) each.beforeChange(id, `write ${path}`)
         if (audit && mayRemoveRecords(operation, path)) audit.beforeChange(id, `${operation} ${path}`)
         let reason: DiskErrorReason | null = null
         for (const hook of this.diskHooks) reason ??= hook(id, operation, path)

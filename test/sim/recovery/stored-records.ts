@@ -46,7 +46,6 @@ class WatchedFile {
       file[name] = (...values: unknown[]) => {
         Reflect.apply(change, file, values)
         this.#current = null
-        if (name === 'crash') this.synced = this.current
         if (name === 'truncate') this.synced = this.synced.subarray(0, file.size)
       }
     }
@@ -103,6 +102,7 @@ export class StoredRecords {
     const kinds = ['stray', names.includes(partition) ? 'partition' : 'future']
     return names
       .filter((name) => name.startsWith(`${topic}-`) && kinds.includes(parsePartitionDirectory(name)?.kind ?? ''))
+      .flatMap((folder) => (folder.endsWith('-stray') ? [folder, `${folder}/records`] : folder))
       .flatMap((folder) => {
         const segments = this.#disk.names(`/data/${folder}`).filter((name) => SEGMENT.test(name))
         return segments.map((name) => this.#watched(`/data/${folder}/${name}`))
