@@ -23,7 +23,15 @@ import { NO_AUDIT } from '../security/audit/audit.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
 import { createRegistry, openRegistry } from './registry.ts'
-import { createCatalog, createReplicas, freeFullFollowers, register, startReplicas, watchClock } from './replication.ts'
+import {
+  createCatalog,
+  createReplicas,
+  freeFullFollowers,
+  handOverAtStop,
+  register,
+  startReplicas,
+  watchClock,
+} from './replication.ts'
 import { createServices } from './services.ts'
 import {
   authorizeClosedQueues,
@@ -36,7 +44,7 @@ import {
   serveHttp,
   watchHealth,
 } from './serving.ts'
-import { type NodeSetup, setUpNode } from './setup.ts'
+import { isControllerOnly, type NodeSetup, setUpNode } from './setup.ts'
 import {
   expireSetAside,
   type LogStorage,
@@ -123,6 +131,7 @@ export async function assemble(
   await clockWatch.check()
   const health = watchHealth(node, storage, control, services)
   await control.unfence()
+  handOverAtStop(node, control, replication)
   if (isRestoring) {
     await restoreGroups(node, storage, control, catalogAndKeys, localClient)
     serve(node, ports, control, services)
@@ -183,9 +192,6 @@ export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promi
   held?.cancel()
   if (faults.length > 0) throw faults[0]
 }
-
-/** Only the library's Cluster gives a node this role: Broker.start refuses it. */
-const isControllerOnly = ({ properties }: NodeSetup): boolean => properties['process.roles'] === 'controller'
 
 /** The node never registers, so it is no broker to anybody. Its only listener is the controller's. */
 async function asController(

@@ -10,12 +10,13 @@ import { ClockWatch } from '../network/peers/clock/clock-watch.ts'
 import { PrivateCalls } from '../network/peers/private-calls.ts'
 import { PeerRouter } from '../network/peers/router.ts'
 import { createReplicaManager } from '../replication/create-replicas.ts'
+import { handOverToAny } from '../replication/hand-over-requests.ts'
 import { LeadershipCheck } from '../replication/leadership-check.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import { appliesRetention } from '../replication/retention-role.ts'
 import { startUrgentRetention } from '../replication/urgent-retention.ts'
 import { Encryption } from '../security/encryption/encryption.ts'
-import type { NodeSetup } from './setup.ts'
+import { isControllerOnly, type NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 export interface Replication {
@@ -30,18 +31,15 @@ export interface Replication {
 export type CatalogAndKeys = Pick<Services, 'catalog' | 'encryption'>
 
 /** Replicas follow the image, and coordinators the replicas: all of them are there before the first image is. */
-export function createReplicas(
-  { config, nodeId, hostOf, shutdownHooks, listeners, peerSecurity }: NodeSetup,
-  storage: LogStorage,
-  control: ControlPlane,
-): Replication {
+export function createReplicas(node: NodeSetup, storage: LogStorage, control: ControlPlane): Replication {
+  const { config, nodeId, hostOf, shutdownHooks, listeners, peerSecurity } = node
   const { channel, metadata, sender } = control
   const host = hostOf('replicas')
   const listener = listeners.interBroker
   const router = new PeerRouter({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
   shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
-  const calls = new PrivateCalls({ router, metadata, listener })
+  const calls = new PrivateCalls({ router, metadata, listener, isControllerOnly: isControllerOnly(node) })
   control.usePeers(calls)
   const { directories, offlinePaths } = storage
   serveSpace(host, config, directories, calls)
@@ -122,6 +120,17 @@ export async function startReplicas(
   metadata.subscribe((image, delta) => replicas.apply(image, delta))
   await replicas.start(metadata.image)
   for (const directory of directories) await directory.whenRecovered()
+}
+
+/** Comes after the unfencing, so that its hook runs before the controlled shutdown, while heartbeats are still sent. */
+export function handOverAtStop(
+  { hostOf, shutdownHooks }: NodeSetup,
+  { metadata }: ControlPlane,
+  { replicas }: Replication,
+): void {
+  shutdownHooks.push(async () => {
+    if (metadata.haltReason === null) await handOverToAny(hostOf('replicas'), [...replicas.partitions()])
+  })
 }
 
 export function freeFullFollowers(

@@ -9,6 +9,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { canLead, type Decision, recordMaker } from './decision.ts'
 import {
   type ClusterState,
+  losesRecords,
   nextState,
   type PartitionRef,
   RECOVERED,
@@ -47,8 +48,9 @@ export function alterPartition(state: ClusterState, request: Request): Decision<
     const ref = { topic, index, partition }
     const isr = members.map((member) => member.brokerId)
     if (addsNeedlessUnhealthy(state, ref, isr)) return refusal(index, ErrorCode.INELIGIBLE_REPLICA)
-    changed.add(`${topicId}-${index}`)
     const next = nextState(state, ref, { set: { isr, leaderRecoveryState } })
+    if (losesRecords(state, ref, next.leader)) return refusal(index, ErrorCode.INELIGIBLE_REPLICA)
+    changed.add(`${topicId}-${index}`)
     // An unchanged ISR raises the partition epoch too: the leader relies on that to fence an attempt still in flight.
     const [record] = recordsFor(image, ref, next)
     records.push(record ?? recordMaker(image)('PartitionChangeRecord', { topicId, partitionId: index }))

@@ -24,6 +24,7 @@ import {
   isInOnlineDirectory,
   NO_ERROR,
   recordMaker,
+  URGENT_HAND_OVER_LIMIT_MS,
 } from './decision.ts'
 import { changePartition, type Loss, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
 import { recordFaults } from './unhealthy-brokers.ts'
@@ -72,7 +73,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
     logDirs: [...request.logDirs].sort(),
   })
   const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch }
-  return { records: [...changes, record], response, divisible: true }
+  return { records: [...changes, record], response, divisible: true, handOverLimitMs: 0 }
 }
 
 /** Two running processes cannot share both the lock of a log directory and a port, so the registered one has ended. */
@@ -126,7 +127,10 @@ export function brokerHeartbeat(state: ControllerState, request: RequestOf<'Brok
   sessions.sawMetadata(broker.id, Number(request.currentMetadataOffset))
   sessions.noteLostPeers(broker.id, reportedLostPeers(request))
   const isCaughtUp = request.currentMetadataOffset >= broker.epoch
-  if (request.wantShutDown) return shutDown(state, broker, isCaughtUp)
+  if (request.wantShutDown) {
+    // The broker has already waited for its followers, except where it has been elected since.
+    return { ...shutDown(state, broker, isCaughtUp), handOverLimitMs: URGENT_HAND_OVER_LIMIT_MS }
+  }
   if (request.wantFence) {
     return beat(broker.fenced ? [] : fence(state, broker), { isCaughtUp, isFenced: true })
   }
@@ -177,7 +181,7 @@ function loseDirectories(state: ControllerState, broker: BrokerImage, offline: r
 
 function beat(records: readonly MetadataRecord[], fields: Partial<ResponseInputOf<'BrokerHeartbeat'>>): Beat {
   const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, isCaughtUp: false, shouldShutDown: false, ...fields }
-  return { records, response, divisible: true }
+  return { records, response, divisible: true, handOverLimitMs: 0 }
 }
 
 /**
@@ -223,7 +227,7 @@ function isHandOverPending({ image, sessions }: ControllerState, brokerId: numbe
 export function fenceStale(state: ControllerState, brokerId: number, epoch: bigint): Decision<null> {
   const broker = state.image.brokers.get(brokerId)
   if (broker === undefined || broker.epoch !== epoch || broker.fenced) return { records: [], response: null }
-  return { records: fence(state, broker), response: null, divisible: true }
+  return { records: fence(state, broker), response: null, divisible: true, handOverLimitMs: 0 }
 }
 
 /** The broker's record comes last, so that an append that fails halfway leaves a broker that is fenced again. */

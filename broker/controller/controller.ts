@@ -44,6 +44,7 @@ import {
 import { assignReplicasToDirs } from './directories.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
+import { HandOverWait } from './hand-overs.ts'
 import { Observers } from './observers.ts'
 import { Probes } from './probes.ts'
 import { allocateProducerIds } from './producer-ids.ts'
@@ -138,6 +139,7 @@ export class Controller {
   readonly #config: BrokerConfig
   readonly #tenure: Tenure | undefined
   readonly #starvation: Pick<Starvation, 'slowdown'>
+  readonly #peers: Peers
   readonly #sessions: Sessions
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
@@ -158,6 +160,7 @@ export class Controller {
     this.#clusterId = options.clusterId
     this.#config = options.config
     this.#tenure = options.tenure
+    this.#peers = options.peers
     this.#starvation = options.starvation
     // This node's broker cannot fall silent without the controller, and sends few heartbeats while it is alone.
     this.#sessions = new Sessions(
@@ -246,8 +249,19 @@ export class Controller {
     decide: (state: ControllerState) => Decision<Response>,
     mutations: Mutations = UNLIMITED,
   ): Promise<Response> {
-    if (this.#stopped !== null) throw new NotCommitted(this.#stopped)
-    const { records, response, divisible, statesVoters, isRoutine } = decide(this.#state(mutations))
+    const handOvers = new HandOverWait(this.#host, this.#peers())
+    for (;;) {
+      if (this.#stopped !== null) throw new NotCommitted(this.#stopped)
+      const decision = decide({ ...this.#state(mutations), isBehind: handOvers.isBehind })
+      const wait = handOvers.before(decision, this.image)
+      if (wait === null) return await this.#commit(decision)
+      decision.onDiscarded?.()
+      await wait
+    }
+  }
+
+  async #commit<Response>(decision: Decision<Response>): Promise<Response> {
+    const { records, response, divisible, statesVoters, isRoutine } = decision
     if (isRoutine) return response
     if (statesVoters === true) {
       this.quorum.stateVoters()

@@ -12,6 +12,13 @@ import type { Observers } from './observers.ts'
 import type { Quorum } from './quorum.ts'
 import type { Sessions } from './sessions.ts'
 
+/** Longer than the usual session of a broker, so that a successor which has failed is fenced instead of elected. */
+export const HAND_OVER_LIMIT_MS = 5000
+/** For a decision that a failing or stopping broker is waiting for. */
+export const URGENT_HAND_OVER_LIMIT_MS = 500
+
+export type IsBehind = (move: { topicId: string; index: number; leaderEpoch: number; successorId: number }) => boolean
+
 export interface ControllerState {
   /** Includes uncommitted records, so that each decision builds on the previous one. */
   readonly image: MetadataImage
@@ -30,6 +37,8 @@ export interface ControllerState {
   readonly principal: string
   /** The client's address; empty if `principal` is. */
   readonly clientHost: string
+  /** Whether a successor still lacks acknowledged records after the whole wait for a hand-over (hand-overs.ts). */
+  readonly isBehind?: IsBehind
   /** Wall-clock time in milliseconds. */
   readonly now: number
   readonly newUuid: () => string
@@ -46,6 +55,10 @@ export interface Decision<Response> {
   readonly divisible?: true
   /** The voters move from the static configuration into the log (kraft.version 1). */
   readonly statesVoters?: boolean
+  /** How long the leaders that it replaces get to hand over, if not HAND_OVER_LIMIT_MS. It is 0 after a failure. */
+  readonly handOverLimitMs?: number
+  /** Undoes what the decider has changed in memory, because the decision will be made again after a hand-over. */
+  readonly onDiscarded?: () => void
 }
 
 /** The client has exceeded its quota for creating and deleting partitions (KIP-599). */

@@ -9,6 +9,7 @@ import { avoidsBroker, brokenLinkEnds } from './broken-links.ts'
 import { type ControllerState, type Decision, NO_ERROR } from './decision.ts'
 import {
   type ClusterState,
+  losesRecords,
   NO_LEADER,
   nextState,
   type PartitionRef,
@@ -91,7 +92,9 @@ function elect(
   }
   const ref = { topic, index: partitionId, partition }
   const next = nextState(state, ref, { election: type === PREFERRED ? 'preferred' : 'unclean' })
-  if (type === PREFERRED ? next.leader !== wanted : next.leader === NO_LEADER) {
+  if (
+    type === PREFERRED ? next.leader !== wanted || losesRecords(state, ref, next.leader) : next.leader === NO_LEADER
+  ) {
     return type === PREFERRED
       ? apiError(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, 'The preferred leader was not available.')
       : apiError(ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, 'Eligible topic partition leaders are not available.')
@@ -120,7 +123,8 @@ function electWhere(state: ClusterState, isDue: (ref: PartitionRef) => boolean):
     if (records.length === MAX_SCHEDULED_ELECTIONS) return { records, response: true }
     if (!isDue(ref)) continue
     const next = nextState(state, ref, { election: 'preferred' })
-    if (next.leader !== ref.partition.leader) records.push(...recordsFor(state.image, ref, next))
+    if (next.leader === ref.partition.leader || losesRecords(state, ref, next.leader)) continue
+    records.push(...recordsFor(state.image, ref, next))
   }
   return { records, response: false }
 }

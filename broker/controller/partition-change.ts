@@ -25,7 +25,7 @@ export const NO_LEADER = -1
 export const RECOVERED = 0
 export const RECOVERING = 1
 
-export type ClusterState = Pick<ControllerState, 'image' | 'config'>
+export type ClusterState = Pick<ControllerState, 'image' | 'config' | 'isBehind'>
 
 export interface PartitionRef {
   readonly topic: TopicImage
@@ -84,6 +84,15 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   // A removed replica may be added again with an empty log, and the leader must not remember its earlier progress.
   const isNewEpoch = next.leader !== before.leader || before.replicas.some((id) => !next.replicas.includes(id))
   return { ...next, eligibleLeaderReplicas, lastKnownElr, leaderEpoch: before.leaderEpoch + (isNewEpoch ? 1 : 0) }
+}
+
+/** Whether the new leader lacks acknowledged records. A change that can be made later is then not made now. */
+export function losesRecords(
+  { isBehind }: ClusterState,
+  { topic, index, partition }: PartitionRef,
+  successorId: number,
+) {
+  return isBehind?.({ topicId: topic.id, index, leaderEpoch: partition.leaderEpoch, successorId }) === true
 }
 
 /** The ISR keeps its last member where no ELR records it, and where it is the only replica. */

@@ -18,7 +18,7 @@ interface BrokerSession {
 }
 
 /** How long a stopping broker waits for others to see its successors. One of them may be dead and not fenced yet. */
-const HAND_OVER_LIMIT_MS = 2500
+const NEW_LEADERS_LIMIT_MS = 2500
 
 export class Sessions {
   readonly #clock: Clock
@@ -68,7 +68,7 @@ export class Sessions {
   /** The offset that other brokers must reach before this one stops; null if there is nothing to wait for. */
   handOverOffset(brokerId: number): number | null {
     const handOver = this.#sessions.get(brokerId)?.handOver ?? null
-    if (handOver === null || this.#clock.monotonic() - handOver.sinceMs >= HAND_OVER_LIMIT_MS) return null
+    if (handOver === null || this.#clock.monotonic() - handOver.sinceMs >= NEW_LEADERS_LIMIT_MS) return null
     return handOver.offset
   }
 

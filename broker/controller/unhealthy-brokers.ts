@@ -15,7 +15,7 @@ import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
 import { brokerRecord } from '../metadata/image-records.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { moveCoordinators } from './broken-links.ts'
-import { type ControllerState, canLead, type Decision, isActive } from './decision.ts'
+import { type ControllerState, canLead, type Decision, isActive, URGENT_HAND_OVER_LIMIT_MS } from './decision.ts'
 import { type Change, changePartition, type PartitionRef, partitionsOf } from './partition-change.ts'
 
 /** A successor that has been silent for longer may be frozen, and not fenced yet. Kafka's brokers beat every 2 s. */
@@ -41,7 +41,8 @@ export function relieveUnhealthy(state: ControllerState): Decision<boolean> {
   if (unhealthy.length > 0 && records.length === 0) {
     records.push(...moveCoordinators(state, (ref) => candidatesOf(state, ref)))
   }
-  return { records, response: false, divisible: true, isRoutine: records.length === 0 }
+  const isRoutine = records.length === 0
+  return { records, response: false, divisible: true, isRoutine, handOverLimitMs: URGENT_HAND_OVER_LIMIT_MS }
 }
 
 function candidatesOf({ image, sessions }: ControllerState, { partition }: PartitionRef): number[] {

@@ -8,6 +8,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import { connectEarlierProducers } from './earlier-producers.ts'
+import { type HandOverOptions, handOverBefore, serveHandOvers } from './hand-over-requests.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LeaderRecovery } from './leader-recovery.ts'
 import { LogPlacement } from './log-dirs/log-placement.ts'
@@ -46,7 +47,14 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     isControllerKafka: () => channel.isKafka === true,
   })
   const fetchers = new ReplicaFetchers({ host, config, router, sender })
-  const isrChanges = new IsrChanges({ host, sender, send: (request) => channel.send('AlterPartition', request) })
+  const handOvers: HandOverOptions = { host, metadata, find: (id, index) => replicas.partitionById(id, index) }
+  serveHandOvers(calls, handOvers)
+  const isrChanges = new IsrChanges({
+    host,
+    sender,
+    send: (request) => channel.send('AlterPartition', request),
+    prepare: (proposer) => (channel.isKafka ? handOverBefore(handOvers, proposer) : null),
+  })
   const holds = new PurgeHolds({ host, calls, find: (topicId, index) => replicas.partitionById(topicId, index) })
   const repairs = new ReplicaRepairs({
     holds,

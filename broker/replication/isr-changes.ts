@@ -16,6 +16,8 @@ export interface IsrChangesOptions {
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
   /** Sends once: a retry that the leader does not know of could be applied after it was told of a refusal. */
   readonly send: (request: Request) => Promise<Response>
+  /** What a proposal has to wait for before it is sent, if anything. It does not hold up other proposals. */
+  readonly prepare: (proposer: IsrProposer) => Promise<void> | null
 }
 
 const RETRY_MS = 50
@@ -53,6 +55,12 @@ export class IsrChanges {
   }
 
   submit(proposer: IsrProposer): void {
+    const preparing = this.#options.prepare(proposer)
+    if (preparing === null) this.#enqueue(proposer)
+    else void preparing.then(() => this.#enqueue(proposer))
+  }
+
+  #enqueue(proposer: IsrProposer): void {
     this.#waiting.add(proposer)
     this.#schedule(0)
   }

@@ -154,6 +154,12 @@ export class Isr {
     return (this.#pending?.maximal ?? this.members).includes(brokerId) || this.#follower(brokerId)?.isJoining === true
   }
 
+  /** Whether the controller could elect this follower now or soon. It takes one from the ELR if the ISR has none. */
+  maySucceed(brokerId: number, eligible: EligibleEpoch): boolean {
+    if (this.isAwaited(brokerId)) return true
+    return this.#assignment.eligibleLeaderReplicas?.includes(brokerId) === true && eligible(brokerId) !== null
+  }
+
   /** False when the broker is no replica, or the fetch is a late one of a process that has been replaced. */
   accepts(brokerId: number, brokerEpoch: bigint): boolean {
     const follower = this.#follower(brokerId)

@@ -16,6 +16,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
+import { HandOver } from './hand-over.ts'
 import { type Assignment, type EligibleEpoch, type FollowerFetch, Isr, type IsrProposal } from './isr.ts'
 import { OffsetQueue } from './offset-queue.ts'
 import type { IsrProposer, Replica } from './role.ts'
@@ -38,6 +39,7 @@ export class Leader implements LogListener, IsrProposer {
   readonly #isr: Isr
   #epoch: number
   #hasResigned = false
+  #handOver: HandOver | null = null
   /** Followers that have copied a part of what a repair has since replaced. */
   #outdated: Set<number> | null = null
   /** Each is null while nothing waits, which saves memory with thousands of idle partitions. */
@@ -98,6 +100,8 @@ export class Leader implements LogListener, IsrProposer {
       this.#isr.update(assignment, log.logEndOffset, broker.clock.monotonic())
       this.#epoch = assignment.leaderEpoch
     }
+    // Nobody calls `checkLag` for a sole replica.
+    if (this.#isr.followers.length === 0) this.#endHandOver()
     // Also an epoch without records needs its start, by which followers truncate (KAFKA-7415).
     if (log.latestEpoch !== this.#epoch) log.assignEpochStartOffset(this.#epoch, log.logEndOffset)
     this.onWritten()
@@ -133,8 +137,32 @@ export class Leader implements LogListener, IsrProposer {
     return false
   }
 
+  /** Begins or prolongs a hand-over. Returns whether these replicas, if electable, have every acknowledged record. */
+  prepareHandOver(successorIds: readonly number[]): boolean {
+    if (!this.#isr.followers.some(({ brokerId }) => this.#isr.maySucceed(brokerId, this.#eligibleEpoch))) return true
+    this.#handOver ??= new HandOver(this.#replica, this.#isr, this.#eligibleEpoch)
+    return this.#handOver.request(successorIds)
+  }
+
+  /** Unless it is null, a batch with acks=1 waits for this before it is appended. */
+  get pause(): Promise<void> | null {
+    return this.#handOver?.pause ?? null
+  }
+
+  #endHandOver(): void {
+    this.#handOver?.resume()
+    this.#handOver = null
+  }
+
+  /** Returns the offset up to which acks=1 gets its response. */
+  #acknowledge(): number {
+    const { undeferredEndOffset } = this.#replica.log
+    return this.#handOver === null ? undeferredEndOffset : this.#handOver.acknowledge(undeferredEndOffset)
+  }
+
+  /** During a hand-over, the successors must have the records too. */
   whenWritten(endOffset: number, waiter: OffsetWaiter): void {
-    if (this.#replica.log.undeferredEndOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
+    if (this.#acknowledge() >= endOffset) waiter.onOffset(ErrorCode.NONE)
     else {
       this.#awaitingWrite ??= new OffsetQueue()
       this.#awaitingWrite.push(endOffset, waiter)
@@ -172,13 +200,18 @@ export class Leader implements LogListener, IsrProposer {
     }
     const isProposed = this.#isr.onFetch(fetch, log.writtenEndOffset, log.highWatermark, nowMs, this.#eligibleEpoch)
     if (isProposed) broker.submit(this)
-    if (fetch.fetchOffset > log.highWatermark) this.#advance()
+    if (this.#handOver !== null) this.onWritten()
+    else if (fetch.fetchOffset > log.highWatermark) this.#advance()
   }
 
   /** To be called periodically: proposes to remove followers that have not caught up for `maxLagMs`. */
   checkLag(nowMs: number, maxLagMs: number): void {
     const { log, broker } = this.#replica
     if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs)) broker.submit(this)
+    if (this.#handOver !== null) {
+      if (!this.#handOver.tick(nowMs)) this.#endHandOver()
+      this.onWritten()
+    }
     // A follower that was about to join may no longer be waited for. Most of thousands of leaders are idle.
     if (log.highWatermark < log.writtenEndOffset) this.#advance()
   }
@@ -217,7 +250,7 @@ export class Leader implements LogListener, IsrProposer {
   }
 
   onWritten(): void {
-    complete(this.#awaitingWrite, this.#replica.log.undeferredEndOffset)
+    complete(this.#awaitingWrite, this.#acknowledge())
     if (this.#awaitingWrite?.isBare) this.#awaitingWrite = null
     this.#advance()
   }
@@ -239,6 +272,7 @@ export class Leader implements LogListener, IsrProposer {
   resign(errorCode: number): void {
     this.#hasResigned = true
     this.#failAbove(BELOW_ALL_OFFSETS, errorCode)
+    this.#endHandOver()
   }
 
   #advance(): void {

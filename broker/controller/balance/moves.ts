@@ -16,7 +16,7 @@ import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import type { Decision } from '../decision.ts'
-import { type ClusterState, changePartition, NO_LEADER, sameList } from '../partition-change.ts'
+import { type ClusterState, changePartition, losesRecords, NO_LEADER, sameList } from '../partition-change.ts'
 import { alterReassignments } from '../reassignments.ts'
 import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { NotesEdit } from './notes-edit.ts'
@@ -84,6 +84,7 @@ export function reviewMoves(state: ClusterState, failedIds: readonly number[]): 
     changes.events.push({ ...move, outcome: 'complete' })
     if (partition.leader === NO_LEADER || move.to[0] === move.from[0]) continue
     const ref = { topic: image.topics.byName(move.topic)!, index: move.partition, partition }
+    if (losesRecords(state, ref, partition.replicas[0]!)) continue
     changes.records.push(...changePartition(state, ref, { election: 'preferred' }))
   }
   return changes.decision
@@ -126,7 +127,8 @@ export function startMoves(
   const { image, config } = state
   const changes = new Changes(state)
   const limit = config.get('milena.auto.balance.max.moves')
-  const [first] = planned
+  const all = [...planned]
+  const [first] = all
   const receiving = new Map<number, number>()
   const count = (ids: readonly number[]) => {
     for (const id of ids) receiving.set(id, (receiving.get(id) ?? 0) + 1)
@@ -158,7 +160,11 @@ export function startMoves(
       count(addedReplicas(one))
     }
   }
-  return changes.decision
+  const onDiscarded = () => {
+    planned.clear()
+    for (const move of all) planned.add(move)
+  }
+  return { ...changes.decision, onDiscarded }
 }
 
 function withInlet({ configs, topics }: MetadataImage, move: PlannedMove): PlannedMove[] {

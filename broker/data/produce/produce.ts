@@ -132,14 +132,21 @@ export abstract class Produce extends DelayedProduce {
       produced.errorMessage = overLimit
       return
     }
-    if (isCompressed(batch) || this.#context.validations.mayConcern(partition) || this.rulesOf(partition) !== null) {
-      this.#validateAndAppend(partition, batch, produced)
+    const pause = this.acks === 1 ? (partition.leader?.pause ?? null) : null
+    const mayWait = pause !== null || this.#context.validations.mayConcern(partition)
+    if (mayWait || isCompressed(batch) || this.rulesOf(partition) !== null) {
+      this.#validateAndAppend(partition, batch, pause, produced)
     } else {
       this.#append(partition, batch, 'client', this.#transactionError(partition), produced)
     }
   }
 
-  #validateAndAppend(partition: Partition, batch: Uint8Array, produced: ProducedPartition): void {
+  #validateAndAppend(
+    partition: Partition,
+    batch: Uint8Array,
+    pause: Promise<void> | null,
+    produced: ProducedPartition,
+  ): void {
     const transactionEndedError = transactionGuard(partition, batch)
     const append = (acceptance: Acceptance, refused: PartitionError | null): void => {
       this.#append(partition, acceptance, 'validated-client', refused, produced)
@@ -148,7 +155,7 @@ export abstract class Produce extends DelayedProduce {
     }
     const isOverdue = isCompressed(batch) && this.#isOverdue()
     const config = this.rulesOf(partition) ?? partition.log.config
-    const acceptance = this.#context.validations.accept(partition, config, batch, isOverdue, (later) => {
+    const acceptance = this.#context.validations.accept(partition, config, batch, isOverdue, pause, (later) => {
       const isAwaited = this.resume(produced, () =>
         append(later, this.#transactionError(partition) ?? transactionEndedError()),
       )

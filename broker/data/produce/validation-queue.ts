@@ -6,7 +6,7 @@
 //   batch 3   small: validated at once              append
 //
 // Small batches are validated at once, unless their request has already used up its turn: then in slices. A batch for
-// an encrypted topic also waits here while the topic's keys are loaded.
+// an encrypted topic also waits here while the topic's keys are loaded, and so does one that a hand-over has paused.
 
 import type { Host } from '../../../host/host.ts'
 import { release, retain } from '../../../host/memory/slab.ts'
@@ -54,6 +54,7 @@ export class ValidationQueue {
     config: LogConfig,
     batch: Uint8Array,
     isOverdue: boolean,
+    pause: Promise<void> | null,
     append: Append,
   ): Acceptance | null {
     const { cipher } = partition.log
@@ -61,8 +62,9 @@ export class ValidationQueue {
     const now = this.#host.clock.now()
     const before = this.#last.get(partition)
     const known = isOverdue ? null : acceptIfSmall(batch, viewOf(batch), config, now)
-    if (known !== null && before === undefined && !needsKeys) return known
+    if (known !== null && before === undefined && !needsKeys && pause === null) return known
     const validate = async (): Promise<Acceptance> => {
+      if (pause !== null) await pause
       if (needsKeys) await whenKeysLoaded(partition.log)
       const small = isOverdue ? await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), config, now)) : known
       return small ?? (await this.#inPool(batch, config, now))

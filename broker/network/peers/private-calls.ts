@@ -68,6 +68,7 @@ export interface PrivateCallsOptions {
   readonly metadata: { readonly image: MetadataImage }
   /** The name of the inter-broker listener, the only one that serves these calls. */
   readonly listener: string
+  readonly isControllerOnly?: boolean
 }
 
 interface Served {
@@ -134,7 +135,8 @@ export class PrivateCalls {
     const { router, metadata } = this.#options
     // The table of handlers has lost the link between a call and its types, hence the casts.
     if (brokerId === router.nodeId) return ((await this.#served.get(call.name)?.handle(body as never)) ?? null) as never
-    const proof = brokerProof(metadata.image, router.nodeId)
+    // A controller that is no broker has no registration. The receiver's shows as well that it has the metadata log.
+    const proof = brokerProof(metadata.image, this.#options.isControllerOnly ? brokerId : router.nodeId)
     for (let callVersion = call.request.maxVersion; ; ) {
       const encode = () => call.request.encodeBytes(body as never, callVersion)
       const reply: Reply | null = await router.toBroker<'MilenaCall', Reply | null>(brokerId, {
