@@ -58,7 +58,11 @@ t.test('the files are built from the source, and served with a policy, a tag and
 })
 
 t.test('the overview of a cluster', async (t) => {
-  const cluster = await QueueCluster.start(3)
+  // A problem lists five topics, and the internal ones must leave a place for the test's own.
+  const cluster = await QueueCluster.start(3, {
+    'offsets.topic.replication.factor': '1',
+    'share.coordinator.state.topic.replication.factor': '1',
+  })
   const { nodes, admin } = cluster
   const kafka = nodes.localClient(1).as(BROKER)
   const wait = (ms: number) => cluster.complete(kafka.sleep(ms))

@@ -262,7 +262,10 @@ export const coordinatorConfigs = {
   'offsets.retention.minutes': int(10_080, { min: 1, doc: 'How long committed offsets of an empty group are kept.' }),
   'offsets.topic.compression.codec': int(0, { doc: 'Codec of what is written to __consumer_offsets, by its number.' }),
   'offsets.topic.num.partitions': int(50, { min: 1, doc: 'Partitions of __consumer_offsets when it is created.' }),
-  'offsets.topic.replication.factor': short(3, { min: 1, doc: 'Replicas of __consumer_offsets when it is created.' }),
+  'offsets.topic.replication.factor': short(3, {
+    min: 1,
+    doc: 'Replicas of __consumer_offsets. If it is not set, the topic gets one for each node, up to 3.',
+  }),
   'offsets.topic.segment.bytes': int(104_857_600, {
     min: 1,
     doc: 'Segment size of __consumer_offsets when it is created.',
@@ -285,7 +288,7 @@ export const coordinatorConfigs = {
   }),
   'share.coordinator.state.topic.min.isr': short(2, {
     min: 1,
-    doc: 'min.insync.replicas of __share_group_state when it is created.',
+    doc: 'min.insync.replicas of __share_group_state. If it is not set, it is 2 from three replicas on.',
   }),
   'share.coordinator.state.topic.num.partitions': int(50, {
     min: 1,
@@ -298,7 +301,7 @@ export const coordinatorConfigs = {
   }),
   'share.coordinator.state.topic.replication.factor': short(3, {
     min: 1,
-    doc: 'Replicas of __share_group_state when it is created.',
+    doc: 'Replicas of __share_group_state. If it is not set, the topic gets one for each node, up to 3.',
   }),
   'share.coordinator.state.topic.segment.bytes': int(104_857_600, {
     min: 1,
@@ -329,7 +332,7 @@ export const coordinatorConfigs = {
   'transaction.state.log.load.buffer.size': int(5_242_880, { min: 1 }),
   'transaction.state.log.min.isr': int(2, {
     min: 1,
-    doc: 'min.insync.replicas of __transaction_state when it is created.',
+    doc: 'min.insync.replicas of __transaction_state. If it is not set, it is 2 from three replicas on.',
   }),
   'transaction.state.log.num.partitions': int(50, {
     min: 1,
@@ -337,7 +340,7 @@ export const coordinatorConfigs = {
   }),
   'transaction.state.log.replication.factor': short(3, {
     min: 1,
-    doc: 'Replicas of __transaction_state when it is created.',
+    doc: 'Replicas of __transaction_state. If it is not set, the topic gets one for each node, up to 3.',
   }),
   'transaction.state.log.segment.bytes': int(104_857_600, {
     min: 1,

@@ -18,6 +18,7 @@ import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } fr
 import { MIN_ISR } from '../bootstrap.ts'
 import { ALTER, incrementalAlterConfigs } from '../configs.ts'
 import type { ControllerState, Decision } from '../decision.ts'
+import { type PropertyPrefix, SAFE, wantedFactor } from '../internal-replication.ts'
 import { type ClusterState, NO_LEADER } from '../partition-change.ts'
 import { finalReplicas, isReassigning } from './assignments.ts'
 
@@ -27,9 +28,6 @@ interface Replication {
   /** With fewer brokers than `replicas`, the topic stays as it is. */
   readonly isAllOrNothing?: true
 }
-
-/** Writes go on, and no acknowledged record is lost, when one broker fails. */
-const SAFE = { replicas: 3, minIsr: 2 }
 
 /** In one decision, whose records must fit into one batch. */
 const MAX_RAISED = 500
@@ -44,8 +42,7 @@ const isInstance = (config: BrokerConfig): boolean => config.get('milena.operato
 /** Null for a topic whose replication only its user decides. */
 export function wantedReplication({ image, config }: ClusterState, topic: string): Replication | null {
   const name = delayTargetOf(image.configs, topic) ?? topic
-  const factorOf = (prefix: 'offsets.topic' | 'transaction.state.log' | 'share.coordinator.state.topic') =>
-    isInstance(config) ? SAFE.replicas : config.get(`${prefix}.replication.factor`)
+  const factorOf = (prefix: PropertyPrefix) => (isInstance(config) ? SAFE.replicas : wantedFactor(config, prefix))
   switch (name) {
     case CATALOG_TOPIC:
     case MOVES_TOPIC:

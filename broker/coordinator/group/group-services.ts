@@ -1,6 +1,7 @@
 // The group coordinator put together with the parts of a broker that it lives on.
 
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
+import { initialFactor } from '../../controller/internal-replication.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
@@ -46,7 +47,7 @@ export function createGroupServices(dependencies: CoordinatorDependencies): Grou
     host.logger,
     () => ({
       partitionCount: config.get('offsets.topic.num.partitions'),
-      replicationFactor: config.get('offsets.topic.replication.factor'),
+      replicationFactor: initialFactor(config, metadata.image, 'offsets.topic'),
       configs: {
         'compression.type': 'producer',
         'cleanup.policy': 'compact',

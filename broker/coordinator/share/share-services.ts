@@ -3,6 +3,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
+import { initialFactor, initialMinIsr } from '../../controller/internal-replication.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
@@ -25,12 +26,12 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
     host.logger,
     () => ({
       partitionCount: config.get('share.coordinator.state.topic.num.partitions'),
-      replicationFactor: config.get('share.coordinator.state.topic.replication.factor'),
+      replicationFactor: initialFactor(config, metadata.image, 'share.coordinator.state.topic'),
       configs: {
         'cleanup.policy': 'delete',
         'compression.type': 'producer',
         'segment.bytes': String(config.get('share.coordinator.state.topic.segment.bytes')),
-        'min.insync.replicas': String(config.get('share.coordinator.state.topic.min.isr')),
+        'min.insync.replicas': String(initialMinIsr(config, metadata.image, 'share.coordinator.state.topic')),
         'retention.ms': '-1',
       },
     }),

@@ -2,6 +2,8 @@
 
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { initialFactor, initialMinIsr } from '../../controller/internal-replication.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import { endGroupTransaction } from '../group/offsets/transactional-commit.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
@@ -55,7 +57,12 @@ export function createTransactionServices(
     if (partition === undefined) transactions.onResigned(index)
     else transactions.onElected(index, new ReplicaPartition(partition))
   })
-  const topic = new InternalTopic(TRANSACTION_TOPIC, host.logger, () => topicConfigOf(config), createTopics)
+  const topic = new InternalTopic(
+    TRANSACTION_TOPIC,
+    host.logger,
+    () => topicConfigOf(config, metadata.image),
+    createTopics,
+  )
   const transactionTopic: CoordinatorTopic = {
     name: TRANSACTION_TOPIC,
     partitionOf: (transactionalId) => transactions.partitionOf(transactionalId),
@@ -65,15 +72,15 @@ export function createTransactionServices(
   return { transactions, verifier, producerIds, markers, transactionTopic }
 }
 
-function topicConfigOf(config: BrokerConfig) {
+function topicConfigOf(config: BrokerConfig, image: MetadataImage) {
   return {
     partitionCount: config.get('transaction.state.log.num.partitions'),
-    replicationFactor: config.get('transaction.state.log.replication.factor'),
+    replicationFactor: initialFactor(config, image, 'transaction.state.log'),
     configs: {
       'unclean.leader.election.enable': 'false',
       'compression.type': 'uncompressed',
       'cleanup.policy': 'compact',
-      'min.insync.replicas': String(config.get('transaction.state.log.min.isr')),
+      'min.insync.replicas': String(initialMinIsr(config, image, 'transaction.state.log')),
       'segment.bytes': String(config.get('transaction.state.log.segment.bytes')),
     },
   }

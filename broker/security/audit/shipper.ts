@@ -7,6 +7,7 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { AUDIT_TOPIC } from '../../../protocol/internal-topics.ts'
 import { BatchBuilder } from '../../../protocol/records/builder.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { initialFactor } from '../../controller/internal-replication.ts'
 import { type CreateTopics, InternalTopic } from '../../coordinator/runtime/internal-topic.ts'
 import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
@@ -43,7 +44,7 @@ export class Shipper {
     this.#onProgress = onProgress
     const settings = () => ({
       partitionCount: 1,
-      replicationFactor: config.get('offsets.topic.replication.factor'),
+      replicationFactor: initialFactor(config, route.metadata.image, 'offsets.topic'),
       configs: AUDIT_CONFIGS,
     })
     this.#topic = new InternalTopic(AUDIT_TOPIC, host.logger, settings, createTopics)

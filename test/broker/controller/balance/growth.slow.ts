@@ -7,7 +7,7 @@ import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { startReassignments } from '../../../../client/admin/reassignments.ts'
 import { createTopic } from '../../../../client/admin/topics.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { CATALOG_TOPIC, GROUP_TOPIC, SHARE_TOPIC } from '../../../../protocol/internal-topics.ts'
+import { CATALOG_TOPIC, GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { setConfig } from '../../../harness/nodes.ts'
 import { bodies, QueueCluster } from '../../../service/queues/queue-cluster.ts'
 import { Balanced, DELAY_MS } from './balanced.ts'
@@ -25,8 +25,8 @@ function replicationOf({ nodes }: QueueCluster): Record<string, string> {
   return Object.fromEntries(rows.sort())
 }
 
-async function withUsedQueue(nodeCount: number) {
-  const cluster = await QueueCluster.start(nodeCount, { ...QUICK, ...replicationDefaults(nodeCount) })
+async function withUsedQueue(nodeCount: number, properties = replicationDefaults(nodeCount)) {
+  const cluster = await QueueCluster.start(nodeCount, { ...QUICK, ...properties })
   const queue = await cluster.createQueue({ redrive_policy: 'enable', max_consume_count: 3 })
   await cluster.ok('POST', `${queue.queue}/messages`, { messages: [{ body: 'now' }, { body: 'later', delay_time: 1 }] })
   await cluster.nodes.simulation.run(2000)
@@ -50,6 +50,19 @@ t.test('a node with a queue that grows into three ends like three new nodes', as
   t.strictSame(grown, replicationOf((await withUsedQueue(3)).cluster))
   t.strictSame([Object.keys(grown).length, new Set(Object.values(grown))], [9, new Set(['3/2'])])
   t.strictSame(bodies(await cluster.receive(group)), ['now', 'later'])
+})
+
+t.test('without etcd, internal topics are replicated like a queue unless their property is set', async (t) => {
+  const chosen = { 'transaction.state.log.replication.factor': '1' }
+  const wanted = { k: '3/2', [SHARE_TOPIC]: '3/2', [GROUP_TOPIC]: '3/1', [TRANSACTION_TOPIC]: '1/1' }
+  const { cluster: created } = await withUsedQueue(3, chosen)
+  t.match(replicationOf(created), wanted)
+  t.notMatch(created.nodes.log(1), /automatic move started.*topic=__share/, 'from their creation on')
+
+  const { cluster: grown } = await withUsedQueue(1, chosen)
+  for (const id of [2, 3]) await grown.startNode(id)
+  await grown.nodes.simulation.run(4000)
+  t.match(replicationOf(grown), wanted)
 })
 
 t.test("growth keeps what a user has chosen, and leaves a user's topics alone", async (t) => {
