@@ -44,6 +44,8 @@ export interface Host {
   readonly descriptors?: FileDescriptors
   /** The resource usage of the process; absent on a simulated host. */
   readonly usage?: () => Usage
+  /** Absent or null where the operating system does not identify its boots. */
+  readonly boot?: () => Boot | null
   /** The CPUs that the process may use. Absent on a simulated host. */
   readonly countCpus?: () => number
   /** Absent on a simulated host. */
@@ -68,6 +70,13 @@ export interface FileDescriptors {
    * file or accepts a connection. Returns the function that ends the subscription.
    */
   onShortage(closeIdleFile: () => boolean): () => void
+}
+
+export interface Boot {
+  /** A UUID in hexadecimal, which differs between machines and changes when the machine starts. */
+  readonly id: string
+  /** Setting the machine's clock does not change it. */
+  readonly uptimeMs: number
 }
 
 export interface Usage {

@@ -3,6 +3,7 @@
 import { type Host, type LogFields, type Logger, type LogLevel, logLevels, type Usage } from '../host.ts'
 import { jsonLogLine, type LogFormat, logLine } from '../logging/log-line.ts'
 import { SlabPool } from '../memory/slab.ts'
+import { readBoot } from './boot.ts'
 import { watchDescriptors } from './descriptors.ts'
 import { realDisk } from './disk.ts'
 import { clearInterval, setInterval } from './globals.ts'
@@ -49,6 +50,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     logger,
     descriptors: watchDescriptors(),
     usage,
+    boot: readBoot,
     countCpus: () => process.getBuiltinModule('node:os').availableParallelism(),
     heap: realHeap,
     hold: holdProcess,

@@ -1,6 +1,6 @@
 // A simulated machine, and the process that runs on it.
 
-import type { Clock, Host, Random, Timers } from '../host.ts'
+import type { Boot, Clock, Host, Random, Timers } from '../host.ts'
 import { SlabPool } from '../memory/slab.ts'
 import type { ObjectStore } from '../object-store.ts'
 import { windowsDisk } from '../windows-disk.ts'
@@ -38,6 +38,7 @@ export class SimulatedNode {
   /** A change takes effect at once, which simulates a clock step. */
   clockSkewMs: number
   #host: SimulatedHost
+  #bootCount = 0
   readonly #time: VirtualTime
   readonly #network: SimulatedFabric
   readonly #random: SeededRandom
@@ -69,10 +70,17 @@ export class SimulatedNode {
     return Math.floor(startOfTimeMs + this.#time.nowMs + this.clockSkewMs)
   }
 
+  /** All machines count their uptime from the start of the simulation. */
+  get boot(): Boot {
+    const id = `${Buffer.from(this.name).toString('hex')}-${this.#bootCount}`.padStart(36, '0').slice(-36)
+    return { id, uptimeMs: this.#time.nowMs }
+  }
+
   /** Power fails: of what was not synced anything may be lost; peers hear nothing for a while. */
   crash(): void {
     this.#end('crash')
     this.disk.crash()
+    this.#bootCount++
   }
 
   /** kill -9: the process ends, the operating system goes on. */
@@ -123,6 +131,7 @@ export class SimulatedHost implements Host, Process {
   isAlive = true
   isPaused = false
   readonly clock: Clock
+  readonly boot: () => Boot
   readonly timers: Timers
   readonly random: Random
   readonly disk: Host['disk']
@@ -141,6 +150,7 @@ export class SimulatedHost implements Host, Process {
     this.random = random
     this.logger = node.logger
     this.clock = { now: () => node.wallClockMs(), monotonic: () => time.nowMs }
+    this.boot = () => node.boot
     const whileAlive = (run: () => void) => () => this.dispatch(run)
     this.timers = {
       after: (delayMs, run) => {

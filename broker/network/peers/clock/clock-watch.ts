@@ -33,7 +33,7 @@ const MAX_DOUBTFUL_INTERVAL_MS = 2000
 const SAVE_INTERVAL_MS = 5000
 /** When all clocks are set together, one of them is the first. */
 const ALARM_AFTER_MS = 2000
-/** After every restart the clock is ahead of the saved time, until another node runs. */
+/** After a reboot the clock is ahead of the saved time, until another node runs. */
 const UNVERIFIED_ALARM_AFTER_MS = 60_000
 const REPEAT_ALARM_MS = 600_000
 

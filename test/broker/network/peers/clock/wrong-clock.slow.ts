@@ -3,8 +3,10 @@
 import t from 'tap'
 import { loadMovers } from '../../../../../broker/delivery/delay/delay.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
+import { MOVES_TOPIC } from '../../../../../protocol/internal-topics.ts'
 import { DELIVER_AT_HEADER } from '../../../../../protocol/records/queue-headers.ts'
 import { batchOf, SimulatedBroker } from '../../../../harness/broker.ts'
+import { writeFile } from '../../../../harness/nodes.ts'
 import { EXPIRY_PROPERTIES } from '../../../../sim/cluster/clock-faults.ts'
 import { creatableTopic } from '../../../../sim/placement.ts'
 import { Replicated } from '../../../replication/replicated.ts'
@@ -182,4 +184,47 @@ await t.test('a damaged saved time is ignored, and replaced', async (t) => {
     await cluster.simulation.run(1000)
     t.equal(cluster.countLogged('the saved time is incomplete, and is not used'), 1)
   }
+})
+
+/** Node 1 returns alone after an hour. One delayed record is due by then, and another one 20 s later. */
+async function aloneAfterAnHour(how: 'kill' | 'crash', errorMs: number): Promise<Replicated> {
+  const cluster = await Replicated.with([1], { ...RETAINED, 'milena.delay.enable': 'true' }, PROPERTIES)
+  await produce(cluster, 1, 'kept')
+  const client = await cluster.connect(1)
+  for (const [value, delayMs] of Object.entries({ due: 1_800_000, later: 3_622_000 })) {
+    const headers = [{ key: DELIVER_AT_HEADER, value: Buffer.from(String(cluster.clientHost.clock.now() + delayMs)) }]
+    await client.produce('t.delayed', batchOf([], { records: [{ key: null, value: Buffer.from(value), headers }] }))
+  }
+  await cluster.simulation.run(1000)
+  // A lone node can record its progress only in a topic that needs no other replica.
+  const topics = [{ name: MOVES_TOPIC, partitions: [{ partitionIndex: 0, replicas: [1] }] }]
+  await client.request('AlterPartitionReassignments', 0, { topics, timeoutMs: 10_000 })
+  await cluster.simulation.run(1000)
+  for (const id of cluster.nodeIds) cluster.takeDown(id, how)
+  await cluster.simulation.run(3_600_000)
+  cluster.node(1).clockSkewMs = errorMs
+  await cluster.startAll([1])
+  await cluster.simulation.run(10_000)
+  return cluster
+}
+
+for (const errorMs of [0, WRONG_MS]) {
+  await t.test(`a lone node whose clock is ${errorMs} ms ahead takes its downtime from the uptime`, async (t) => {
+    const cluster = await aloneAfterAnHour('kill', errorMs)
+    t.strictSame(await cluster.valuesAt(1), ['kept', 'due'])
+    await cluster.simulation.run(60_000)
+    t.strictSame(await cluster.valuesAt(1), ['kept', 'due', 'later'])
+    t.strictSame(alarmsOf(cluster), [Math.sign(errorMs), 0, 0])
+  })
+}
+
+await t.test('a saved time of version 0 still guards against a wrong clock', async (t) => {
+  const cluster = await Replicated.with([1], RETAINED, PROPERTIES)
+  await produce(cluster, 1, 'kept')
+  writeFile(cluster.node(1), '/data/milena-time', `0\n1\n00${cluster.node(1).wallClockMs()}\n`)
+  for (const id of cluster.nodeIds) cluster.takeDown(id, 'kill')
+  cluster.node(1).clockSkewMs = WRONG_MS
+  await cluster.startAll([1])
+  await cluster.simulation.run(10_000)
+  t.strictSame(await cluster.valuesAt(1), ['kept'])
 })
