@@ -1,7 +1,7 @@
 // Ends the wait for replicas that do not return. After a power failure of all nodes, the replica that a partition waits
 // for may be on the one machine that does not start again. A replica that was eligible until it crashed has fsynced
 // every committed record, so it is elected once the partition has been without a leader for
-// milena.replica.recovery.wait.ms. It is not elected earlier, because nothing shows whether its disk has lost any.
+// milena.replica.recovery.wait.ms. Nothing shows whether its disk has lost any, so that election is unclean.
 
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
@@ -9,10 +9,15 @@ import type { Decision } from './decision.ts'
 import { type ClusterState, changePartition, NO_LEADER, partitionsOf } from './partition-change.ts'
 
 const MAX_CHECK_INTERVAL_MS = 5000
-const WAIT_MS = 'milena.replica.recovery.wait.ms'
+
+/** Infinity if the operator has turned the timer off. */
+export function recoveryWaitMs(config: ClusterState['config']): number {
+  const waitMs = config.get('milena.replica.recovery.wait.ms')
+  return waitMs < 0 ? Number.POSITIVE_INFINITY : waitMs
+}
 
 export function absenceCheckIntervalMs(config: ClusterState['config']): number {
-  return Math.min(MAX_CHECK_INTERVAL_MS, config.get(WAIT_MS))
+  return Math.min(MAX_CHECK_INTERVAL_MS, recoveryWaitMs(config))
 }
 
 export class AbsentReplicas {
@@ -33,7 +38,7 @@ export class AbsentReplicas {
       const key = `${ref.topic.id}-${ref.index}-${leaderEpoch}`
       const sinceMs = this.#sinceMs.get(key) ?? nowMs
       waiting.set(key, sinceMs)
-      if (nowMs - sinceMs >= config.get(WAIT_MS)) records.push(...changePartition(state, ref, { standIns }))
+      if (nowMs - sinceMs >= recoveryWaitMs(config)) records.push(...changePartition(state, ref, { standIns }))
     }
     this.#sinceMs = waiting
     return { records, response: false, divisible: true, isRoutine: records.length === 0 }

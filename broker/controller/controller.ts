@@ -54,6 +54,7 @@ import { listReassignments } from './reassignments.ts'
 import { alterScramCredentials, bootstrapUserRecords } from './scram.ts'
 import { Sessions } from './sessions.ts'
 import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
+import { SURVIVOR_INTERVAL_MS, SurvivorElections } from './survivor-elections.ts'
 import { createPartitions, deleteTopics } from './topics.ts'
 import { relieveUnhealthy } from './unhealthy-brokers.ts'
 
@@ -99,6 +100,8 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   ExpireDelegationToken: expireDelegationToken,
 }
 
+type ScheduledWork = 'preferred' | 'missing' | 'absent' | 'survivors' | 'relief' | 'tokens'
+
 interface Waiting {
   /** The response is sent when the high watermark has passed this offset. */
   readonly offset: number
@@ -134,6 +137,7 @@ export class Controller {
   readonly quorum: Quorum
   readonly observers = new Observers()
   readonly #absentReplicas = new AbsentReplicas()
+  readonly #survivors = new SurvivorElections()
   readonly #host: Host
   readonly #clusterId: string
   readonly #config: BrokerConfig
@@ -145,7 +149,7 @@ export class Controller {
   readonly #snapshotter: Snapshotter
   readonly upkeep: Upkeep
   /** When each kind of scheduled work last ran, on the monotonic clock. */
-  readonly #ranAtMs: { preferred: number; missing: number; absent: number; relief: number; tokens: number }
+  readonly #ranAtMs: Record<ScheduledWork, number>
   #replay: MetadataReplay
   /** The last committed image, followed by the image after each uncommitted append. */
   #images: MetadataImage[] = []
@@ -184,7 +188,7 @@ export class Controller {
       onRefused: (brokerId, epoch) => this.#fence(brokerId, epoch, 'broker is fenced: it refuses connections'),
     })
     const nowMs = options.host.clock.monotonic()
-    this.#ranAtMs = { preferred: nowMs, missing: nowMs, absent: nowMs, relief: nowMs, tokens: nowMs }
+    this.#ranAtMs = { preferred: nowMs, missing: nowMs, absent: nowMs, survivors: nowMs, relief: nowMs, tokens: nowMs }
     this.#replay = new MetadataReplay(MetadataImage.empty)
     this.quorum.listener = {
       onCommit: () => this.#committed(),
@@ -429,6 +433,7 @@ export class Controller {
       this.#runIfDue('absent', absenceCheckIntervalMs(config), (state) =>
         this.#absentReplicas.elect(state, this.#host.clock.monotonic()),
       )
+      this.#runIfDue('survivors', SURVIVOR_INTERVAL_MS, (state) => this.#survivors.elect(state, this.#peers()))
       if (config.get('auto.leader.rebalance.enable')) {
         const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
         this.#runIfDue('preferred', intervalMs, electPreferredLeaders)
@@ -493,11 +498,7 @@ export class Controller {
   }
 
   /** `decide` responds whether work is left for the next tick. */
-  #runIfDue(
-    kind: 'preferred' | 'missing' | 'absent' | 'relief' | 'tokens',
-    intervalMs: number,
-    decide: (state: ControllerState) => Decision<boolean>,
-  ): void {
+  #runIfDue(kind: ScheduledWork, intervalMs: number, decide: (state: ControllerState) => Decision<boolean>): void {
     const nowMs = this.#host.clock.monotonic()
     if (nowMs - this.#ranAtMs[kind] < intervalMs) return
     this.#ranAtMs[kind] = nowMs

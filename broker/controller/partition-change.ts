@@ -6,7 +6,10 @@
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
 //   4. after a wait, any replica that was eligible until it crashed (absent-replicas.ts)
-//   5. any replica, in an unclean election, which may lose committed records
+//   5. the replica with the latest log, once all have responded (survivor-elections.ts)
+//   6. any replica, if the topic allows that or an operator asks for it
+//
+// The last three are unclean elections, which may lose committed records.
 //
 // `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
 // ELR but for a crash. If the last known leader returns with an empty disk, the next of them takes its place. A replica
@@ -47,6 +50,8 @@ export interface Change {
   readonly election?: 'preferred' | 'unclean'
   /** Crashed replicas that may be elected, because the wait for the better ones is over. */
   readonly standIns?: readonly number[]
+  /** The live replica that an unclean election is to choose. */
+  readonly survivor?: number
 }
 
 export type Loss = 'nothing' | 'unsynced' | 'everything'
@@ -145,13 +150,19 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
   // A leader in controlled shutdown that has no successor serves until it is fenced.
   const broker = brokerOf(current)
   if (isr.includes(current) && broker?.fenced === false && isInOnlineDirectory(broker, partition)) return partition
-  const complete = [...(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr), ...(change.standIns ?? [])]
-  const clean = isr.length === 0 ? live.find((id) => complete.includes(id)) : undefined
-  if (clean !== undefined) {
-    return { ...partition, leader: clean, isr: [clean], eligibleLeaderReplicas: elr.filter((id) => id !== clean) }
+  const firstLive = (ids: readonly number[] = []) =>
+    isr.length === 0 ? live.find((id) => ids.includes(id)) : undefined
+  const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr)
+  const eligible = complete ?? firstLive(change.standIns)
+  if (eligible !== undefined) {
+    // The last leader stays unclean if it was, and any other complete replica is not.
+    const isUnclean =
+      complete === undefined || (complete === lastKnownElr[0] && partition.leaderRecoveryState === RECOVERING)
+    const elected = { leader: eligible, isr: [eligible], leaderRecoveryState: isUnclean ? RECOVERING : RECOVERED }
+    return { ...partition, ...elected, eligibleLeaderReplicas: elr.filter((id) => id !== eligible) }
   }
   if (live.length === 0 || !(allowsUnclean || change.election === 'unclean')) return { ...partition, leader: NO_LEADER }
-  const leader = live.find((id) => lastKnownElr.includes(id)) ?? live[0]!
+  const leader = change.survivor ?? live.find((id) => lastKnownElr.includes(id)) ?? live[0]!
   const noneEligible = { eligibleLeaderReplicas: [], lastKnownElr: [] }
   return { ...partition, ...noneEligible, leader, isr: [leader], leaderRecoveryState: RECOVERING }
 }

@@ -8,12 +8,14 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import { connectEarlierProducers } from './earlier-producers.ts'
+import { describeLeader } from './epoch-end.ts'
 import { type HandOverOptions, handOverBefore, serveHandOvers } from './hand-over-requests.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LeaderRecovery } from './leader-recovery.ts'
+import { LogCopies } from './log-copy.ts'
 import { LogPlacement } from './log-dirs/log-placement.ts'
 import { PurgeHolds } from './purge-holds.ts'
-import { GetPurgedOffset, type PurgedOffsetAt, purgedOffsetOf } from './purged-offset.ts'
+import { GetPurgedOffset, purgedOffsetOf } from './purged-offset.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
 import { ReplicaManager } from './replica-manager.ts'
 import { ReplicaRepairs } from './replica-repairs.ts'
@@ -56,23 +58,26 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     prepare: (proposer) => (channel.isKafka ? handOverBefore(handOvers, proposer) : null),
   })
   const holds = new PurgeHolds({ host, calls, find: (topicId, index) => replicas.partitionById(topicId, index) })
+  const copies = new LogCopies({ host, placement, find: (topicId, index) => replicas.partitionById(topicId, index) })
   const repairs = new ReplicaRepairs({
+    copies,
     holds,
     ...options,
     nodeId,
-    incomplete: placement.incomplete,
+    placement,
     maxBytesPerSecond: () => config.get('milena.repair.max.bytes.per.second'),
   })
-  const purgedOffsetAt: PurgedOffsetAt = (brokerId, request) => calls.toBroker(brokerId, GetPurgedOffset, request)
   const recovery = new LeaderRecovery({
     ...options,
+    placement,
     nodeId,
     isControllerKafka: () => channel.isKafka === true,
     find: (topicId, index) => replicas.partitionById(topicId, index),
   })
   const replicas: ReplicaManager = new ReplicaManager({
     recovery,
-    purgedOffsetAt,
+    copies,
+    describeLeader: (leadership) => describeLeader({ router, replicas }, leadership),
     earlierProducersAt: connectEarlierProducers(calls, metadata, (id, index) => replicas.partitionById(id, index)),
     nodeId,
     host,

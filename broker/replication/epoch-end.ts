@@ -4,27 +4,46 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { TopicImage } from '../metadata/image.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
+import { type EpochEnd, fetchEpochHistory } from './epoch-history.ts'
 import type { ReplicaManager } from './replica-manager.ts'
+import type { FollowedLog, Leadership } from './role.ts'
 
 const CONSUMER = -1
 const TIMEOUT_MS = 2000
 
+interface Peers {
+  readonly router: PeerRouter
+  readonly replicas: Pick<ReplicaManager, 'partition'>
+}
+
 /** Infinity if the epoch has not ended, or the log does not know it. null if the leader in `topic` does not respond. */
 export async function fetchEpochEnd(
-  { router, replicas }: { readonly router: PeerRouter; readonly replicas: Pick<ReplicaManager, 'partition'> },
+  peers: Peers,
   { name, partitions }: TopicImage,
   index: number,
   leaderEpoch: number,
 ): Promise<number | null> {
   const { leader, leaderEpoch: currentLeaderEpoch } = partitions[index]!
   if (leaderEpoch < 0 || leaderEpoch >= currentLeaderEpoch) return Number.POSITIVE_INFINITY
-  const endOffset = await router.toBroker<'OffsetForLeaderEpoch', number | null>(leader, {
+  const end = await ask(peers, { topic: name, index, leaderId: leader, leaderEpoch: currentLeaderEpoch }, leaderEpoch)
+  return end && (end.endOffset < 0 ? Number.POSITIVE_INFINITY : end.endOffset)
+}
+
+/** Earlier leaders may have committed records up to the start of this leader's epoch, beyond its high watermark. */
+export async function describeLeader(peers: Peers, leadership: Leadership): Promise<FollowedLog | null> {
+  const epochs = await fetchEpochHistory(leadership.leaderEpoch, (epoch) => ask(peers, leadership, epoch))
+  return epochs && { epochs, endOffset: epochs.at(-1)?.startOffset ?? 0 }
+}
+
+async function ask({ router, replicas }: Peers, leadership: Leadership, leaderEpoch: number): Promise<EpochEnd | null> {
+  const { topic: name, index, leaderId, leaderEpoch: currentLeaderEpoch } = leadership
+  return await router.toBroker<'OffsetForLeaderEpoch', EpochEnd | null>(leaderId, {
     api: 'OffsetForLeaderEpoch',
     timeoutMs: TIMEOUT_MS,
     local: () => {
       const partition = replicas.partition(name, index)
       if (partition?.accessError(currentLeaderEpoch) !== ErrorCode.NONE) return null
-      return partition.log.endOffsetForEpoch(leaderEpoch).endOffset
+      return partition.log.endOffsetForEpoch(leaderEpoch)
     },
     request: () => ({
       replicaId: CONSUMER,
@@ -32,9 +51,9 @@ export async function fetchEpochEnd(
     }),
     result: ({ topics }) => {
       const result = topics[0]?.partitions[0]
-      return result?.errorCode === ErrorCode.NONE ? Number(result.endOffset) : null
+      if (result?.errorCode !== ErrorCode.NONE) return null
+      return { epoch: result.leaderEpoch, endOffset: Number(result.endOffset) }
     },
     unavailable: () => null,
   })
-  return endOffset !== null && endOffset < 0 ? Number.POSITIVE_INFINITY : endOffset
 }

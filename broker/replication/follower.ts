@@ -1,40 +1,58 @@
 // A partition while this broker follows one leader in one leader epoch: appends the leader's batches as they are, and
-// truncates where the two logs diverge. A change of leader or epoch ends the Follower, and with it every response that
-// is still under way (KAFKA-13207).
+// cuts the log where the two diverge. A change of leader or epoch ends the Follower, and with it every response that is
+// still under way (KAFKA-13207).
 //
 // The fetch offset acknowledges everything below it, so a follower fetches only while it `isSettled`: all that it has
 // appended is fsynced, or written if the topic has milena.flush.on.acks.all=false.
+//
+// Two rules keep a follower from destroying what it cannot replace:
+//
+// 1. Records that may have been committed are set aside before they are cut.
+// 2. Compacted records are neither appended to the log nor cut from it, because compaction removes a record in favour
+//    of a later one, and a tombstone together with its record. The follower fills a copy instead (log-copy.ts), and
+//    its leader keeps all tombstones meanwhile (Leader.mayPurge).
 
+import { DiskError } from '../../host/disk.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
-import { offsetAt } from '../../storage/log/append-assign.ts'
+import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
+import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
-import { GapGuard, type GapVerdict } from './gap-guard.ts'
-import type { Replica } from './role.ts'
+import { sharedEndOffset } from './epoch-history.ts'
+import { MIXED_COPY } from './log-copy.ts'
+import { firstOffsetOf, type LogFiller } from './log-filler.ts'
+import type { DescribeLeader, FollowedLog, Replica } from './role.ts'
 
 const NO_EPOCH = -1
 const cursor = new BatchCursor()
 
+interface Copy extends FollowedLog {
+  readonly filler: LogFiller
+  /** The replica's records from here on are not in the leader's log. */
+  readonly sharedEndOffset: number
+}
+
+/** The asynchronous methods reject with DiskError. Nothing may be fetched or appended until they have ended. */
 export class Follower implements LogListener {
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly #replica: Replica
-  readonly #gaps: GapGuard
+  readonly #describeLeader: DescribeLeader
+  #copy: Copy | null = null
   #hasEnded = false
-  /** As the leader last reported it; -1 before. */
+  /** As the leader last reported it for the records that are appended; -1 before. */
   #leaderHighWatermark = -1
-  #discardOffset: number | null = null
   /** What the log was restarted with, until it has a batch. */
   #earlierProducers: Uint8Array | undefined
   #onSettled: ((isSettled: boolean) => void) | null = null
 
-  constructor(replica: Replica, leaderId: number, leaderEpoch: number) {
+  constructor(replica: Replica, leaderId: number, leaderEpoch: number, describeLeader: DescribeLeader) {
     this.#replica = replica
     this.leaderId = leaderId
     this.leaderEpoch = leaderEpoch
-    this.#gaps = new GapGuard(replica, leaderId, leaderEpoch)
+    this.#describeLeader = describeLeader
   }
 
   get topic(): string {
@@ -53,17 +71,22 @@ export class Follower implements LogListener {
     return this.#hasEnded
   }
 
+  /** The log to which the leader's batches are appended. */
+  get #log(): Log {
+    return this.#copy?.filler.log ?? this.#replica.log
+  }
+
   get fetchOffset(): number {
-    return this.#replica.log.logEndOffset
+    return this.#log.logEndOffset
   }
 
   get logStartOffset(): number {
-    return this.#replica.log.logStartOffset
+    return this.#log.logStartOffset
   }
 
   /** The leader epoch of the last record, by which the leader detects divergence. Throws DiskError. */
   get lastFetchedEpoch(): number {
-    const { log } = this.#replica
+    const log = this.#log
     return log.logEndOffset === 0 ? NO_EPOCH : log.epochForOffset(log.logEndOffset - 1)
   }
 
@@ -72,7 +95,7 @@ export class Follower implements LogListener {
    * leader cannot tell whether they diverge. Throws DiskError.
    */
   get hasUnverifiableTail(): boolean {
-    return this.fetchOffset > this.highWatermark && this.lastFetchedEpoch === NO_EPOCH
+    return !this.isCopying && this.fetchOffset > this.highWatermark && this.lastFetchedEpoch === NO_EPOCH
   }
 
   /** Committed offsets that this replica lacks, as of the last response. */
@@ -80,20 +103,25 @@ export class Follower implements LogListener {
     return Math.max(0, this.#leaderHighWatermark - this.fetchOffset)
   }
 
+  get highWatermark(): number {
+    return this.#replica.log.highWatermark
+  }
+
   get isSettled(): boolean {
-    const { log } = this.#replica
-    return !log.isOffline && this.#settledEndOffset >= log.logEndOffset
+    const log = this.#log
+    return !log.isOffline && this.#settledEndOffset >= log.logEndOffset && this.#copy?.filler.hasFailed !== true
   }
 
   get #settledEndOffset(): number {
-    const { log } = this.#replica
-    return log.config.flushOnAcksAll ? log.durableEndOffset : log.undeferredEndOffset
+    const log = this.#log
+    return log.config.flushOnAcksAll || this.isCopying ? log.durableEndOffset : log.undeferredEndOffset
   }
 
   /** Calls `done` once: with true when the follower is settled, with false when a write fails or the follower ends. */
   whenSettled(done: (isSettled: boolean) => void): void {
-    const { log } = this.#replica
-    if (this.#hasEnded || log.isOffline) done(false)
+    const log = this.#log
+    if (this.#copy !== null) void this.#syncCopy(this.#copy).then(done)
+    else if (this.#hasEnded || log.isOffline) done(false)
     else if (this.isSettled) done(true)
     else {
       this.#onSettled = done
@@ -101,54 +129,37 @@ export class Follower implements LogListener {
     }
   }
 
-  /** Whether the batches of a response may be appended, although compaction has removed records. Throws DiskError. */
-  judgeGaps(records: Uint8Array): GapVerdict {
-    return this.#gaps.judge(records)
+  // Appending
+
+  /** Whether `beginCopy` has to come before these batches can be appended. */
+  needsCopy(records: Uint8Array): boolean {
+    const { log, isPartialCopy, isInSync } = this.#replica
+    return !this.isCopying && ((isPartialCopy && !isInSync) || endOfGaps(records, log.logEndOffset) !== NO_GAP)
   }
 
   /** Appends the whole batches of a response that belong to this leadership or an earlier one. Throws DiskError. */
   append(records: Uint8Array): AppendResult {
     this.#checkCurrent()
-    const { log } = this.#replica
+    const log = this.#log
     const size = usableSize(records, this.leaderEpoch)
     if (size === 0) return appendError(ErrorCode.CORRUPT_MESSAGE, 'the response holds no whole batch of this epoch')
-    cursor.reset(records, viewOf(records), 0, size)
-    cursor.next()
-    const firstOffset = offsetAt(cursor) ?? log.logEndOffset
+    const firstOffset = log.logStartOffset === log.logEndOffset ? firstOffsetOf(records) : null
     // The leader's log start offset may lie inside its first batch, which can only be copied whole.
-    if (firstOffset < log.logEndOffset && log.logStartOffset === log.logEndOffset) {
+    if (firstOffset !== null && firstOffset < log.logEndOffset) {
       this.#beforeCut()
       log.truncateFullyAndStartAt(firstOffset, this.#earlierProducers)
     }
     this.#earlierProducers = undefined
     const result = log.appendAsFollower(records.subarray(0, size))
-    if (result.errorCode === ErrorCode.NONE) this.#replica.onAppended(size)
+    if (result.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#discardCopy()
+    else if (result.errorCode === ErrorCode.NONE && !this.isCopying) this.#replica.onAppended(size)
     return result
-  }
-
-  /** The log has to be copied anew, and nothing may be fetched from its end. */
-  get hasGapsOfOtherLeader(): boolean {
-    return this.#gaps.hasGapsOfOtherLeader
-  }
-
-  /** If the same broker leads in the very next epoch, no other one has led in between. */
-  carryGapsOver(leaderId: number, leaderEpoch: number): void {
-    const isUnbroken = leaderId === this.leaderId && leaderEpoch === this.leaderEpoch + 1
-    if (isUnbroken && this.#replica.gapsEpoch === this.leaderEpoch) this.#replica.setGapsEpoch(leaderEpoch)
-  }
-
-  /** For batches that do not pass `judgeGaps`: their gaps, which end at this offset, may have held tombstones. */
-  notePurged(offset: number): void {
-    const { log } = this.#replica
-    log.purgedOffset = Math.max(log.purgedOffset, offset)
   }
 
   /** The offsets of a response without error or divergence. */
   followOffsets(highWatermark: number, logStartOffset: number): void {
     this.#checkCurrent()
-    const { log } = this.#replica
     this.#leaderHighWatermark = highWatermark
-    if (log.logEndOffset >= highWatermark) this.#gaps.onHighWatermarkReached()
     this.#raiseHighWatermark()
     this.followLogStart(logStartOffset)
   }
@@ -156,95 +167,145 @@ export class Follower implements LogListener {
   /** The only way in which a follower deletes old records. It also frees a disk that is too full for an append. */
   followLogStart(logStartOffset: number): void {
     this.#checkCurrent()
-    const { log } = this.#replica
+    const log = this.#log
     const start = Math.min(logStartOffset, log.highWatermark)
     if (start > log.logStartOffset) log.deleteRecordsBefore(start)
   }
 
-  /**
-   * The leader's log ends `epoch` at `endOffset`; returns the end of what both logs may share (KIP-279). The fetch from
-   * there shows whether they diverge earlier still. Throws DiskError.
-   */
-  commonEnd(epoch: number, endOffset: number): number {
-    const ownEnd = this.#replica.log.endOffsetForEpoch(epoch).endOffset
-    return ownEnd < 0 ? endOffset : Math.min(endOffset, ownEnd)
-  }
-
-  /**
-   * Where to truncate a log that diverges from the leader's at `offset`. After an unclean election the records above it
-   * may be committed ones, in favour of which compaction has removed earlier records. Only a new copy restores those.
-   */
-  truncationPoint(offset: number): number {
-    const { config, cleanedOffset, highWatermark } = this.#replica.log
-    const compactedEnd = Math.max(cleanedOffset ?? 0, config.cleanupPolicy.includes('compact') ? highWatermark : 0)
-    return offset < compactedEnd ? 0 : offset
-  }
-
-  /**
-   * As `truncationPoint`, for a fetcher. A replica can still be eligible if another was elected in its absence
-   * (controller/absent-replicas.ts). It must give that up before it empties its log, and gets null until then.
-   */
-  allowedTruncationPoint(offset: number): number | null {
-    const { broker } = this.#replica
-    const point = this.truncationPoint(offset)
-    if (point === offset || !broker.isEligible(this.#replica)) return point
-    return broker.giveUpEligibility(this.#replica) ? null : offset
-  }
-
-  /** As `discardFrom(0)`. Returns false, and discards nothing yet, while the replica gives up its eligibility. */
-  discardAll(): boolean {
-    const { broker } = this.#replica
-    if (broker.isEligible(this.#replica) && broker.giveUpEligibility(this.#replica)) return false
-    this.discardFrom(0)
-    return true
-  }
-
-  /** Nothing may be appended until it has settled. Rejects with DiskError. */
-  truncateTo(offset: number): Promise<void> {
-    this.#checkCurrent()
-    // A divergence may have removed the records already, and then there is no cut that would end the discarding.
-    if (offset === this.#discardOffset && offset >= this.fetchOffset) this.#discardOffset = null
-    return this.#replica.log.truncateLater(offset, () => this.#beforeCut())
-  }
-
-  /** As `truncateTo`, but discards the whole log, because the leader's begins after its end. */
+  /** Continues at the leader's log start offset, because the leader has deleted all that the log holds. */
   async restartAt(offset: number): Promise<void> {
     this.#checkCurrent()
     const { broker, topicId, index } = this.#replica
+    const log = this.#log
     const producers = await broker.earlierProducersAt(this.leaderId, { topicId, index, offset })
-    const { log } = this.#replica
     // The caller finds the log unchanged, and tries again.
     if (producers === null || this.#hasEnded || log.isEnding) return
     this.#earlierProducers = producers
     await log.restartLater(offset, () => this.#beforeCut(), producers)
   }
 
-  /** Asks the fetcher to truncate the log, and so to copy the rest again. */
-  discardFrom(offset: number): void {
-    this.#discardOffset = offset
+  // Divergence
+
+  /**
+   * The leader's log ends `epoch` at `endOffset`; returns the end of what both logs may share (KIP-279). The fetch from
+   * there shows whether they diverge earlier still. Throws DiskError.
+   */
+  commonEnd(epoch: number, endOffset: number): number {
+    const ownEnd = this.#log.endOffsetForEpoch(epoch).endOffset
+    return ownEnd < 0 ? endOffset : Math.min(endOffset, ownEnd)
   }
 
-  /** The offset of a `discardFrom` that has not taken effect yet. */
-  get discardOffset(): number | null {
-    return this.#discardOffset
+  /** The leader lacks the records from `offset` on. Truncates the log, or begins a copy that will replace it. */
+  async cutAt(offset: number): Promise<void> {
+    this.#checkCurrent()
+    if (this.isCopying) return this.#discardCopy()
+    const { log, broker, isInSync } = this.#replica
+    // A leader that was elected from an ISR with this replica has every committed record.
+    const mayBeCommitted = !isInSync || offset < log.highWatermark
+    // Compaction reads only closed segments, and all segments of a copy are closed.
+    const mayBeCompacted = log.integrity.mayHaveGaps && offset < log.segments.at(-1)!.baseOffset
+    if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset) return await this.beginCopy(offset)
+    if (mayBeCommitted) await broker.setAside(log, offset)
+    if (this.#hasEnded || log.isEnding) return
+    const { logEndOffset, highWatermark } = log
+    await log.truncateLater(offset, () => this.#beforeCut())
+    this.#reportCut(offset, logEndOffset, highWatermark)
   }
 
-  /** True after `discardFrom`, until the leader has served a fetch of the truncated log. */
-  get isDiscarding(): boolean {
-    return !this.#hasEnded && (this.#discardOffset !== null || this.#leaderHighWatermark < 0)
+  #reportCut(offset: number, formerEndOffset: number, highWatermark: number): void {
+    if (offset >= formerEndOffset) return
+    const { logger } = this.#replica.broker
+    const fields = { ...this.#fields, offset, removed: formerEndOffset - offset }
+    if (offset >= highWatermark) logger.info("log truncated to match the leader's", fields)
+    else logger.warn('log truncated below its high watermark: the leader lacks records', { ...fields, highWatermark })
   }
 
   #beforeCut(): void {
-    this.#discardOffset = null
-    this.#gaps.reset()
+    if (this.isCopying) return
     this.#replica.broker.beforeTruncation(this.#replica)
     this.#leaderHighWatermark = -1
   }
 
-  /** A follower truncates below its high watermark only for a leader elected uncleanly or in its absence. */
-  get highWatermark(): number {
-    return this.#replica.log.highWatermark
+  // Copying
+
+  get isCopying(): boolean {
+    return this.#copy !== null
   }
+
+  /**
+   * Goes on from the start of the leader's log, beside the own one. A replica in the ISR does not, because its fetches
+   * would acknowledge records that only the copy has. Its leader drops it, since it no longer advances.
+   */
+  async beginCopy(divergingOffset = Number.POSITIVE_INFINITY): Promise<void> {
+    this.#discardCopy()
+    const followed = this.#replica.isInSync ? null : await this.#describeLeader(this)
+    const { log, broker, isInSync } = this.#replica
+    if (followed === null || isInSync || this.#hasEnded) return
+    const shared = sharedEndOffset(log.integrity.epochs, followed.epochs, Math.min(divergingOffset, log.logEndOffset))
+    this.#copy = { ...followed, sharedEndOffset: shared, filler: broker.copies.begin(log) }
+    this.#earlierProducers = undefined
+    if (log.size > 0) broker.logger.warn('a replica may have missed tombstones, and copies the log anew', this.#fields)
+  }
+
+  /** `finishCopy` has to come before the next fetch, which could bring the replica into the ISR. */
+  get isCopyComplete(): boolean {
+    const copy = this.#copy
+    return (
+      copy !== null && this.fetchOffset >= Math.max(copy.endOffset, copy.sharedEndOffset, this.#leaderHighWatermark)
+    )
+  }
+
+  async finishCopy(): Promise<void> {
+    const { filler, epochs, sharedEndOffset } = this.#copy!
+    const { original } = filler
+    const { broker } = this.#replica
+    const highWatermark = Math.max(this.#leaderHighWatermark, Math.min(original.highWatermark, sharedEndOffset))
+    if (sharedEndOffset < original.logEndOffset) await broker.setAside(original, sharedEndOffset)
+    try {
+      await broker.copies.swap(filler, () => ({ highWatermark, epochs }))
+      this.#replica.isPartialCopy = false
+      broker.logger.info('a complete copy has replaced its log', this.#fields)
+      this.#reportCut(sharedEndOffset, original.logEndOffset, original.highWatermark)
+    } finally {
+      this.#discardCopy()
+    }
+  }
+
+  /** The leader cannot read the next batch of the copy, the own log has it, and no third replica is sure to. */
+  get canSkipDamage(): boolean {
+    const { broker, log } = this.#replica
+    const isShared = this.fetchOffset >= log.logStartOffset && this.fetchOffset < (this.#copy?.sharedEndOffset ?? 0)
+    return isShared && broker.eligibleReplicas(this).every((id) => id === this.leaderId || id === broker.nodeId)
+  }
+
+  /** Fills the copy from the own log, as far as that is shared with the leader. */
+  async skipDamage(): Promise<void> {
+    const { filler, sharedEndOffset } = this.#copy!
+    this.#replica.broker.logger.warn(MIXED_COPY, this.#fields)
+    while ((await filler.appendPiece(sharedEndOffset)) > 0);
+  }
+
+  async #syncCopy(copy: Copy): Promise<boolean> {
+    try {
+      await copy.filler.synced()
+      return true
+    } catch (error) {
+      // The log has reported the failure itself.
+      if (!(error instanceof DiskError)) throw error
+      if (this.#copy === copy) this.#discardCopy()
+      return false
+    }
+  }
+
+  #discardCopy(): void {
+    if (this.#copy === null) return
+    this.#replica.broker.copies.discard(this.#copy.filler)
+    this.#copy = null
+    this.#earlierProducers = undefined
+    this.#leaderHighWatermark = -1
+  }
+
+  // Events
 
   mayDefer(): boolean {
     return this.#replica.log.config.flushOnAcksAll
@@ -265,19 +326,24 @@ export class Follower implements LogListener {
 
   end(): void {
     this.#hasEnded = true
+    this.#discardCopy()
     this.#replica.log.finishTruncation()
     this.#settle(false)
   }
 
   /** The high watermark is checkpointed, and a log that ends below it after a crash counts as having lost records. */
   #raiseHighWatermark(): void {
-    this.#replica.raiseHighWatermark(Math.min(this.#leaderHighWatermark, this.#settledEndOffset))
+    if (!this.isCopying) this.#replica.raiseHighWatermark(Math.min(this.#leaderHighWatermark, this.#settledEndOffset))
   }
 
   #settle(isSettled: boolean): void {
     const done = this.#onSettled
     this.#onSettled = null
     done?.(isSettled)
+  }
+
+  get #fields() {
+    return { partition: `${this.topic}-${this.index}`, leaderId: this.leaderId }
   }
 
   #checkCurrent(): void {

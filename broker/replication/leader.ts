@@ -79,8 +79,8 @@ export class Leader implements LogListener, IsrProposer {
   }
 
   /**
-   * Every follower has shown in this leader epoch that it holds all that compaction can reach. Followers that cross
-   * gaps rely on this rule (gap-guard.ts).
+   * Every follower has shown in this leader epoch that it holds all that compaction can reach. Followers that copy
+   * a compacted log rely on this rule (follower.ts).
    */
   mayPurge(): boolean {
     const { highWatermark } = this.#replica.log

@@ -16,7 +16,7 @@ import { Follower } from './follower.ts'
 import type { Assignment } from './isr.ts'
 import { ACKS_ALL, Leader, type OffsetWaiter } from './leader.ts'
 import { OffsetQueue } from './offset-queue.ts'
-import type { Replica, ReplicaContext } from './role.ts'
+import type { DescribeLeader, Replica, ReplicaContext } from './role.ts'
 import { type PartitionWatcher, Watchers } from './watchers.ts'
 
 /** In a request: the client does not know the leader epoch. */
@@ -28,7 +28,8 @@ type Copies = 'readStored' | 'readStoredToSend'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
 type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueued' | 'writeFailure'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
-type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
+type Facts = Names | 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
+type Names = 'topic' | 'partition'
 type Compaction = 'cleanedOffset' | 'purgedOffset'
 
 /** A log without the means to append, truncate or move an offset. */
@@ -43,7 +44,8 @@ class LocalReplica implements Replica {
   readonly index: number
   readonly broker: ReplicaContext
   log: Log
-  gapsEpoch: number | null = null
+  isInSync = false
+  isPartialCopy = false
   /** Bytes appended since the start, and how many of them are visible: a fetch's minimum size counts the difference. */
   appendedSize = 0
   visibleSize = 0
@@ -59,12 +61,6 @@ class LocalReplica implements Replica {
     this.index = log.partition
     this.log = log
     this.broker = broker
-  }
-
-  setGapsEpoch(leaderEpoch: number | null): boolean {
-    if (leaderEpoch === null && this.gapsEpoch === null) return true
-    this.gapsEpoch = leaderEpoch
-    return this.broker.storeGapsEpoch(this)
   }
 
   onAppended(size: number): void {
@@ -111,9 +107,9 @@ export class Partition implements LogListener {
   #isIsrFull = false
   #purgeHolds = 0
 
-  constructor(topicId: string, log: Log, broker: ReplicaContext, gapsEpoch: number | null = null) {
+  constructor(topicId: string, log: Log, broker: ReplicaContext, isPartialCopy = false) {
     this.#replica = new LocalReplica(topicId, log, broker)
-    this.#replica.gapsEpoch = gapsEpoch
+    this.#replica.isPartialCopy = isPartialCopy
     this.topic = log.topic
     this.topicId = topicId
     this.index = log.partition
@@ -184,35 +180,28 @@ export class Partition implements LogListener {
     const isNewEpoch = leaderEpoch !== this.#leaderEpoch
     this.#leaderEpoch = leaderEpoch
     this.#isIsrFull = state.replicas.every((id) => state.isr.includes(id))
-    this.#updateGapsEpoch(state.isr, leaderId, leaderEpoch)
-    if (leaderId === this.#replica.broker.nodeId) {
+    const { broker } = this.#replica
+    this.#replica.isInSync = leaderId >= 0 && state.isr.includes(broker.nodeId)
+    if (leaderId === broker.nodeId) {
       if (this.#leader === null) this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       this.#leader ??= new Leader(this.#replica, state, isFirst)
       this.#leader.update(state)
     } else if (isNewEpoch) {
       this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-      if (leaderId >= 0) this.#follower = new Follower(this.#replica, leaderId, leaderEpoch)
+      if (leaderId >= 0) this.#follower = new Follower(this.#replica, leaderId, leaderEpoch, broker.describeLeader)
     }
     if (isNewEpoch) this.#notifyAll()
     return isNewEpoch
   }
 
-  /** A replica in the ELR has been in the ISR, although this broker may not have seen that state. */
-  #updateGapsEpoch(isr: readonly number[], leaderId: number, leaderEpoch: number): void {
-    const replica = this.#replica
-    if (replica.gapsEpoch === null) return
-    if (isr.includes(replica.broker.nodeId) || replica.broker.isElectable(replica)) replica.setGapsEpoch(null)
-    else this.#follower?.carryGapsOver(leaderId, leaderEpoch)
-  }
-
-  /** For a replica without a role (leader-recovery.ts). The next role ends the copy too. */
-  beginCopy(sourceId: number): Follower {
+  /** For a replica without a role (catch-up.ts). The next role ends this follower too. */
+  beginCatchUp(sourceId: number, describeSource: DescribeLeader): Follower {
     if (this.#role !== null) throw new Error(`assertion: ${this.topic}-${this.index} copies while it has a role`)
-    this.#copier = new Follower(this.#replica, sourceId, this.#leaderEpoch)
+    this.#copier = new Follower(this.#replica, sourceId, this.#leaderEpoch, describeSource)
     return this.#copier
   }
 
-  endCopy(): void {
+  endCatchUp(): void {
     const copier = this.#copier
     this.#copier = null
     copier?.end()
@@ -291,7 +280,7 @@ export class Partition implements LogListener {
     this.#leader?.update(null)
   }
 
-  /** The log has moved to another directory with all its records, and all of them are durable. */
+  /** The log has moved to another directory, or a copy has replaced it. All records of the new log are durable. */
   replaceLog(log: Log): void {
     log.listener = this
     this.#replica.log = log
@@ -333,17 +322,13 @@ export class Partition implements LogListener {
     this.#role?.onFailed()
   }
 
-  onReplaced(endOffset: number): void {
-    this.#leader?.onReplaced(endOffset)
-  }
-
   onDamaged(): void {
     this.#replica.broker.onDamaged(this.#replica)
   }
 
   /**
    * A follower knows only its metadata, which may be stale. If it removes a tombstone too early and leads later, the
-   * replica that missed the tombstone copies the log anew (gap-guard.ts).
+   * replica that missed the tombstone copies the log from its start (follower.ts).
    */
   mayPurge(): boolean {
     return this.#isIsrFull && this.#purgeHolds === 0 && (this.#leader?.mayPurge() ?? this.#follower !== null)
@@ -365,7 +350,7 @@ export class Partition implements LogListener {
     this.#follower = null
     leader?.resign(errorCode)
     follower?.end()
-    this.endCopy()
+    this.endCatchUp()
   }
 
   #notifyAll(): void {

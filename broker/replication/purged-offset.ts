@@ -1,5 +1,5 @@
-// The call by which a follower asks its leader how far tombstones and transaction markers may have been removed from
-// the leader's log. gap-guard.ts acts on the response.
+// The call by which a follower of release e62d87cf asks its leader how far tombstones and transaction markers may have
+// been removed from the leader's log. Without a response, such a follower would empty its log.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type Infer, int16, int32, int64, uuid, versions } from '../../protocol/schema.ts'
@@ -12,11 +12,7 @@ export const GetPurgedOffset = directCall(
   { errorCode: int16(), purgedOffset: int64() },
 )
 
-export type PurgedOffsetRequest = Infer<typeof GetPurgedOffset.request>
-export type PurgedOffsetResponse = Infer<typeof GetPurgedOffset.response>
-
-/** Resolves to null if the broker does not respond, or does not know the call. */
-export type PurgedOffsetAt = (brokerId: number, request: PurgedOffsetRequest) => Promise<PurgedOffsetResponse | null>
+type PurgedOffsetResponse = Infer<typeof GetPurgedOffset.response>
 
 interface LedPartition {
   readonly log: { readonly purgedOffset: number }

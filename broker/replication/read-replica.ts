@@ -36,18 +36,14 @@ export interface OffsetRange {
   readonly index: number
   readonly fromOffset: number
   readonly toOffset: number
-  /** The read goes on beyond `toOffset` up to here, as far as the replica knows the batches to be committed. */
-  readonly limitOffset?: number
 }
 
 /** The batches that overlap the range, in chunks, with verified checksums. Throws ReplicaUnavailable. */
 export async function* readReplica(client: PeerClient, range: OffsetRange): AsyncGenerator<Uint8Array> {
   const cursor = new BatchCursor()
-  const { toOffset, limitOffset = toOffset } = range
-  let endOffset = limitOffset
+  const { toOffset: endOffset } = range
   for (let offset = range.fromOffset; offset < endOffset; ) {
-    const { records, highWatermark } = await fetchFrom(client, range, offset)
-    endOffset = Math.max(toOffset, Math.min(limitOffset, highWatermark))
+    const records = await fetchFrom(client, range, offset)
     const before = offset
     const view = viewOf(records)
     let size = 0
@@ -57,7 +53,7 @@ export async function* readReplica(client: PeerClient, range: OffsetRange): Asyn
       offset = cursor.lastOffset + 1
       if (batchBaseOffset(view, cursor.position) < endOffset) size = cursor.position + cursor.size
     }
-    if (offset <= before && offset < endOffset) throw new ReplicaUnavailable(`it has not committed offset ${offset}`)
+    if (offset <= before) throw new ReplicaUnavailable(`it has not committed offset ${offset}`)
     if (size > 0) yield records.subarray(0, size)
   }
 }
@@ -83,7 +79,7 @@ async function fetchFrom(client: PeerClient, { topicId, index }: OffsetRange, of
       const isLacking = errorCode === ErrorCode.CORRUPT_MESSAGE || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
       throw new ReplicaUnavailable(errorName(errorCode), isLacking)
     }
-    return { records: data.records ?? new Uint8Array(0), highWatermark: Number(data.highWatermark) }
+    return data.records ?? new Uint8Array(0)
   } catch (error) {
     throw error instanceof PeerError ? new ReplicaUnavailable(error.message) : error
   }

@@ -2,8 +2,8 @@
 //
 //   fetch ──▶ append, or truncate ──▶ fsync ──▶ fetch from the new end, which acknowledges what was appended
 //
-// A partition is left out of the rounds while it is truncated, and for a short, growing time after a failure. Source:
-// ReplicaFetcherThread.
+// A partition is left out of the rounds while its log is cut or replaced, and for a short, growing time after a
+// failure. Source: ReplicaFetcherThread.
 
 import type { PeerClient } from '../../client/connection/peer-client.ts'
 import { PeerError } from '../../client/connection/peer-error.ts'
@@ -30,7 +30,7 @@ const INTERRUPT_MS_PER_PARTITION = 0.02
 const MAX_INTERRUPT_DELAY_MS = 100
 /** A throttled partition is looked at again after this long at most, because the throttle may have been lifted. */
 const MAX_THROTTLE_DELAY_MS = 500
-const WHILE_TRUNCATED = Number.POSITIVE_INFINITY
+const WHILE_LEFT_OUT = Number.POSITIVE_INFINITY
 const EARLIEST = -2n
 const LATEST = -1n
 
@@ -146,13 +146,12 @@ export class ReplicaFetcher {
   async #round(): Promise<void> {
     const { host, leaderId, connect, sender } = this.#options
     const settings = this.#options.settings()
-    const { positions, outdated, nextRetryMs } = this.#positions()
+    const { positions, nextRetryMs } = this.#positions()
     const maxWaitMs = Math.ceil(Math.min(settings.maxWaitMs, nextRetryMs))
-    if (positions.size === 0 && outdated.length === 0) return this.#pause(Math.max(1, maxWaitMs))
+    if (positions.size === 0) return this.#pause(Math.max(1, maxWaitMs))
     this.#client ??= connect()
     const client = this.#client
     if (client === undefined) throw new PeerError('unreachable', `broker ${leaderId} has no inter-broker listener`)
-    if (outdated.length > 0) return this.#discardOutdated(client, outdated)
     const { brokerId: replicaId, brokerEpoch: replicaEpoch } = sender()
     const request = {
       ...this.#session.nextRequest(positions, settings.partitionMaxBytes),
@@ -214,7 +213,6 @@ export class ReplicaFetcher {
   #positions() {
     const now = this.#options.host.clock.monotonic()
     const positions = new Map<string, Position>()
-    const outdated: Fetched[] = []
     let nextRetryMs = Number.POSITIVE_INFINITY
     const { throttle } = this.#options
     const throttleMs = Math.min(throttle.delayMs, MAX_THROTTLE_DELAY_MS)
@@ -224,34 +222,26 @@ export class ReplicaFetcher {
         fetched.position = null
         fetched.retryAtMs = Math.max(fetched.retryAtMs, now + throttleMs)
       }
-      const { follower } = fetched
-      if (fetched.retryAtMs <= now) {
-        if (follower.hasGapsOfOtherLeader && follower.discardOffset === null) outdated.push(fetched)
-        else this.#guarded(fetched, () => this.#updatePosition(fetched))
-      }
+      if (fetched.retryAtMs <= now) this.#guarded(fetched, () => this.#updatePosition(fetched))
       if (fetched.position !== null) positions.set(key, fetched.position)
       else nextRetryMs = Math.min(nextRetryMs, fetched.retryAtMs - now)
     }
-    return { positions, outdated, nextRetryMs }
+    return { positions, nextRetryMs }
   }
 
   #updatePosition(fetched: Fetched): void {
     const { follower, position } = fetched
     if (!fetched.isMatched && follower.hasUnverifiableTail) {
-      this.#whileLeftOut(fetched, async () => {
-        await follower.truncateTo(follower.highWatermark)
-        const fields = { partition: nameOf(follower), offset: follower.fetchOffset }
-        this.#options.host.logger.warn('log truncated to its high watermark: it has no leader epochs', fields)
-      })
+      this.#truncate(fetched, follower.highWatermark)
       return
     }
-    const { fetchOffset, logStartOffset, discardOffset } = follower
+    const { fetchOffset, logStartOffset } = follower
     if (!follower.isSettled) {
       // It has records from its time as the leader that are not fsynced yet, or its disk has failed.
       follower.whenSettled(() => {})
       this.#delay(fetched)
-    } else if (discardOffset !== null) {
-      this.#whileLeftOut(fetched, () => follower.truncateTo(discardOffset))
+    } else if (follower.isCopyComplete) {
+      this.#whileLeftOut(fetched, () => follower.finishCopy())
     } else if (position?.fetchOffset !== fetchOffset || position.logStartOffset !== logStartOffset) {
       fetched.position = { follower, fetchOffset, logStartOffset, lastFetchedEpoch: follower.lastFetchedEpoch }
     }
@@ -260,13 +250,17 @@ export class ReplicaFetcher {
   #take(fetched: Fetched, data: FetchedPartition): void {
     const { follower } = fetched
     const { errorCode, divergingEpoch, records } = data
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE && follower.canSkipDamage) {
+      this.#whileLeftOut(fetched, () => follower.skipDamage())
+      return
+    }
     if (errorCode !== ErrorCode.NONE) {
       this.#delay(fetched, EXPECTED.has(errorCode) ? null : `the leader responds with ${errorName(errorCode)}`)
       return
     }
     // A leader's own epoch ends at 0 only when it asks for a new copy (Leader.mustCopyAnew).
     if (divergingEpoch.endOffset === 0n && divergingEpoch.epoch === follower.leaderEpoch) {
-      this.#copyAnew(fetched)
+      this.#whileLeftOut(fetched, () => follower.beginCopy())
       return
     }
     if (divergingEpoch.endOffset >= 0n) {
@@ -275,8 +269,9 @@ export class ReplicaFetcher {
     }
     fetched.isMatched = true
     if (records !== null && records.length > 0) {
-      if (!this.#mayAppend(fetched, records)) {
-        follower.followLogStart(Number(data.logStartOffset))
+      if (follower.needsCopy(records)) {
+        follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))
+        this.#whileLeftOut(fetched, () => follower.beginCopy())
         return
       }
       const result = follower.append(records)
@@ -293,65 +288,27 @@ export class ReplicaFetcher {
     fetched.backoffMs = 0
   }
 
-  #mayAppend(fetched: Fetched, records: Uint8Array): boolean {
-    const verdict = fetched.follower.judgeGaps(records)
-    if (verdict === 'copy anew') this.#copyAnew(fetched)
-    else if (verdict === 'wait') this.#delay(fetched)
-    return verdict === 'append'
-  }
-
-  #copyAnew(fetched: Fetched): void {
-    const { follower } = fetched
-    const fields = { partition: nameOf(follower), endOffset: follower.fetchOffset, leaderId: follower.leaderId }
-    const { logger } = this.#options.host
-    if (follower.discardAll()) logger.warn('a replica may have missed tombstones, and copies the log anew', fields)
-    this.#delay(fetched)
-  }
-
-  /** A log is not discarded for a leader that has failed, so the leader has to respond first. */
-  async #discardOutdated(client: PeerClient, partitions: readonly Fetched[]): Promise<void> {
-    const ends = await this.#leaderOffsets(client, partitions, LATEST)
-    for (const fetched of partitions) {
-      const { follower } = fetched
-      if (follower.hasEnded || this.#isStopped) continue
-      if (ends.has(nameOf(follower)) && follower.hasGapsOfOtherLeader) this.#copyAnew(fetched)
-      else this.#delay(fetched)
-    }
-  }
-
   #truncate(fetched: Fetched, toOffset: number): void {
     const { follower } = fetched
-    const { logger } = this.#options.host
-    const { highWatermark, fetchOffset: before, leaderId } = follower
-    if (toOffset >= before) {
-      this.#delay(fetched, 'the leader reports a divergence that truncation does not remove')
-      return
-    }
-    this.#whileLeftOut(fetched, async () => {
-      const offset = follower.allowedTruncationPoint(toOffset)
-      if (offset === null) return
-      await follower.truncateTo(offset)
-      const fields = { partition: nameOf(follower), offset, removed: before - offset, leaderId }
-      if (toOffset >= highWatermark) logger.info("log truncated to match the leader's", fields)
-      else logger.warn('log truncated below its high watermark: the leader lacks records', { ...fields, highWatermark })
-    })
+    if (toOffset < follower.fetchOffset) this.#whileLeftOut(fetched, () => follower.cutAt(toOffset))
+    else this.#delay(fetched, 'the leader reports a divergence that truncation does not remove')
   }
 
-  /** Runs a truncation while the other partitions go on being fetched. */
-  #whileLeftOut(fetched: Fetched, truncate: () => Promise<void>): void {
+  /** Changes a log while the other partitions go on being fetched. */
+  #whileLeftOut(fetched: Fetched, change: () => Promise<void>): void {
     fetched.position = null
-    fetched.retryAtMs = WHILE_TRUNCATED
+    fetched.retryAtMs = WHILE_LEFT_OUT
     const run = async (): Promise<void> => {
       const { follower } = fetched
-      const { fetchOffset } = follower
+      const { fetchOffset, isCopying } = follower
       try {
-        if (!follower.hasEnded && !this.#isStopped) await truncate()
-        // An offline log is not truncated.
-        if (follower.fetchOffset === fetchOffset) this.#delay(fetched)
+        if (!follower.hasEnded && !this.#isStopped) await change()
+        // Nothing changes if the log is offline, or the leader does not respond.
+        if (follower.fetchOffset === fetchOffset && follower.isCopying === isCopying) this.#delay(fetched)
         else fetched.retryAtMs = 0
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
-        this.#delay(fetched, error.message)
+        this.#delay(fetched, follower.hasEnded || this.#isStopped ? null : error.message)
       }
       this.#interrupt?.()
     }
@@ -406,7 +363,7 @@ export class ReplicaFetcher {
         if (--pending === 0) resolve()
       }
       for (const fetched of this.#partitions.values()) {
-        if (fetched.follower.isSettled || fetched.retryAtMs === WHILE_TRUNCATED) continue
+        if (fetched.follower.isSettled || fetched.retryAtMs === WHILE_LEFT_OUT) continue
         pending++
         fetched.follower.whenSettled((isSettled) => {
           // The log has reported the failed write itself.

@@ -18,9 +18,9 @@ import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
 import { isEligible } from './log-comparison.ts'
+import type { LogCopies } from './log-copy.ts'
 import type { LogPlacement } from './log-dirs/log-placement.ts'
 import { Partition } from './partition.ts'
-import type { PurgedOffsetAt } from './purged-offset.ts'
 import type { ReplicaFetchers } from './replica-fetchers.ts'
 import type { ReplicaRepairs } from './replica-repairs.ts'
 import type { ReplicaContext } from './role.ts'
@@ -37,7 +37,8 @@ export interface ReplicaManagerOptions {
   readonly isrChanges: IsrChanges
   readonly repairs: ReplicaRepairs
   readonly recovery: LeaderRecovery
-  readonly purgedOffsetAt: PurgedOffsetAt
+  readonly copies: LogCopies
+  readonly describeLeader: ReplicaContext['describeLeader']
   readonly earlierProducersAt: EarlierProducersAt
 }
 
@@ -53,6 +54,7 @@ export class ReplicaManager {
   readonly isrChanges: IsrChanges
   readonly recovery: LeaderRecovery
   readonly repairs: ReplicaRepairs
+  readonly copies: LogCopies
   readonly leaderThrottle: ReplicationThrottle
   /** Called when a log directory has failed, which the controller has to learn. */
   onDirectoryOffline: (() => void) | null = null
@@ -88,6 +90,7 @@ export class ReplicaManager {
     this.fetchers = fetchers
     this.isrChanges = isrChanges
     this.repairs = options.repairs
+    this.copies = options.copies
     this.recovery = options.recovery
     this.recovery.onRecovered = (partition, state) => this.#takeRole(partition, state)
     this.tiers = withoutTiering(host.logger)
@@ -96,23 +99,20 @@ export class ReplicaManager {
     this.#context = {
       nodeId,
       clock: host.clock,
+      logger: host.logger,
+      copies: options.copies,
       eligibleEpoch: (brokerId, isr, minInsyncReplicas) => {
         const broker = metadata.image.brokers.get(brokerId)
         if (broker === undefined || broker.fenced || broker.inControlledShutdown) return null
         return hasFault(broker) && hasEnoughHealthy(metadata.image, isr, minInsyncReplicas) ? null : broker.epoch
       },
-      purgedOffsetAt: options.purgedOffsetAt,
+      describeLeader: options.describeLeader,
       earlierProducersAt: options.earlierProducersAt,
-      isElectable: ({ topicId, index }) => {
+      eligibleReplicas: ({ topicId, index }) => {
         const state = metadata.image.topics.byId(topicId)?.partitions[index]
-        return state !== undefined && (state.isr.includes(nodeId) || state.eligibleLeaderReplicas.includes(nodeId))
+        return state?.replicas.filter((id) => isEligible(state, id)) ?? []
       },
-      isEligible: ({ topicId, index }) => {
-        const state = metadata.image.topics.byId(topicId)?.partitions[index]
-        return state !== undefined && isEligible(state, nodeId)
-      },
-      giveUpEligibility: (replica) => placement.incomplete.withdrawBriefly(replica),
-      storeGapsEpoch: ({ log, gapsEpoch }) => placement.directoryHolding(log)?.copiedGaps.set(log, gapsEpoch) ?? false,
+      setAside: (log, offset) => placement.requireDirectory(log).setAside.keep(log, offset, 'diverged'),
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),
       onDamaged: ({ topicId, index }) => {
@@ -260,6 +260,7 @@ export class ReplicaManager {
     this.fetchers.stop()
     this.#options.repairs.stop()
     this.recovery.stop()
+    this.copies.stop()
     this.placement.stop()
   }
 
@@ -308,8 +309,8 @@ export class ReplicaManager {
     if (log === undefined) return undefined
     // The configuration may have changed while the log was opened.
     log.config = config.logConfigFor(topic.name)
-    const gapsEpoch = this.placement.directoryHolding(log)?.copiedGaps.epochOf(log)
-    const partition = new Partition(topic.id, log, this.#context, gapsEpoch)
+    const isPartialCopy = this.placement.directoryHolding(log)?.isPartialCopy(topic.name, index)
+    const partition = new Partition(topic.id, log, this.#context, isPartialCopy)
     if (isFromEarlierRun) this.recovery.onOpened(partition, topic.partitions[index]!)
     register(this.#byName, topic.name, partition)
     register(this.#byId, topic.id, partition)

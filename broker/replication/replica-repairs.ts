@@ -3,14 +3,12 @@
 //
 //   1. Patch: the batches are fetched and written in place.
 //   2. Rewrite: a new segment is written and swapped in (storage/scrub/segment-rewrite.ts).
-//   3. Copy again: for damage above the high watermark, too much for one segment, or a tiered leader whose disk fails
-//      the other two. Only this costs the replica its role.
+//   3. Rebuild: a whole new log is written and swapped in (log-rebuild.ts). Two replicas of a compacted log are mixed
+//      only if none is sound, so such a log takes this way in place of the second.
 //
-//        the leader, or its successor, ──▶ leave leadership, ──▶ truncate, ──▶ become eligible,
-//        serves all of that range          ISR and ELR           fetch         rejoin the ISR
-//
-// Nothing is discarded unless another replica has just served it with valid checksums. A repair that fails is tried
-// again, with a growing delay. Tiered storage asks what the last attempt has found, before it gives records up.
+// The replica keeps its role, except for a leader that holds the others up: its followers cannot fetch past the damage,
+// or it cannot upload. A repair that fails is tried again, with a growing delay. Tiered storage asks what the last
+// attempt has found, before it gives records up.
 
 import type { PeerClient } from '../../client/connection/peer-client.ts'
 import { DiskError } from '../../host/disk.ts'
@@ -23,12 +21,17 @@ import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import type { OpenTransaction } from '../../storage/producers/producer-state.ts'
-import { type BatchSource, copyClosedSegments, fillDamage } from '../../storage/scrub/segment-rewrite.ts'
+import { type BatchSource, fillDamage } from '../../storage/scrub/segment-rewrite.ts'
 import type { Segment } from '../../storage/segment/segment.ts'
 import type { Damage } from '../../storage/segment/segment-damage.ts'
+import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
-import type { IncompleteReplicas } from './log-dirs/incomplete-replicas.ts'
+import type { FollowerProgress } from './isr.ts'
+import { isEligible } from './log-comparison.ts'
+import { type LogCopies, MIXED_COPY } from './log-copy.ts'
+import type { LogPlacement } from './log-dirs/log-placement.ts'
+import { rebuildLog } from './log-rebuild.ts'
 import type { Partition } from './partition.ts'
 import type { PurgeHolds } from './purge-holds.ts'
 import { type OffsetRange, ReplicaUnavailable, readReplica } from './read-replica.ts'
@@ -37,7 +40,7 @@ import { type OffsetRange, ReplicaUnavailable, readReplica } from './read-replic
 const MAX_PATCH_SIZE = 16 * 1024 * 1024
 const RETRY = { firstMs: 1000, maxMs: 16_000 }
 const POLL_MS = 50
-/** For the metadata to show that the replica has left the ISR, or for the fsync of a rolled segment. */
+/** For the fsync of a rolled segment. */
 const MAX_POLLS = 100
 
 export interface ReplicaRepairsOptions {
@@ -45,9 +48,9 @@ export interface ReplicaRepairsOptions {
   readonly host: Host
   readonly metadata: { readonly image: MetadataImage }
   readonly router: Pick<PeerRouter, 'newClient'>
-  readonly incomplete: IncompleteReplicas
+  readonly placement: LogPlacement
+  readonly copies: LogCopies
   readonly holds: PurgeHolds
-  readonly directories: readonly LogDirectory[]
   readonly maxBytesPerSecond: () => number
 }
 
@@ -155,8 +158,8 @@ export class ReplicaRepairs {
   }
 
   #workOn({ topic, index, log: shown }: Partition): Pick<Repair, 'directory' | 'log' | 'pace'> | null {
-    const { host, directories, maxBytesPerSecond } = this.#options
-    const directory = directories.find((each) => each.log(topic, index) === shown)
+    const { host, placement, maxBytesPerSecond } = this.#options
+    const directory = placement.directoryHolding(shown)
     const log = directory?.log(topic, index)
     if (!directory || !log) return null
     return { directory, log, pace: new Pace(host, maxBytesPerSecond, () => this.#isStopped || log.isEnding) }
@@ -176,7 +179,7 @@ export class ReplicaRepairs {
         // This disk has failed a second attempt. If it is full, only uploads free it, and they wait for the repair.
         if (!(error instanceof DiskError && this.#copies.get(found.damage) === 'sound')) throw error
         repair.reasons.set(this.#options.nodeId, error.message)
-        return this.#copyWhatIsLeft(repair)
+        return this.#stepDown(repair)
       })
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof CleaningAborted)) throw error
@@ -233,22 +236,35 @@ export class ReplicaRepairs {
       if (outcome === 'repaired') return
       if (outcome === 'does not fit') serving.push(sourceId)
     }
-    // Damage above the high watermark may be in no other replica, and keeps the followers from advancing.
-    let mustCopy = serving.length === 0 && found.damage.nextOffset > partition.highWatermark
-    if (serving.length > 0 && !(await this.#closeSegment(repair))) return
-    for (const sourceId of serving) {
-      const outcome = await this.#rewrite(repair, sourceId)
-      if (outcome === 'repaired') return
-      mustCopy ||= outcome === 'does not fit'
+    if (serving.length === 0) {
+      const lacksIt = ({ brokerId, endOffset }: FollowerProgress) =>
+        endOffset >= 0 && endOffset < found.damage.nextOffset && this.#inSyncOthers(partition).includes(brokerId)
+      if (partition.leader?.isr.followers.some(lacksIt)) await this.#stepDown(repair)
+      return
     }
-    if (mustCopy) await this.#copyWhatIsLeft(repair)
+    if (!(await this.#closeSegment(repair))) return
+    const isCompacted = repair.log.integrity.mayHaveGaps
+    for (const sourceId of serving) {
+      const outcome = isCompacted ? 'does not fit' : await this.#rewrite(repair, sourceId)
+      if (outcome === 'repaired') return
+      if (outcome === 'does not fit' && (await this.#rebuild(repair, sourceId, isCompacted))) return
+    }
+    if (!isCompacted || !this.#areAllDamaged(repair)) return
+    for (const sourceId of serving) {
+      if (!(await this.#rebuild(repair, sourceId, false))) continue
+      return this.#options.host.logger.warn(MIXED_COPY, { ...about(partition), sourceId })
+    }
   }
 
-  async #copyWhatIsLeft(repair: Repair): Promise<void> {
-    const { partition, found } = repair
-    const [sourceId] = this.#inSyncOthers(partition)
-    const left = partition.log.damage.find(({ damage }) => damage.offset === found.damage.offset)
-    if (sourceId !== undefined && left !== undefined) await this.#copyAgain({ ...repair, found: left }, sourceId)
+  #areAllDamaged({ partition, refusals }: Repair): boolean {
+    const state = this.#stateOf(partition)
+    const others = state?.replicas.filter((id) => id !== this.#options.nodeId && isEligible(state, id)) ?? []
+    return others.every((id) => refusals.get(id)?.isLacking)
+  }
+
+  /** As a follower, the replica sets aside what its successor lacks, and gets the rest by a later attempt. */
+  async #stepDown({ partition }: Repair): Promise<void> {
+    if (partition.isLeader) await this.#options.placement.incomplete.withdraw(partition)
   }
 
   /** Records at the start of a leader's log that all its followers have deleted are not missing. */
@@ -300,19 +316,30 @@ export class ReplicaRepairs {
   }
 
   async #rewrite(repair: Repair, sourceId: number): Promise<Outcome> {
-    const { partition, log, pace } = repair
+    const { log, pace } = repair
     // An attempt with another source may have given the damage a segment of its own.
     const found = log.damage.find(({ damage }) => damage.offset === repair.found.damage.offset)
     if (found === undefined || found.segment === log.segments.at(-1) || !log.isCleanable) return 'unavailable'
-    const { integrity } = log
-    if (integrity.mayHaveGaps && !this.#inSyncOthers(partition).includes(sourceId)) return 'unavailable'
-    const rewrite = (source: BatchSource): Promise<boolean> => {
-      if (!integrity.mayHaveGaps) return fillDamage(log, found, source, pace)
-      return this.#options.holds.during(sourceId, partition, (hasLasted) =>
-        copyClosedSegments(log, source, pace, hasLasted),
-      )
+    const rewrite = (source: BatchSource) => fillDamage(log, found, source, pace)
+    return (await log.integrity.exclusively(() => this.#from(sourceId, repair, rewrite))) ?? 'unavailable'
+  }
+
+  /** The source supplies all closed segments if `isWhole`, and otherwise the damaged stretches. */
+  async #rebuild(repair: Repair, sourceId: number, isWhole: boolean): Promise<boolean> {
+    const { nodeId, metadata, copies, holds } = this.#options
+    const { partition, log } = repair
+    const isr = this.#stateOf(partition)?.isr ?? []
+    const broker = metadata.image.brokers.get(sourceId)
+    const damaged = log.damage.map(({ damage }) => damage)
+    if (broker === undefined || !isr.includes(nodeId) || !isr.includes(sourceId) || damaged.length === 0) return false
+    const nextOffset = Math.max(log.segments.at(-1)!.baseOffset, damaged.at(-1)!.nextOffset)
+    const ranges = isWhole ? [{ offset: log.logStartOffset, nextOffset }] : damaged
+    const rebuild = (source: BatchSource): Promise<boolean> => {
+      const run = (isUnpurged: () => Promise<boolean>) => rebuildLog(copies, { ...repair, source, ranges, isUnpurged })
+      // Kafka grants no hold, so a copy from it has to end within delete.retention.ms, as a follower's must.
+      return isMilena(broker) ? holds.during(sourceId, partition, run) : run(async () => true)
     }
-    return (await integrity.exclusively(() => this.#from(sourceId, repair, rewrite))) ?? 'unavailable'
+    return (await log.integrity.exclusively(() => this.#from(sourceId, repair, rebuild))) === 'repaired'
   }
 
   /** Runs one way of repair with one source, and reports its success. */
@@ -331,52 +358,11 @@ export class ReplicaRepairs {
       return 'unavailable'
     }
     const { offset: firstOffset, nextOffset } = found.damage
-    if (log.damage.some(({ damage }) => damage.offset === firstOffset)) return 'does not fit'
+    if (partition.log.damage.some(({ damage }) => damage.offset === firstOffset)) return 'does not fit'
     log.integrity.environment.damage.repaired++
     const fields = { ...about(partition), firstOffset, lastOffset: nextOffset - 1, sourceId }
     this.#options.host.logger.warn('damaged batches were replaced from another replica', fields)
     return 'repaired'
-  }
-
-  async #copyAgain(repair: Repair, sourceId: number): Promise<void> {
-    const { nodeId, host, incomplete } = this.#options
-    const { partition, log, found } = repair
-    // Two replicas of a compacted log cannot be mixed (segment-rewrite.ts).
-    const { baseOffset } = log.integrity.mayHaveGaps ? log.segments[0]! : found.segment
-    const fromOffset = Math.max(baseOffset, log.logStartOffset)
-    if (!incomplete.canWithdraw || !(await this.#servesAll(sourceId, repair, fromOffset))) return
-    try {
-      if (!this.#needsRepair(partition) || !(await incomplete.withdraw(partition))) return
-      for (let count = 0; !incomplete.isWithdrawn(this.#stateOf(partition)); count++) {
-        if (count === MAX_POLLS) return
-        await this.#pause()
-      }
-      const { follower } = partition
-      if (follower?.leaderId !== sourceId || partition.log !== log || found.segment.isReleased) return
-      if (this.#stateOf(partition)?.isr.includes(nodeId) !== false) return
-      const fields = { ...about(partition), fromOffset, leaderId: sourceId }
-      host.logger.warn('a damaged replica has left the ISR, and is copied again from the leader', fields)
-      follower.discardFrom(baseOffset)
-      // Until the leader has seen the shorter log, it could take the replica back into the ISR.
-      while (follower.isDiscarding && !log.isOffline) await this.#pause()
-      if (!isCurrent(partition, found)) log.integrity.environment.damage.repaired++
-    } finally {
-      incomplete.restore(partition, this.#stateOf(partition))
-    }
-  }
-
-  /** After a start this replica's high watermark may be far behind, so the source's counts too. */
-  async #servesAll(sourceId: number, repair: Repair, fromOffset: number): Promise<boolean> {
-    const { highWatermark: toOffset, logEndOffset: limitOffset } = repair.log
-    try {
-      for await (const _batches of this.#read(sourceId, repair, { fromOffset, toOffset, limitOffset }));
-      return true
-    } catch (error) {
-      if (!(error instanceof ReplicaUnavailable)) throw error
-      repair.reasons.set(sourceId, error.message)
-      if (error.isLacking) repair.refusals.set(sourceId, error)
-      return false
-    }
   }
 
   /** Throws ReplicaUnavailable and CleaningAborted. */

@@ -1,23 +1,24 @@
 // What the two roles of a partition, leader and follower, are given by their partition and by their broker.
 
-import type { Clock } from '../../host/host.ts'
+import type { Clock, Logger } from '../../host/host.ts'
+import type { EpochEntry } from '../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { IsrProposal } from './isr.ts'
-import type { PurgedOffsetAt } from './purged-offset.ts'
+import type { LogCopies } from './log-copy.ts'
 
 /** One replica's log, as only its current role may use it. */
 export interface Replica {
   readonly topic: string
   readonly topicId: string
   readonly index: number
-  /** Replaced when the replica moves to another log directory. */
+  /** Replaced when the replica moves to another log directory, or by a copy. */
   readonly log: Log
   readonly broker: ReplicaContext
-  /** The leader epoch in which this replica has copied compacted records since it was last in the ISR, if any. */
-  readonly gapsEpoch: number | null
-  /** Returns whether `gapsEpoch` is durable. If not, a write of it is queued. */
-  setGapsEpoch(leaderEpoch: number | null): boolean
+  /** The partition has a leader, in whose ISR this replica is. */
+  readonly isInSync: boolean
+  /** Release e62d87cf has appended compacted records to the log, and was stopped before it had all of them. */
+  isPartialCopy: boolean
   onAppended(size: number): void
   /** Makes everything below `offset` visible to consumers. Never lowers the high watermark. */
   raiseHighWatermark(offset: number): void
@@ -35,22 +36,36 @@ export interface IsrProposer {
   onProposalNoResponse(proposal: IsrProposal): void
 }
 
+export interface Leadership {
+  readonly topic: string
+  readonly index: number
+  readonly leaderId: number
+  readonly leaderEpoch: number
+}
+
+/** The log that a follower copies. Nothing in it is committed beyond both `endOffset` and its high watermark. */
+export interface FollowedLog {
+  readonly epochs: readonly EpochEntry[]
+  readonly endOffset: number
+}
+
+/** Resolves to null if the leader does not respond. */
+export type DescribeLeader = (leadership: Leadership) => Promise<FollowedLog | null>
+
 /** Shared by all partitions of a broker. */
 export interface ReplicaContext {
   readonly nodeId: number
   readonly clock: Clock
+  readonly logger: Logger
+  readonly copies: LogCopies
   /** The broker's current epoch, or null if it may not join this ISR. */
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
-  readonly purgedOffsetAt: PurgedOffsetAt
   readonly earlierProducersAt: EarlierProducersAt
-  /** Whether this broker's latest metadata has the replica in the ISR or the ELR. */
-  isElectable(replica: Replica): boolean
-  /** As `isElectable`, but also for the last known ELR, from which a replica is elected after a wait. */
-  isEligible(replica: Replica): boolean
-  /** Asks the controller to remove the replica from all three lists. False if this controller cannot do that. */
-  giveUpEligibility(replica: Replica): boolean
-  /** Stores the replica's `gapsEpoch` in its log directory. Returns whether it is durable already. */
-  storeGapsEpoch(replica: Replica): boolean
+  readonly describeLeader: DescribeLeader
+  /** The replicas in the ISR, the ELR and the last known ELR. */
+  eligibleReplicas(replica: Pick<Replica, 'topicId' | 'index'>): readonly number[]
+  /** Durably keeps the log's records from `offset` on for the operator. Rejects with DiskError. */
+  setAside(log: Log, offset: number): Promise<void>
   /** Sends the proposal to the controller until it is decided. */
   submit(proposer: IsrProposer): void
   /** A copy of the log that is being made in another log directory is void from here on. */

@@ -27,7 +27,7 @@ const RENAME_AGAIN_MS = 5
 
 /**
  * `purgedOffset` is the end of the last batch from which a tombstone or a marker was removed, or 0. Throws DiskError or
- * CleaningAborted only while the log is still unchanged. `onSwapped` is called before anything reads the new segment.
+ * CleaningAborted only while the log is still unchanged.
  */
 export async function swapIn(
   environment: StorageEnvironment,
@@ -35,7 +35,6 @@ export async function swapIn(
   cleaned: Segment,
   old: readonly Segment[],
   purgedOffset: number,
-  onSwapped: () => void = () => {},
 ): Promise<void> {
   const { disk } = environment.host
   const { directory } = cleaned
@@ -49,7 +48,6 @@ export async function swapIn(
   // A replica may have begun to copy the log while the segment was written.
   if ((purgedOffset > 0 && !log.mayPurge) || !log.replaceSegments(cleaned, old)) throw new CleaningAborted()
   log.purgedOffset = Math.max(log.purgedOffset, purgedOffset)
-  onSwapped()
   await Promise.all(old.map((segment) => markStray(environment, log, segment)))
   if (log.isEnding || cleaned.isReleased) return
   await syncDirectory(disk, directory)

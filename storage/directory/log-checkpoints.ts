@@ -31,9 +31,7 @@ export class LogCheckpoints {
    * controller knows of the loss.
    */
   readonly lost: LogList
-  /** The former end offsets of elected replicas that are copying what they lack, and may have discarded records. */
-  readonly unfinishedCopies: LogList
-  /** The leader epochs in which followers that are not in sync have copied compacted records (copied-gaps.ts). */
+  /** The logs of followers of release e62d87cf that hold a part of a compacted log. No entry is added any more. */
   readonly copiedGaps: LogList
   readonly #lists: readonly LogList[]
   /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */
@@ -49,11 +47,19 @@ export class LogCheckpoints {
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
     this.lost = new LogList(host, directory, '.milena-lost-records')
-    this.unfinishedCopies = new LogList(host, directory, '.milena-unfinished-copies')
     this.copiedGaps = new LogList(host, directory, '.milena-copied-gaps')
-    this.#lists = [this.lost, this.unfinishedCopies, this.copiedGaps]
+    this.#lists = [this.lost, this.copiedGaps]
+    this.#adoptUnfinishedCopies(new LogList(host, directory, '.milena-unfinished-copies'))
     this.areEndsKnown = this.recoveryPoints.entries().next().done !== true
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
+  }
+
+  /** Release e62d87cf lists there the logs that it has emptied for a copy, with the offsets that they must reach. */
+  #adoptUnfinishedCopies(list: LogList): void {
+    for (const name of list.names) this.lost.raise(name, list.get(name)!)
+    this.lost.write()
+    for (const name of list.names) if (this.lost.isWritten(name)) list.delete(name)
+    list.write()
   }
 
   /** After a clean shutdown no log starts past its end. Obeying such a line would delete the whole log. */
@@ -83,10 +89,12 @@ export class LogCheckpoints {
 
   /** Startup has opened all logs: a later log with the name of one that is not here belongs to a new topic. */
   forgetLost(isHere: (name: string) => boolean): void {
-    for (const list of this.#lists) {
-      for (const name of list.names) if (!isHere(name)) list.delete(name)
-      list.write()
-    }
+    for (const list of this.#lists) for (const name of list.names) if (!isHere(name)) list.delete(name)
+    this.writeLists()
+  }
+
+  writeLists(): void {
+    for (const list of this.#lists) list.write()
   }
 
   /** As `LogList.takeOver`, for all lists. */

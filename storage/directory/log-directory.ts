@@ -8,8 +8,6 @@
 //   replication-offset-checkpoint     high watermarks
 //   cleaner-offset-checkpoint         how far each log is compacted
 //   .milena-lost-records              logs that have lost records, until the controller knows
-//   .milena-unfinished-copies         logs that an elected replica is copying from another one
-//   .milena-copied-gaps               logs that have copied compacted records and are not in sync yet
 //   <topic>-<partition>/              logs
 //
 // A log is opened when the metadata assigns it to this broker, so that its configuration is known; a partition that is
@@ -28,7 +26,6 @@ import type { SetAside } from '../set-aside/set-aside.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
 import { claimDirectory } from './claimed-directory.ts'
 import { cleanShutdownEpoch, removeCleanShutdown } from './clean-shutdown.ts'
-import { CopiedGaps } from './copied-gaps.ts'
 import { DirectoryNames } from './directory-names.ts'
 import { DirectoryRetention } from './directory-retention.ts'
 import { shutDown } from './directory-shutdown.ts'
@@ -41,12 +38,13 @@ import type { LogList } from './log-list.ts'
 import { type KnownLog, LogOpener } from './log-opener.ts'
 import type { MetaProperties } from './meta-properties.ts'
 import { PartitionDirectories } from './partition-directories.ts'
+import { StagedLogs } from './staged-logs.ts'
 
 export class LogDirectory {
   readonly path: string
   readonly properties: MetaProperties
   readonly futures: FutureLogs
-  readonly copiedGaps: CopiedGaps
+  readonly staged: StagedLogs
   readonly wasCleanShutdown: boolean
   /** The broker epoch at the last clean shutdown, or -1. The broker sends it when it registers (KIP-966). */
   readonly previousBrokerEpoch: number
@@ -94,7 +92,7 @@ export class LogDirectory {
       lock.release()
       throw error
     }
-    this.copiedGaps = new CopiedGaps(host, this.#state.checkpoints.copiedGaps, () => this.isClosed)
+    this.staged = new StagedLogs(this.#state, this)
     const retention = new DirectoryRetention(host, this)
     const checkpointWriter = new CheckpointWriter(this.#state, () => retention.syncNewLogs())
     const opener = new LogOpener(this.#state, this.#directories, checkpointWriter)
@@ -193,23 +191,15 @@ export class LogDirectory {
     this.#writeAfterTurn(lost)
   }
 
-  /** The offset that an unfinished copy into the log has to reach; 0 if there is none. It outlasts a restart. */
-  unfinishedCopyEnd(topic: string, partition: number): number {
-    return this.#state.checkpoints.unfinishedCopies.get(partitionDirectoryName(topic, partition)) ?? 0
+  /** Another replica has committed records up to `endOffset`. A start that finds the log shorter reports a loss. */
+  noteLostRecords(topic: string, partition: number, endOffset: number): void {
+    const { lost } = this.#state.checkpoints
+    lost.raise(partitionDirectoryName(topic, partition), endOffset)
+    this.#writeAfterTurn(lost)
   }
 
-  /**
-   * Returns whether the offset is durable. If not, it is written at the end of this event-loop turn. The offset 0 ends
-   * the copy.
-   */
-  setUnfinishedCopyEnd(topic: string, partition: number, endOffset: number): boolean {
-    const { unfinishedCopies } = this.#state.checkpoints
-    const name = partitionDirectoryName(topic, partition)
-    if (endOffset > 0) unfinishedCopies.set(name, endOffset)
-    else unfinishedCopies.delete(name)
-    if (unfinishedCopies.isWritten(name)) return true
-    this.#writeAfterTurn(unfinishedCopies)
-    return false
+  isPartialCopy(topic: string, partition: number): boolean {
+    return this.#state.checkpoints.copiedGaps.get(partitionDirectoryName(topic, partition)) !== undefined
   }
 
   /** One write covers all changes of an event-loop turn. */

@@ -17,6 +17,7 @@ import { readTopicId, removeUnreadableTopicId } from '../log/partition-metadata.
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
 import type { FutureLogs } from './future-logs.ts'
+import { finishSwap } from './staged-logs.ts'
 
 /** Record batches as in a segment. Kafka would take a name that ends in .log for a segment of the stray log. */
 const JOURNALED_BATCHES = 'milena-journaled-batches'
@@ -35,6 +36,7 @@ export class PartitionDirectories {
   scan(futures: FutureLogs): void {
     const { environment, path, names, partitions, checkpoints, wasCleanShutdown } = this.#state
     const deleted = new Set<string>()
+    const copies = new Map<string, PartitionDirectoryName>()
     for (const entry of environment.host.disk.list(path)) {
       // As in Kafka, the metadata log is not one of the directory's logs.
       if (!entry.isDirectory || entry.name === METADATA_LOG) continue
@@ -47,8 +49,11 @@ export class PartitionDirectories {
       } else if (parsed.kind === 'delete') {
         deleted.add(partitionDirectoryName(parsed.topic, parsed.partition))
         this.#removeLater(join(path, entry.name), 0)
-      } else if (parsed.kind === 'future') futures.found(parsed.topic, parsed.partition, entry.name)
+      } else if (parsed.kind === 'future') copies.set(entry.name, parsed)
       else this.#state.setAside.found(join(path, entry.name))
+    }
+    for (const [name, { topic, partition }] of copies) {
+      if (!finishSwap(this.#state, join(path, name))) futures.found(topic, partition, name)
     }
     // A crash may come between the deletion of a log and that of its checkpoint lines.
     const wasDeleted = (name: string): boolean => !wasCleanShutdown && deleted.has(name)

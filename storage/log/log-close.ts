@@ -1,6 +1,8 @@
 // The clean shutdown of one log, in two phases, so that the fsyncs of thousands of logs can run in the thread pool
 // between them.
 
+import { runBlocking } from '../../host/scheduling/coroutines.ts'
+import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
 
 /** What the first phase leaves for the second. */
@@ -52,6 +54,24 @@ export function closeNow(log: LogState): void {
     file.close()
   }
   for (const directory of finishClose(log, prepared)) disk.syncDirectory(directory)
+}
+
+/** A start must not replay the entries of a log into the one that has replaced it. */
+export function leaveJournal(log: LogState): void {
+  const { local, environment } = log
+  const { disk } = environment.host
+  log.truncation?.finish()
+  log.gate.finishRollback()
+  log.writeNow()
+  // Deferred bytes count as written.
+  local.write()
+  if (!local.hasDirectory) return
+  const first = local.segments.findLastIndex(({ baseOffset }) => baseOffset <= local.sync.recoveryPoint)
+  for (const segment of local.segments.slice(Math.max(0, first))) {
+    if (disk.exists(segment.path(LOG_SUFFIX))) runBlocking(segment.syncFile())
+  }
+  for (const directory of [local.directory, parentOf(local.directory)]) disk.syncDirectory(directory)
+  runBlocking(local.sync.cancelJournalEntries(0))
 }
 
 export function abandon(log: LogState): void {

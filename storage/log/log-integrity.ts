@@ -126,18 +126,14 @@ export class LogIntegrity {
     return separateHole(this.#state, found)
   }
 
-  /** Another replica's batches are about to replace the closed segments, and may be less compacted. */
-  async forgetCompaction(): Promise<void> {
-    const state = this.#state
-    const { baseOffset } = state.local.segments[0]!
-    state.cleanedOffset = baseOffset
-    // The snapshot may hold an open transaction whose marker the other replica has removed.
-    state.local.snapshots.removeAt([baseOffset])
-    await this.#run(
-      (function* () {
-        yield state.directoryListener?.lowerCleanedOffset()
-      })(),
-    )
+  /** For a copy of a compacted log, whose batches do not show where each leader epoch began. */
+  adoptEpochs(entries: readonly EpochEntry[]): void {
+    const { epochs, range, local } = this.#state
+    if (entries.length === 0) return
+    epochs.clear()
+    for (const { epoch, startOffset } of entries) epochs.assign(epoch, startOffset)
+    epochs.truncateFromStart(range.logStartOffset)
+    epochs.truncateFromEnd(local.logEndOffset)
   }
 
   #run<Result>(steps: Coroutine<Result>): Promise<Result> {

@@ -77,8 +77,6 @@ export interface LogListener {
   onDamaged?(): void
   /** Whether compaction may remove tombstones and transaction markers now. It may if the log has no replicas. */
   mayPurge?(): boolean
-  /** The records below this offset were replaced by those of another replica, which may have purged more. */
-  onReplaced?(endOffset: number): void
 }
 
 export const IDLE_LISTENER: LogListener = { onWritten() {}, onDurable() {}, onFailed() {} }

@@ -26,7 +26,7 @@ import type { AppendOrigin } from './append-validator.ts'
 import { readInClear, withKeys } from './clear-read.ts'
 import type { LocalLog } from './local-log.ts'
 import { appendAsFollower, appendAsLeader, isRetry, roll } from './log-append.ts'
-import { abandon, closeNow, finishClose, type PreparedClose, prepareClose } from './log-close.ts'
+import { abandon, closeNow, finishClose, leaveJournal, type PreparedClose, prepareClose } from './log-close.ts'
 import type { LogConfig } from './log-config.ts'
 import { LogIntegrity } from './log-integrity.ts'
 import type { LogListener, LogOptions } from './log-options.ts'
@@ -509,6 +509,11 @@ export class Log {
   /** Writes and fsyncs everything on the event loop, so that the next start needs no recovery. */
   close(): void {
     closeNow(this.#state)
+  }
+
+  /** Fsyncs the log's own files and cancels its journal entries, on the event loop. Throws DiskError. */
+  leaveJournal(): void {
+    leaveJournal(this.#state)
   }
 
   /** First phase of a close. Returns the files to fsync before the second phase. */

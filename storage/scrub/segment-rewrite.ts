@@ -1,11 +1,6 @@
 // Repairs damage that cannot be overwritten in place, by writing a new segment and swapping it in as compaction does.
 // The old files stay until the new one is complete and durable, so a failure or a crash loses nothing.
-//
-//   not compacted    [ sound │ damaged │ sound ]      only the damaged stretch comes from the other replica
-//   compacted        [ … ][ … ✗ … ][ … ][ active ]    all closed segments come from the other replica
-//
-// Two replicas of a compacted log cannot be mixed. One may still hold a record, while the other has removed both that
-// record and the tombstone that deleted it.
+// Only the damaged stretch comes from the other replica, so the log must not be compacted.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
@@ -15,7 +10,6 @@ import type { Log } from '../log/log.ts'
 import { endOfBatches, type SegmentDamage } from '../log/segment-patch.ts'
 import type { Segment } from '../segment/segment.ts'
 import { reading } from '../segment/segment-scanner.ts'
-import { segmentAfter } from '../segment/segment-search.ts'
 
 const COPY_SIZE = 1024 * 1024
 /** Positions in a segment are int32. */
@@ -24,16 +18,16 @@ const MAX_SEGMENT_SIZE = 0x7fffffff
 /** Another replica's batches that overlap the offsets, in chunks, with verified checksums. Throws if it lacks any. */
 export type BatchSource = (fromOffset: number, toOffset: number) => AsyncIterable<Uint8Array>
 
-// Both functions need closed segments below the recovery point. They resolve to false if the batches do not fit, and
-// reject with DiskError, CleaningAborted, or the error of the source.
-
-/** For a log that is not compacted. Of many missing segments, one call restores the first. */
+/**
+ * Needs a closed segment below the recovery point. Of many missing segments, one call restores the first. Resolves to
+ * false if the batches do not fit, and rejects with DiskError, CleaningAborted, or the error of the source.
+ */
 export function fillDamage(log: Log, found: SegmentDamage, source: BatchSource, pace: Pace): Promise<boolean> {
   const { segment, damage } = log.integrity.separateHole(found)
   const isAtEnd = damage.endPosition === segment.size
   const epochs = segment.areEpochsUnknown ? [] : log.integrity.epochs
   const fromOffset = Math.max(damage.offset, log.logStartOffset)
-  return rewrite(log, [segment], pace, async (copy) => {
+  return rewrite(log, segment, pace, async (copy) => {
     let offset: number | null = null
     for await (const batches of source(fromOffset, damage.nextOffset)) {
       if (offset === null) {
@@ -51,58 +45,19 @@ export function fillDamage(log: Log, found: SegmentDamage, source: BatchSource, 
   })
 }
 
-/**
- * For a compacted log. The source must be in sync: gaps hide where its leader epochs begin. `isUnpurged` is asked after
- * the last read, and confirms that the source has removed no tombstone or marker since the first.
- */
-export function copyClosedSegments(
-  log: Log,
-  source: BatchSource,
-  pace: Pace,
-  isUnpurged: () => Promise<boolean>,
-): Promise<boolean> {
-  const old = log.segments.filter(
-    (segment) => (segmentAfter(log.segments, segment)?.baseOffset ?? Infinity) <= log.recoveryPoint,
-  )
-  const endOffset = log.segments[old.length]!.baseOffset
-  const fill = async (copy: Copy): Promise<boolean> => {
-    let offset: number | null = null
-    for await (const batches of source(log.logStartOffset, endOffset)) {
-      offset ??= copy.begin(Math.min(old[0]!.baseOffset, batchBaseOffset(viewOf(batches), 0)))
-      offset = endOfBatches(batches, offset, [], true)
-      if (offset === null || offset > endOffset || !(await copy.append(batches, offset))) return false
-    }
-    if (!(await isUnpurged())) return false
-    if (offset === null) copy.begin(old[0]!.baseOffset)
-    await log.integrity.forgetCompaction()
-    return true
-  }
-  return rewrite(log, old, pace, fill, () => {
-    log.purgedOffset = Math.max(log.purgedOffset, endOffset)
-    log.listener.onReplaced?.(endOffset)
-  })
-}
-
-async function rewrite(
-  log: Log,
-  old: readonly Segment[],
-  pace: Pace,
-  fill: (copy: Copy) => Promise<boolean>,
-  onSwapped?: () => void,
-) {
+async function rewrite(log: Log, old: Segment, pace: Pace, fill: (copy: Copy) => Promise<boolean>) {
   const { integrity } = log
   const copy = new Copy(log, pace)
   try {
     if (!(await fill(copy))) return false
     const { segment } = copy
-    if (old.some(({ isReleased }) => isReleased)) throw new CleaningAborted()
+    if (old.isReleased) throw new CleaningAborted()
     // The scan after the swap rebuilds all indexes. If a crash prevents it, the other two are valid when empty.
     // It needs the old transaction index only for damage that remains.
-    for (const { indexes, damage } of old) {
-      const entries = damage.length > 1 ? indexes.transactions.entries : indexes.transactions.readableEntries
-      for (const entry of entries ?? []) segment.indexes.transactions.append(entry)
-    }
-    return await integrity.restore(segment, () => swapIn(integrity.environment, log, segment, old, 0, onSwapped))
+    const { transactions } = old.indexes
+    const entries = old.damage.length > 1 ? transactions.entries : transactions.readableEntries
+    for (const entry of entries ?? []) segment.indexes.transactions.append(entry)
+    return await integrity.restore(segment, () => swapIn(integrity.environment, log, segment, [old], 0))
   } finally {
     copy.discardIfUnused()
   }
@@ -128,11 +83,10 @@ class Copy {
     return this.segment.size
   }
 
-  begin(baseOffset: number): number {
+  begin(baseOffset: number): void {
     const { isCleanable, integrity } = this.#log
     if (!isCleanable) throw new CleaningAborted()
     this.#segment = integrity.newReplacement(baseOffset)
-    return baseOffset
   }
 
   /** Returns false if one segment cannot hold the bytes, whose batches end at `endOffset`. */

@@ -11,9 +11,9 @@ export const milenaConfigs = {
     doc: 'Whether acks=all waits until the records are synced to disk; false trusts the page cache, as Kafka does.',
   }),
   'milena.replica.recovery.wait.ms': long(300_000, {
-    min: 0,
+    min: -1,
     dynamic: 'cluster',
-    doc: 'How long a partition whose replicas have crashed waits for an absent one that may have more records.',
+    doc: 'How long crashed replicas wait for an absent one before an unclean election. With -1, they wait for ever.',
   }),
   'milena.stall.timeout.ms': int(5000, {
     min: 1000,

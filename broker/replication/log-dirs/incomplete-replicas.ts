@@ -1,11 +1,12 @@
-// Keeps replicas that lack records, or are about to discard some, from being in sync or elected. The controller learns
-// of one by its assignment to the `lost` directory, and removes it from the ISR and the ELR. Once the metadata shows
-// that, the replica is assigned its real directory again, and catches up like a new one.
+// Keeps replicas that lack records, or cannot serve their last ones, from being in sync or elected. The controller
+// learns of one by its assignment to the `lost` directory, and removes it from the ISR and the ELR. Once the metadata
+// shows that, the replica is assigned its real directory again, and catches up like a new one.
 
 import type { Logger } from '../../../host/host.ts'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { Log } from '../../../storage/log/log.ts'
+import { piecesFrom } from '../../../storage/set-aside/log-end.ts'
 import { NotCommitted } from '../../metadata/controller-channel.ts'
 import { DIRECTORY, type PartitionImage } from '../../metadata/image.ts'
 import type { DirectoryAssignments } from './directory-assignments.ts'
@@ -30,17 +31,13 @@ export class IncompleteReplicas {
   readonly #options: IncompleteReplicasOptions
   /** By `topicId-index`: opened with a loss that the metadata does not show yet. */
   readonly #unreported = new Set<string>()
-  /** The replicas that stay lost until `restore`. */
-  readonly #withdrawn = new Set<ReplicaName>()
-  /** The replicas for which a request of `withdrawBriefly` is in flight. */
-  readonly #reporting = new Set<ReplicaName>()
 
   constructor(options: IncompleteReplicasOptions) {
     this.#options = options
   }
 
   /** To be called for each log that is opened. Throws DiskError. */
-  onOpened(directory: LogDirectory, log: Log, state: PartitionImage): void {
+  *onOpened(directory: LogDirectory, log: Log, state: PartitionImage): Coroutine {
     const { topic, topicId, partition: index } = log
     if (!directory.hasLostRecords(topic, index)) return
     if (state.replicas.length === 1 || !this.#options.hasDirectories()) {
@@ -50,14 +47,18 @@ export class IncompleteReplicas {
     const fields = { partition: `${topic}-${index}` }
     this.#options.logger.warn('a replica has lost records, and cannot lead until it has copied them again', fields)
     this.#unreported.add(`${topicId}-${index}`)
+    if (!log.lacksStart) return
     // A follower fetches only from its end, and would never get the missing start.
-    if (log.lacksStart) log.truncateFullyAndStartAt(0)
+    const { logStartOffset: fromOffset, logEndOffset: endOffset, highWatermark } = log
+    const cut = { topic, topicId: topicId!, partition: index, fromOffset, endOffset, highWatermark }
+    yield* directory.setAside.keeping({ ...cut, reason: 'damaged' }, yield* piecesFrom(log, fromOffset))
+    log.truncateFullyAndStartAt(0)
   }
 
   /** Whether the replica may take its role in `state`. If not, a later state of the partition will allow it. */
   admits(replica: ReplicaName, state: PartitionImage): boolean {
     const { topic, topicId, index } = replica
-    const isLost = this.isWithdrawn(state)
+    const isLost = state.directories[state.replicas.indexOf(this.#options.nodeId)] === DIRECTORY.lost
     if (this.#unreported.size > 0 && this.#unreported.has(`${topicId}-${index}`)) {
       if (!isLost) {
         this.#options.assignments.add(topicId, index, DIRECTORY.lost)
@@ -66,7 +67,8 @@ export class IncompleteReplicas {
       this.#unreported.delete(`${topicId}-${index}`)
       this.#directoryOf(replica)?.forgetLostRecords(topic, index)
     }
-    if (isLost && !this.#withdrawn.has(replica)) this.restore(replica, state)
+    const directory = isLost ? this.#directoryOf(replica) : undefined
+    if (directory !== undefined) this.#options.assignments.add(topicId, index, directory.directoryId)
     return true
   }
 
@@ -79,45 +81,18 @@ export class IncompleteReplicas {
     return this.#unreported.size > 0
   }
 
-  /** Kafka's controllers would admit a replica in the lost directory to the ISR. */
-  get canWithdraw(): boolean {
-    return this.#options.hasDirectories() && !this.#options.isControllerKafka()
-  }
-
-  /** Resolves to false if the partition needs the replica, or the outcome is unknown. `restore` must follow anyway. */
-  async withdraw(replica: ReplicaName): Promise<boolean> {
-    this.#withdrawn.add(replica)
-    return await this.#reportDamaged(replica)
-  }
-
-  /** As `withdraw`, but `admits` restores the replica as soon as the metadata shows it. Returns `canWithdraw`. */
-  withdrawBriefly(replica: ReplicaName): boolean {
-    if (!this.canWithdraw) return false
-    if (this.#reporting.has(replica)) return true
-    this.#reporting.add(replica)
-    void this.#reportDamaged(replica).then(() => this.#reporting.delete(replica))
-    return true
-  }
-
-  async #reportDamaged(replica: ReplicaName): Promise<boolean> {
+  /**
+   * Asks the controller to take the replica out of the ISR, and so to give its leadership to another. The controller
+   * refuses if the partition needs it. Kafka's controllers would keep a replica of the lost directory in the ISR.
+   */
+  async withdraw({ topicId, index }: ReplicaName): Promise<void> {
+    const { assignments, hasDirectories, isControllerKafka } = this.#options
     try {
-      const errorCode = await this.#options.assignments.sendOnce(replica.topicId, replica.index, DIRECTORY.damaged)
-      return errorCode === ErrorCode.NONE
+      if (hasDirectories() && !isControllerKafka()) await assignments.sendOnce(topicId, index, DIRECTORY.damaged)
     } catch (error) {
-      if (error instanceof NotCommitted) return false
-      throw error
+      // The caller sees in the metadata that the replica still leads, and asks again.
+      if (!(error instanceof NotCommitted)) throw error
     }
-  }
-
-  isWithdrawn(state: PartitionImage | undefined): boolean {
-    return state?.directories[state.replicas.indexOf(this.#options.nodeId)] === DIRECTORY.lost
-  }
-
-  restore(replica: ReplicaName, state: PartitionImage | undefined): void {
-    this.#withdrawn.delete(replica)
-    const directory = this.#directoryOf(replica)
-    if (directory === undefined || !this.isWithdrawn(state)) return
-    this.#options.assignments.add(replica.topicId, replica.index, directory.directoryId)
   }
 
   #directoryOf({ topic, topicId, index }: ReplicaName): LogDirectory | undefined {

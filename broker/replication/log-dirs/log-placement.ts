@@ -83,8 +83,15 @@ export class LogPlacement {
     return this.#unopened.has(key) || this.#offline.has(key)
   }
 
-  directoryHolding(log: Log): LogDirectory | undefined {
+  directoryHolding(log: Pick<Log, 'topic' | 'partition'>): LogDirectory | undefined {
     return this.directories.find((directory) => directory.log(log.topic, log.partition) === log)
+  }
+
+  /** Throws DiskError if the log has been deleted, moved or replaced, or is offline. */
+  requireDirectory(log: Log): LogDirectory {
+    const directory = log.isEnding ? undefined : this.directoryHolding(log)
+    if (directory === undefined) throw new DiskError('missing', log.directory, 'the log is not open')
+    return directory
   }
 
   markOffline(topicId: string, index: number): void {
@@ -105,7 +112,7 @@ export class LogPlacement {
         const state = topic.partitions[index]!
         const known = state.replicas.length > 1 ? { replicatedEpoch: state.leaderEpoch } : {}
         const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)
-        this.incomplete.onOpened(directory, log, state)
+        yield* this.incomplete.onOpened(directory, log, state)
         this.#unopened.delete(key)
         return log
       } catch (error) {

@@ -4,7 +4,18 @@ import t from 'tap'
 import { readOffsetCheckpoint } from '../../../storage/checkpoint.ts'
 import { CLEANER_OFFSET_CHECKPOINT } from '../../../storage/file-names.ts'
 import { move } from '../../harness/log-dirs.ts'
-import { batchOf, CONFIGS, compact, hasLogged, PROPERTIES, put, putUnsynced, read, stop } from './compacted.ts'
+import {
+  batchOf,
+  CONFIGS,
+  compact,
+  hasLogged,
+  PROPERTIES,
+  put,
+  REPLACED,
+  read,
+  stagedFolder,
+  stop,
+} from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const COPIES_ANEW = 'a replica may have missed tombstones, and copies the log anew'
@@ -36,7 +47,7 @@ for (const policy of ['compact', 'compact,delete']) {
     t.equal(cluster.countLogged(HELD_BACK), 2, 'the leader and the follower say so, once')
     await rejoin(cluster)
     t.strictSame((await read(cluster, 3)).live, ['filler', 'kept'])
-    t.equal(cluster.countLogged(COPIES_ANEW), 0, 'the replica keeps its log')
+    t.equal(cluster.countLogged(REPLACED), 1)
     await compact(cluster)
     for (const id of [1, 2, 3]) t.strictSame((await read(cluster, id)).stored, ['filler', 'kept'])
   })
@@ -90,8 +101,8 @@ await t.test("a new copy lowers the cleaner's checkpoint", async (t) => {
   await put(cluster, 'user', null)
   await compact(cluster)
   const cleanedOffset = () =>
-    readOffsetCheckpoint(cluster.node(3).restart().disk, `/data/${CLEANER_OFFSET_CHECKPOINT}`).get('t')?.get(0)
-  t.ok(cleanedOffset()! > 0)
+    readOffsetCheckpoint(cluster.node(3).restart().disk, `/data/${CLEANER_OFFSET_CHECKPOINT}`).get('t')?.get(0) ?? 0
+  t.ok(cleanedOffset() > 0)
   await cluster.configure({ 'min.cleanable.dirty.ratio': '1' })
   await cluster.reassign([1, 2, 3])
   await rejoin(cluster)
@@ -168,7 +179,7 @@ await t.test('a wiped replica that copies slowly misses no tombstone', async (t)
   cluster.node(3).resume()
   await rejoin(cluster)
   t.strictSame((await read(cluster, 3)).live, ['filler'])
-  t.equal(cluster.countLogged(COPIES_ANEW), 0, 'its copy is not begun again')
+  t.equal(cluster.countLogged(REPLACED), 1)
 })
 
 await t.test('a copy ends although the high watermark of a restarted leader lies below its gaps', async (t) => {
@@ -187,7 +198,7 @@ await t.test('a copy ends although the high watermark of a restarted leader lies
   await cluster.until(({ isr }) => isr.length === 2)
   await cluster.simulation.run(600)
   t.strictSame((await read(cluster, 3)).live, ['filler', 'kept'])
-  t.equal(cluster.countLogged(COPIES_ANEW), 0)
+  t.equal(cluster.countLogged(REPLACED), 1)
 })
 
 await t.test('a copy begins again when its leader is repaired from a replica that has purged more', async (t) => {
@@ -261,7 +272,7 @@ async function beginFirstCopy(sharedCount: number) {
   const launch = cluster.launch.bind(cluster)
   cluster.launch = (id) => launch(id, id === 3 ? { 'log.dirs': '/data,/other' } : {})
   cluster.beginStart(3)
-  await cluster.runUntil(() => cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
+  await cluster.runUntil(() => cluster.node(3).host.disk.exists(`${stagedFolder(cluster, 3)}/00000000000000000005.log`))
   return cluster
 }
 
@@ -315,49 +326,6 @@ for (const [name, sharedCount] of [
       await put(cluster, 'later', 'l')
       await cluster.simulation.run(600)
       for (const id of [4, 3]) t.ok((await read(cluster, id)).live.includes('user'), `node ${id}`)
-      for (const path of ['/data', '/other']) t.notOk(cluster.node(3).host.disk.exists(`${path}/.milena-copied-gaps`))
     })
   }
 }
-
-await t.test('a follower that is about to discard its complete first copy does not join the ISR', async (t) => {
-  const configs = { ...CONFIGS, 'min.insync.replicas': '2' }
-  const cluster = await Replicated.with([2, 3], configs, { ...PROPERTIES, 'replica.fetch.max.bytes': '1' })
-  const hasSegment = (offset: number) =>
-    cluster.node(3).host.disk.exists(`/data/t-0/${`${offset}`.padStart(20, '0')}.log`)
-  cluster.expectsErrors = true
-  for (const value of ['old', 'new']) await put(cluster, 'user', value)
-  await compact(cluster)
-  for (let index = 0; index < 20; index++) await put(cluster, `key${index}`, 'v')
-  await cluster.simulation.run(1000)
-  const { live } = await read(cluster, 2)
-  await stop(cluster, 3)
-  cluster.wipe(3)
-  cluster.beginStart(3)
-  await cluster.runUntil(() => hasSegment(26))
-  cluster.node(3).pause()
-  await stop(cluster, 2)
-  await cluster.startAll([2])
-  await cluster.until(({ leaderId }) => leaderId === 2)
-  await putUnsynced(cluster, 'user', 'newer')
-  await cluster.simulation.run(100)
-  cluster.node(3).resume()
-  await cluster.runUntil(() => !hasSegment(20))
-  cluster.takeDown(2, 'crash')
-  await cluster.simulation.run(30_000)
-  await cluster.startAll([2])
-  await cluster.until(({ isr }) => isr.length === 2, 400_000)
-  await cluster.simulation.run(2000)
-  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, live, `node ${id}`)
-})
-
-await t.test('a first copy is not discarded for a leader that does not respond', async (t) => {
-  const cluster = await beginFirstCopy(0)
-  cluster.node(3).pause()
-  await electUncleanly(cluster)
-  cluster.simulation.network.block('node3', { host: 'node4', port: 9092 })
-  cluster.node(3).resume()
-  await cluster.simulation.run(20_000)
-  t.notOk(hasLogged(cluster, 3, COPIES_ANEW))
-  t.ok(cluster.node(3).host.disk.exists('/data/t-0/00000000000000000005.log'))
-})

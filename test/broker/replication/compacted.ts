@@ -2,7 +2,9 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
+import { readRecords } from '../../../protocol/records/record.ts'
 import { committedBatches, contentsOf } from '../../sim/cluster/compacted-log.ts'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import type { Replicated } from './replicated.ts'
 
 export const CONFIGS = {
@@ -69,3 +71,33 @@ export async function stop(cluster: Replicated, id: number) {
 
 export const hasLogged = (cluster: Replicated, id: number, text: string) =>
   cluster.logLines(id).some((line) => line.includes(text))
+
+/** Unlike `countLogged`, it also counts while errors are expected. */
+export const countLines = (cluster: Replicated, text: string) =>
+  cluster.nodeIds.flatMap((id) => cluster.logLines(id)).filter((line) => line.includes(text)).length
+
+export const UNCLEAN = 'unclean leader election: committed records may be missing'
+export const REPLACED = 'a complete copy has replaced its log'
+
+/** The folder in which the node fills a copy of the log, once that has a segment. */
+export function stagedFolder(cluster: Replicated, id: number) {
+  const name = cluster
+    .node(id)
+    .disk.names('/data')
+    .find((one) => /^t-0\..*-delete$/.test(one))
+  return name && `/data/${name}`
+}
+
+/** The contents of the segments that the node has set aside. */
+export function setAsideBytes(cluster: Replicated, id: number) {
+  const files = [...StoppedDisk.copyOf(cluster, id)].filter(([path]) => /-stray\/.*\.log$/.test(path))
+  return Buffer.concat(files.map(([, bytes]) => bytes))
+}
+
+export const setAsideKeys = (cluster: Replicated, id: number) =>
+  readRecords(setAsideBytes(cluster, id)).map(({ key }) => Buffer.from(key!).toString())
+
+export async function isServed(cluster: Replicated, id: number) {
+  const { errorCode } = await (await cluster.connect(id)).fetch('t', 0, { maxWaitMs: 0 })
+  return errorCode === ErrorCode.NONE
+}

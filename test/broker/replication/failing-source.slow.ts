@@ -2,9 +2,8 @@
 // Node 1 is the controller. Node 2 is the last leader, and returns with a directory from a backup.
 
 import t from 'tap'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
-import { hasLogged, put, putUnsynced, read, stop } from './compacted.ts'
+import { countLines, hasLogged, isServed, put, putUnsynced, read, setAsideBytes, stop, UNCLEAN } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
@@ -32,13 +31,10 @@ async function withOldLeader() {
   return cluster
 }
 
-/** Returns a function that undoes the damage. */
 function damageSource(cluster: Replicated) {
   const { disk } = cluster.node(3)
-  const position = Buffer.from(disk.bytes(SEGMENT)).indexOf('key3')
-  const flip = () => disk.flipBit(SEGMENT, position, 0)
-  flip()
-  return flip
+  disk.flipBit(SEGMENT, Buffer.from(disk.bytes(SEGMENT)).indexOf('key3'), 0)
+  cluster.beginStart(2)
 }
 
 async function killSourceDuringCopy(cluster: Replicated) {
@@ -47,61 +43,53 @@ async function killSourceDuringCopy(cluster: Replicated) {
   cluster.takeDown(3, 'kill')
 }
 
-/** Each starts node 2, and resolves to a function that ends the fault. */
-const FAULTS = {
-  async 'has a damaged record'(cluster) {
-    const mend = damageSource(cluster)
-    cluster.beginStart(2)
-    return mend
-  },
-  async 'is gone'(cluster) {
-    await killSourceDuringCopy(cluster)
-    return () => cluster.startAll([3])
-  },
-}
-
-async function isServed(cluster: Replicated) {
-  const { errorCode } = await (await cluster.connect(2)).fetch('t', 0, { maxWaitMs: 0 })
-  return errorCode === ErrorCode.NONE
-}
-
 const WAYS_OUT = {
   'allows unclean elections': (cluster) => cluster.configure({ 'unclean.leader.election.enable': 'true' }),
   async 'unregisters it'(cluster) {
-    if (cluster.stateOf(3) !== 'down') await stop(cluster, 3)
     await (await cluster.connect(1)).request('UnregisterBroker', 0, { brokerId: 3 })
   },
 }
 
-for (const [fault, inject] of Object.entries(FAULTS)) {
-  await t.test(`committed records are not given up because their source ${fault}`, async (t) => {
-    const cluster = await withOldLeader()
-    const mend = await inject(cluster)
-    await cluster.simulation.run(6 * WAIT_MS)
-    t.notOk(await isServed(cluster))
-    t.ok(hasLogged(cluster, 2, 'cannot copy the records that it lacks'))
-    await stop(cluster, 2)
-    cluster.beginStart(2)
-    await cluster.simulation.run(6 * WAIT_MS)
-    t.notOk(await isServed(cluster), 'nor after a restart')
-    await mend()
-    await cluster.until(({ isr }) => isr.length === 2)
-    await cluster.simulation.run(1000)
-    for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
-  })
+await t.test('no timer ends the wait for a source that is known to have committed records', async (t) => {
+  const cluster = await withOldLeader()
+  await killSourceDuringCopy(cluster)
+  await cluster.simulation.run(6 * WAIT_MS)
+  t.notOk(await isServed(cluster, 2))
+  t.ok(hasLogged(cluster, 2, 'cannot copy the records that it lacks'))
+  await stop(cluster, 2)
+  cluster.beginStart(2)
+  await cluster.simulation.run(6 * WAIT_MS)
+  t.notOk(await isServed(cluster, 2), 'nor after a restart')
+  await cluster.startAll([3])
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(1000)
+  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
+})
 
-  for (const [action, act] of Object.entries(WAYS_OUT)) {
-    await t.test(`the wait for a source that ${fault} ends when an operator ${action}`, async (t) => {
-      const cluster = await withOldLeader()
-      await inject(cluster)
-      await cluster.simulation.run(3 * WAIT_MS)
-      t.notOk(await isServed(cluster))
-      await act(cluster)
-      await cluster.simulation.run(3 * WAIT_MS)
-      t.ok(await isServed(cluster))
-    })
-  }
+for (const [action, act] of Object.entries(WAYS_OUT)) {
+  await t.test(`that wait ends in an unclean election when an operator ${action}`, async (t) => {
+    const cluster = await withOldLeader()
+    await killSourceDuringCopy(cluster)
+    await cluster.simulation.run(3 * WAIT_MS)
+    t.notOk(await isServed(cluster, 2))
+    await act(cluster)
+    await cluster.simulation.run(1000)
+    t.ok(await isServed(cluster, 2))
+    t.equal(countLines(cluster, UNCLEAN), 1)
+  })
 }
+
+await t.test(
+  'if the only source is damaged, nobody waits, and the records beyond the damage are set aside',
+  async (t) => {
+    const cluster = await withOldLeader()
+    damageSource(cluster)
+    await cluster.until(({ isr }) => isr.length === 2)
+    t.strictSame((await read(cluster, 2)).live, KEYS.slice(0, 3))
+    t.equal(countLines(cluster, UNCLEAN), 1)
+    t.ok(KEYS.slice(4).every((key) => setAsideBytes(cluster, 3).includes(key)))
+  },
+)
 
 /** As `withOldLeader`, and node 4 runs too. It has all keys, but is not eligible and has a stale high watermark. */
 async function withThirdReplica() {
@@ -130,7 +118,7 @@ async function withThirdReplica() {
 }
 
 const LOSSES = {
-  'has a damaged record': FAULTS['has a damaged record'],
+  'has a damaged record': damageSource,
   async 'returns from a backup'(cluster, backup) {
     await killSourceDuringCopy(cluster)
     new StoppedDisk(cluster.node(3)).restore(backup)
@@ -222,5 +210,5 @@ await t.test('a late answer about the former log does not undo a resumed copy', 
   await cluster.until(({ isr }) => isr.length === 4)
   await cluster.simulation.run(1000)
   for (const id of [2, 3, 4, 5]) t.strictSame((await read(cluster, id)).live, ['first', 'second'], `node ${id}`)
-  t.notOk(hasLogged(cluster, 2, 'leads without'), 'and no loss is reported')
+  t.notOk(hasLogged(cluster, 2, UNCLEAN), 'and no loss is reported')
 })

@@ -1,10 +1,11 @@
-// An elected replica has to discard its compacted log to copy another one's, and that source fails. Node 1 is the
+// An elected replica has to replace its compacted log by another one's, and that source fails. Node 1 is the
 // controller. Node 2 is the last leader, and returns with a directory from a backup.
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
+import { stagedFolder } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'
@@ -59,28 +60,26 @@ async function keysAt(cluster: Replicated, id: number): Promise<string[]> {
 
 for (const outage of [null, 'crash', 'kill', 'stop'] as const) {
   const name = outage === null ? '' : `, also after a ${outage}`
-  await t.test(`a replica that has discarded its log waits for the source of its copy${name}`, async (t) => {
+  await t.test(`an elected replica keeps its log and waits for the source of its copy${name}`, async (t) => {
     const cluster = await withOldLeader()
     await cluster.startAll([3])
     cluster.beginStart(2)
-    const { disk } = cluster.node(2)
-    const isDiscarded = () => {
-      const path = `${FOLDER}/00000000000000000000.log`
-      return !cluster.node(2).host.disk.exists(path) || disk.bytes(path).length === 0
-    }
-    await cluster.runUntil(isDiscarded)
+    await cluster.runUntil(() => stagedFolder(cluster, 2) !== undefined)
     cluster.takeDown(3, 'kill')
     if (outage !== null) {
+      // The start reports the records that the replica has learnt to be missing.
+      cluster.expectErrors(2, /records are missing from the end of a log/)
       cluster.takeDown(2, outage)
       await cluster.runUntil(() => cluster.stateOf(2) === 'down')
       cluster.beginStart(2)
     }
     await cluster.simulation.run(30_000)
+    t.ok(cluster.node(2).disk.bytes(`${FOLDER}/00000000000000000000.log`).length > 0)
     await cluster.startAll()
     await cluster.until(({ isr }) => isr.length === 2)
     await cluster.simulation.run(1000)
     for (const id of [2, 3]) t.strictSame(await keysAt(cluster, id), ['a', 'b', 'c', 'd'])
-    t.notOk(cluster.node(2).host.disk.exists('/data/.milena-unfinished-copies'))
+    t.notOk(cluster.node(2).host.disk.exists('/data/.milena-lost-records'))
   })
 }
 

@@ -7,6 +7,7 @@ import { LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import { HTTP_PORT } from '../metrics/endpoints/scraper.ts'
+import { UNCLEAN } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'
@@ -146,6 +147,7 @@ await t.test('a replica that is known to have had everything is waited for, but 
   await cluster.startAll([2])
   t.ok((await cluster.until(({ leaderId }) => leaderId === 2, 2 * WAIT_MS)) >= WAIT_MS - 5000)
   await cluster.simulation.run(3000)
+  t.equal(cluster.countLogged(UNCLEAN), 1)
   await cluster.reassign([2, 1])
   await cluster.until(({ isr }) => isr.length === 2)
   await cluster.simulation.run(1000)
@@ -171,6 +173,7 @@ await t.test('a leader waits for a crashed replica that has registered and is go
   t.equal(await fetchError(cluster, 2), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   await cluster.simulation.run(4000)
   t.equal(await fetchError(cluster, 2), ErrorCode.NONE)
+  t.equal(cluster.countLogged(UNCLEAN), 1)
 })
 
 await t.test('a partition shows in the metrics that alerts use until its elected replica leads', async (t) => {
@@ -216,6 +219,7 @@ await t.test('without damage a partition is served as soon as its replicas are b
   await cluster.startAll()
   await cluster.simulation.run(200)
   t.equal(await fetchError(cluster, 2), ErrorCode.NONE)
+  t.equal(cluster.countLogged(UNCLEAN), 0)
 })
 
 const CHANGES: Record<string, (disk: StoppedDisk) => void> = {

@@ -37,10 +37,12 @@ async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search)
   if (isBroken) breakOnLoad(mutation)
   const { onlyRows, runCampaign } = await import('./campaign.ts')
   const { runTiered } = await import('../tiered/campaign.ts')
+  const { runRecovery } = await import('../recovery/campaign.ts')
+  const runOther = mutation.isTiered ? runTiered : mutation.isRecovery ? runRecovery : null
   const names = [...mutation.workloads, ...mutation.faults, ...(mutation.isBalanced ? ['balanced'] : [])]
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
-      await (mutation.isTiered ? runTiered(seed, names) : runCampaign(seed, onlyRows(names)))
+      await (runOther?.(seed, names) ?? runCampaign(seed, onlyRows(names)))
     } catch (error) {
       return { seed, message: String(error).split('\n')[0]! }
     }

@@ -20,6 +20,8 @@ export interface Mutation {
   readonly isBalanced?: true
   /** The rows are those of the tiered campaign. */
   readonly isTiered?: true
+  /** The rows are those of the recovery campaign. */
+  readonly isRecovery?: true
   /** A test file that detects the break in place of the campaign. */
   readonly test?: string
 }
@@ -91,7 +93,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a follower acknowledges only what it has fsynced': {
     file: 'broker/replication/follower.ts',
-    original: 'log.config.flushOnAcksAll ? log.durableEndOffset : log.undeferredEndOffset',
+    original: 'log.config.flushOnAcksAll || this.isCopying ? log.durableEndOffset : log.undeferredEndOffset',
     broken: 'log.writtenEndOffset',
     workloads: ['records'],
     faults: ['blackout', 'wipe'],
@@ -169,16 +171,9 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['outage', 'partition'],
   },
   'a replica that may have missed tombstones copies the log anew': {
-    file: 'broker/replication/gap-guard.ts',
-    original: "isIntact ? 'append' : 'copy anew'",
-    broken: "'append'",
-    workloads: ['compacted'],
-    faults: ['absence'],
-  },
-  'a replica remembers how far it has removed tombstones': {
-    file: 'storage/cleaner/segment-swap.ts',
-    original: 'log.purgedOffset = Math.max(log.purgedOffset, purgedOffset)',
-    broken: '',
+    file: 'broker/replication/follower.ts',
+    original: 'endOfGaps(records, log.logEndOffset) !== NO_GAP',
+    broken: 'false',
     workloads: ['compacted'],
     faults: ['absence'],
   },

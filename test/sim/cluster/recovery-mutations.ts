@@ -1,27 +1,57 @@
 // The broken rules of recovery after a crash. mutations.ts lists them with the others.
 
+const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: [], isRecovery: true } as const
+
 export const RECOVERY_MUTATIONS = {
   'a restarted replica copies what it lacks before it leads': {
-    file: 'broker/replication/leader-recovery.ts',
-    original: 'if (source === undefined) this.#finish(election)',
-    broken: 'if (true) this.#finish(election)',
+    file: 'broker/replication/log-comparison.ts',
+    original: 'return source === undefined ?',
+    broken: 'return true ?',
     workloads: ['records'],
     faults: ['damagedTail', 'restoredBackup'],
   },
   'a restarted replica waits for an eligible replica that is still starting': {
     file: 'broker/replication/log-comparison.ts',
-    original: 'isAwaited(brokerId))) return maxWaitMs',
-    broken: 'isAwaited(brokerId))) return 0',
+    original: "sources.has(id))) return 'likely'",
+    broken: 'sources.has(id))) return null',
     workloads: ['records'],
     faults: ['damagedTail', 'deletedFolders'],
   },
-  'an unfinished copy outlasts a restart': {
-    file: 'broker/replication/leader-recovery.ts',
-    original: 'const copy = formerEndOffset > 0 ?',
-    broken: 'const copy = false ?',
-    workloads: [],
-    faults: [],
-    test: 'test/broker/replication/interrupted-copy.slow.ts',
+  'records that may be committed are set aside before a truncation': {
+    file: 'broker/replication/follower.ts',
+    original: 'if (mayBeCommitted) await broker.setAside',
+    broken: 'if (false) await broker.setAside',
+    ...IN_RECOVERY_CAMPAIGN,
+  },
+  'what a copy lacks is set aside before the swap': {
+    file: 'broker/replication/follower.ts',
+    original: 'if (sharedEndOffset < original.logEndOffset) await',
+    broken: 'if (false) await',
+    ...IN_RECOVERY_CAMPAIGN,
+  },
+  'a partial copy does not replace a log': {
+    file: 'broker/replication/follower.ts',
+    original: 'Math.max(copy.endOffset, copy.sharedEndOffset, this.#leaderHighWatermark)',
+    broken: '1',
+    ...IN_RECOVERY_CAMPAIGN,
+  },
+  'compacted records are not truncated': {
+    file: 'broker/replication/follower.ts',
+    original: 'if (mayBeCommitted && mayBeCompacted &&',
+    broken: 'if (false &&',
+    ...IN_RECOVERY_CAMPAIGN,
+  },
+  'the end of a wait is reported as an unclean election': {
+    file: 'broker/replication/election.ts',
+    original: "const mayLose = first.action === 'wait' ||",
+    broken: 'const mayLose =',
+    ...IN_RECOVERY_CAMPAIGN,
+  },
+  'nobody waits once every replica has responded': {
+    file: 'broker/controller/survivor-elections.ts',
+    original: 'partition.replicas.every(canBeAsked)',
+    broken: 'false',
+    ...IN_RECOVERY_CAMPAIGN,
   },
   'a replicated log checks its leader epochs when it is opened': {
     file: 'storage/log/recovery.ts',

@@ -45,8 +45,8 @@ export const SCRUB_MUTATIONS = {
   },
   'a repair does not mix two replicas of a compacted log': {
     file: 'broker/replication/replica-repairs.ts',
-    original: 'if (!integrity.mayHaveGaps) return fillDamage(',
-    broken: 'if (true) return fillDamage(',
+    original: 'this.#rebuild(repair, sourceId, isCompacted)',
+    broken: 'this.#rebuild(repair, sourceId, false)',
     ...CLUSTER_TEST,
   },
   'a repair corrects the producer state': {

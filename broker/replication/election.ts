@@ -1,0 +1,236 @@
+// One election of a replica whose log may lack records, from the first question to the other replicas until it leads.
+// It collects their responses, and acts on the verdicts of log-comparison.ts.
+
+import { DiskError } from '../../host/disk.ts'
+import type { Host } from '../../host/host.ts'
+import type { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import type { Semaphore } from '../../host/scheduling/semaphore.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { recoveryWaitMs } from '../controller/absent-replicas.ts'
+import { isMilena } from '../metadata/features.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
+import type { PrivateCalls } from '../network/peers/private-calls.ts'
+import { type CopyFailure, catchUp } from './catch-up.ts'
+import { type Doubt, decide, type Inquiry, type OtherLog, type Risk } from './log-comparison.ts'
+import { endOf } from './log-ends.ts'
+import type { Partition } from './partition.ts'
+
+const FOR_EVER = Number.POSITIVE_INFINITY
+/** The short waits let brokers that were started together finish their start. */
+const SHORT_WAITS_MS = { unlikely: 2000, possible: 12_000 }
+const COPY_RETRY_MS = 500
+/** A wait is logged once it has lasted this long. */
+const QUIET_MS = 3000
+
+export interface ElectionContext {
+  readonly nodeId: number
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: { readonly image: MetadataImage }
+  readonly calls: PrivateCalls
+  readonly isControllerKafka: () => boolean
+  readonly warnings: LogRateLimiter
+  readonly catchUps: Semaphore
+  /** The log lacks committed records below this offset. */
+  noteMissing(partition: Partition, endOffset: number): void
+}
+
+/** What a replica knows of its own log. It outlasts an election. */
+export interface Doubted {
+  readonly doubt: Doubt
+  /** As last applied. */
+  state: PartitionImage
+  knownEndOffset: number
+}
+
+/** An elected replica that does not lead yet, as an operator sees it. */
+export interface Wait {
+  readonly partition: Partition
+  readonly awaited: readonly number[]
+  readonly reason: 'absent' | 'unreadable' | 'copying'
+  readonly waitedMs: number
+  /** Infinity if no timer ends the wait. */
+  readonly limitMs: number
+  /** The highest committed offset of which the replica has heard. */
+  readonly knownEndOffset: number
+}
+
+/** `unclean` says why committed records may be lost, and `without` which replicas may have them. */
+export interface Outcome {
+  readonly unclean: string | null
+  readonly without: readonly number[]
+}
+
+export class Election {
+  readonly partition: Partition
+  readonly leaderEpoch: number
+  /**
+   * By broker: its log, or `silent` if a question has failed. Responses describe the other logs in relation to the own
+   * one, so each copy replaces this map, and a late response goes to the former one.
+   */
+  responses = new Map<number, OtherLog | 'silent' | 'unsupported'>()
+  readonly #context: ElectionContext
+  readonly #doubted: Doubted
+  /** The replicas from which a copy has begun and not succeeded. */
+  readonly #sources = new Set<number>()
+  /** The sources that count as silent until the next attempt. */
+  readonly #failures = new Map<number, CopyFailure>()
+  /** No log is copied twice, so that the election ends even if the logs have no order. */
+  readonly #copied = new Set<number>()
+  #retryAtMs = 0
+  /** Who has accepted a loss, if anybody has. */
+  #acceptedBy: string | null
+  #sourceId: number | null = null
+  #sinceMs: number
+  #limitMs = FOR_EVER
+  #hasEnded = false
+
+  constructor(context: ElectionContext, partition: Partition, doubted: Doubted, isUnclean: boolean) {
+    this.#context = context
+    this.partition = partition
+    this.#doubted = doubted
+    this.leaderEpoch = doubted.state.leaderEpoch
+    this.#acceptedBy = isUnclean ? 'no replica that is known to be complete could be elected' : null
+    this.#sinceMs = context.host.clock.monotonic()
+  }
+
+  /** The running brokers that have not described their logs. */
+  get unheard(): number[] {
+    if (this.#sourceId !== null) return []
+    const { brokers } = this.#context.metadata.image
+    return this.#others.filter((id) => !brokers.get(id)!.fenced && this.#logOf(id) === null)
+  }
+
+  get wait(): Wait {
+    const awaited = this.#sourceId === null ? this.#silent : [this.#sourceId]
+    const isRunning = awaited.some((id) => this.#logOf(id) !== null)
+    return {
+      partition: this.partition,
+      awaited,
+      reason: this.#sourceId !== null ? 'copying' : isRunning ? 'unreadable' : 'absent',
+      waitedMs: this.#context.host.clock.monotonic() - this.#sinceMs,
+      limitMs: this.#limitMs,
+      knownEndOffset: this.#doubted.knownEndOffset,
+    }
+  }
+
+  acceptLoss(): void {
+    this.#acceptedBy = 'an operator has ended the wait'
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.partition.endCatchUp()
+  }
+
+  /** To be called periodically and after each response. Returns null until the replica may lead. Throws DiskError. */
+  advance(): Outcome | null {
+    if (this.#sourceId !== null || this.unheard.some((id) => !this.responses.has(id))) return null
+    const inquiry = this.#inquiry()
+    const first = decide(inquiry)
+    if (first.action === 'wait' && !this.#isWaitOver(first.risk, inquiry)) {
+      if (this.#context.host.clock.monotonic() >= this.#retryAtMs) this.#failures.clear()
+      return null
+    }
+    const verdict = first.action === 'wait' ? decide({ ...inquiry, silent: [] }) : first
+    if (verdict.action === 'copy' && !this.#copied.has(verdict.source.brokerId)) {
+      void this.#copy(verdict.source)
+      return null
+    }
+    const mayLose = first.action === 'wait' || inquiry.own.endOffset < inquiry.knownEndOffset
+    const unclean = this.#acceptedBy ?? (mayLose ? 'the other replicas are absent or cannot be read' : null)
+    return { unclean, without: inquiry.silent }
+  }
+
+  /** The only place in which an elected replica stops waiting without a response. */
+  #isWaitOver(risk: Risk, { silent, sources }: Inquiry): boolean {
+    const { host, config, warnings } = this.#context
+    const maxMs = recoveryWaitMs(config)
+    // Every replica has responded, and no wait repairs the damage.
+    if (silent.every((id) => this.#failures.get(id)?.cause === 'damage')) return true
+    if (this.#acceptedBy !== null || this.partition.log.config.uncleanLeaderElectionEnable) {
+      // One failed read must not cost the records of a replica that still runs.
+      this.#limitMs = silent.some((id) => sources.has(id)) ? Math.min(SHORT_WAITS_MS.possible, maxMs) : 0
+    } else if (risk === 'certain' || maxMs === FOR_EVER) this.#limitMs = FOR_EVER
+    else this.#limitMs = risk === 'likely' ? maxMs : Math.min(SHORT_WAITS_MS[risk], maxMs)
+    const waitedMs = host.clock.monotonic() - this.#sinceMs
+    if (waitedMs >= this.#limitMs) return true
+    if (waitedMs >= QUIET_MS && warnings.take()) {
+      const fields = { partition: nameOf(this.partition), replicas: silent.join(',') }
+      host.logger.warn('a restarted replica does not lead before it has compared its log with others', fields)
+    }
+    return false
+  }
+
+  /** Kafka's brokers and the first releases cannot be asked. A broker that is not registered is gone for good. */
+  get #others(): number[] {
+    const { nodeId, metadata } = this.#context
+    return this.#doubted.state.replicas.filter((id) => {
+      const broker = metadata.image.brokers.get(id)
+      return id !== nodeId && broker !== undefined && isMilena(broker) && this.responses.get(id) !== 'unsupported'
+    })
+  }
+
+  get #silent(): number[] {
+    return this.#others.filter((id) => this.#logOf(id) === null || this.#failures.has(id))
+  }
+
+  #logOf(brokerId: number): OtherLog | null {
+    const response = this.responses.get(brokerId)
+    return typeof response === 'object' ? response : null
+  }
+
+  #inquiry(): Inquiry {
+    return {
+      ...this.#doubted,
+      own: endOf(this.partition.log),
+      responses: this.#others.flatMap((id) => (this.#failures.has(id) ? [] : (this.#logOf(id) ?? []))),
+      silent: this.#silent,
+      sources: this.#sources,
+      isControllerKafka: this.#context.isControllerKafka(),
+    }
+  }
+
+  async #copy(source: OtherLog): Promise<void> {
+    const { host, calls, warnings, catchUps } = this.#context
+    const { partition } = this
+    const { brokerId: sourceId, endOffset } = source
+    const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
+    this.#sourceId = sourceId
+    this.#doubted.knownEndOffset = Math.max(this.#doubted.knownEndOffset, Math.min(source.highWatermark, endOffset))
+    this.#context.noteMissing(partition, this.#doubted.knownEndOffset)
+    const failure = await catchUps
+      .run(() => (this.#hasEnded ? null : catchUp(calls, partition, source)))
+      .catch((error): CopyFailure => {
+        if (!(error instanceof DiskError)) throw error
+        return { reason: error.message, cause: 'own disk' }
+      })
+    if (this.#hasEnded) return
+    partition.endCatchUp()
+    this.#sourceId = null
+    this.responses = new Map()
+    const nowMs = host.clock.monotonic()
+    if (failure === null) {
+      host.logger.info('an elected replica has copied the records that it lacked', fields)
+      this.responses.set(sourceId, { ...source, isSuperset: true })
+      this.#sources.delete(sourceId)
+      this.#copied.add(sourceId)
+    }
+    const hasAdvanced = partition.log.logEndOffset > fields.fromOffset
+    // The log may now end beyond the damage of another source.
+    if (hasAdvanced) this.#failures.clear()
+    if (failure === null) return
+    if (hasAdvanced || !this.#sources.has(sourceId)) this.#sinceMs = nowMs
+    this.#sources.add(sourceId)
+    this.#failures.set(sourceId, failure)
+    this.#retryAtMs = nowMs + COPY_RETRY_MS
+    if (warnings.take()) {
+      const message = 'an elected replica cannot copy the records that it lacks'
+      host.logger.warn(message, { ...fields, error: failure.reason })
+    }
+  }
+}
+
+export function nameOf({ topic, index }: Partition): string {
+  return `${topic}-${index}`
+}

@@ -1,0 +1,144 @@
+// Fills a log that is not a partition's log yet: the future log of a move, or a copy that will replace a log.
+
+import { DiskError } from '../../host/disk.ts'
+import { releaseAll } from '../../host/memory/slab.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { offsetAt } from '../../storage/log/append-assign.ts'
+import type { Log } from '../../storage/log/log.ts'
+import type { LogListener } from '../../storage/log/log-options.ts'
+import { STALE_READ } from '../../storage/log/log-reader.ts'
+
+const PIECE_SIZE = 1024 * 1024
+/** The most that `appendRest` copies, because it blocks the event loop. */
+const MAX_REST_SIZE = 4 * PIECE_SIZE
+
+/** All methods throw DiskError, or reject with it. The new log is of no use then. */
+export class LogFiller implements LogListener {
+  readonly log: Log
+  /** The replica's present log. */
+  readonly original: Log
+  #failure: DiskError | null = null
+  readonly #waiting: (() => void)[] = []
+  #skippedEndOffset = 0
+
+  constructor(log: Log, original: Log) {
+    this.log = log
+    this.original = original
+    log.listener = this
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== null || this.original.isEnding
+  }
+
+  /** The first offset that is still to be copied. */
+  get nextOffset(): number {
+    return Math.max(this.log.logEndOffset, this.original.logStartOffset, this.#skippedEndOffset)
+  }
+
+  /** The original's records below `offset` are not to be copied, because another replica has supplied that range. */
+  skipTo(offset: number): void {
+    this.#skippedEndOffset = offset
+  }
+
+  /** Appends batches that were read from `nextOffset`. The first may hold records below the log start offset. */
+  append(batches: Uint8Array): void {
+    this.check()
+    const { log, original } = this
+    if (log.logEndOffset < original.logStartOffset) {
+      this.#startAt(Math.min(original.logStartOffset, firstOffsetOf(batches) ?? original.logStartOffset))
+    }
+    const { errorCode, errorMessage } = log.appendAsFollower(batches)
+    if (errorCode !== ErrorCode.NONE) this.fail(errorMessage ?? errorName(errorCode))
+    this.check()
+  }
+
+  /** Copies the next batches below `endOffset` from the original. Resolves to their size, or to 0 if it has none. */
+  async appendPiece(endOffset: number, maxSize = PIECE_SIZE): Promise<number> {
+    for (;;) {
+      this.check()
+      const [errorCode, slices, size, nextOffset] = await new Promise<[number, Uint8Array[], number, number]>((done) =>
+        this.original.readStored(this.nextOffset, maxSize, endOffset, true, (...result) => done(result)),
+      )
+      this.#appendRead(errorCode, slices)
+      if (nextOffset === STALE_READ) continue
+      await this.synced()
+      return size
+    }
+  }
+
+  /** Copies the rest of the original within this call. Returns false if that is too much. */
+  appendRest(): boolean {
+    const { log, original } = this
+    const { logEndOffset } = original
+    this.check()
+    // A log that was never written has no directory, and the copy needs one to rename.
+    if (original.logStartOffset === logEndOffset) this.#startAt(logEndOffset)
+    for (let size = 0; log.logEndOffset < logEndOffset && size < MAX_REST_SIZE; size += PIECE_SIZE) {
+      let read: [number, Uint8Array[]] = [ErrorCode.NONE, []]
+      original.readSync(this.nextOffset, PIECE_SIZE, logEndOffset, true, (errorCode, slices) => {
+        read = [errorCode, slices]
+      })
+      this.#appendRead(...read)
+    }
+    return log.logEndOffset === logEndOffset
+  }
+
+  async synced(): Promise<void> {
+    const { log } = this
+    while (this.#failure === null && log.durableEndOffset < log.logEndOffset) {
+      await new Promise<void>((resolve) => {
+        this.#waiting.push(resolve)
+        log.requestSync()
+      })
+    }
+    this.check()
+    // The log keeps completed transactions in memory until its high watermark passes them.
+    log.updateHighWatermark(log.durableEndOffset)
+  }
+
+  /** Makes the calls that wait, and all later ones, fail. */
+  fail(reason: string): void {
+    this.#failure ??= new DiskError('failed', this.log.directory, reason)
+    this.onDurable()
+  }
+
+  check(): void {
+    if (this.original.isEnding) this.fail('the log that is copied has been closed')
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  onWritten(): void {}
+
+  onDurable(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve()
+  }
+
+  onFailed(error: Error): void {
+    this.fail(error.message)
+  }
+
+  #startAt(offset: number): void {
+    this.log.truncateFullyAndStartAt(offset, this.original.producers.snapshotBelow(offset))
+  }
+
+  #appendRead(errorCode: number, slices: Uint8Array[]): void {
+    try {
+      if (errorCode !== ErrorCode.NONE) this.fail(`a read has failed with ${errorName(errorCode)}`)
+      this.check()
+      for (const slice of slices) this.append(slice)
+    } finally {
+      releaseAll(slices)
+    }
+  }
+}
+
+/** Works for every magic: a legacy compressed message carries its last offset. Null if it cannot be read. */
+export function firstOffsetOf(batches: Uint8Array): number | null {
+  const cursor = new BatchCursor()
+  cursor.reset(batches, viewOf(batches), 0, batches.length)
+  cursor.next()
+  return offsetAt(cursor)
+}

@@ -1,0 +1,179 @@
+// A replica replaces its log only by a complete one, and keeps what that one lacks. Node 1 is the controller, and node
+// 2 leads at first.
+
+import t from 'tap'
+import { checkpointText } from '../../../storage/checkpoint.ts'
+import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
+import {
+  CONFIGS,
+  compact,
+  countLines,
+  hasLogged,
+  isServed,
+  PROPERTIES,
+  put,
+  REPLACED,
+  read,
+  setAsideKeys,
+  stagedFolder,
+  stop,
+  UNCLEAN,
+} from './compacted.ts'
+import { Replicated } from './replicated.ts'
+
+const WAIT = 'milena.replica.recovery.wait.ms'
+const KEYS = ['a', 'b', 'c']
+
+async function start(configs = {}, properties = {}, value = 'v') {
+  const cluster = await Replicated.with([2, 3], configs, { ...PROPERTIES, ...properties })
+  cluster.expectsErrors = true
+  for (const key of KEYS) await put(cluster, key, value)
+  return cluster
+}
+
+/** Resolves to the keys of both replicas once they are in sync. */
+async function settled(cluster: Replicated) {
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(600)
+  return [(await read(cluster, 2)).live, (await read(cluster, 3)).live]
+}
+
+/** Node 3 is down, and alone has `late`. Node 2 runs from a snapshot. */
+async function withLeaderFromSnapshot(waitMs: number, minInsyncReplicas: number) {
+  const cluster = await start({ 'min.insync.replicas': String(minInsyncReplicas) }, { [WAIT]: String(waitMs) })
+  const snapshot = StoppedDisk.copyOf(cluster, 2)
+  await put(cluster, 'late', 'v')
+  await stop(cluster, 3)
+  cluster.takeDown(2, 'kill')
+  new StoppedDisk(cluster.node(2)).restore(snapshot)
+  await cluster.startAll([2])
+  await cluster.simulation.run(15_000)
+  return cluster
+}
+
+for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, 'the elected replica': 1 })) {
+  await t.test(`the timer of ${place} ends a wait uncleanly, and the late records are set aside`, async (t) => {
+    const cluster = await withLeaderFromSnapshot(3000, minInsyncReplicas)
+    t.equal(countLines(cluster, UNCLEAN), 1)
+    t.strictSame(await settled(cluster), [KEYS, KEYS])
+    t.strictSame(setAsideKeys(cluster, 3), ['late'])
+  })
+
+  await t.test(`without the timer, ${place} waits, and nothing is lost`, async (t) => {
+    const cluster = await withLeaderFromSnapshot(-1, minInsyncReplicas)
+    t.notOk(await isServed(cluster, 2))
+    t.strictSame((await settled(cluster))[0], [...KEYS, 'late'])
+    t.equal(countLines(cluster, UNCLEAN), 0)
+  })
+}
+
+await t.test('the only surviving log is elected as soon as every replica has responded', async (t) => {
+  const cluster = await start({}, { [WAIT]: '-1' })
+  await stop(cluster, 3)
+  cluster.wipe(2)
+  await cluster.startAll([2])
+  await cluster.simulation.run(5000)
+  t.equal((await cluster.state()).leaderId, -1)
+  t.strictSame(await settled(cluster), [KEYS, KEYS])
+  t.strictSame([(await cluster.state()).leaderId, countLines(cluster, UNCLEAN)], [3, 1])
+})
+
+/** Node 3 is down, and has to replace its log when it returns. */
+async function withCompactedLeader(value = 'v') {
+  const configs = { ...CONFIGS, 'unclean.leader.election.enable': 'true' }
+  const cluster = await start(configs, { 'replica.fetch.max.bytes': '1' }, value)
+  await stop(cluster, 3)
+  await compact(cluster)
+  return cluster
+}
+
+await t.test('a follower whose leader is lost during a copy still has its log', async (t) => {
+  const cluster = await withCompactedLeader()
+  cluster.beginStart(3)
+  await cluster.runUntil(() => stagedFolder(cluster, 3) !== undefined)
+  cluster.takeDown(2, 'kill')
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  await cluster.simulation.run(1000)
+  t.strictSame((await read(cluster, 3)).live, KEYS)
+  t.equal(stagedFolder(cluster, 3), undefined, 'and the partial copy is removed')
+})
+
+await t.test('a power failure before each rename of a swap leaves the old log or the new one', async (t) => {
+  for (const [renameCount, keys] of [KEYS, KEYS, [...KEYS, 'filler']].entries()) {
+    const cluster = await withCompactedLeader()
+    let left = renameCount
+    cluster.beginStart(3)
+    cluster.node(3).disk.fault = (operation, path) => {
+      if (operation === 'rename' && /^\/data\/t-0[^/]*$/.test(path)) left--
+      return left < 0 ? 'failed' : null
+    }
+    await cluster.runUntil(() => left < 0)
+    cluster.takeDown(3, 'crash')
+    cluster.takeDown(2, 'kill')
+    cluster.node(3).disk.fault = null
+    await cluster.startAll([3])
+    await cluster.until(({ leaderId }) => leaderId === 3)
+    await cluster.simulation.run(500)
+    t.strictSame((await read(cluster, 3)).live, keys, `after ${renameCount} renames`)
+  }
+})
+
+await t.test('a copy waits for disk space', async (t) => {
+  const cluster = await withCompactedLeader('v'.repeat(900_000))
+  const { disk } = cluster.node(3)
+  disk.options.capacity = disk.usedSize + 2_500_000
+  await cluster.startAll()
+  await cluster.simulation.run(3000)
+  t.ok(hasLogged(cluster, 3, 'bytes of free space'))
+  t.equal(stagedFolder(cluster, 3), undefined)
+  delete disk.options.capacity
+  t.strictSame((await settled(cluster))[1], [...KEYS, 'filler'])
+})
+
+await t.test('a copy takes from the old log what its leader cannot read, and then repairs the leader', async (t) => {
+  const cluster = await withCompactedLeader('early')
+  await stop(cluster, 2)
+  const path = '/data/t-0/00000000000000000000.log'
+  const { disk } = cluster.node(2)
+  disk.flipBit(path, Buffer.from(disk.bytes(path)).indexOf('early'), 0)
+  await cluster.startAll([2])
+  await cluster.startAll()
+  await cluster.simulation.run(5000)
+  for (const live of await settled(cluster)) t.strictSame(live, [...KEYS, 'filler'])
+})
+
+await t.test('two replicas of a compacted log that have lost different segments repair each other', async (t) => {
+  const cluster = await start({ ...CONFIGS, 'min.cleanable.dirty.ratio': '1' }, { 'milena.scrub.period.ms': '1000' })
+  for (const key of ['d', 'e', 'f']) await put(cluster, key, 'v')
+  await cluster.simulation.run(2000)
+  cluster.node(2).disk.unlink('/data/t-0/00000000000000000001.log')
+  cluster.node(3).disk.unlink('/data/t-0/00000000000000000003.log')
+  for (const id of [3, 2]) await stop(cluster, id)
+  await cluster.startAll()
+  await cluster.simulation.run(20_000)
+  t.equal(await damageOnDisks(cluster), undefined)
+  for (const live of await settled(cluster)) t.strictSame(live, [...KEYS, 'd', 'e', 'f'])
+})
+
+await t.test('a log that release e62d87cf has listed as an unfinished copy is not elected', async (t) => {
+  const cluster = await start({}, { [WAIT]: '1000' })
+  for (const id of [3, 2]) await stop(cluster, id)
+  new StoppedDisk(cluster.node(2)).write('/data/.milena-unfinished-copies', checkpointText(['t-0 9']))
+  await cluster.startAll([2])
+  await cluster.simulation.run(5000)
+  t.equal((await cluster.state()).leaderId, -1)
+  t.strictSame(await settled(cluster), [KEYS, KEYS])
+  t.notOk(cluster.node(2).host.disk.exists('/data/.milena-unfinished-copies'))
+})
+
+await t.test('a log that release e62d87cf has listed as a partial copy is replaced', async (t) => {
+  const cluster = await start()
+  await stop(cluster, 3)
+  await put(cluster, 'c', 'later')
+  new StoppedDisk(cluster.node(3)).write('/data/.milena-copied-gaps', checkpointText(['t-0 0']))
+  t.strictSame(await settled(cluster), [KEYS, KEYS])
+  t.equal(countLines(cluster, REPLACED), 1)
+  t.notOk(cluster.node(3).host.disk.exists('/data/.milena-copied-gaps'))
+})
