@@ -68,6 +68,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     this.#sessions.delete(peer.connectionId)
     if (session !== undefined) {
       session.isClosed = true
+      session.authenticator?.onClose()
       this.#services.requestMetrics.inFlight -= session.inFlight
     }
     session?.onDisconnect?.()

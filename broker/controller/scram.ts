@@ -17,7 +17,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { parseBootstrapUsers, SCRAM_BOOTSTRAP_USERS } from '../config/scram-bootstrap.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
 import { SCRAM_METADATA_VERSION } from '../metadata/features.ts'
-import { scramKey } from '../metadata/keyed-records.ts'
+import { scramKey, tokensOf } from '../metadata/keyed-records.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { metadataAllowance } from './metadata-limit.ts'
@@ -66,7 +66,27 @@ export function alterScramCredentials(state: ControllerState, request: Request):
     decide(name, () => upsertionError(upsertion) ?? take(upsertion, replaced), record)
   }
   const response = { throttleTimeMs: 0, results: Array.from(results, ([user, one]) => ({ user, ...one })) }
-  return { records: [...records.values()], response }
+  // The tokens go first, so that an append that ends halfway leaves the user to be deleted again.
+  const revocations = tokensOfDeletedUsers(state, [...records.values()]).map(({ tokenId }) =>
+    make('RemoveDelegationTokenRecord', { tokenId }),
+  )
+  return {
+    records: [...revocations, ...records.values()],
+    response,
+    ...(revocations.length > 0 && { divisible: true }),
+  }
+}
+
+/** A delegation token logs in as its owner, so it must go with the owner's last credential. Kafka keeps it. */
+function tokensOfDeletedUsers({ image }: ControllerState, records: readonly MetadataRecord[]) {
+  const owners = new Set<string>()
+  for (const record of records) {
+    if (record.type !== 'RemoveUserScramCredentialRecord') continue
+    const { name, mechanism } = record.value
+    const hasOther = SCRAM_HASHES.some(({ id }) => id !== mechanism && image.keyedRecords.has(scramKey(id, name)))
+    if (!hasOther) owners.add(`User:${name}`)
+  }
+  return owners.size === 0 ? [] : tokensOf(image).filter(({ owner }) => owners.has(owner))
 }
 
 function nameError(name: string, mechanism: number): ApiError | null {

@@ -23,6 +23,8 @@ export interface HeadWaiter {
 
 /** Receives the response to one request. */
 export interface ResponseSlot {
+  /** Absent for a request that is made inside a broker. */
+  readonly connection?: { close(reason: string): void }
   /** Called exactly once, now or later. */
   reply(response: Reply): void
   /** Calls `waiter` once, now or later. Only a request that overlaps others has to wait. */

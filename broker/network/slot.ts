@@ -12,10 +12,11 @@ export interface SlotOwner {
   mute(ms: number): void
   setAuthenticated(isAuthenticated: boolean): void
   flushPending(): void
+  close(reason: string): void
 }
 
 export class Slot implements ResponseSlot {
-  readonly #connection: SlotOwner
+  readonly connection: SlotOwner
   readonly frameSize: number
   /** The request may start before its predecessors have responses (Produce behind Produce). */
   readonly overlaps: boolean
@@ -29,7 +30,7 @@ export class Slot implements ResponseSlot {
   #headWaiter: HeadWaiter | null = null
 
   constructor(connection: SlotOwner, frame: Uint8Array, overlaps: boolean) {
-    this.#connection = connection
+    this.connection = connection
     this.#frame = frame
     this.frameSize = frame.length
     this.overlaps = overlaps
@@ -52,11 +53,11 @@ export class Slot implements ResponseSlot {
 
   reply(response: Reply): void {
     if (this.#isReplied) {
-      throw new Error(`assertion: request of connection ${this.#connection.peer.connectionId} has two responses`)
+      throw new Error(`assertion: request of connection ${this.connection.peer.connectionId} has two responses`)
     }
     this.#isReplied = true
     this.#response = response
-    this.#connection.onResponse(this)
+    this.connection.onResponse(this)
   }
 
   whenHead(waiter: HeadWaiter): void {
@@ -73,11 +74,11 @@ export class Slot implements ResponseSlot {
   }
 
   mute(ms: number): void {
-    this.#connection.mute(ms)
+    this.connection.mute(ms)
   }
 
   setAuthenticated(isAuthenticated: boolean): void {
-    this.#connection.setAuthenticated(isAuthenticated)
+    this.connection.setAuthenticated(isAuthenticated)
   }
 
   takeResponse(): Reply {

@@ -10,9 +10,12 @@
 //
 // After SaslHandshake v0 the tokens are bare frames; after v1 they travel in SaslAuthenticate. A failed login gets its
 // error after connection.failed.authentication.delay.ms, and its connection is then closed.
+//
+// A connection whose credential is withdrawn is closed at once, unless its last request was a change of credentials.
+// It may then have changed its own, and is left time for the response and for the user's other mechanism.
 
 import type { Chunk } from '../../../host/file-part.ts'
-import type { Host } from '../../../host/host.ts'
+import type { Host, Timer } from '../../../host/host.ts'
 import { apiByKey, apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../../protocol/errors.ts'
@@ -21,6 +24,7 @@ import type { Peer, ResponseSlot } from '../../network/dispatcher.ts'
 import type { ListenerLogins } from '../logins.ts'
 import { decodeHandshake, decodeToken, handshakeResponse, refusalResponse, tokenResponse } from './frames.ts'
 import type { Identity, Refusal, ServerExchange, ServerMechanism, Step } from './mechanism.ts'
+import type { OpenSession, OpenSessions } from './open-sessions.ts'
 
 /** A client repeats ApiVersions only to fall back to an older version. */
 const MAX_API_VERSIONS_REQUESTS = 4
@@ -28,10 +32,14 @@ const MAX_API_VERSIONS_REQUESTS = 4
 const MIN_REAUTHENTICATION_INTERVAL_MS = 1000
 /** The name that a refused client gave is cut to this length in reports. */
 const MAX_REPORTED_LENGTH = 256
+/** How long a connection may go on changing credentials after its own has been withdrawn. */
+const OWN_CHANGE_MS = 3000
+const WITHDRAWN = 'the credential has been removed or replaced'
 
 export interface SaslListener {
   readonly host: Host
   readonly logins: ListenerLogins
+  readonly sessions: OpenSessions
   readonly mechanisms: readonly ServerMechanism[]
   readonly failureDelayMs: number
 }
@@ -51,12 +59,12 @@ interface Turn {
 }
 
 type State =
-  | { readonly name: 'handshake' | 'complete' | 'failed' }
+  | { readonly name: 'handshake' | 'complete' | 'withdrawn' | 'failed' }
   /** A mechanism or the failure delay has the turn. Only a misbehaving client's frame can arrive meanwhile. */
   | { readonly name: 'busy' }
   | { readonly name: 'authenticate'; readonly exchange: ServerExchange; readonly hasHeaders: boolean }
 
-export class Authenticator {
+export class Authenticator implements OpenSession {
   readonly #listener: SaslListener
   readonly #peer: Peer
   readonly #session: Authenticated
@@ -66,6 +74,11 @@ export class Authenticator {
   /** The connection has logged in once; every later login is a re-authentication. */
   #hasLoggedIn = false
   #isFailureRecorded = false
+  #isClosed = false
+  #isWithdrawn: Identity['isWithdrawn']
+  #connection: ResponseSlot['connection']
+  #lastApiKey = -1
+  #closing: Timer | null = null
   /** Both monotonic. */
   #expiresAtMs = Number.POSITIVE_INFINITY
   #reauthenticatedAtMs = Number.NEGATIVE_INFINITY
@@ -79,10 +92,12 @@ export class Authenticator {
   /** True if the request may be dispatched. Otherwise the authenticator has taken the frame and replies to the slot. */
   admits(frame: Uint8Array, slot: ResponseSlot): boolean {
     const state = this.#state
-    if (state.name === 'complete' && this.#expiresAtMs === Number.POSITIVE_INFINITY) return true
     const apiKey = frame.length < 2 ? -1 : (frame[0]! << 8) | frame[1]!
+    this.#lastApiKey = apiKey
+    if (state.name === 'complete' && this.#expiresAtMs === Number.POSITIVE_INFINITY) return true
     try {
       if (state.name === 'complete') return this.#whenComplete(apiKey, frame, slot)
+      if (state.name === 'withdrawn') return this.#whenWithdrawn(apiKey, slot)
       if (state.name === 'handshake') return this.#beforeHandshake(apiKey, frame, slot)
       if (state.name === 'authenticate') this.#onToken(state, apiKey, frame, slot)
       else slot.reply({ close: 'a request was sent before the response to a SASL token' })
@@ -90,6 +105,27 @@ export class Authenticator {
       if (!(error instanceof MalformedRequest)) throw error
       this.#fail(slot, null, `malformed SASL request: ${error.message}`)
     }
+    return false
+  }
+
+  endIfWithdrawn(): void {
+    // During a re-authentication no request is served, and the new credential decides.
+    if (this.#state.name !== 'complete' || !this.#isWithdrawn?.()) return
+    this.#state = { name: 'withdrawn' }
+    const close = () => this.#connection?.close(WITHDRAWN)
+    if (this.#lastApiKey !== apis.AlterUserScramCredentials.key) close()
+    else this.#closing = this.#listener.host.timers.after(OWN_CHANGE_MS, close)
+  }
+
+  onClose(): void {
+    this.#isClosed = true
+    this.#closing?.cancel()
+    this.#listener.sessions.delete(this)
+  }
+
+  #whenWithdrawn(apiKey: number, slot: ResponseSlot): boolean {
+    if (apiKey === apis.AlterUserScramCredentials.key || apiKey === apis.DescribeUserScramCredentials.key) return true
+    slot.reply({ close: WITHDRAWN })
     return false
   }
 
@@ -167,8 +203,8 @@ export class Authenticator {
     turn.slot.reply(tokenResponse(turn.header, token, 0))
   }
 
-  #accept(turn: Turn, token: string, { principal, isTokenAuthenticated, expiresAtMs }: Identity): void {
-    const { host, logins } = this.#listener
+  #accept(turn: Turn, token: string, { principal, isTokenAuthenticated, expiresAtMs, isWithdrawn }: Identity): void {
+    const { host, logins, sessions } = this.#listener
     const { name: mechanism, maxSessionMs } = this.#mechanism!
     const isReauthentication = this.#hasLoggedIn
     if (isReauthentication && principal !== this.#session.principal) {
@@ -183,6 +219,14 @@ export class Authenticator {
       this.#refuse(turn, { kind: 'refused', reason: 'the credential has expired' })
       return
     }
+    // The credential was looked up before the password was hashed.
+    if (isWithdrawn?.()) {
+      this.#refuse(turn, { kind: 'refused', reason: WITHDRAWN })
+      return
+    }
+    this.#isWithdrawn = isWithdrawn
+    this.#connection = turn.slot.connection
+    if (isWithdrawn !== undefined && !this.#isClosed) sessions.add(this)
     const lifetimeMs = Math.min(credentialMs, maxSessionMs > 0 ? maxSessionMs : Number.POSITIVE_INFINITY)
     const response = tokenResponse(turn.header, token, lifetimeMs)
     this.#expiresAtMs = host.clock.monotonic() + lifetimeMs

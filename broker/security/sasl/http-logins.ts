@@ -25,7 +25,8 @@ export function httpLogins(host: Host, mechanisms: readonly ServerMechanism[], f
       const plain = await exchange('PLAIN', `\0${user}\0${password}`)
       if (plain !== null) return plain
       for (const { name } of hashes) {
-        if (await scramPasswordCheck(host, findAccount, name)(user, password)) return { principal: `User:${user}` }
+        const identity = await scramPasswordCheck(host, findAccount, name)(user, password)
+        if (identity !== null) return identity
       }
       return null
     },

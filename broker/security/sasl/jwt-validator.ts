@@ -62,11 +62,27 @@ export class JwtValidator {
 
   /** Resolves to the reason if the token is not valid. The reason quotes nothing of the token. */
   async validate(token: string): Promise<Identity | string> {
+    const isWithdrawn = this.#watch(token)
     const payload = await this.#verify(token, this.#options)
     if (typeof payload === 'string') return payload
     const subject = payload[this.#subjectClaim]
     if (typeof subject !== 'string' || subject.trim() === '') return `the token has no ${this.#subjectClaim} claim`
-    return { principal: `User:${subject.trim()}`, expiresAtMs: Math.floor(payload.exp! * 1000) }
+    return { principal: `User:${subject.trim()}`, expiresAtMs: Math.floor(payload.exp! * 1000), isWithdrawn }
+  }
+
+  /** Tells whether the token's key has left the key set. A call after a change verifies it again for later calls. */
+  #watch(token: string): () => boolean {
+    const options = { ...this.#options, currentDate: new Date(this.#host.clock.now()) }
+    let { version } = this.#keys
+    let isWithdrawn = false
+    return () => {
+      if (version === this.#keys.version) return isWithdrawn
+      version = this.#keys.version
+      this.#keys.verify(token, options).catch(() => {
+        isWithdrawn = true
+      })
+      return isWithdrawn
+    }
   }
 
   async #verify(token: string, options: JWTVerifyOptions): Promise<JWTPayload | string> {

@@ -17,6 +17,8 @@ export class KeySet {
   readonly #endpoint: Endpoint
   readonly #refreshMs: number
   #keys = new SigningKeys([])
+  #text = '[]'
+  #version = 0
   /** Why the last refresh failed; null if it succeeded. */
   #problem: string | null = null
   #refreshing: Promise<void> | null = null
@@ -30,6 +32,11 @@ export class KeySet {
     this.#endpoint = endpoint
     const wantedMs = endpoint.isFile ? Math.min(refreshMs, FILE_REFRESH_MS) : refreshMs
     this.#refreshMs = Math.max(MIN_REFRESH_INTERVAL_MS, wantedMs)
+  }
+
+  /** Rises whenever the keys change. */
+  get version(): number {
+    return this.#version
   }
 
   get problem(): string | null {
@@ -75,6 +82,9 @@ export class KeySet {
       const { keys } = jsonObject(await this.#endpoint.read())
       if (!Array.isArray(keys) || !keys.every(isObject)) throw this.#endpoint.error('not a JSON Web Key Set')
       this.#keys = new SigningKeys(keys)
+      const text = JSON.stringify(keys)
+      if (text !== this.#text) this.#version++
+      this.#text = text
       if (this.#problem !== null) logger.info('the keys of the identity provider are read again')
       this.#problem = null
     } catch (error) {

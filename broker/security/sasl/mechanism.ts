@@ -6,6 +6,8 @@ export interface Identity {
   readonly isTokenAuthenticated?: true
   /** When the credential expires, on the wall clock. */
   readonly expiresAtMs?: number
+  /** Whether the credential has been removed or replaced since. Absent if that takes a restart. */
+  readonly isWithdrawn?: () => boolean
 }
 
 export interface Refusal {

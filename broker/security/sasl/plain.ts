@@ -11,7 +11,7 @@ import {
 } from '../../../client/connection/sasl/scram-keys.ts'
 import type { Host } from '../../../host/host.ts'
 import type { JaasEntry } from './jaas.ts'
-import { FOREIGN_AUTHORIZATION_ID, refusal, type ServerExchange, type Step } from './mechanism.ts'
+import { FOREIGN_AUTHORIZATION_ID, type Identity, refusal, type ServerExchange, type Step } from './mechanism.ts'
 import type { FindAccount } from './scram-server.ts'
 
 const USER_OPTION = 'user_'
@@ -24,7 +24,8 @@ export function plainUsers(entries: readonly JaasEntry[]): Map<string, string> {
   return new Map(users.map(([name, password]) => [name.slice(USER_OPTION.length), password]))
 }
 
-export type PasswordCheck = (user: string, password: string) => Promise<boolean>
+/** Resolves to null if the password is not the user's. */
+export type PasswordCheck = (user: string, password: string) => Promise<Identity | null>
 
 /** Checks a password against the user's credential for one SCRAM mechanism. An unknown user costs the same hashing. */
 export function scramPasswordCheck(
@@ -35,9 +36,9 @@ export function scramPasswordCheck(
   const hash = SCRAM_HASHES.find(({ name }) => name === mechanism)!
   const decoy = { salt: new Uint8Array(SALT_SIZE), iterations: MIN_ITERATIONS }
   return async (user, password) => {
-    const credential = (await findAccount(hash, user, false))?.credential
-    const { storedKey } = keysOf(hash, await saltPassword(host, hash, password, credential ?? decoy))
-    return credential !== undefined && isSameSecret(storedKey, credential.storedKey)
+    const account = await findAccount(hash, user, false)
+    const { storedKey } = keysOf(hash, await saltPassword(host, hash, password, account?.credential ?? decoy))
+    return account !== null && isSameSecret(storedKey, account.credential.storedKey) ? account.identity : null
   }
 }
 
@@ -49,13 +50,13 @@ export function plainServer(passwords: ReadonlyMap<string, string>, checkOther?:
     const [authorizationId = '', user = '', password = ''] = parts
     if (user === '') return refusal('Authentication failed: username not specified')
     if (password === '') return refusal('Authentication failed: password not specified', user)
-    const conclude = (isValid: boolean): Step => {
-      if (!isValid) return refusal(INVALID, user)
+    const conclude = (identity: Identity | null): Step => {
+      if (identity === null) return refusal(INVALID, user)
       if (authorizationId !== '' && authorizationId !== user) return refusal(FOREIGN_AUTHORIZATION_ID, user)
-      return { kind: 'accepted', token: '', identity: { principal: `User:${user}` } }
+      return { kind: 'accepted', token: '', identity }
     }
     if (checkOther !== undefined && !passwords.has(user)) return checkOther(user, password).then(conclude)
     // An unknown user costs the same comparison, with a password that no client can have sent.
-    return conclude(isSameSecret(password, passwords.get(user) ?? ''))
+    return conclude(isSameSecret(password, passwords.get(user) ?? '') ? { principal: `User:${user}` } : null)
   }
 }

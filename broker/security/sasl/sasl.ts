@@ -5,6 +5,7 @@ import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
 import { newNonce } from '../../../client/connection/sasl/scram-messages.ts'
 import { type SaslClient, SaslClientError } from '../../../client/connection/sasl-login.ts'
 import type { Host } from '../../../host/host.ts'
+import { queueMicrotask } from '../../../host/scheduling/microtask.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { tokenSecretOf } from '../../metadata/delegation-tokens.ts'
 import type { MetadataDelta } from '../../metadata/delta.ts'
@@ -24,6 +25,7 @@ import { ignoredSettings } from './ignored-settings.ts'
 import type { JaasEntry } from './jaas.ts'
 import type { ServerExchange, ServerMechanism } from './mechanism.ts'
 import { oauthBearerServer } from './oauthbearer-server.ts'
+import { OpenSessions } from './open-sessions.ts'
 import { operatorLogins } from './operator.ts'
 import { plainServer, plainUsers, scramPasswordCheck } from './plain.ts'
 import { scramAccounts } from './scram-accounts.ts'
@@ -48,6 +50,7 @@ export class Sasl {
   #dynamic: Values | null = null
   readonly #options: SaslOptions
   readonly #findAccount: FindAccount
+  readonly #sessions: OpenSessions
   /** All three by listener name. */
   readonly #servers = new Map<string, SaslListener & { readonly maxFrameSize: number }>()
   readonly #clients = new Map<string, SaslClient>()
@@ -65,10 +68,13 @@ export class Sasl {
 
   private constructor(options: SaslOptions) {
     this.#options = options
+    this.#sessions = new OpenSessions(options.host.timers)
     this.#findAccount = scramAccounts(options.host, () => this.#image, tokenSecretOf(options.config))
   }
 
   apply(image: MetadataImage, { changedConfigs }: MetadataDelta): void {
+    // Closing a connection calls parts of the broker that may not have this image yet.
+    if (image.keyedRecords !== this.#image.keyedRecords) queueMicrotask(() => this.#sessions.check())
     this.#image = image
     if (changedConfigs.some(({ type }) => type === RESOURCE.broker)) this.#warnOfIgnoredSettings()
   }
@@ -184,17 +190,18 @@ export class Sasl {
     const failureDelayMs = config.get('connection.failed.authentication.delay.ms')
     const maxFrameSize = settings.get('sasl.server.max.receive.size')
     logins.countsOf(listener)
-    this.#servers.set(listener, { host, logins, mechanisms, failureDelayMs, maxFrameSize })
+    this.#servers.set(listener, { host, logins, sessions: this.#sessions, mechanisms, failureDelayMs, maxFrameSize })
   }
 
   async #serverOf(settings: SaslSettings): Promise<() => ServerExchange> {
     const { host, shutdownHooks } = this.#options
     const entries = serverEntries(host, settings)
+    const findAccount = this.#accountsOf(settings.listener, entries)
     const hash = SCRAM_HASHES.find(({ name }) => name === settings.mechanism)
-    if (hash !== undefined) return () => scramServer(hash, this.#findAccount, newNonce(host))
+    if (hash !== undefined) return () => scramServer(hash, findAccount, newNonce(host))
     if (settings.mechanism === 'PLAIN') {
       const hasScramUsers = settings.get('milena.sasl.plain.scram.users')
-      const checkOther = hasScramUsers ? scramPasswordCheck(host, this.#findAccount) : undefined
+      const checkOther = hasScramUsers ? scramPasswordCheck(host, findAccount) : undefined
       const exchange = plainServer(plainUsers(entries), checkOther)
       return () => exchange
     }
@@ -204,6 +211,21 @@ export class Sasl {
     if (validator.provider !== null) this.#providers.set(settings.listener, validator.provider)
     const exchange = oauthBearerServer((token) => validator.validate(token))
     return () => exchange
+  }
+
+  /**
+   * Nodes learn a new password only at a restart, so ending their sessions at the change would cut them all off from
+   * each other. The restarts end every session that has the old password.
+   */
+  #accountsOf(listener: string, entries: readonly JaasEntry[]): FindAccount {
+    const { host, config, listeners } = this.#options
+    if (listener !== listeners.interBroker && listener !== listeners.controller?.listen.name) return this.#findAccount
+    const names = entries.flatMap(({ options }) => options.get('username') ?? [])
+    // A controller needs no login of its own, and then does not know the name of its brokers.
+    const isOnlyForNodes = names.length === 0 && listener !== listeners.interBroker
+    const hasPeers = () => [...this.#image.brokers.values()].some(({ id }) => id !== config.nodeId)
+    const isOfNodes = (user: string) => (isOnlyForNodes || names.includes(user)) && hasPeers()
+    return scramAccounts(host, () => this.#image, tokenSecretOf(config), isOfNodes)
   }
 
   #addClient(listener: string, key: `sasl.mechanism.${'inter.broker' | 'controller'}.protocol`): void {

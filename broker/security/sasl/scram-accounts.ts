@@ -15,8 +15,16 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { scramKey, tokenKey } from '../../metadata/keyed-records.ts'
 import type { FindAccount } from './scram-server.ts'
 
-/** `tokenSecret`: null if delegation tokens are off. */
-export function scramAccounts(host: Host, image: () => MetadataImage, tokenSecret: string | null): FindAccount {
+/**
+ * `tokenSecret`: null if delegation tokens are off. `outlivesPassword`: whether a user's sessions go on after a change
+ * of the password.
+ */
+export function scramAccounts(
+  host: Host,
+  image: () => MetadataImage,
+  tokenSecret: string | null,
+  outlivesPassword: (user: string) => boolean = () => false,
+): FindAccount {
   /** By mechanism id. A token's password is hashed at its first login, and the result goes with its record. */
   const derived = new WeakMap<DelegationTokenRecord, Promise<ScramCredential>[]>()
 
@@ -28,9 +36,17 @@ export function scramAccounts(host: Host, image: () => MetadataImage, tokenSecre
   }
 
   return async (hash, name, isToken) => {
-    const record = image().keyedRecords.get(isToken ? tokenKey(name) : scramKey(hash.id, name))
+    const key = isToken ? tokenKey(name) : scramKey(hash.id, name)
+    const record = image().keyedRecords.get(key)
     if (record?.type === 'UserScramCredentialRecord') {
-      return { credential: record.value, identity: { principal: `User:${name}` } }
+      const isWithdrawn = (): boolean => {
+        const current = image().keyedRecords.get(key)
+        if (current === record) return false
+        if (current?.type !== 'UserScramCredentialRecord') return true
+        // A snapshot brings the same credential as a new record.
+        return Buffer.compare(current.value.storedKey, record.value.storedKey) !== 0 && !outlivesPassword(name)
+      }
+      return { credential: record.value, identity: { principal: `User:${name}`, isWithdrawn } }
     }
     if (record?.type !== 'DelegationTokenRecord' || tokenSecret === null) return null
     const token = record.value
@@ -40,9 +56,13 @@ export function scramAccounts(host: Host, image: () => MetadataImage, tokenSecre
     const credential = credentials[hash.id] ?? derive(hash, tokenSecret, token)
     credentials[hash.id] = credential
     const expiresAtMs = Number(token.expirationTimestamp)
+    const isWithdrawn = (): boolean => {
+      const current = image().keyedRecords.get(key)
+      return current?.type !== 'DelegationTokenRecord' || hasExpired(current.value, host.clock.now())
+    }
     return {
       credential: await credential,
-      identity: { principal: token.owner, isTokenAuthenticated: true, expiresAtMs },
+      identity: { principal: token.owner, isTokenAuthenticated: true, expiresAtMs, isWithdrawn },
     }
   }
 }

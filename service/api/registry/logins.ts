@@ -149,9 +149,9 @@ export class RegistryLogins implements Authentication {
     throw unauthorized('The token is not valid.')
   }
 
-  #loginOf({ principal, expiresAtMs = Number.POSITIVE_INFINITY }: SaslIdentity): Login {
+  #loginOf({ principal, expiresAtMs = Number.POSITIVE_INFINITY, isWithdrawn }: SaslIdentity): Login {
     const { clock } = this.#options.services.host
-    return (request) => (clock.now() < expiresAtMs ? kafkaCaller(principal, request) : null)
+    return (request) => (clock.now() < expiresAtMs && !isWithdrawn?.() ? kafkaCaller(principal, request) : null)
   }
 
   /** For how long a check that begins now holds. */

@@ -99,10 +99,12 @@ export async function security(report: Report): Promise<void> {
     )
   })
 
-  await report.check('a new password replaces the old one', async () => {
+  await report.check('a new password replaces the old one, also on open connections', async () => {
+    await root.send('ListGroups', {})
     await api.fails(INSTANCE_ERROR.password, 'POST', `/instances/${id}/password`, { new_password: 'weakweak' })
     await api.ok('POST', `/instances/${id}/password`, { new_password: 'Another-password-2' })
     await assert.rejects(wire('root', PASSWORD).send('ListGroups', {}), { kind: 'authentication' })
+    await assert.rejects(root.send('ListGroups', {}), { kind: 'authentication' })
   })
 
   await report.check('without its key the instance does not start; with it, it has its records', async () => {

@@ -186,3 +186,23 @@ t.test('a configuration that would accept unverified tokens stops the start', as
     await t.rejects(start(t, properties), { name: 'ConfigError', message })
   }
 })
+
+t.test('a session ends when the key of its token leaves the key set', async (t) => {
+  const idp = await provider(t)
+  idp.keys.push(new SigningKey('second'))
+  const { connect } = await start(t, { ...idp.properties, 'sasl.oauthbearer.jwks.endpoint.refresh.ms': '1000' })
+  const open = async (key: SigningKey) => {
+    const client = await connect()
+    await client.send('SaslHandshake', 1, { mechanism: 'OAUTHBEARER' })
+    await client.send('SaslAuthenticate', 2, {
+      authBytes: Buffer.from(`n,,\x01auth=Bearer ${key.token('alice')}\x01\x01`),
+    })
+    t.ok(await client.send('Metadata', 12, METADATA))
+    return client
+  }
+  const [kept, ended] = [await open(idp.keys[0]!), await open(idp.keys.at(-1)!)]
+  idp.keys.pop()
+  for (let round = 0; round < 600 && !ended.isClosed; round++) await sleep(50)
+  t.ok(ended.isClosed)
+  t.ok(await kept.send('Metadata', 12, METADATA))
+})
