@@ -18,6 +18,7 @@ import { ControlPlane, chooseBackend } from '../controller/backends/control-plan
 import { restoreProgress } from '../metadata/restore-progress.ts'
 import { serveNodeReports } from '../metrics/node-report.ts'
 import { checkHosts, type OpenListener } from '../network/listeners.ts'
+import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
@@ -87,6 +88,7 @@ export async function assemble(
   const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, signal)
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
+  refuseUnmounted(machine.disk, node.config)
   const backend = await chooseBackend(node)
   // Directories that have an id are opened without the controllers, so that their errors are reported at once.
   const isFormatted = backend.asksOthersForClusterId && hasClusterId(machine.disk, node.config)

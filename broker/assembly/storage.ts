@@ -8,6 +8,7 @@ import { scrubSettings } from '../config/scrub-settings.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { readSavedTime } from '../network/peers/clock/saved-time.ts'
+import { rememberDirs } from '../replication/log-dirs/known-dirs.ts'
 import { openLogDirs } from '../replication/log-dirs/open-log-dirs.ts'
 import type { AuditLog } from '../security/audit/audit-log.ts'
 import type { NodeSetup } from './setup.ts'
@@ -49,6 +50,7 @@ export function openStorage(
     },
   )
   shutdownHooks.push(() => metadata?.lock?.release())
+  rememberDirs(disk, config, metadata === null ? online : [...online, metadata])
   return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
 }
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { readTextFile, replaceFile } from '../../storage/checkpoint.ts'
 import { readMetaProperties } from '../../storage/directory/meta-properties.ts'
 import { get, HTTP_PORT } from '../broker/metrics/endpoints/scraper.ts'
 import { type Client, SimulatedBroker } from '../harness/broker.ts'
@@ -382,6 +383,34 @@ t.test('the metadata log', async (t) => {
       host.disk.rename('/unmounted', path)
     }
     t.equal(await refusal(world, world.node.restart(), guarded), 'started')
+  })
+
+  t.test('on a known disk that is not mounted: no start, until the operator accepts a new disk', async (t) => {
+    const guarded = { ...TWO, 'metadata.log.dir': '/m', 'milena.known.dirs.file': '/state/known' }
+    const world = await SimulatedBroker.start(t, guarded)
+    await world.stop()
+    const start = (more = {}) => refusal(world, world.node.restart(), { ...world.properties, ...more })
+    const disk = () => world.node.restart().disk
+    for (const path of ['/a', '/b', '/m']) {
+      disk().rename(path, '/unmounted')
+      t.match(await start(), `${path} is not formatted, though this node has used it before: mount its disk`)
+      disk().makeDirectory(path)
+      t.match(await start(), 'delete its line in /state/known')
+      t.strictSame(disk().list(path), [])
+      disk().removeDirectory(path)
+      disk().rename('/unmounted', path)
+    }
+    t.equal(await start({ 'log.dirs': '/a,/b,/added' }), 'started')
+    disk().rename('/b', '/first')
+    t.equal(await start({ 'milena.auto.format.enable': 'true' }), 'started')
+    disk().rename('/b', '/second')
+    disk().rename('/first', '/b')
+    t.match(await start(), '/b is not the directory that this node has used before')
+    const known = readTextFile(disk(), '/state/known')!
+    replaceFile(disk(), '/state', 'known', known.replace(/.* \/b\n/, ''))
+    t.equal(await start(), 'started')
+    replaceFile(disk(), '/state', 'known', 'version 2\n')
+    t.match(await start(), '/state/known is damaged')
   })
 
   t.test('not begun yet, by a start that was cut short or by the storage tool: it is begun', async (t) => {

@@ -37,6 +37,7 @@ const OF_FIRST_CORE = [
   'milena.cores',
   'milena.etcd.restore.offset',
   'milena.instances.dir',
+  'milena.known.dirs.file',
   'milena.remote.restore',
   'milena.service.admin.password',
 ]

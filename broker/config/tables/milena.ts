@@ -27,6 +27,14 @@ export const milenaConfigs = {
   'milena.auto.format.enable': boolean(true, {
     doc: 'Whether a missing or empty log directory is formatted; false stops the start, in case a disk is not mounted.',
   }),
+  'milena.known.dirs.file': string(null, {
+    nonEmpty: true,
+    doc: 'File outside the data disks where the node lists its directories. A listed one that is empty stops a start.',
+  }),
+  'milena.node.certificate.host': string(null, {
+    nonEmpty: true,
+    doc: "A host name for which a caller's certificate must be valid on the inter-broker and controller TLS listeners.",
+  }),
   'milena.queued.max.response.bytes': long(268435456, {
     min: 1048576,
     doc: 'Memory limit for responses that are read from disk or wait for slow clients; may be exceeded by 25 %.',
