@@ -1,6 +1,8 @@
 // The outcome of a TLS handshake as a login. On an SSL listener the client's certificate names it; on SASL_SSL the
 // login comes later, and only a failed handshake counts.
 
+import { X509Certificate } from 'node:crypto'
+import { namesHost } from '../../../host/server-names.ts'
 import type { Peer } from '../../network/dispatcher.ts'
 import type { TlsSecurity } from '../../network/server.ts'
 import type { ListenerLogins } from '../logins.ts'
@@ -10,7 +12,13 @@ import type { PrincipalRules } from './principal-rules.ts'
 
 const NO_LOGIN = { mechanism: 'SSL', principal: null, user: null, reason: null, isReauthentication: false }
 
-export function certificateLogin(listener: ListenerTls, rules: PrincipalRules, logins: ListenerLogins): TlsSecurity {
+/** `requiredHost`: the host for which each client's certificate must be valid; null if any will do. */
+export function certificateLogin(
+  listener: ListenerTls,
+  rules: PrincipalRules,
+  logins: ListenerLogins,
+  requiredHost: string | null,
+): TlsSecurity {
   const refuse = (peer: Peer, reason: string): false => {
     logins.record({ ...NO_LOGIN, isAccepted: false, peer, reason })
     return false
@@ -24,6 +32,12 @@ export function certificateLogin(listener: ListenerTls, rules: PrincipalRules, l
     options: listener.serverOptions,
     onHandshake(peer, certificate) {
       if (listener.hasStaleTrust) return refuse(peer, 'the dynamic trust settings of the listener cannot be loaded')
+      if (
+        requiredHost !== null &&
+        (certificate === null || !namesHost(new X509Certificate(certificate), requiredHost))
+      ) {
+        return refuse(peer, `the client has no certificate for ${requiredHost} (milena.node.certificate.host)`)
+      }
       if (peer.securityProtocol !== 'SSL' || certificate === null) return true
       try {
         const subject = subjectOf(certificate)

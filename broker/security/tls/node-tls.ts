@@ -126,7 +126,8 @@ export class NodeTls {
     if (listener === undefined) return undefined
     // Creates the listener's counters, so that its metrics start at 0.
     logins.countsOf(name)
-    return certificateLogin(listener, this.#rules.get(name)!, logins)
+    const requiredHost = this.#useOf(name).isBetweenNodes ? this.#config.get('milena.node.certificate.host') : null
+    return certificateLogin(listener, this.#rules.get(name)!, logins, requiredHost)
   }
 
   /** For a listener that uses TLS. */

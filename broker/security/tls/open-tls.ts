@@ -5,7 +5,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
 import type { NodeTls } from './node-tls.ts'
-import { listenerPrefix, refusePlugIn, underPrefix } from './settings.ts'
+import { listenerPrefix, refusePlugIn, TlsConfigError, underPrefix } from './settings.ts'
 
 const PRINCIPAL_BUILDER = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'
 const SSL_OF_LISTENER = /^listener\.name\.[^.]+\.ssl\./
@@ -14,6 +14,11 @@ const SSL_OF_LISTENER = /^listener\.name\.[^.]+\.ssl\./
 export async function openTls(host: Host, config: BrokerConfig, setup: ListenerSetup): Promise<NodeTls | null> {
   refusePrincipalBuilders(config, setup)
   const names = [...setup.protocols].flatMap(([name, protocol]) => (SECURITY_PROTOCOLS[protocol].usesTls ? name : []))
+  const ofNodes = [setup.interBroker, setup.controller?.listen.name ?? setup.interBroker]
+  const withoutTls = ofNodes.find((name) => !names.includes(name))
+  if (withoutTls !== undefined && config.get('milena.node.certificate.host') !== null) {
+    throw new TlsConfigError(`milena.node.certificate.host needs TLS on the listener ${withoutTls}`)
+  }
   const https = (['service', 'registry'] as const).filter((name) =>
     config.get(`milena.${name}.listeners`)?.some((url) => url.startsWith('https:')),
   )

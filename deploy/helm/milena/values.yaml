@@ -59,10 +59,10 @@ credentials:
   # A Secret with the keys admin-password and master-key. By default the chart generates one.
   existingSecret: ""
 
-# Brokers and the bundled etcd always use TLS among themselves, and accept only this certificate's CA.
+# Brokers and the bundled etcd always use TLS among themselves, and accept only certificates for their own host names.
 internalTls:
-  # A Secret with the keys ca.crt, tls.crt and tls.key. By default the chart generates one. Every certificate from its
-  # CA controls the cluster, so it must not come from a shared CA, such as a ClusterIssuer of cert-manager.
+  # A Secret with the keys ca.crt, tls.crt and tls.key. By default the chart generates one. Whoever can get a
+  # certificate for those names from its CA controls the cluster.
   existingSecret: ""
 
 # TLS for clients and the console. The certificate comes from one of the two sources, or else from a generated CA.

@@ -104,6 +104,10 @@ await variant('the defaults give three brokers and three etcd members', {}, asyn
   )
   assert.equal(properties['min.insync.replicas'], '2')
   assert.equal(properties['milena.auto.balance.enable'], 'true')
+  const internal = new X509Certificate((await plane.secret(namespace, 'milena-internal-tls'))!['tls.crt']!)
+  const etcd = JSON.parse((await plane.get(namespace, 'configmaps', 'milena-etcd')).data['settings.json'])
+  const ofEtcd = ['client', 'peer'].map((side) => etcd[`${side}-transport-security`]['allowed-hostname'][0])
+  for (const host of [properties['milena.node.certificate.host'], ...ofEtcd]) assert.ok(internal.checkHost(host), host)
   const { spec, metadata } = sets[0].spec.template
   await assert.rejects(
     admit(namespace, { metadata, spec: { ...spec, hostPID: true } }, [{ metadata: { name: 'data' } }]),

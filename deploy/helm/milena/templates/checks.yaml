@@ -21,7 +21,7 @@
 {{- fail "several cores need evenly spaced ports, which Kubernetes does not give a NodePort: use the type LoadBalancer" }}
 {{- end }}
 
-{{- /* The internal ports and etcd give full access to every certificate from the internal CA. */}}
+{{- /* The certificate for clients names the brokers too, so only its CA keeps it off the internal ports. */}}
 {{- with .Values.internalTls.existingSecret }}
 {{- $internal := lookup "v1" "Secret" $.Release.Namespace . }}
 {{- $clients := lookup "v1" "Secret" $.Release.Namespace (include "milena.tlsSecret" $) }}
@@ -29,7 +29,7 @@
 {{- $isSameAuthority := and $authority (eq $authority (dig "data" "ca.crt" "" $clients)) }}
 {{- $isSameIssuer := and $issuer (eq (dig "metadata" "annotations" "cert-manager.io/issuer-name" "" $internal) (toString $issuer.name)) }}
 {{- if and $tls.enabled (or (eq . (include "milena.tlsSecret" $)) $isSameAuthority $isSameIssuer) }}
-{{- fail "internalTls.existingSecret shares its CA or issuer with the certificate for clients, and every certificate from there would control the cluster: give it a CA of its own" }}
+{{- fail "internalTls.existingSecret shares its CA or issuer with the certificate for clients, which would then control the cluster: give it a CA of its own" }}
 {{- end }}
 {{- end }}
 

@@ -60,6 +60,24 @@ async function startBroker(t: Test, properties: Properties) {
   }
 }
 
+t.test("milena.node.certificate.host keeps the CA's other certificates off the listener for nodes", async (t) => {
+  const guarded = { 'milena.node.certificate.host': 'a.nodes.test' }
+  const broker = await startBroker(t, {
+    ...guarded,
+    listeners: 'NODES://127.0.0.1:0,SSL://127.0.0.1:0',
+    'listener.security.protocol.map': 'NODES:SSL,SSL:SSL',
+    'inter.broker.listener.name': 'NODES',
+    'ssl.client.auth': 'requested',
+  })
+  const node = authority.issue('CN=node', { hosts: ['*.nodes.test'] })
+  t.ok(await broker.isServed(clientOptions(authority, node)))
+  for (const other of [alice, undefined]) {
+    t.notOk(await broker.isServed(clientOptions(authority, other)))
+    t.ok(await broker.isServed(clientOptions(authority, other), 1))
+  }
+  await t.rejects(startBroker(t, { ...guarded, listeners: 'PLAINTEXT://127.0.0.1:0' }), /needs TLS on the listener/)
+})
+
 t.test('ssl.client.auth decides which certificates are served, and as whom', async (t) => {
   const broker = await startBroker(t, {
     listeners: 'MUST://127.0.0.1:0,MAY://127.0.0.1:0,SSL://127.0.0.1:0',

@@ -51,6 +51,7 @@ listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:SSL,CONTROLLER:S
 inter.broker.listener.name: INTERNAL
 controller.listener.names: CONTROLLER
 milena.http.listeners: http://:9644
+milena.node.certificate.host: {{ include "milena.name" . }}-0.{{ include "milena.brokerDomain" . }}
 {{- range $prefix := list "listener.name.internal." "listener.name.controller." }}
 {{ include "milena.keyStore" (list $prefix "/etc/milena/internal") }}
 {{ include "milena.trustStore" (list $prefix "/etc/milena/internal") }}
@@ -112,6 +113,7 @@ transaction.state.log.replication.factor: {{ $factor }}
 share.coordinator.state.topic.replication.factor: {{ $factor }}
 {{- end }}
 milena.auto.balance.enable: true
+milena.instances.ports: 9400-9639
 {{- if not (hasKey .Values.config "milena.encryption.transit.url") }}
 milena.encryption.key.file: /etc/milena/credentials/master-key
 {{- end }}

@@ -13,7 +13,9 @@ auto-compaction-retention: 1h
   key-file: /etc/milena/internal/tls.key
   trusted-ca-file: /etc/milena/internal/ca.crt
   client-cert-auth: true
+  # Brokers and members share the one certificate that has this name, whatever else its CA signs.
+  allowed-hostname: [{{ include "milena.etcdHosts" $ | splitList "," | first | quote }}]
 {{- end }}
-  # Otherwise etcd looks a peer's address up in DNS, which lags after a restart. The CA is the cluster's own.
+  # Otherwise etcd looks a peer's address up in DNS, which lags after a restart.
   skip-client-san-verification: true
 {{- end }}
