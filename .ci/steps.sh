@@ -34,6 +34,8 @@ queue() {
 install_clients() {
   command -v kcat >/dev/null ||
     step 'kcat package' sh -c 'apt-get -qq update && apt-get -qq install -y --no-install-recommends kcat >/dev/null'
+  command -v curl >/dev/null ||
+    step 'curl package' sh -c 'apt-get -qq update && apt-get -qq install -y --no-install-recommends curl >/dev/null'
   { command -v etcd && command -v etcdctl; } >/dev/null ||
     step 'etcd packages' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends etcd-server etcd-client >/dev/null'

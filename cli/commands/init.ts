@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { InitDirectory, type Outcome } from '../init/directory.ts'
-import { afterAdding, afterCreating, afterRenewing, type Step } from '../init/next-steps.ts'
+import { afterAdding, afterCreating, afterRenewing, afterUpgrading, type Step } from '../init/next-steps.ts'
 import { checkPath, DEFAULT_DATA, folderOf, PLAN_FORMAT, type Plan, parsePlace, withNodes } from '../init/plan.ts'
 import { examples, integer } from '../options.ts'
 import { countOf } from '../output/units.ts'
@@ -15,6 +15,7 @@ interface Options {
   readonly local?: boolean
   readonly add?: boolean
   readonly renew?: boolean
+  readonly upgrade?: boolean
   readonly days?: number
 }
 
@@ -41,6 +42,14 @@ export function register(command: Command, context: Context): void {
     .addOption(
       new Option('--renew', 'Issue new certificates in an earlier directory').conflicts(['data', 'local', 'add']),
     )
+    .addOption(
+      new Option('--upgrade', 'Add what the directory of an earlier release lacks').conflicts([
+        'data',
+        'local',
+        'add',
+        'renew',
+      ]),
+    )
     .option('--days <days>', `How long the certificates are valid (default: ${DEFAULT_DAYS})`, integer(1, MAX_DAYS))
     .action((root: string, nodes: string[], options: Options) => init(root, nodes, options, context))
 }
@@ -48,7 +57,8 @@ export function register(command: Command, context: Context): void {
 async function init(root: string, nodes: readonly string[], options: Options, context: Context): Promise<void> {
   if (root === '' || root.includes('=')) throw new UsageError('name the directory first, and then the nodes')
   if (options.renew && nodes.length > 0) throw new UsageError('--renew takes no nodes: it renews all certificates')
-  if (!options.renew && !options.local && nodes.length === 0) {
+  if (options.upgrade && nodes.length > 0) throw new UsageError('--upgrade takes no nodes')
+  if (!options.renew && !options.upgrade && !options.local && nodes.length === 0) {
     throw new UsageError('name the host of each node, or use --local for a node on this machine')
   }
   const places = (nodes.length === 0 ? ['127.0.0.1'] : nodes).map(parsePlace)
@@ -59,8 +69,9 @@ async function init(root: string, nodes: readonly string[], options: Options, co
   const report = (done: string, outcome: Outcome, stepsOf: (root: string, outcome: Outcome) => Step[]): void => {
     const { output } = context
     const folders = outcome.folders.map(({ program, node }) => ({ name: folderOf(program, node), host: node.host }))
-    output.result({ directory: resolve(root), folders, certificates_expire: expires }, () => {
-      output.line(`${done} The new certificates expire on ${expires}. Next:`)
+    const hasIssued = !options.upgrade || outcome.folders.some(({ program }) => program === 'etcd')
+    output.result({ directory: resolve(root), folders, certificates_expire: hasIssued ? expires : null }, () => {
+      output.line(hasIssued ? `${done} The new certificates expire on ${expires}. Next:` : `${done} Next:`)
       for (const [index, [sentence, ...lines]] of stepsOf(root, outcome).entries()) {
         output.line()
         output.line(`${index + 1}. ${sentence}`)
@@ -70,6 +81,7 @@ async function init(root: string, nodes: readonly string[], options: Options, co
   }
   const count = countOf(places.length, 'node')
   if (options.renew) report(`Renewed the certificates in ${root}.`, await directory.renew(), afterRenewing)
+  else if (options.upgrade) report(`Upgraded ${root}.`, await directory.upgrade(), afterUpgrading)
   else if (options.add) report(`Added ${count} to ${root}.`, await directory.add(places), afterAdding)
   else {
     const outcome = await directory.create(withNodes(emptyPlan(root, options), places))

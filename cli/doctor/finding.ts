@@ -54,6 +54,7 @@ export const CAUSES = {
   'certificate-expiring': ExitCode.FAILED,
   'disk-space': ExitCode.FAILED,
   'disk-offline': ExitCode.FAILED,
+  'exposed-metrics': ExitCode.FAILED,
   'no-metrics': ExitCode.FAILED,
   'tiering-failing': ExitCode.FAILED,
   'not-checked': ExitCode.FAILED,

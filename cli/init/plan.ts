@@ -6,6 +6,10 @@ import { isLoopback, parseAddress } from '../../host/ip-address.ts'
 import { UsageError } from '../arguments.ts'
 
 export const PLAN_FORMAT = 1
+/** A plan whose etcd has a CA of its own. A release that knows only format 1 would renew from the wrong CA. */
+export const ETCD_CA_FORMAT = 2
+/** They end below the port of the metrics, so that a firewall can open all of them. */
+export const INSTANCE_PORTS = '9400-9639'
 export const DEFAULT_DATA = '/var/lib/milena/data'
 /** Each node needs an RSA key, which takes a tenth of a second to make. */
 const MAX_NODES = 100
@@ -27,7 +31,7 @@ export interface PlannedNode extends Place {
 }
 
 export interface Plan {
-  readonly format: typeof PLAN_FORMAT
+  readonly format: typeof PLAN_FORMAT | typeof ETCD_CA_FORMAT
   /** The log directory on each machine; null if the nodes run from the directory of `milena init` itself. */
   readonly data: string | null
   readonly nodes: readonly PlannedNode[]
@@ -72,7 +76,7 @@ export function withNodes(plan: Plan, places: readonly Place[]): Plan {
   if (nodes.length === 1 || nodes.some(({ hasEtcd }) => hasEtcd)) return { ...plan, nodes }
   const firstOfZones = nodes.filter((node) => nodes.find(({ zone }) => zone === node.zone) === node)
   const members = [...new Set([...firstOfZones, ...nodes])].slice(0, ETCD_MEMBER_COUNT)
-  return { ...plan, nodes: nodes.map((node) => ({ ...node, hasEtcd: members.includes(node) })) }
+  return { ...plan, format: ETCD_CA_FORMAT, nodes: nodes.map((node) => ({ ...node, hasEtcd: members.includes(node) })) }
 }
 
 /** Throws UsageError. */
@@ -84,7 +88,8 @@ export function parsePlan(path: string, text: string): Plan {
   } catch {
     throw refuse()
   }
-  if (plan?.format !== PLAN_FORMAT || !Array.isArray(plan.nodes) || plan.nodes.length === 0) throw refuse()
+  if (plan?.format !== PLAN_FORMAT && plan?.format !== ETCD_CA_FORMAT) throw refuse()
+  if (!Array.isArray(plan.nodes) || plan.nodes.length === 0) throw refuse()
   if (plan.data !== null && typeof plan.data !== 'string') throw refuse()
   const nodes = plan.nodes.map((node: Partial<PlannedNode> | null) => {
     const { id = 0, host, zone, hasEtcd } = node ?? {}
@@ -93,6 +98,8 @@ export function parsePlan(path: string, text: string): Plan {
   })
   return { ...plan, nodes }
 }
+
+export const hasEtcdAuthority = ({ format }: Plan): boolean => format === ETCD_CA_FORMAT
 
 export const etcdMembers = ({ nodes }: Plan): PlannedNode[] => nodes.filter(({ hasEtcd }) => hasEtcd)
 

@@ -3,11 +3,25 @@
 import { formatAddress } from '../../host/network.ts'
 import { escapeValue } from '../../storage/java-properties.ts'
 import type { Settings } from '../connection/settings.ts'
-import { boundHost, etcdMembers, folderOf, type Plan, type PlannedNode, pathsOf, portsOf } from './plan.ts'
+import {
+  boundHost,
+  etcdMembers,
+  folderOf,
+  hasEtcdAuthority,
+  INSTANCE_PORTS,
+  type Plan,
+  type PlannedNode,
+  pathsOf,
+  portsOf,
+} from './plan.ts'
 
 export const ADMIN = 'admin'
 /** All nodes have this name in their certificates, so that a new node needs no change of `super.users`. */
 export const NODE_NAME = 'milena-node'
+/** In a node's folder. The systemd unit lets the node write only to STATE. */
+export const STATE = 'state'
+export const ETCD_CLIENT = 'etcd-client.pem'
+export const ETCD_AUTHORITY = 'etcd-ca.pem'
 const MECHANISM = 'SCRAM-SHA-512'
 
 type Port = keyof ReturnType<typeof portsOf>
@@ -25,7 +39,7 @@ export function serverProperties(root: string, plan: Plan, node: PlannedNode, pa
   return `# Node ${node.id}, on ${node.host}. Written by milena init; it may be edited.
 node.id=${node.id}
 ${node.zone === null ? '' : `broker.rack=${node.zone}\n`}log.dirs=${escapeValue(data)}
-
+${safeguardProperties(root, plan, node)}
 # Clients log in with a password, and nodes with their certificates.
 listeners=CLIENTS://${bound('clients')},NODES://${bound('nodes')}
 advertised.listeners=CLIENTS://${addressOf(plan, node, 'clients')},NODES://${addressOf(plan, node, 'nodes')}
@@ -34,9 +48,9 @@ inter.broker.listener.name=NODES
 sasl.enabled.mechanisms=${MECHANISM}
 listener.name.nodes.ssl.client.auth=required
 
-# A replaced file is in use within five seconds. Every certificate from the CA in ca.pem has full access to a cluster's
-# etcd, so never sign a client's with it, and never add a shared CA to it. To use another CA for clients, repeat these
-# lines with the prefixes listener.name.clients. and listener.name.service.
+# A replaced file is in use within five seconds. A certificate from the CA in ca.pem that has the name ${NODE_NAME}
+# controls the cluster, so never add a shared CA to it. To use another CA for clients, repeat these lines with the
+# prefixes listener.name.clients. and listener.name.service.
 ssl.keystore.type=PEM
 ssl.keystore.location=${escapeValue(file('node.pem'))}
 ssl.truststore.type=PEM
@@ -62,18 +76,33 @@ milena.service.admin.password=${password}
 ${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
 }
 
+export function safeguardProperties(root: string, plan: Plan, node: PlannedNode): string {
+  const { file } = pathsOf(root, plan, 'node', node)
+  return `
+# The node lists its log directories here, and does not start if the disk of one is not mounted.
+milena.known.dirs.file=${escapeValue(file(`${STATE}/known-dirs`))}
+
+# The ports of dedicated instances. The port of the metrics is not among them.
+milena.instances.ports=${INSTANCE_PORTS}
+`
+}
+
+export function etcdStoreProperties(root: string, plan: Plan, node: PlannedNode): string {
+  const { file } = pathsOf(root, plan, 'node', node)
+  return `milena.etcd.ssl.keystore.type=PEM
+milena.etcd.ssl.keystore.location=${escapeValue(file(hasEtcdAuthority(plan) ? ETCD_CLIENT : 'node.pem'))}
+milena.etcd.ssl.truststore.type=PEM
+milena.etcd.ssl.truststore.location=${escapeValue(file(hasEtcdAuthority(plan) ? ETCD_AUTHORITY : 'ca.pem'))}
+`
+}
+
 /** What a node of a cluster has beyond a single node. */
 export function clusterProperties(root: string, plan: Plan, node: PlannedNode): string {
-  const { file } = pathsOf(root, plan, 'node', node)
   const endpoints = etcdMembers(plan).map((member) => `https://${addressOf(plan, member, 'etcdClients')}`)
   return `
 # The metadata is in etcd, which accepts only the certificates of this cluster.
 milena.etcd.endpoints=${endpoints.join()}
-milena.etcd.ssl.keystore.type=PEM
-milena.etcd.ssl.keystore.location=${escapeValue(file('node.pem'))}
-milena.etcd.ssl.truststore.type=PEM
-milena.etcd.ssl.truststore.location=${escapeValue(file('ca.pem'))}
-
+${etcdStoreProperties(root, plan, node)}
 # The loss of one node loses no acknowledged record, and writes go on.
 default.replication.factor=3
 min.insync.replicas=2
@@ -104,7 +133,7 @@ enable-grpc-gateway: true
 auto-compaction-mode: periodic
 auto-compaction-retention: 1h
 
-# Every certificate from the CA in ca.pem has full access, so that CA must sign only those of nodes and members.
+# The CA in ca.pem is etcd's own. It signs only the certificates of nodes and members, which have full access.
 client-transport-security:${security}
 peer-transport-security:${security}
 `

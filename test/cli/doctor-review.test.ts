@@ -164,3 +164,17 @@ t.test('judges topics, zones and disks', async (t) => {
   t.strictSame(statuses, ['ok', 'warning', 'warning', 'problem', 'unknown'])
   t.equal(reviewDisk({ ...disk, usableBytes: null, isOffline: true }).status, 'problem')
 })
+
+t.test('finds metrics that other machines reach on a port in the range of instances', async (t) => {
+  const isFound = (url: string, range: string) => {
+    const broker = configured({
+      'milena.http.listeners': url,
+      'milena.instances.ports': range,
+      'milena.service.listeners': 'https://:9292',
+    })
+    return faultsOf(reviewSettings(broker, 1)).includes('warning exposed-metrics: metrics')
+  }
+  t.ok(isFound('http://:9644', '9400-9799'))
+  t.notOk(isFound('http://[::1]:9644', '9400-9799'))
+  t.notOk(isFound('http://0.0.0.0:9644', '9400-9639'))
+})

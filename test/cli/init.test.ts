@@ -45,7 +45,15 @@ t.test('a directory is created, grown and renewed, and loses nothing on the way'
   await directory().add(more)
   t.strictSame(changedSince(single), ['cluster.json'])
   const inFolder = (name: string) => files().flatMap((path) => (path.startsWith(name) ? path.slice(name.length) : []))
-  t.strictSame(inFolder('node-2/'), ['ca.pem', 'master.key', 'node.pem', 'server.properties'])
+  t.strictSame(inFolder('node-2/'), [
+    'ca.pem',
+    'etcd-ca.pem',
+    'etcd-client.pem',
+    'master.key',
+    'node.pem',
+    'server.properties',
+    'state/README',
+  ])
   t.strictSame(inFolder('etcd-1/'), ['ca.pem', 'etcd.pem', 'etcd.yaml'])
   const holding = (secret: string) => files().filter((path) => read(path).includes(secret.trim()))
   t.strictSame(holding(read('keys/ca.key')), ['keys/ca.key'])
@@ -54,6 +62,8 @@ t.test('a directory is created, grown and renewed, and loses nothing on the way'
   const third = parseProperties(read('node-3/server.properties'))
   t.strictSame(Object.keys(grown), Object.keys(third))
   t.equal(third['advertised.listeners'], 'CLIENTS://[fd00::3]:9092,NODES://[fd00::3]:9093')
+  t.equal(third['milena.known.dirs.file'], '/etc/milena/state/known-dirs')
+  t.ok(Number(third['milena.instances.ports']!.split('-')[1]) < Number(new URL(third['milena.http.listeners']!).port))
   t.equal(third['milena.service.listeners'], 'https://[::]:9292')
   t.match(
     checkProperties(third, () => false),
@@ -63,11 +73,12 @@ t.test('a directory is created, grown and renewed, and loses nothing on the way'
 
   const before = contents()
   await directory(60).renew()
-  const certificates = Object.keys(before).filter((path) => /(node|etcd)\.pem$/.test(path))
+  const certificates = Object.keys(before).filter((path) => /(node|etcd|etcd-client)\.pem$/.test(path))
   t.strictSame(changedSince(before), certificates)
   for (const path of certificates) {
     const [old, renewed] = [new X509Certificate(before[path]!), new X509Certificate(read(path))]
-    t.ok(renewed.verify(new X509Certificate(read('admin/ca.pem')).publicKey), path)
+    const isFrom = (name: string) => renewed.verify(new X509Certificate(read(name)).publicKey)
+    t.strictSame(['admin/ca.pem', 'etcd-1/ca.pem'].map(isFrom), [!path.includes('etcd'), path.includes('etcd')], path)
     t.strictSame([renewed.subject, renewed.subjectAltName], [old.subject, old.subjectAltName])
     t.ok(renewed.validToDate > old.validToDate)
     t.match(holding(before[path]!), [/^replaced\//])
@@ -78,6 +89,26 @@ t.test('a directory is created, grown and renewed, and loses nothing on the way'
 
   writeFileSync(join(root, 'keys/ca.key'), read('node-1/node.pem'))
   await t.rejects(directory().renew(), /key of another certificate/)
+})
+
+t.test('a directory with one CA keeps it for new nodes, until it is upgraded', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'milena-init-'))
+  t.teardown(() => rmSync(root, { recursive: true }))
+  const directory = new InitDirectory(realHost(), root, DAY_MS)
+  const read = (path: string) => readFileSync(join(root, path), 'utf8')
+  const etcdAdmits = (path: string) =>
+    new X509Certificate(read(path)).verify(new X509Certificate(read('etcd-1/ca.pem')).publicKey)
+  const storeOf = (path: string) => parseProperties(read(path))['milena.etcd.ssl.keystore.location']
+  await directory.create({ ...planOf('a b c'), format: 1 })
+  rmSync(join(root, 'node-1/state'), { recursive: true })
+  await directory.add(placesOf('d'))
+  t.ok(etcdAdmits('node-4/node.pem'))
+  t.equal(storeOf('node-4/server.properties'), '/etc/milena/node.pem')
+  await directory.upgrade()
+  t.strictSame(['node-4/node.pem', 'node-4/etcd-client.pem', 'etcd-3/etcd.pem'].map(etcdAdmits), [false, true, true])
+  t.equal(storeOf('node-4/upgrade.properties'), '/etc/milena/etcd-client.pem')
+  t.match(read('node-1/upgrade.properties'), 'milena.known.dirs.file=')
+  await t.rejects(directory.upgrade(), /is up to date/)
 })
 
 t.test('the members of etcd are in different zones, and stay where they are', async (t) => {
@@ -109,7 +140,7 @@ t.test('mistakes are refused with their cause', async (t) => {
   for (const text of [
     '',
     'null',
-    JSON.stringify({ ...planOf('a'), format: 2 }),
+    JSON.stringify({ ...planOf('a'), format: 3 }),
     JSON.stringify({ ...planOf('a'), nodes }),
   ]) {
     t.throws(() => parsePlan('cluster.json', text), /damaged/, text)

@@ -1,8 +1,10 @@
 // Runs the commands of docs/guides/deploy.md as they are printed, on three servers in a private network. Needs root,
-// iproute2, Debian's etcd, promtool and kcat. With --long, one of Kafka's own tools logs in too, and the sections on
-// renewing certificates and adding a node are run.
+// iproute2, Debian's etcd, promtool, curl and kcat.
+// With --long, one of Kafka's own tools logs in too, and the sections on
+// renewing certificates and adding a node are run. With --upgrade, the cluster starts from the files of release
+// e62d87cf, which are then upgraded as docs/guides/backup-and-upgrade.md says.
 //
-//   node --conditions=milena-source test/clients/secured-cluster.ts [--long]
+//   node --conditions=milena-source test/clients/secured-cluster.ts [--long] [--upgrade]
 //
 // The page's marks are those of manual.ts, and `retry` for a block that may fail while the cluster is not yet ready.
 
@@ -13,6 +15,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
+import { buildRelease } from '../release/builds.ts'
 import { milenaCommand } from './built.ts'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from './cluster/network.ts'
 import { startSshServers } from './cluster/ssh-servers.ts'
@@ -26,6 +29,7 @@ const checkout = join(import.meta.dirname, '..', '..')
 const isLong = process.argv.includes('--long')
 // This may download Kafka's jars, which the private network could not.
 const tools = isLong ? await KafkaTools.resolve() : null
+const earlier = process.argv.includes('--upgrade') ? await buildRelease('latest') : null
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 
 process.umask(0o022)
@@ -35,6 +39,7 @@ for (const directory of [cwd, bin]) mkdirSync(directory)
 symlinkSync(join(checkout, 'deploy'), join(cwd, 'deploy'))
 const commands = {
   milena: [process.execPath, ...milenaCommand(checkout)],
+  ...(earlier && { 'earlier-milena': [process.execPath, join(earlier, 'dist/cli/milena.js')] }),
   ...(tools && { 'kafka-acls': tools.commandLine('kafka-acls') }),
 }
 for (const [name, words] of Object.entries(commands)) {
@@ -71,7 +76,7 @@ async function follow({ blocks }: (typeof sections)[number]): Promise<void> {
   for (const [at, { mark, script }] of blocks.entries()) {
     if (mark === 'output') continue
     const attempt = async () => {
-      const printed = await bash(script)
+      const printed = await bash(earlier ? script.replace(/^milena init prod mq1/, 'earlier-$&') : script)
       if (blocks[at + 1]?.mark !== 'output') return
       for (const line of blocks[at + 1]!.script.split(/[\n…]+/))
         assert.ok(printed.includes(line), `${line}\n${printed}`)
@@ -126,11 +131,20 @@ async function checkRenewal(): Promise<void> {
   const read = (path: string) => readFileSync(join(cwd, 'prod', path))
   for (const [at, host] of HOSTS.entries()) {
     const own = read(`node-${at + 1}/node.pem`)
-    const end = new X509Certificate(own).validToDate.getTime() / 1000
-    const listeners = ['CLIENTS', 'NODES', 'SERVICE', 'etcd']
-    const renewed = listeners.map((name) => new RegExp(`_expiry_timestamp_seconds{listener="${name}"} ${end}$`, 'm'))
+    const forEtcd = read(`node-${at + 1}/etcd-client.pem`)
+    const renewed = Object.entries({ CLIENTS: own, NODES: own, SERVICE: own, etcd: forEtcd }).map(([name, pem]) => {
+      const end = new X509Certificate(pem).validToDate.getTime() / 1000
+      return new RegExp(`_expiry_timestamp_seconds{listener="${name}"} ${end}$`, 'm')
+    })
     await retried(async () => expect(await metricsOf(host), ...renewed))
-    const socket = connect({ host, port: 2379, servername: host, ca: read('admin/ca.pem'), key: own, cert: own })
+    const socket = connect({
+      host,
+      port: 2379,
+      servername: host,
+      ca: read('keys/etcd-ca.pem'),
+      key: forEtcd,
+      cert: forEtcd,
+    })
     await once(socket, 'secureConnect')
     const served = socket.getPeerX509Certificate()?.serialNumber
     socket.destroy()
@@ -139,7 +153,40 @@ async function checkRenewal(): Promise<void> {
   expect(await bash(`${asAdmin} -C -e -q -t orders`), /^hello$/m)
 }
 
+async function upgrade(): Promise<void> {
+  const page = readFileSync(join(checkout, 'docs/guides/backup-and-upgrade.md'), 'utf8')
+  await bash(/^milena init prod --upgrade$.*?(?=^```)/ms.exec(page)![0])
+}
+
+/** Asks from a member's own server, because etcd also compares a peer's address with its certificate. */
+async function checkEtcdAccess(): Promise<void> {
+  for (const port of [2379, 2380]) {
+    const curl = `curl -sS --http1.1 --cacert /etc/etcd/ca.pem https://${HOSTS[1]}:${port}/version`
+    const ask = (file: string) => bash(`ssh root@${HOSTS[0]} '${curl} --cert ${file} || echo refused'`)
+    expect(await ask('/etc/etcd/etcd.pem'), /etcdserver/)
+    expect(await ask('/etc/milena/node.pem'), /^refused$/m)
+  }
+}
+
+async function checkUnmountedDisk(): Promise<void> {
+  const onServer = (script: string) => bash(`ssh root@${HOSTS[2]} '${script}'`)
+  const logs = (name: string, line: RegExp) =>
+    retried(async () => expect(await onServer(`cat /var/log/${name}.log`), line))
+  const startEmpty = (name: string) =>
+    onServer(`systemctl stop ${name} && mv /var/lib/${name} /var/lib/${name}-disk && systemctl start ${name}`)
+  await startEmpty('milena')
+  await logs('milena', /data is not formatted, though this node has used it before: mount its disk/)
+  assert.equal(await onServer('ls -A /var/lib/milena'), '')
+  if (!isLong) return
+  await onServer('sed -i /data$/d /etc/milena/state/known-dirs && systemctl start milena')
+  await logs('milena', / serves /)
+  await startEmpty('etcd')
+  await logs('etcd', /has already been bootstrapped/)
+}
+
 if (await followAll(steps.slice(0, 2))) {
+  if (earlier) await report.check('as printed: Upgrading the files of milena init', upgrade)
+  await report.check("etcd refuses a certificate of the cluster's CA on both ports", checkEtcdAccess)
   // The JVM is slow to start, and the nodes take seconds to see new certificates, so other checks run meanwhile.
   const tool = tools && report.check("Kafka's own tool logs in with the administrator's file", checkKafkaTool)
   if (await followAll(steps.slice(2, isLong ? undefined : -2))) {
@@ -147,6 +194,7 @@ if (await followAll(steps.slice(0, 2))) {
     if (isLong) await report.check('the renewed certificates are in use', checkRenewal)
   }
   await tool
+  await report.check('a node whose disk is not mounted does not start', checkUnmountedDisk)
 }
 if (report.failed > 0) process.stdout.write(`${await bash(`ssh root@${HOSTS[0]} 'tail -n 20 /var/log/*.log; true'`)}\n`)
 rmSync(scratch, { recursive: true, force: true })

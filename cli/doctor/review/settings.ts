@@ -1,7 +1,9 @@
 // Reviews the properties that each broker runs with.
 
+import { parsePortRange } from '../../../broker/config/tables/instances.ts'
 import type { BrokerDescription } from '../../../client/admin/cluster.ts'
 import type { ConfigEntry } from '../../../client/admin/configs.ts'
+import { isLoopback } from '../../../host/ip-address.ts'
 import { isFurtherCore } from '../../../protocol/broker-ids.ts'
 import type { Finding } from '../finding.ts'
 import { ok, problem, unknown, warning } from './verdicts.ts'
@@ -26,6 +28,16 @@ export interface ConfiguredBroker extends BrokerDescription {
 export const textOf = ({ configs }: ConfiguredBroker, name: string): string => configs.get(name)?.value ?? ''
 
 export const listOf = (broker: ConfiguredBroker, name: string): string[] => textOf(broker, name).match(/[^\s,]+/g) ?? []
+
+/** A firewall that is open for dedicated instances is then open for the metrics too. */
+function hasMetricsAmongInstances(broker: ConfiguredBroker): boolean {
+  const range = parsePortRange(textOf(broker, 'milena.instances.ports'))
+  if (range === null || !textOf(broker, 'milena.service.listeners')) return false
+  return listOf(broker, 'milena.http.listeners').some((url) => {
+    const [, host = '', port] = /\/\/\[?(.*?)\]?:(\d+)\/?$/.exec(url) ?? []
+    return !isLoopback(host) && Number(port) >= range.first && Number(port) <= range.last
+  })
+}
 
 /** `brokerCount` includes those that are down. */
 export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): Finding[] {
@@ -89,6 +101,10 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
     }),
     given('metrics', ['milena.http.listeners'], (subject) => {
       if (isFurtherCore(broker.id)) return ok(subject, "they are part of the node's")
+      if (hasMetricsAmongInstances(broker)) {
+        const message = `their port has no login, and is among those of instances, ${text('milena.instances.ports')}`
+        return warning(subject, 'exposed-metrics', message, 'Set milena.instances.ports to a range without that port.')
+      }
       if (text('milena.http.listeners')) return ok(subject, 'they are served, without a login')
       const cure = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
       return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', cure)

@@ -12,9 +12,18 @@ import { PrivateNetwork } from './network.ts'
 
 const PATH = '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
-/** Starts the unit that its last argument names, with the unit's command, user and variables. */
+/**
+ * Stops or starts the unit that its last argument names, with the unit's command, user and variables. As under systemd,
+ * ProtectSystem makes /etc read-only except for ReadWritePaths, and a start of etcd waits until it is ready.
+ */
 const SYSTEMCTL = `#!/bin/sh -e
+[ $1 != daemon-reload ] || exit 0
 for name; do :; done
+if [ -e /var/$name.pid ]; then
+  pid=$(cat /var/$name.pid)
+  while [ -e /proc/$pid/cwd ]; do [ "$told" ] || kill $pid; told=yes; sleep 0.1; done
+fi
+[ $1 != stop ] || exit 0
 unit=/etc/systemd/system/$name.service
 [ -e $unit ] || unit=/lib/systemd/system/$name.service
 value() { sed -n "s/^$1=//p" $unit; }
@@ -22,7 +31,16 @@ user=$(value User)
 install -d -o $user -m 700 /var/lib/$name /var/cache/$name
 cd /var/lib/$name
 export $(value Environment) $(cat /etc/default/$name 2>/dev/null)
-setpriv --reuid $user --regid $user --clear-groups sh -c "exec $(value ExecStart)" </dev/null >/var/log/$name.log 2>&1 &
+confine=
+for path in $(value ReadWritePaths | sed s/^-//); do
+  [ ! -e $path ] || confine="$confine mount --bind $path $path;"
+done
+[ -z "$(value ProtectSystem)" ] || confine="$confine mount -o remount,bind,ro /etc;"
+: >/var/log/$name.log
+unshare --mount sh -ec "$confine exec setpriv --reuid $user --regid $user --clear-groups $(value ExecStart)" \\
+  </dev/null >>/var/log/$name.log 2>&1 &
+echo $! >/var/$name.pid
+[ "$*" != 'restart etcd' ] || until grep -q 'ready to serve client' /var/log/etcd.log; do sleep 0.1; done
 `
 
 /** The arguments are a directory for the server's files, the checkout and Node. cat waits for the test's end. */
