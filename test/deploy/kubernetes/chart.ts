@@ -105,9 +105,7 @@ await variant('the defaults give three brokers and three etcd members', {}, asyn
   assert.equal(properties['min.insync.replicas'], '2')
   assert.equal(properties['milena.auto.balance.enable'], 'true')
   const internal = new X509Certificate((await plane.secret(namespace, 'milena-internal-tls'))!['tls.crt']!)
-  const etcd = JSON.parse((await plane.get(namespace, 'configmaps', 'milena-etcd')).data['settings.json'])
-  const ofEtcd = ['client', 'peer'].map((side) => etcd[`${side}-transport-security`]['allowed-hostname'][0])
-  for (const host of [properties['milena.node.certificate.host'], ...ofEtcd]) assert.ok(internal.checkHost(host), host)
+  assert.ok(internal.checkHost(properties['milena.node.certificate.host']))
   const { spec, metadata } = sets[0].spec.template
   await assert.rejects(
     admit(namespace, { metadata, spec: { ...spec, hostPID: true } }, [{ metadata: { name: 'data' } }]),
@@ -172,6 +170,17 @@ await variant('with existing Secrets, each rendering is the same', OWN_SECRETS, 
   assert.deepEqual(await namesOf(namespace, 'secrets'), [])
   const render = () => plane.helm(namespace, ['template', 'milena', CHART, `--values=${join(root, 'values.json')}`])
   assert.equal(await render(), await render())
+})
+
+await variant('with an existing Secret, etcd checks names on both ports', OWN_SECRETS, async (namespace) => {
+  const allowed = async () => {
+    const settings = JSON.parse((await plane.get(namespace, 'configmaps', 'milena-etcd')).data['settings.json'])
+    return ['client', 'peer'].flatMap((side) => settings[`${side}-transport-security`]['allowed-hostname'] ?? [])
+  }
+  const host = `milena-etcd-0.milena-etcd.${namespace}.svc.cluster.local`
+  assert.deepEqual(await allowed(), [host, host])
+  await apply(namespace, { ...OWN_SECRETS, internalTls: { existingSecret: 'b', dedicatedCa: true } })
+  assert.deepEqual(await allowed(), [])
 })
 
 await report.check('an internal certificate from the CA or the issuer of the one for clients is refused', async () => {

@@ -81,9 +81,11 @@ spec:
             failureThreshold: 12
           volumeMounts:
             - { name: data, mountPath: /var/lib/etcd }
+            - { name: socket, mountPath: /run/etcd }
             - { name: config, mountPath: /etc/etcd, readOnly: true }
             - { name: internal, mountPath: /etc/milena/internal, readOnly: true }
       volumes:
+        - { name: socket, emptyDir: { sizeLimit: 1Mi } }
         - { name: config, emptyDir: { sizeLimit: 1Mi } }
         - { name: settings, configMap: { name: {{ $name }} } }
         - { name: internal, secret: { secretName: {{ include "milena.internalSecret" . | quote }}, defaultMode: 0440 } }
