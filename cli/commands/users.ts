@@ -40,7 +40,7 @@ export function register(users: Command, context: Context): void {
     .action((name: string, options: PasswordOptions) => setPassword(context, name, options, { isNew: false }))
 
   examples(destructive(users.command('delete')), 'milena users delete ada')
-    .description('Delete the credentials of users. Their ACLs and open connections stay')
+    .description('Delete the credentials of users. Their ACLs stay')
     .argument('<names...>')
     .action((names: string[]) => remove(context, names))
 }

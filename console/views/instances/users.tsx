@@ -72,7 +72,7 @@ export function Users({ instance }: InstanceProps) {
           onConfirm={() => remove(doomed)}
           onClose={() => setDoomed(null)}
         >
-          <p>The user's ACLs are deleted too. Open connections stay open.</p>
+          <p>The user's ACLs are deleted too. Open connections are closed.</p>
         </ConfirmByName>
       )}
     </Card>
