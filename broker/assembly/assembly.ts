@@ -133,7 +133,7 @@ export async function assemble(
   await clockWatch.check()
   const health = watchHealth(node, storage, control, services)
   await control.unfence()
-  handOverAtStop(node, control, replication)
+  handOverAtStop(node, control, replication, health)
   if (isRestoring) {
     await restoreGroups(node, storage, control, catalogAndKeys, localClient)
     serve(node, ports, control, services)

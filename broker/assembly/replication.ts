@@ -11,6 +11,7 @@ import { PrivateCalls } from '../network/peers/private-calls.ts'
 import { PeerRouter } from '../network/peers/router.ts'
 import { createReplicaManager } from '../replication/create-replicas.ts'
 import { handOverToAny } from '../replication/hand-over-requests.ts'
+import type { Health } from '../replication/health/health.ts'
 import { LeadershipCheck } from '../replication/leadership-check.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import { appliesRetention } from '../replication/retention-role.ts'
@@ -127,8 +128,11 @@ export function handOverAtStop(
   { hostOf, shutdownHooks }: NodeSetup,
   { metadata }: ControlPlane,
   { replicas }: Replication,
+  health: Health,
 ): void {
   shutdownHooks.push(async () => {
+    // The health check would drop a stalled follower from the ISR during the wait, and might leave no successor.
+    health.stop()
     if (metadata.haltReason === null) await handOverToAny(hostOf('replicas'), [...replicas.partitions()])
   })
 }
