@@ -30,6 +30,7 @@ import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
+import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { Quotas } from '../network/quotas/quotas.ts'
@@ -84,6 +85,7 @@ export interface Services extends ControlServices {
   readonly router: PeerRouter
   readonly privateCalls: PrivateCalls
   readonly replicas: ReplicaManager
+  readonly clusterClock: ClusterClock
   readonly catalog: Catalog
   readonly encryption: Encryption
   readonly validations: ValidationQueue

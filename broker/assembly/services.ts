@@ -79,6 +79,7 @@ export function createServices(
     fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
     ...coordinators,
     privateCalls: calls,
+    clusterClock: node.clock,
     catalog,
     encryption,
     shares,

@@ -15,6 +15,7 @@ import { destructive, examples, integer } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { countOf, sizeText } from '../output/units.ts'
 import { registerCanStop } from './cluster-can-stop.ts'
+import { registerConfirmClock } from './cluster-confirm-clock.ts'
 import { registerPlans } from './cluster-plans.ts'
 import { registerReassignments } from './cluster-reassignments.ts'
 import { reportErrors } from './partial-failure.ts'
@@ -32,6 +33,7 @@ export function register(cluster: Command, context: Context): void {
     .action(() => describe(context))
 
   registerPlans(cluster, context)
+  registerConfirmClock(cluster, context)
   registerReassignments(cluster, context)
   registerCanStop(cluster, context)
 

@@ -206,7 +206,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The clock of {{ $labels.instance }} is wrong, or no other node confirms it."
+          summary: "The clock of {{ $labels.instance }} is wrong, or needs milena cluster confirm-clock."
           runbook_url: docs/guides/alerts.md#a-clock-is-wrong
 
       - alert: MilenaMainThreadSaturated

@@ -1,13 +1,15 @@
 // MilenaCall (1000), v0. Not one of Kafka's APIs: the calls between Milena brokers of peers/private-calls.ts, and the
-// calls of clients in share/client-locks.ts, describe-tiers.ts and name-queues.ts.
+// calls of clients in share/client-locks.ts, confirm-clock.ts, describe-tiers.ts and name-queues.ts.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { CONFIRM_CLOCK } from '../../../../protocol/messages/cluster/confirm-clock.ts'
 import { DESCRIBE_TIERS } from '../../../../protocol/messages/cluster/describe-tiers.ts'
 import { NAME_QUEUES } from '../../../../protocol/messages/cluster/name-queues.ts'
 import { refusal } from '../../../network/peers/private-calls.ts'
 import type { Guard } from '../authorization/guard.ts'
 import { handler } from '../handler.ts'
 import { isClientLockCall, serveClientLockCall } from '../share/client-locks.ts'
+import { confirmClock } from './confirm-clock.ts'
 import { describeTiers } from './describe-tiers.ts'
 import { nameQueues } from './name-queues.ts'
 
@@ -16,6 +18,7 @@ const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNod
 
 export const milenaCall = handler('MilenaCall', (services, request, context) => {
   if (isClientLockCall(request)) return serveClientLockCall(services, request, context)
+  if (request.callName === CONFIRM_CLOCK) return confirmClock(services, request, context)
   if (request.callName === DESCRIBE_TIERS) return describeTiers(services, request, context)
   if (request.callName === NAME_QUEUES) return nameQueues(services, request, context)
   const isOperator = context.listener === services.config.get('milena.operator.listener')?.toUpperCase()
@@ -26,7 +29,7 @@ export const milenaCall = handler('MilenaCall', (services, request, context) => 
 /** The calls of clients check the ACLs themselves. */
 export const milenaCallGuard: Guard<'MilenaCall'> = (access, request, next) =>
   isClientLockCall(request) ||
-  [DESCRIBE_TIERS, NAME_QUEUES].includes(request.callName) ||
+  [CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES].includes(request.callName) ||
   access.checkCluster('clusterAction')
     ? next(request)
     : refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)

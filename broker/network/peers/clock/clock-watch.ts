@@ -40,7 +40,9 @@ const REPEAT_ALARM_MS = 600_000
 const ALARMS = {
   agreed: "this node's clock is wrong; the node uses the time that the cluster has agreed on",
   disputed: "this node's clock differs from another's, and no majority decides; the earlier one decides what expires",
-  unverified: "this node's clock differs from its last known time, and no other node confirms it; expiry lags behind",
+  unverified:
+    "this node's clock differs from its last known time, and no other node confirms it; " +
+    'delays and expiry are late until one does, or until you run milena cluster confirm-clock',
 } as const
 
 export interface ClockWatchOptions {

@@ -54,6 +54,11 @@ export class ClusterClock implements Clock {
     return machineMs - (nowMs === machineMs ? this.#earliestAt(machineMs) : nowMs)
   }
 
+  /** How far `earliest` is behind the machine's clock only because nobody has confirmed that. */
+  get lagMs(): number {
+    return this.#state === 'unverified' ? Math.max(0, this.offsetMs) : 0
+  }
+
   /** The time to save for the next start; null while it would rest on a single clock. */
   get timeToSave(): number | null {
     if (this.#state === 'agreed') return this.now()
@@ -76,6 +81,11 @@ export class ClusterClock implements Clock {
   resume(savedMs: number): void {
     this.#savedBase = savedMs - this.monotonic()
     this.#set('unverified', this.#savedBase)
+  }
+
+  /** An operator vouches for this time. It counts like a saved time, so other nodes can still overrule it. */
+  confirm(base: number): void {
+    if (this.#state === 'unverified') this.resume(base + this.monotonic())
   }
 
   /** There is no other node whose clock could be read. */

@@ -2,11 +2,13 @@
 
 import t from 'tap'
 import { loadMovers } from '../../../../../broker/delivery/delay/delay.ts'
+import { confirmClock } from '../../../../../client/admin/clock.ts'
+import { WireClient } from '../../../../../client/connection/wire-client.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { MOVES_TOPIC } from '../../../../../protocol/internal-topics.ts'
 import { DELIVER_AT_HEADER } from '../../../../../protocol/records/queue-headers.ts'
 import { batchOf, SimulatedBroker } from '../../../../harness/broker.ts'
-import { writeFile } from '../../../../harness/nodes.ts'
+import { Nodes, writeFile } from '../../../../harness/nodes.ts'
 import { EXPIRY_PROPERTIES } from '../../../../sim/cluster/clock-faults.ts'
 import { creatableTopic } from '../../../../sim/placement.ts'
 import { Replicated } from '../../../replication/replicated.ts'
@@ -227,4 +229,38 @@ await t.test('a saved time of version 0 still guards against a wrong clock', asy
   await cluster.startAll([1])
   await cluster.simulation.run(10_000)
   t.strictSame(await cluster.valuesAt(1), ['kept'])
+})
+
+await t.test(
+  'after a reboot, a lone node takes its clock once an operator with the same time confirms it',
+  async (t) => {
+    const cluster = await aloneAfterAnHour('crash', WRONG_MS)
+    const client = new WireClient(cluster.clientHost, { bootstrap: cluster.bootstrap })
+    const confirm = async (validateOnly: boolean) => {
+      const { isMatching, lagMs } = await cluster.runUntilSettled(confirmClock(client, 1, { validateOnly }))
+      await cluster.simulation.run(5000)
+      const isAlarmed = /^milena_clock_alarm 1$/m.test((await get(cluster, 1, '/metrics')).text)
+      return {
+        isMatching,
+        lagHours: Math.round(lagMs / 3_600_000),
+        isAlarmed,
+        count: (await cluster.valuesAt(1)).length,
+      }
+    }
+    await cluster.simulation.run(60_000)
+    t.strictSame(await confirm(false), { isMatching: false, lagHours: 241, isAlarmed: true, count: 1 })
+    cluster.node(1).clockSkewMs = 0
+    t.strictSame(await confirm(true), { isMatching: true, lagHours: 1, isAlarmed: true, count: 1 })
+    t.strictSame(await confirm(false), { isMatching: true, lagHours: 1, isAlarmed: false, count: 3 })
+    cluster.node(1).clockSkewMs = WRONG_MS
+    t.match(await confirm(true), { lagHours: 240, count: 3 }, 'a later jump is not trusted')
+  },
+)
+
+await t.test('a client without Alter on the cluster cannot confirm a clock', async (t) => {
+  const nodes = await Nodes.start(1, {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  })
+  const client = new WireClient(nodes.simulation.node('client').host, { bootstrap: [{ host: 'node1', port: 9092 }] })
+  await t.rejects(nodes.simulation.complete(confirmClock(client, 1)), /authoriz/i)
 })

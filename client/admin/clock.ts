@@ -1,0 +1,20 @@
+// Confirms a broker's clock by the caller's. Apache Kafka closes the connection at this call.
+
+import {
+  CONFIRM_CLOCK,
+  ConfirmClockRequest,
+  ConfirmClockResponse,
+} from '../../protocol/messages/cluster/confirm-clock.ts'
+import { checked } from '../errors.ts'
+import type { KafkaClient } from '../kafka-client.ts'
+
+export async function confirmClock(
+  client: KafkaClient,
+  brokerId: number,
+  { validateOnly = false } = {},
+): Promise<ConfirmClockResponse> {
+  const body = ConfirmClockRequest.encodeBytes({ timeMs: client.host.clock.now(), validateOnly }, 0)
+  const request = { brokerProof: null, callName: CONFIRM_CLOCK, callVersion: 0, body }
+  const response = await client.toBroker(brokerId, 'MilenaCall', request)
+  return ConfirmClockResponse.decode(checked(response, `the clock of broker ${brokerId}`).body, 0)
+}
