@@ -9,6 +9,7 @@ import { reasonsNotReady } from './endpoints/readiness.ts'
 import { groupFamilies } from './group-families.ts'
 import { logFamilies } from './log-families.ts'
 import { loginFamilies } from './login-families.ts'
+import { recoveryFamilies } from './recovery-families.ts'
 import { replicationFamilies } from './replication-families.ts'
 import { requestFamilies } from './request-families.ts'
 import { scrubFamilies } from './scrub-families.ts'
@@ -46,6 +47,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ...scrubFamilies(sources),
     ...tieringFamilies(sources.tiering),
     ...replicationFamilies(sources),
+    ...recoveryFamilies(sources),
     ...clockFamilies(sources.clockWatch),
     ...balanceFamilies(sources),
     ...groupFamilies(sources, endOffsetOf),

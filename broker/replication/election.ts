@@ -102,12 +102,15 @@ export class Election {
   }
 
   get wait(): Wait {
-    const awaited = this.#sourceId === null ? this.#silent : [this.#sourceId]
+    const sourceId = this.#sourceId
+    // A source whose reads time out is being retried nearly all the time, and an operator must be able to end that.
+    const isCopying = sourceId !== null && !this.#sources.has(sourceId)
+    const awaited = isCopying ? [sourceId] : this.#others.filter((id) => id === sourceId || this.#silent.includes(id))
     const isRunning = awaited.some((id) => this.#logOf(id) !== null)
     return {
       partition: this.partition,
       awaited,
-      reason: this.#sourceId !== null ? 'copying' : isRunning ? 'unreadable' : 'absent',
+      reason: isCopying ? 'copying' : isRunning ? 'unreadable' : 'absent',
       waitedMs: this.#context.host.clock.monotonic() - this.#sinceMs,
       limitMs: this.#limitMs,
       knownEndOffset: this.#doubted.knownEndOffset,

@@ -36,6 +36,7 @@ export class LeaderRecovery {
   wasCleanRestart = false
   /** For metrics: the leaderships that this broker has begun although it may lack committed records. */
   uncleanElectionCount = 0
+  lastUncleanElectionMs = 0
   /** Called when a replica may take its role as the leader. */
   onRecovered: (partition: Partition, state: PartitionImage) => void = () => {}
   readonly #context: ElectionContext & LeaderRecoveryOptions
@@ -186,6 +187,7 @@ export class LeaderRecovery {
     if (outcome === null) return
     if (outcome.unclean !== null) {
       this.uncleanElectionCount++
+      this.lastUncleanElectionMs = this.#context.host.clock.now()
       const fields = { partition: nameOf(partition), endOffset: partition.log.logEndOffset }
       const cause = { reason: outcome.unclean, without: outcome.without.join(',') }
       this.#context.host.logger.warn('unclean leader election: committed records may be missing', {

@@ -3,7 +3,6 @@
 import type { Command } from 'commander'
 import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts'
 import { describeLogDirs, type LogDir } from '../../client/admin/log-dirs.ts'
-import { electPreferredLeaders } from '../../client/admin/reassignments.ts'
 import { isOffline, isUnderReplicated, listTopics, type PartitionDescription } from '../../client/admin/topics.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { formatAddress } from '../../host/network.ts'
@@ -16,6 +15,7 @@ import { snakeCase } from '../output/json.ts'
 import { countOf, sizeText } from '../output/units.ts'
 import { registerCanStop } from './cluster-can-stop.ts'
 import { registerConfirmClock } from './cluster-confirm-clock.ts'
+import { registerElect } from './cluster-elect.ts'
 import { registerPlans } from './cluster-plans.ts'
 import { registerReassignments } from './cluster-reassignments.ts'
 import { reportErrors } from './partial-failure.ts'
@@ -36,11 +36,7 @@ export function register(cluster: Command, context: Context): void {
   registerConfirmClock(cluster, context)
   registerReassignments(cluster, context)
   registerCanStop(cluster, context)
-
-  examples(cluster.command('elect'), 'milena cluster elect')
-    .description('Return the leadership of each partition to its preferred replica')
-    .option('--dry-run', 'Count the partitions, and change nothing')
-    .action(() => elect(context))
+  registerElect(cluster, context)
 
   examples(destructive(cluster.command('unregister')), 'milena cluster unregister 4')
     .description('Remove a broker that is drained and stopped from the metadata')
@@ -120,22 +116,6 @@ async function describe(context: Context): Promise<void> {
   const unexpected = errors.filter(({ errorCode }) => errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   if (unexpected.length < errors.length) output.warn('not authorized to see the log directories')
   reportErrors(context, unexpected)
-}
-
-async function elect(context: Context): Promise<void> {
-  const { output, isDryRun } = context
-  const client = await context.kafka()
-  const displaced = (await allPartitions(client)).filter(({ leader, replicas }) => leader !== replicas[0])
-  const { elected, failures } = isDryRun
-    ? { elected: displaced.map(({ topic, partition }) => ({ topic, partition })), failures: [] }
-    : await electPreferredLeaders(client, displaced)
-  const done = `${isDryRun ? 'Would move' : 'Moved'} the leadership of ${countOf(elected.length, 'partition')}.`
-  output.result(
-    { elected, dry_run: isDryRun },
-    displaced.length > 0 ? done : 'Every partition has its preferred leader.',
-  )
-  const errors = failures.map(({ error }) => error)
-  reportErrors(context, errors)
 }
 
 async function unregister(context: Context, id: number): Promise<void> {

@@ -14,6 +14,7 @@ import { examineGroup, examineTopic, examineVisibility } from '../doctor/access.
 import { examineBrokers } from '../doctor/brokers.ts'
 import { type Examiner, examine, unexplained } from '../doctor/endpoint.ts'
 import { CAUSES, type Finding } from '../doctor/finding.ts'
+import { examineRecovery } from '../doctor/recovery.ts'
 import { diagnoseService } from '../doctor/service.ts'
 import { ownCertificate, subjectOf } from '../doctor/transport.ts'
 import { DEFAULT_SERVICE } from '../option-table.ts'
@@ -116,6 +117,15 @@ async function* examineAll(options: Options, context: Context): AsyncGenerator<F
     // A group's coordinator is reached by its advertised address.
     const group = brokers.every(({ status }) => status === 'ok') ? options.group : []
     yield* examineAccess(working.address, { ...options, group }, principalOf(security, settings), examiner)
+    if (!options.production) {
+      const ids = working.metadata.brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
+      const reachable = ids.filter((_, index) => brokers[index]!.status === 'ok')
+      yield* await examineRecovery(
+        new WireClient(host, { ...examiner, bootstrap: [working.address] }),
+        reachable,
+        false,
+      )
+    }
   }
   if (options.production) yield* await (await import('../doctor/review/review.ts')).review(working?.address, examiner)
   const isLocal = settings.bootstrap === undefined && settings['command-config'] === undefined

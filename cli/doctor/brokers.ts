@@ -7,6 +7,7 @@ import type { Finding } from './finding.ts'
 
 const ADDRESS_CAUSES = ['unknown-host', 'nothing-listening', 'no-route', 'no-response', 'http-port', 'wrong-protocol']
 
+/** One finding for each broker, by id. */
 export function examineBrokers({ brokers, clusterId }: ResponseOf<'Metadata'>, examiner: Examiner): Promise<Finding[]> {
   const examineBroker = async (broker: (typeof brokers)[number]): Promise<Finding> => {
     const subject = `broker ${broker.nodeId}`

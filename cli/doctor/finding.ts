@@ -27,6 +27,9 @@ export const CAUSES = {
   'missing-acl': ExitCode.DENIED,
   'missing-topic': ExitCode.NOT_FOUND,
   'offline-partitions': ExitCode.FAILED,
+  'waiting-partitions': ExitCode.FAILED,
+  'damaged-log': ExitCode.FAILED,
+  'set-aside-records': ExitCode.FAILED,
   unexplained: ExitCode.FAILED,
   // Those of --bucket.
   'bucket-keys': ExitCode.DENIED,

@@ -1,4 +1,4 @@
-// Starts, lists and cancels reassignments, and hands leaderships to the preferred replicas. Plans come from plans.ts.
+// Starts, lists and cancels reassignments, and elects leaders. Plans come from plans.ts.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ClientError, type Coded, checked, responseError } from '../errors.ts'
@@ -29,7 +29,7 @@ export interface PartitionFailure extends TopicPartition {
   readonly error: ClientError
 }
 
-const PREFERRED_ELECTION = 0
+const ELECTION_TYPES = { preferred: 0, unclean: 1 }
 const NOTES_PROPAGATION_MS = 200
 
 /** Sorted. The order of `from` is not known, because the controller reports only the union of both lists. */
@@ -97,11 +97,18 @@ export async function removeFinishedThrottles(client: KafkaClient): Promise<bool
   return (await listUserReassignments(client)).length === 0 && (await removeThrottles(client))
 }
 
-export async function electPreferredLeaders(client: KafkaClient, partitions: readonly TopicPartition[]) {
+export const electPreferredLeaders = (client: KafkaClient, partitions: readonly TopicPartition[]) =>
+  electLeaders(client, 'preferred', partitions)
+
+export async function electLeaders(
+  client: KafkaClient,
+  type: keyof typeof ELECTION_TYPES,
+  partitions: readonly TopicPartition[],
+) {
   const results: (TopicPartition & Coded)[] = []
   for (const batch of batchesOf(partitions)) {
     const topicPartitions = byTopic(batch).map(([topic, list]) => ({ topic, partitions: list.map(indexOf) }))
-    const request = { electionType: PREFERRED_ELECTION, topicPartitions, timeoutMs: CONTROLLER_TIMEOUT_MS }
+    const request = { electionType: ELECTION_TYPES[type], topicPartitions, timeoutMs: CONTROLLER_TIMEOUT_MS }
     const { replicaElectionResults } = checked(await client.send('ElectLeaders', request), 'the election')
     for (const { topic, partitionResult } of replicaElectionResults) {
       results.push(...partitionResult.map((result) => ({ ...result, topic, partition: result.partitionId })))

@@ -56,8 +56,30 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} has {{ $value }} partitions without a leader that serves them."
+          summary: "{{ $labels.job }} has {{ $value }} offline partitions. Run: milena cluster elect --unclean --dry-run"
           runbook_url: docs/guides/alerts.md#partitions-are-unavailable
+
+      - alert: MilenaPartitionsWaiting
+        expr: sum without (reason) (milena_recovery_waiting_partitions{job=~".*milena.*",reason!="copying"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} waits for other replicas. Run: milena cluster elect --unclean --dry-run"
+          runbook_url: docs/guides/alerts.md#partitions-are-unavailable
+
+      - alert: MilenaUncleanElection
+        expr: time() - max_over_time(milena_last_unclean_election_timestamp_seconds{job=~".*milena.*"}[1h]) < 3600
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has won an unclean election, and may lack records. Run: milena set-aside list"
+          runbook_url: docs/guides/alerts.md#records-may-be-lost
+
+      - alert: MilenaRecordsSetAside
+        expr: milena_set_aside_committed_offsets{job=~".*milena.*"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has cut committed records from its logs. Run: milena set-aside list"
+          runbook_url: docs/guides/alerts.md#records-may-be-lost
 
       - alert: MilenaPartitionsBelowMinIsr
         expr: sum by (namespace, job) (kafka_server_replicamanager_underminisrpartitioncount{job=~".*milena.*"}) > 0
@@ -119,6 +141,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within a day at this rate."
+          runbook_url: docs/guides/alerts.md#a-disk-fills-up
+
+      - alert: MilenaCopiesWithoutSpace
+        expr: milena_log_copies_waiting_for_space{job=~".*milena.*"} > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} lacks the disk space to copy {{ $value }} logs."
           runbook_url: docs/guides/alerts.md#a-disk-fills-up
 
       - alert: MilenaLogDirectoryOffline

@@ -16,7 +16,7 @@ export interface KeptBatches {
   readonly batches: Uint8Array
   /** -1 at the end. */
   readonly nextPosition: number
-  /** The bytes up to `nextPosition` that are damaged. */
+  /** The damaged bytes between the batches and `nextPosition`. A read ends at damage, which tells where that is. */
   readonly skippedSize: number
 }
 
@@ -42,7 +42,8 @@ export function* readKept(
     const fileStart = fileEnd
     fileEnd += size
     if (next < fileStart || next >= fileEnd) continue
-    const scan = (kept: Segment) => eachSound(kept, next - fileStart, Math.min(size, kept.size), take)
+    const takeAdjacent = (batch: SegmentScanner) => fileStart + batch.position === position + foundSize && take(batch)
+    const scan = (kept: Segment) => eachSound(kept, next - fileStart, Math.min(size, kept.size), takeAdjacent)
     next = fileStart + ((yield* withKept(environment, folder, baseOffset, scan)) ?? size)
   }
   const nextPosition = next < fileEnd ? next : -1

@@ -75,6 +75,7 @@ const certificate = one(`milena_certificate_expiry_timestamp_seconds{${NODE},lis
 const shrinks = one(`kafka_server_replicamanager_isrshrinks_total{${NODE}}`)
 const logins = one(`kafka_server_socket_server_metrics_failed_authentication_total{${NODE},listener="CLIENTS"}`)
 const snapshotAge = one(`milena_remote_snapshot_age_seconds{${NODE}}`)
+const election = one(`milena_last_unclean_election_timestamp_seconds{${NODE}}`)
 const busy = one(`milena_event_loop_busy_seconds_total{${NODE}}`)
 
 const CASES: Readonly<Record<string, Case>> = {
@@ -85,6 +86,14 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaBrokerUnhealthy: lasting('milena_broker_unhealthy', 1, { labels: ',fault="disk"' }),
   MilenaNoSingleController: { ...between(4, controllers, '0x5', '1 1 0 0 1'), labels: CLUSTER, value: 0 },
   MilenaPartitionsOffline: ofCluster('kafka_controller_kafkacontroller_offlinepartitionscount', 1, 2),
+  MilenaPartitionsWaiting: {
+    ...lasting('milena_recovery_waiting_partitions', 1, { labels: ',reason="absent"' }),
+    labels: NODE,
+  },
+  // The election in minute 70 precedes the node's first scrape, and the node restarts again soon after.
+  MilenaUncleanElection: between(90, election, '_x71 4200x3 0x20', '0 60x90'),
+  MilenaRecordsSetAside: lasting('milena_set_aside_committed_offsets', 0),
+  MilenaCopiesWithoutSpace: lasting('milena_log_copies_waiting_for_space', 5),
   MilenaPartitionsBelowMinIsr: ofCluster('kafka_server_replicamanager_underminisrpartitioncount', 1, 4),
   MilenaPartitionsUnderReplicated: ofCluster('kafka_server_replicamanager_underreplicatedpartitions', 10, 4),
   // The restart of one node shrinks many ISRs once.

@@ -16,6 +16,7 @@ const TENANT_APIS: ReadonlySet<string> = new Set([
   'AlterClientQuotas',
   'AlterPartitionReassignments',
   'ElectLeaders',
+  'EndWaits',
 ])
 
 export function isOperatorOnly(api: string, operation: Operation, type: ResourceType, name: string): boolean {

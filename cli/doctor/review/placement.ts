@@ -7,6 +7,7 @@ import { isOffline, isUnderReplicated, type TopicDescription } from '../../../cl
 import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { countOf, sizeText } from '../../output/units.ts'
 import type { Diagnosis, Finding } from '../finding.ts'
+import { END_WAIT_CURE } from '../recovery.ts'
 import { SAFE_MIN_ISR, SAFE_REPLICAS } from './settings.ts'
 import { ok, problem, someOf, unknown, warning } from './verdicts.ts'
 
@@ -70,7 +71,7 @@ function topicRules(brokers: readonly BrokerDescription[]): TopicRule[] {
       'offline-partitions',
       ({ partitions }) => partitions.some(isOffline),
       'partitions have no leader',
-      'Start the brokers that hold their replicas; milena topics describe names them.',
+      END_WAIT_CURE,
     ],
     [
       warning,

@@ -13,6 +13,7 @@ import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { countOf } from '../../output/units.ts'
 import type { Examiner } from '../endpoint.ts'
 import type { Finding } from '../finding.ts'
+import { examineRecovery } from '../recovery.ts'
 import { reviewBrokers, reviewDisk, reviewTopics, TOPIC_CONFIGS } from './placement.ts'
 import { reviewEtcd, reviewListeners } from './ports.ts'
 import { type ConfiguredBroker, listOf, reviewSettings } from './settings.ts'
@@ -49,6 +50,11 @@ async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<F
     failures.map(({ brokerId, error }) => unanswered(`settings and listeners of broker ${brokerId}`, error)),
     attempt('metadata', () => reviewMetadata(client, configured, nodeCount)),
     attempt('topics and disks', () => reviewData(client, brokers)),
+    examineRecovery(
+      client,
+      configured.map(({ id }) => id),
+      true,
+    ),
     onEach(configured, (broker) => reviewSettings(broker, nodeCount)),
     onEach(configured, (broker) => reviewListeners(broker, examiner)),
     onEach(configured, (broker) => reviewTiering(client, broker)),

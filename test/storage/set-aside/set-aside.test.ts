@@ -78,7 +78,7 @@ t.test('a read skips damaged and unreadable bytes, and finds the batches after t
   await keep(0)
   t.same(await kept(), [[0, 1, 3, 4, ...range(6, 35)]])
   const read = directory.setAside.read(directory.setAside.list()[0]!.id, 0, 1 << 20)
-  t.has(await simulation.complete(read), { nextPosition: -1, skippedSize: 2 * BATCH_SIZE })
+  t.has(await simulation.complete(read), { nextPosition: 3 * BATCH_SIZE, skippedSize: BATCH_SIZE })
   await t.rejects(directory.setAside.read('../topic-0', 0, 1), { reason: 'missing' })
 })
 

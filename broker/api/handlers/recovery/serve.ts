@@ -1,0 +1,50 @@
+// Serves the calls with which an operator recovers partitions, on any listener. Each needs Describe on the cluster, and
+// its handler may ask for more. Only decryption depends on the catalog.
+
+import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
+import type { MilenaCallRequest } from '../../../../protocol/messages/cluster/milena-call.ts'
+import { RecoveryReply } from '../../../../protocol/messages/cluster/recovery-calls.ts'
+import { refusal } from '../../../network/peers/private-calls.ts'
+import { Access } from '../../../security/acl/access.ts'
+import type { Outcome } from '../../../security/audit/audit.ts'
+import type { Services } from '../../services.ts'
+import type { HandlerResponse, RequestContext } from '../handler.ts'
+import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
+import { deleteSetAside, listSetAside, readSetAside } from './set-aside.ts'
+import { describeReplicas, describeWaits, endWaits } from './waits.ts'
+
+const CALLS = [describeWaits, describeReplicas, endWaits, listSetAside, readSetAside, deleteSetAside]
+
+export async function serveRecoveryCall(
+  services: Services,
+  { callName: api, callVersion, body }: MilenaCallRequest,
+  context: RequestContext,
+): Promise<HandlerResponse<'MilenaCall'>> {
+  if (callVersion !== 0) return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: 0 }
+  const caller: Caller = {
+    services,
+    access: new Access(services, context, api),
+    async audited(resources, operation) {
+      const run = () => Promise.resolve().then(operation).catch(asRefusal)
+      const result = await services.audit.operation(context, { api, resources }, run, outcomeOf)
+      if (result instanceof Refusal) throw result
+      return result
+    },
+  }
+  try {
+    requireOnCluster(caller.access, 'describe')
+    return reply(ErrorCode.NONE, null, await CALLS.find(({ name }) => name === api)!.serve(caller, body))
+  } catch (error) {
+    const { errorCode, message } = asRefusal(error)
+    return reply(errorCode, message, new Uint8Array(0))
+  }
+}
+
+function reply(errorCode: number, errorMessage: string | null, result: Uint8Array) {
+  return { errorCode: ErrorCode.NONE, body: RecoveryReply.encodeBytes({ errorCode, errorMessage, result }, 0) }
+}
+
+function outcomeOf(result: unknown): Outcome {
+  if (result instanceof Refusal) return { outcome: 'failure', errors: [{ error: errorName(result.errorCode) }] }
+  return { outcome: 'success', errors: [] }
+}

@@ -1,0 +1,73 @@
+// Examines what the metadata does not show: elected replicas that wait, damage, and records that were set aside.
+
+import { describeConfigs } from '../../client/admin/configs.ts'
+import { recoveryCall } from '../../client/admin/recovery-call.ts'
+import { listSetAside } from '../../client/admin/set-aside.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { partitionKey, type TopicPartition } from '../../client/partitions.ts'
+import { DescribeWaits } from '../../protocol/messages/cluster/recovery-calls.ts'
+import type { Finding } from './finding.ts'
+import { attempt, ok, onEach, problem, someOf, warning } from './review/verdicts.ts'
+
+export const END_WAIT_CURE =
+  'Start the brokers that hold their replicas. milena cluster elect --unclean --dry-run names them and says what ' +
+  'would be lost without them; without --dry-run it ends the wait.'
+
+/** Only a broker that has this property serves the calls. Apache Kafka would log each of them as an error. */
+const MARK = 'milena.set.aside.retention.ms'
+
+/** Outside a review the user may be any client, so faults are warnings, and checks that cannot be made are left out. */
+export async function examineRecovery(client: KafkaClient, brokerIds: readonly number[], isReview: boolean) {
+  const findings = await onEach(
+    brokerIds.map((id) => ({ id })),
+    ({ id }) => attempt('recovery', () => examineBroker(client, id, isReview ? problem : warning)),
+  )
+  return findings.filter(({ status }) => isReview || status !== 'unknown')
+}
+
+const namesOf = (partitions: readonly TopicPartition[]): string => someOf([...new Set(partitions.map(partitionKey))])
+
+async function examineBroker(client: KafkaClient, id: number, fault: typeof problem): Promise<Finding[]> {
+  const configs = await describeConfigs(client, { type: 'broker', name: String(id) }, { keys: [MARK] })
+  if (!configs.some(({ name, value }) => name === MARK && value !== null)) return []
+  const { waits, damage } = await recoveryCall(client, id, DescribeWaits, {})
+  const findings: Finding[] = []
+  const { copying, waiting } = Object.groupBy(waits, ({ reason }) => (reason === 'copying' ? 'copying' : 'waiting'))
+  if (waiting) {
+    const message = `no leader serves ${namesOf(waiting)}, because the elected replica waits for another`
+    findings.push(fault('partitions', 'waiting-partitions', message, END_WAIT_CURE))
+  }
+  if (copying) {
+    const message = `the elected replica of ${namesOf(copying)} copies records before it leads`
+    const cure = "This ends by itself, provided that the broker's disk has space for the copy."
+    findings.push(warning('partitions', 'waiting-partitions', message, cure))
+  }
+  if (damage[0]) {
+    const { topic, partition, offset, nextOffset, canTrim } = damage[0]
+    const message = `there is damage in ${namesOf(damage)}; the first is in offsets ${offset} to ${nextOffset - 1}`
+    const trim =
+      ' Failing that, delete the damaged and all earlier records: ' +
+      `milena topics trim ${topic} --partition ${partition} --before ${nextOffset}`
+    findings.push(
+      fault(
+        'partitions',
+        'damaged-log',
+        message,
+        `Start the other replicas, or restore a backup.${canTrim ? trim : ''}`,
+      ),
+    )
+  }
+  return [...findings, ...(await examineSetAside(client, id))]
+}
+
+async function examineSetAside(client: KafkaClient, id: number): Promise<Finding[]> {
+  const subject = 'set-aside records'
+  const { entries, failures } = await listSetAside(client, [id])
+  if (failures[0]) throw failures[0].error
+  if (entries.length === 0) return []
+  const committed = entries.filter((entry) => entry.committed > 0)
+  if (committed.length === 0)
+    return [ok(subject, `those of ${namesOf(entries)} are not known to be committed; see milena set-aside list`)]
+  const cure = 'Run milena set-aside list, and save them with milena set-aside export before they expire.'
+  return [warning(subject, 'set-aside-records', `committed records were cut from ${namesOf(committed)}`, cure)]
+}
