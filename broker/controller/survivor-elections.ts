@@ -2,16 +2,9 @@
 // That happens only once every replica has described its log, because no wait could then bring a better one. Nothing
 // proves that this log has every committed record, so the election is unclean. Source: KIP-966, "unclean recovery".
 
-import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import {
-  compareEnds,
-  DESCRIBE_TIMEOUT_MS,
-  DescribeLogEnds,
-  type LogEnd,
-  MAX_LOGS_PER_CALL,
-} from '../network/peers/log-ends.ts'
+import { compareEnds, describeLogEnds, type LogEnd } from '../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import { canLead, type Decision } from './decision.ts'
 import { type ClusterState, changePartition, NO_LEADER, type PartitionRef, partitionsOf } from './partition-change.ts'
@@ -53,15 +46,10 @@ export class SurvivorElections {
     this.#survey = 'asking'
     const ends = new Map(due.map((ref) => [ref, new Map<number, LogEnd>()]))
     const askBroker = async (brokerId: number): Promise<void> => {
-      const left = due.filter(({ partition }) => partition.replicas.includes(brokerId))
-      while (left.length > 0) {
-        const some = left.splice(0, MAX_LOGS_PER_CALL)
-        const logs = some.map(({ topic, index }) => ({ topicId: topic.id, index, lastEpoch: -1, endOffset: 0 }))
-        const response = await calls.toBroker(brokerId, DescribeLogEnds, { logs }, DESCRIBE_TIMEOUT_MS)
-        for (const [place, ref] of some.entries()) {
-          const log = response?.logs[place]
-          if (log?.errorCode === ErrorCode.NONE) ends.get(ref)!.set(brokerId, log)
-        }
+      const refs = due.filter(({ partition }) => partition.replicas.includes(brokerId))
+      const positions = refs.map(({ topic, index }) => ({ topicId: topic.id, index, lastEpoch: -1, endOffset: 0 }))
+      for (const [place, log] of (await describeLogEnds(calls, brokerId, positions)).entries()) {
+        if (typeof log === 'object') ends.get(refs[place]!)!.set(brokerId, log)
       }
     }
     await Promise.all(Array.from(image.brokers.values(), ({ id }) => askBroker(id)))

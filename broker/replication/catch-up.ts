@@ -30,13 +30,14 @@ export async function catchUp(calls: PrivateCalls, partition: Partition, source:
   const { topicId, index } = partition
   const read = (lastEpoch: number, endOffset: number) =>
     calls.toBroker(source.brokerId, ReadLogEnd, { topicId, index, lastEpoch, endOffset }, READ_TIMEOUT_MS)
+  let purgedOffset = Number.POSITIVE_INFINITY
   const follower = partition.beginCatchUp(source.brokerId, async () => {
     const epochs = await fetchEpochHistory(source.lastEpoch, async (epoch) => {
       const response = await read(epoch, Number.MAX_SAFE_INTEGER)
       if (response?.errorCode !== ErrorCode.NONE) return null
       return { epoch: response.divergingEpoch, endOffset: response.divergingEndOffset }
     })
-    return epochs && { epochs, endOffset: source.endOffset }
+    return epochs && { epochs, endOffset: source.endOffset, purgedOffset }
   })
   for (;;) {
     const isSettled = await new Promise<boolean>((resolve) => follower.whenSettled(resolve))
@@ -48,16 +49,15 @@ export async function catchUp(calls: PrivateCalls, partition: Partition, source:
     if (follower.hasEnded) return null
     if (response === null) return failureOf(ErrorCode.REQUEST_TIMED_OUT)
     const { errorCode, logStartOffset, highWatermark, divergingEpoch, divergingEndOffset, batches } = response
-    // A diverged log cannot stand in for the source, because its last records may have replaced others by compaction.
-    if (errorCode === ErrorCode.CORRUPT_MESSAGE && source.isSuperset && follower.canSkipDamage) {
-      await follower.skipDamage()
-    } else if (errorCode !== ErrorCode.NONE) return failureOf(errorCode)
+    purgedOffset = response.purgedOffset
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE && follower.canSkipDamage) await follower.skipDamage()
+    else if (errorCode !== ErrorCode.NONE) return failureOf(errorCode)
     else if (divergingEndOffset !== NONE) await follower.cutAt(follower.commonEnd(divergingEpoch, divergingEndOffset))
     else if (fetchOffset < logStartOffset) await follower.restartAt(logStartOffset)
     else if (fetchOffset >= source.endOffset) {
       follower.followOffsets(highWatermark, logStartOffset)
       return null
-    } else if (follower.needsCopy(batches)) await follower.beginCopy()
+    } else if (follower.needsCopy(batches)) await follower.beginCopy('as needed')
     else if (batches.length > 0) {
       // The log keeps the bytes, and those of a response are reused.
       const { errorCode, errorMessage } = follower.append(new Uint8Array(batches))

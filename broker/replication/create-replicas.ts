@@ -8,17 +8,18 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import { connectEarlierProducers } from './earlier-producers.ts'
-import { describeLeader } from './epoch-end.ts'
 import { type HandOverOptions, handOverBefore, serveHandOvers } from './hand-over-requests.ts'
 import { IsrChanges } from './isr-changes.ts'
+import { describeLeader, servePurgedOffsets } from './leader-description.ts'
 import { LeaderRecovery } from './leader-recovery.ts'
 import { LogCopies } from './log-copy.ts'
 import { LogPlacement } from './log-dirs/log-placement.ts'
+import type { Partition } from './partition.ts'
 import { PurgeHolds } from './purge-holds.ts'
-import { GetPurgedOffset, purgedOffsetOf } from './purged-offset.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
 import { ReplicaManager } from './replica-manager.ts'
 import { ReplicaRepairs } from './replica-repairs.ts'
+import { connectUploadCheck } from './uploaded-records.ts'
 
 export interface ReplicasOptions {
   readonly host: Host
@@ -37,6 +38,7 @@ export interface ReplicasOptions {
 export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
   const { host, config, metadata, channel, router, calls, sender, directories, offlinePaths } = options
   const { nodeId } = config
+  const find = (topicId: string, index: number): Partition | undefined => replicas.partitionById(topicId, index)
   const placement = new LogPlacement({
     nodeId,
     host,
@@ -49,7 +51,7 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     isControllerKafka: () => channel.isKafka === true,
   })
   const fetchers = new ReplicaFetchers({ host, config, router, sender })
-  const handOvers: HandOverOptions = { host, metadata, find: (id, index) => replicas.partitionById(id, index) }
+  const handOvers: HandOverOptions = { host, metadata, find }
   serveHandOvers(calls, handOvers)
   const isrChanges = new IsrChanges({
     host,
@@ -57,8 +59,8 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     send: (request) => channel.send('AlterPartition', request),
     prepare: (proposer) => (channel.isKafka ? handOverBefore(handOvers, proposer) : null),
   })
-  const holds = new PurgeHolds({ host, calls, find: (topicId, index) => replicas.partitionById(topicId, index) })
-  const copies = new LogCopies({ host, placement, find: (topicId, index) => replicas.partitionById(topicId, index) })
+  const holds = new PurgeHolds({ host, calls, find })
+  const copies = new LogCopies({ host, placement, find })
   const repairs = new ReplicaRepairs({
     copies,
     holds,
@@ -72,13 +74,14 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     placement,
     nodeId,
     isControllerKafka: () => channel.isKafka === true,
-    find: (topicId, index) => replicas.partitionById(topicId, index),
+    find,
   })
   const replicas: ReplicaManager = new ReplicaManager({
     recovery,
     copies,
-    describeLeader: (leadership) => describeLeader({ router, replicas }, leadership),
-    earlierProducersAt: connectEarlierProducers(calls, metadata, (id, index) => replicas.partitionById(id, index)),
+    isUploaded: connectUploadCheck(calls, find),
+    describeLeader: (leadership) => describeLeader({ ...options, replicas }, leadership),
+    earlierProducersAt: connectEarlierProducers(calls, metadata, find),
     nodeId,
     host,
     config,
@@ -88,9 +91,7 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     isrChanges,
     repairs,
   })
-  calls.serve(GetPurgedOffset, ({ topicId, index, leaderEpoch }) =>
-    purgedOffsetOf(replicas.partitionById(topicId, index), leaderEpoch),
-  )
+  servePurgedOffsets(calls, find)
   config.onLogConfigChange((topics) => replicas.refreshConfigs(topics))
   return replicas
 }

@@ -12,6 +12,7 @@ import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import { type CopyFailure, catchUp } from './catch-up.ts'
 import { type Doubt, decide, type Inquiry, type OtherLog, type Risk } from './log-comparison.ts'
+import type { LogPlacement } from './log-dirs/log-placement.ts'
 import { endOf } from './log-ends.ts'
 import type { Partition } from './partition.ts'
 
@@ -31,8 +32,7 @@ export interface ElectionContext {
   readonly isControllerKafka: () => boolean
   readonly warnings: LogRateLimiter
   readonly catchUps: Semaphore
-  /** The log lacks committed records below this offset. */
-  noteMissing(partition: Partition, endOffset: number): void
+  readonly placement: LogPlacement
 }
 
 /** What a replica knows of its own log. It outlasts an election. */
@@ -195,13 +195,16 @@ export class Election {
   }
 
   async #copy(source: OtherLog): Promise<void> {
-    const { host, calls, warnings, catchUps } = this.#context
+    const { host, calls, warnings, catchUps, placement } = this.#context
     const { partition } = this
     const { brokerId: sourceId, endOffset } = source
     const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
     this.#sourceId = sourceId
-    this.#doubted.knownEndOffset = Math.max(this.#doubted.knownEndOffset, Math.min(source.highWatermark, endOffset))
-    this.#context.noteMissing(partition, this.#doubted.knownEndOffset)
+    const knownEndOffset = Math.max(this.#doubted.knownEndOffset, Math.min(source.highWatermark, endOffset))
+    const lacksCommitted = () => partition.log.logEndOffset < knownEndOffset
+    this.#doubted.knownEndOffset = knownEndOffset
+    if (lacksCommitted())
+      placement.directoryHolding(partition.log)?.noteLostRecords(partition.topic, partition.index, knownEndOffset)
     const failure = await catchUps
       .run(() => (this.#hasEnded ? null : catchUp(calls, partition, source)))
       .catch((error): CopyFailure => {
@@ -224,6 +227,8 @@ export class Election {
     if (hasAdvanced) this.#failures.clear()
     if (failure === null) return
     if (hasAdvanced || !this.#sources.has(sourceId)) this.#sinceMs = nowMs
+    if (failure.cause === 'own disk' && lacksCommitted() && this.#acceptedBy === null)
+      placement.incomplete.resign(partition)
     this.#sources.add(sourceId)
     this.#failures.set(sourceId, failure)
     this.#retryAtMs = nowMs + COPY_RETRY_MS

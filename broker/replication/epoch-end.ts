@@ -4,14 +4,14 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { TopicImage } from '../metadata/image.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
-import { type EpochEnd, fetchEpochHistory } from './epoch-history.ts'
+import type { EpochEnd } from './epoch-history.ts'
 import type { ReplicaManager } from './replica-manager.ts'
-import type { FollowedLog, Leadership } from './role.ts'
+import type { Leadership } from './role.ts'
 
 const CONSUMER = -1
 const TIMEOUT_MS = 2000
 
-interface Peers {
+export interface Peers {
   readonly router: PeerRouter
   readonly replicas: Pick<ReplicaManager, 'partition'>
 }
@@ -25,17 +25,19 @@ export async function fetchEpochEnd(
 ): Promise<number | null> {
   const { leader, leaderEpoch: currentLeaderEpoch } = partitions[index]!
   if (leaderEpoch < 0 || leaderEpoch >= currentLeaderEpoch) return Number.POSITIVE_INFINITY
-  const end = await ask(peers, { topic: name, index, leaderId: leader, leaderEpoch: currentLeaderEpoch }, leaderEpoch)
+  const end = await askEpochEnd(
+    peers,
+    { topic: name, index, leaderId: leader, leaderEpoch: currentLeaderEpoch },
+    leaderEpoch,
+  )
   return end && (end.endOffset < 0 ? Number.POSITIVE_INFINITY : end.endOffset)
 }
 
-/** Earlier leaders may have committed records up to the start of this leader's epoch, beyond its high watermark. */
-export async function describeLeader(peers: Peers, leadership: Leadership): Promise<FollowedLog | null> {
-  const epochs = await fetchEpochHistory(leadership.leaderEpoch, (epoch) => ask(peers, leadership, epoch))
-  return epochs && { epochs, endOffset: epochs.at(-1)?.startOffset ?? 0 }
-}
-
-async function ask({ router, replicas }: Peers, leadership: Leadership, leaderEpoch: number): Promise<EpochEnd | null> {
+export async function askEpochEnd(
+  { router, replicas }: Peers,
+  leadership: Omit<Leadership, 'topicId'>,
+  leaderEpoch: number,
+): Promise<EpochEnd | null> {
   const { topic: name, index, leaderId, leaderEpoch: currentLeaderEpoch } = leadership
   return await router.toBroker<'OffsetForLeaderEpoch', EpochEnd | null>(leaderId, {
     api: 'OffsetForLeaderEpoch',

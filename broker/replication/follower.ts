@@ -32,6 +32,8 @@ interface Copy extends FollowedLog {
   readonly filler: LogFiller
   /** The replica's records from here on are not in the leader's log. */
   readonly sharedEndOffset: number
+  /** The copy goes on from the replica's own segments, unless the file system cannot share them. */
+  readonly keepsSegments: boolean
 }
 
 /** The asynchronous methods reject with DiskError. Nothing may be fetched or appended until they have ended. */
@@ -172,11 +174,17 @@ export class Follower implements LogListener {
     if (start > log.logStartOffset) log.deleteRecordsBefore(start)
   }
 
-  /** Continues at the leader's log start offset, because the leader has deleted all that the log holds. */
+  /** Continues at the leader's log start offset, because the leader has deleted or uploaded all earlier records. */
   async restartAt(offset: number): Promise<void> {
     this.#checkCurrent()
     const { broker, topicId, index } = this.#replica
     const log = this.#log
+    const { logStartOffset, logEndOffset: endOffset } = log
+    if (this.isCopying && log.size > 0) return this.#discardCopy()
+    if (log.config.isTiered && logStartOffset < endOffset) {
+      const position = { topicId, index, lastEpoch: this.lastFetchedEpoch, endOffset }
+      if (!(await broker.isUploaded(this.leaderId, position)) && !this.#hasEnded) await broker.setAside(log, 0)
+    }
     const producers = await broker.earlierProducersAt(this.leaderId, { topicId, index, offset })
     // The caller finds the log unchanged, and tries again.
     if (producers === null || this.#hasEnded || log.isEnding) return
@@ -200,11 +208,12 @@ export class Follower implements LogListener {
     this.#checkCurrent()
     if (this.isCopying) return this.#discardCopy()
     const { log, broker, isInSync } = this.#replica
-    // A leader that was elected from an ISR with this replica has every committed record.
-    const mayBeCommitted = !isInSync || offset < log.highWatermark
+    // A leader that was elected from an ISR with this replica has every committed record, so what diverges is none.
+    const mayBeCommitted = !isInSync || offset < log.highWatermark || this.hasUnverifiableTail
     // Compaction reads only closed segments, and all segments of a copy are closed.
     const mayBeCompacted = log.integrity.mayHaveGaps && offset < log.segments.at(-1)!.baseOffset
-    if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset) return await this.beginCopy(offset)
+    if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset)
+      return await this.beginCopy('from the start', offset)
     if (mayBeCommitted) await broker.setAside(log, offset)
     if (this.#hasEnded || log.isEnding) return
     const { logEndOffset, highWatermark } = log
@@ -233,18 +242,33 @@ export class Follower implements LogListener {
   }
 
   /**
-   * Goes on from the start of the leader's log, beside the own one. A replica in the ISR does not, because its fetches
-   * would acknowledge records that only the copy has. Its leader drops it, since it no longer advances.
+   * Goes on in a copy beside the log. A replica in the ISR does not, because its fetches would acknowledge records that
+   * only the copy has. Its leader drops it, since it no longer advances.
    */
-  async beginCopy(divergingOffset = Number.POSITIVE_INFINITY): Promise<void> {
+  async beginCopy(extent: 'from the start' | 'as needed', divergingOffset = Number.POSITIVE_INFINITY): Promise<void> {
     this.#discardCopy()
     const followed = this.#replica.isInSync ? null : await this.#describeLeader(this)
-    const { log, broker, isInSync } = this.#replica
-    if (followed === null || isInSync || this.#hasEnded) return
+    if (followed === null || this.#hasEnded) return
+    const { log, broker, isPartialCopy } = this.#replica
     const shared = sharedEndOffset(log.integrity.epochs, followed.epochs, Math.min(divergingOffset, log.logEndOffset))
-    this.#copy = { ...followed, sharedEndOffset: shared, filler: broker.copies.begin(log) }
+    const isPrefix = extent === 'as needed' && log.size > 0 && shared === log.logEndOffset && !isPartialCopy
+    // The own records may stay if the leader still has every tombstone and marker that came after them.
+    const keepsSegments = isPrefix && followed.purgedOffset <= shared
+    await this.#stage({ ...followed, sharedEndOffset: shared, keepsSegments })
+    if (log.size > 0 && !keepsSegments) {
+      broker.logger.warn('a replica may have missed tombstones, and copies the log anew', this.#fields)
+    }
+  }
+
+  async #stage(copy: Omit<Copy, 'filler'>): Promise<void> {
+    const { log, broker } = this.#replica
+    if (copy.keepsSegments && !log.isEnding) {
+      log.roll()
+      await broker.copies.syncClosedSegments(log)
+    }
+    if (this.#hasEnded || this.#replica.isInSync) return
+    this.#copy = { ...copy, filler: broker.copies.begin(log, copy.keepsSegments) }
     this.#earlierProducers = undefined
-    if (log.size > 0) broker.logger.warn('a replica may have missed tombstones, and copies the log anew', this.#fields)
   }
 
   /** `finishCopy` has to come before the next fetch, which could bring the replica into the ISR. */
@@ -274,15 +298,19 @@ export class Follower implements LogListener {
   /** The leader cannot read the next batch of the copy, the own log has it, and no third replica is sure to. */
   get canSkipDamage(): boolean {
     const { broker, log } = this.#replica
-    const isShared = this.fetchOffset >= log.logStartOffset && this.fetchOffset < (this.#copy?.sharedEndOffset ?? 0)
-    return isShared && broker.eligibleReplicas(this).every((id) => id === this.leaderId || id === broker.nodeId)
+    const copy = this.#copy
+    if (copy === null || copy.keepsSegments || copy.sharedEndOffset < log.logEndOffset) return false
+    const isThird = (id: number) => id !== this.leaderId && id !== broker.nodeId
+    return this.fetchOffset < log.logEndOffset && !broker.eligibleReplicas(this).some(isThird)
   }
 
-  /** Fills the copy from the own log, as far as that is shared with the leader. */
+  /** Begins the copy again from the own segments, although the leader may have removed their tombstones. */
   async skipDamage(): Promise<void> {
-    const { filler, sharedEndOffset } = this.#copy!
+    const copy = this.#copy!
+    const endOffset = Math.max(copy.endOffset, this.#leaderHighWatermark)
+    this.#discardCopy()
     this.#replica.broker.logger.warn(MIXED_COPY, this.#fields)
-    while ((await filler.appendPiece(sharedEndOffset)) > 0);
+    await this.#stage({ ...copy, endOffset, keepsSegments: true })
   }
 
   async #syncCopy(copy: Copy): Promise<boolean> {

@@ -9,6 +9,7 @@
 // (KIP-497). Time only decides when to propose; no safety rule depends on it. Source: Partition, Replica.
 
 import { countNodes, secondOnNode } from '../../protocol/broker-ids.ts'
+import { RECOVERED, RECOVERING } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 
 export const UNKNOWN_BROKER_EPOCH = -1n
@@ -20,7 +21,7 @@ const JOIN_WINDOW_MS = 1000
 const REFUSAL_BACKOFF_MS = 100
 
 export type Assignment = Pick<PartitionImage, 'leaderEpoch' | 'partitionEpoch' | 'replicas' | 'isr'> &
-  Partial<Pick<PartitionImage, 'addingReplicas' | 'eligibleLeaderReplicas' | 'lastKnownElr'>>
+  Partial<Pick<PartitionImage, 'addingReplicas' | 'eligibleLeaderReplicas' | 'lastKnownElr' | 'leaderRecoveryState'>>
 
 /** The current epoch of a broker that may join the ISR; null if it is fenced, shutting down (KIP-841) or unhealthy. */
 export type EligibleEpoch = (brokerId: number) => bigint | null
@@ -204,6 +205,13 @@ export class Isr {
     return this.shrink(rest, nowMs)
   }
 
+  /** Returns true if it proposes the unchanged ISR, to tell the controller that an unclean election is over. */
+  reportRecovered(nowMs: number): boolean {
+    if (this.#assignment.leaderRecoveryState !== RECOVERING || !this.#mayPropose(nowMs)) return false
+    this.#propose(this.members)
+    return true
+  }
+
   /** Returns true if it proposes `members`, which are some of the current ones, as the new ISR. */
   shrink(members: readonly number[], nowMs: number): boolean {
     if (members.length === this.members.length || !this.#mayPropose(nowMs)) return false
@@ -219,7 +227,7 @@ export class Isr {
   onAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
     if (this.#pending?.proposal !== proposal || this.members.some((id) => !isr.includes(id))) return
     this.#pending = null
-    this.#assignment = { ...this.#assignment, isr, partitionEpoch }
+    this.#assignment = { ...this.#assignment, isr, partitionEpoch, leaderRecoveryState: RECOVERED }
   }
 
   onNoResponse(proposal: IsrProposal): void {

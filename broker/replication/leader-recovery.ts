@@ -11,14 +11,11 @@ import { DiskError } from '../../host/disk.ts'
 import type { Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
 import { RECOVERING } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
-import { DESCRIBE_TIMEOUT_MS, DescribeLogEnds, MAX_LOGS_PER_CALL } from '../network/peers/log-ends.ts'
-import { UNKNOWN_CALL } from '../network/peers/private-calls.ts'
+import { describeLogEnds } from '../network/peers/log-ends.ts'
 import { type Doubted, Election, type ElectionContext, nameOf, type Wait } from './election.ts'
 import { type Doubt, isEligible } from './log-comparison.ts'
-import type { LogPlacement } from './log-dirs/log-placement.ts'
 import { endOf, serveLogEnds } from './log-ends.ts'
 import type { Partition } from './partition.ts'
 
@@ -26,8 +23,7 @@ const POLL_MS = 50
 /** Each holds a response of a megabyte. */
 const MAX_CATCH_UPS = 16
 
-export interface LeaderRecoveryOptions extends Omit<ElectionContext, 'warnings' | 'catchUps' | 'noteMissing'> {
-  readonly placement: LogPlacement
+export interface LeaderRecoveryOptions extends Omit<ElectionContext, 'warnings' | 'catchUps'> {
   readonly find: (topicId: string, index: number) => Partition | undefined
 }
 
@@ -48,15 +44,8 @@ export class LeaderRecovery {
   #isStopped = false
 
   constructor(options: LeaderRecoveryOptions) {
-    const { host, calls, find, placement } = options
-    this.#context = {
-      ...options,
-      warnings: new LogRateLimiter(host.clock),
-      catchUps: new Semaphore(MAX_CATCH_UPS),
-      noteMissing: ({ topic, index, log }, endOffset) => {
-        if (endOffset > log.logEndOffset) placement.directoryHolding(log)?.noteLostRecords(topic, index, endOffset)
-      },
-    }
+    const { host, calls, find } = options
+    this.#context = { ...options, warnings: new LogRateLimiter(host.clock), catchUps: new Semaphore(MAX_CATCH_UPS) }
     serveLogEnds(calls, find, (partition) => {
       const doubted = this.#doubted.get(partition)
       return doubted !== undefined && (doubted.doubt === 'lost' || partition.log.logEndOffset < doubted.knownEndOffset)
@@ -164,18 +153,14 @@ export class LeaderRecovery {
       return position === null ? [] : { election, position, responses: election.responses }
     })
     this.#asked.add(brokerId)
-    for (let isSilent = false; questions.length > 0; ) {
-      const some = questions.splice(0, MAX_LOGS_PER_CALL)
-      const request = { logs: some.map(({ position }) => position) }
-      const ask = () => this.#context.calls.attempt(brokerId, DescribeLogEnds, request, DESCRIBE_TIMEOUT_MS)
-      const response: Awaited<ReturnType<typeof ask>> = isSilent ? null : await ask()
-      isSilent = response === null
-      for (const [place, { election, responses }] of some.entries()) {
-        const log = response === UNKNOWN_CALL ? null : response?.logs[place]
-        if (log === null) responses.set(brokerId, 'unsupported')
-        else responses.set(brokerId, log?.errorCode === ErrorCode.NONE ? { ...log, brokerId } : 'silent')
-        this.#advance(election)
-      }
+    const logs = await describeLogEnds(
+      this.#context.calls,
+      brokerId,
+      questions.map(({ position }) => position),
+    )
+    for (const [place, { election, responses }] of questions.entries()) {
+      responses.set(brokerId, logs[place]!)
+      this.#advance(election)
     }
     this.#asked.delete(brokerId)
   }

@@ -207,7 +207,8 @@ export class Leader implements LogListener, IsrProposer {
   /** To be called periodically: proposes to remove followers that have not caught up for `maxLagMs`. */
   checkLag(nowMs: number, maxLagMs: number): void {
     const { log, broker } = this.#replica
-    if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs)) broker.submit(this)
+    if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs) || this.#isr.reportRecovered(nowMs))
+      broker.submit(this)
     if (this.#handOver !== null) {
       if (!this.#handOver.tick(nowMs)) this.#endHandOver()
       this.onWritten()

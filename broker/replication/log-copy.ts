@@ -17,9 +17,11 @@ import { LogFiller } from './log-filler.ts'
 const SPACE_FACTOR = 1.1
 /** A copy that was refused counts as waiting for this long. Each caller tries again sooner. */
 const REFUSAL_MS = 30_000
+/** For the fsync of a rolled segment. */
+const SYNC = { pollMs: 10, limitMs: 5000 }
 
 /** One replica may still hold a record while the other has removed both that record and its tombstone. */
-export const MIXED_COPY = 'a compacted log is put together from two damaged replicas: deleted keys may return'
+export const MIXED_COPY = 'a damaged log is put together from two replicas: deleted or aborted records may return'
 
 type CopiedReplica = MovableReplica & { readonly leaderEpoch: number }
 
@@ -49,20 +51,40 @@ export class LogCopies {
     return this.#refusedAtMs.size
   }
 
-  /** `swap` or `discard` must follow. Throws DiskError, also if there is not enough space. */
-  begin(log: Log): LogFiller {
+  /** Resolves when the log's closed segments are durable, and a start would know that. Rejects with DiskError. */
+  async syncClosedSegments(log: Log): Promise<void> {
+    const { host, placement } = this.#options
+    const { baseOffset } = log.segments.at(-1)!
+    for (let waitedMs = 0; log.recoveryPoint < baseOffset && !log.isEnding; waitedMs += SYNC.pollMs) {
+      if (waitedMs >= SYNC.limitMs) throw new DiskError('exhausted', log.directory, 'an fsync has not ended')
+      await sleep(host.timers, SYNC.pollMs)
+    }
+    const error = await placement.requireDirectory(log).persistRecoveryPoints()
+    if (error !== null) throw error
+  }
+
+  /**
+   * `swap` or `discard` must follow. If it `keepsSegments`, the copy begins with the log's closed segments where that
+   * is possible, and `syncClosedSegments` has to come first. Throws DiskError, also if there is not enough space.
+   */
+  begin(log: Log, keepsSegments = false): LogFiller {
     const directory = this.#options.placement.requireDirectory(log)
     const nowMs = this.#options.host.clock.monotonic()
     let freeSize = directory.space.reserveOf(directory.path)?.recentFreeSize(nowMs) ?? Number.POSITIVE_INFINITY
     for (const [other, place] of this.#running) {
-      if (place === directory) freeSize -= Math.max(0, this.#neededSize(other.original) - other.log.size)
+      if (place === directory) freeSize -= this.#neededSize(other)
     }
-    if (freeSize <= this.#neededSize(log)) {
+    const { staged } = directory
+    const { leaderEpoch } = this.#partitionOf(log)
+    const linked = keepsSegments && freeSize > 0 ? staged.openLinked(log, leaderEpoch) : null
+    const copy = new LogFiller(linked ?? staged.open(log, leaderEpoch), log)
+    const size = this.#neededSize(copy)
+    if (freeSize <= size) {
+      staged.discard(copy.log)
       this.#refusedAtMs.set(log.directory, nowMs)
-      throw new DiskError('full', log.directory, `a copy of the log needs ${this.#neededSize(log)} bytes of free space`)
+      throw new DiskError('full', log.directory, `a copy of the log needs ${size} bytes of free space`)
     }
     this.#refusedAtMs.delete(log.directory)
-    const copy = new LogFiller(directory.staged.open(log, this.#partitionOf(log).leaderEpoch), log)
     this.#running.set(copy, directory)
     return copy
   }
@@ -109,8 +131,10 @@ export class LogCopies {
     for (const copy of this.#running.keys()) this.discard(copy)
   }
 
-  #neededSize(log: Log): number {
-    return Math.ceil(SPACE_FACTOR * Math.max(log.size, this.#reachedSizes.get(log) ?? 0))
+  /** The bytes that the copy has yet to write, as far as that is known. */
+  #neededSize({ log, original }: LogFiller): number {
+    const size = Math.max(original.size, this.#reachedSizes.get(original) ?? 0)
+    return Math.ceil(SPACE_FACTOR * Math.max(0, size - log.size))
   }
 
   #partitionOf({ topicId, partition }: Log): CopiedReplica {

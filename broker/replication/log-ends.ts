@@ -17,7 +17,7 @@ type Position = Body<typeof LOG_POSITION>
 const read = {
   errorCode: int16(),
   logStartOffset: float64(),
-  /** For release e62d87cf: compaction may have removed tombstones and transaction markers below it. */
+  /** Compaction may have removed tombstones and transaction markers below it. */
   purgedOffset: float64(),
   highWatermark: float64(),
   /** As in Fetch: if the logs diverge, the last epoch that they may share and its end. Otherwise -1. */
@@ -69,7 +69,7 @@ async function readFrom(log: ReadableLog | undefined, asked: Position): Promise<
   const blank = {
     errorCode: ErrorCode.NONE,
     logStartOffset: log?.logStartOffset ?? NONE,
-    purgedOffset: log?.purgedOffset ?? NONE,
+    purgedOffset: NONE,
     highWatermark: log?.highWatermark ?? NONE,
     divergingEpoch: NONE,
     divergingEndOffset: NONE,
@@ -77,6 +77,7 @@ async function readFrom(log: ReadableLog | undefined, asked: Position): Promise<
   }
   if (log === undefined) return { ...blank, errorCode: ErrorCode.REPLICA_NOT_AVAILABLE }
   try {
+    blank.purgedOffset = log.purgedOffset
     const shared = divergence(log, asked)
     if (shared?.endOffset === NONE) return { ...blank, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
     if (shared !== null) return { ...blank, divergingEpoch: shared.epoch, divergingEndOffset: shared.endOffset }

@@ -61,6 +61,8 @@ export interface ReplicaFetcherOptions {
   readonly settings: () => FetchSettings
   readonly throttle: ReplicationThrottle
   readonly truncations: Semaphore
+  /** For the changes that wait for the leader or for a swap, and must not hold up the truncations of a failover. */
+  readonly replacements: Semaphore
   readonly onFetched: (size: number) => void
 }
 
@@ -260,7 +262,7 @@ export class ReplicaFetcher {
     }
     // A leader's own epoch ends at 0 only when it asks for a new copy (Leader.mustCopyAnew).
     if (divergingEpoch.endOffset === 0n && divergingEpoch.epoch === follower.leaderEpoch) {
-      this.#whileLeftOut(fetched, () => follower.beginCopy())
+      this.#whileLeftOut(fetched, () => follower.beginCopy('from the start'))
       return
     }
     if (divergingEpoch.endOffset >= 0n) {
@@ -271,7 +273,7 @@ export class ReplicaFetcher {
     if (records !== null && records.length > 0) {
       if (follower.needsCopy(records)) {
         follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))
-        this.#whileLeftOut(fetched, () => follower.beginCopy())
+        this.#whileLeftOut(fetched, () => follower.beginCopy('as needed'))
         return
       }
       const result = follower.append(records)
@@ -290,12 +292,13 @@ export class ReplicaFetcher {
 
   #truncate(fetched: Fetched, toOffset: number): void {
     const { follower } = fetched
-    if (toOffset < follower.fetchOffset) this.#whileLeftOut(fetched, () => follower.cutAt(toOffset))
+    if (toOffset < follower.fetchOffset)
+      this.#whileLeftOut(fetched, () => follower.cutAt(toOffset), this.#options.truncations)
     else this.#delay(fetched, 'the leader reports a divergence that truncation does not remove')
   }
 
   /** Changes a log while the other partitions go on being fetched. */
-  #whileLeftOut(fetched: Fetched, change: () => Promise<void>): void {
+  #whileLeftOut(fetched: Fetched, change: () => Promise<void>, queue = this.#options.replacements): void {
     fetched.position = null
     fetched.retryAtMs = WHILE_LEFT_OUT
     const run = async (): Promise<void> => {
@@ -312,7 +315,7 @@ export class ReplicaFetcher {
       }
       this.#interrupt?.()
     }
-    void this.#options.truncations.run(run)
+    void queue.run(run)
   }
 
   /** The fetch offset lies outside the leader's log: below its start, or (after an unclean election) above its end. */

@@ -30,6 +30,7 @@ export class ReplicaFetchers {
   readonly #numbers = new Map<Follower, number>()
   readonly #throttle: ReplicationThrottle
   readonly #truncations = new Semaphore(MAX_TRUNCATIONS)
+  readonly #replacements = new Semaphore(MAX_TRUNCATIONS)
   #nextNumber = 0
 
   constructor(options: ReplicaFetchersOptions) {
@@ -82,6 +83,7 @@ export class ReplicaFetchers {
       sender,
       throttle: this.#throttle,
       truncations: this.#truncations,
+      replacements: this.#replacements,
       connect: () => router.newClient(leaderId, `broker-${sender().brokerId}-fetcher-${number}`),
       settings: () => settingsOf(config),
       onFetched: (size) => {

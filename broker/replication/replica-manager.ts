@@ -13,7 +13,6 @@ import type { MetadataDelta } from '../metadata/delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import { Deadlines } from './deadlines.ts'
-import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
@@ -26,7 +25,8 @@ import type { ReplicaRepairs } from './replica-repairs.ts'
 import type { ReplicaContext } from './role.ts'
 import { type TierGate, withoutTiering } from './tier-gate.ts'
 
-export interface ReplicaManagerOptions {
+export interface ReplicaManagerOptions
+  extends Pick<ReplicaContext, 'describeLeader' | 'earlierProducersAt' | 'isUploaded'> {
   readonly nodeId: number
   readonly host: Host
   readonly config: BrokerConfig
@@ -38,8 +38,6 @@ export interface ReplicaManagerOptions {
   readonly repairs: ReplicaRepairs
   readonly recovery: LeaderRecovery
   readonly copies: LogCopies
-  readonly describeLeader: ReplicaContext['describeLeader']
-  readonly earlierProducersAt: EarlierProducersAt
 }
 
 /** `isLeader` false: the broker has resigned, or the partition is gone. */
@@ -106,6 +104,7 @@ export class ReplicaManager {
         if (broker === undefined || broker.fenced || broker.inControlledShutdown) return null
         return hasFault(broker) && hasEnoughHealthy(metadata.image, isr, minInsyncReplicas) ? null : broker.epoch
       },
+      isUploaded: options.isUploaded,
       describeLeader: options.describeLeader,
       earlierProducersAt: options.earlierProducersAt,
       eligibleReplicas: ({ topicId, index }) => {

@@ -17,7 +17,6 @@ import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
 import { checkSegment } from '../../storage/cleaner/checked-cleaning.ts'
 import { CleaningAborted, Pace } from '../../storage/cleaner/pace.ts'
-import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import type { OpenTransaction } from '../../storage/producers/producer-state.ts'
@@ -39,9 +38,6 @@ import { type OffsetRange, ReplicaUnavailable, readReplica } from './read-replic
 /** A patch is held in memory, and written on the event loop. */
 const MAX_PATCH_SIZE = 16 * 1024 * 1024
 const RETRY = { firstMs: 1000, maxMs: 16_000 }
-const POLL_MS = 50
-/** For the fsync of a rolled segment. */
-const MAX_POLLS = 100
 
 export interface ReplicaRepairsOptions {
   readonly nodeId: number
@@ -57,7 +53,6 @@ export interface ReplicaRepairsOptions {
 /** One attempt at one damaged stretch. */
 interface Repair {
   readonly partition: Partition
-  readonly directory: LogDirectory
   readonly log: Log
   readonly found: SegmentDamage
   readonly pace: Pace
@@ -157,12 +152,11 @@ export class ReplicaRepairs {
     return (this.#stateOf(partition)?.replicas.length ?? 0) > 1
   }
 
-  #workOn({ topic, index, log: shown }: Partition): Pick<Repair, 'directory' | 'log' | 'pace'> | null {
+  #workOn({ topic, index, log: shown }: Partition): Pick<Repair, 'log' | 'pace'> | null {
     const { host, placement, maxBytesPerSecond } = this.#options
-    const directory = placement.directoryHolding(shown)
-    const log = directory?.log(topic, index)
-    if (!directory || !log) return null
-    return { directory, log, pace: new Pace(host, maxBytesPerSecond, () => this.#isStopped || log.isEnding) }
+    const log = placement.directoryHolding(shown)?.log(topic, index)
+    if (!log) return null
+    return { log, pace: new Pace(host, maxBytesPerSecond, () => this.#isStopped || log.isEnding) }
   }
 
   /** Resolves to true if the damage's first offset can be read again. */
@@ -299,19 +293,13 @@ export class ReplicaRepairs {
   }
 
   /** Only closed and durable segments can be swapped. In a compacted log, all that may have gaps must be closed. */
-  async #closeSegment({ directory, log, found }: Repair): Promise<boolean> {
+  async #closeSegment({ log, found }: Repair): Promise<boolean> {
     if (!log.isCleanable) return false
     const isOpen = found.segment === log.segments.at(-1)
     if (isOpen || (log.integrity.mayHaveGaps && !this.#rolledFor.has(found.damage))) log.roll()
     this.#rolledFor.add(found.damage)
-    const { baseOffset } = log.segments.at(-1)!
-    for (let count = 0; log.recoveryPoint < baseOffset; count++) {
-      if (count === MAX_POLLS || log.isEnding) return false
-      await this.#pause()
-    }
     // Recovery takes a gap above the checkpointed recovery point for the end of the log.
-    const error = await directory.persistRecoveryPoints()
-    if (error !== null) throw error
+    await this.#options.copies.syncClosedSegments(log)
     return true
   }
 
@@ -386,13 +374,6 @@ export class ReplicaRepairs {
     } finally {
       client.close()
     }
-  }
-
-  /** Never resolves after `stop`. */
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      if (!this.#isStopped) this.#timer = this.#options.host.timers.after(POLL_MS, resolve)
-    })
   }
 
   #stateOf({ topicId, index }: Partition): PartitionImage | undefined {

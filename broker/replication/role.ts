@@ -6,6 +6,7 @@ import type { Log } from '../../storage/log/log.ts'
 import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { IsrProposal } from './isr.ts'
 import type { LogCopies } from './log-copy.ts'
+import type { IsUploaded } from './uploaded-records.ts'
 
 /** One replica's log, as only its current role may use it. */
 export interface Replica {
@@ -38,6 +39,7 @@ export interface IsrProposer {
 
 export interface Leadership {
   readonly topic: string
+  readonly topicId: string
   readonly index: number
   readonly leaderId: number
   readonly leaderEpoch: number
@@ -47,6 +49,8 @@ export interface Leadership {
 export interface FollowedLog {
   readonly epochs: readonly EpochEntry[]
   readonly endOffset: number
+  /** As Log.purgedOffset; Infinity if its broker does not tell. */
+  readonly purgedOffset: number
 }
 
 /** Resolves to null if the leader does not respond. */
@@ -61,6 +65,7 @@ export interface ReplicaContext {
   /** The broker's current epoch, or null if it may not join this ISR. */
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
   readonly earlierProducersAt: EarlierProducersAt
+  readonly isUploaded: IsUploaded
   readonly describeLeader: DescribeLeader
   /** The replicas in the ISR, the ELR and the last known ELR. */
   eligibleReplicas(replica: Pick<Replica, 'topicId' | 'index'>): readonly number[]

@@ -40,14 +40,15 @@ export async function swapIn(
   const { directory } = cleaned
   await sync(disk, cleaned)
   if (!isCurrent(log, old)) throw new CleaningAborted()
-  await new TimeBudget(environment.host).run(log.integrity.segmentList.add(cleaned, old))
+  const purgedEndOffset = Math.max(log.purgedOffset, purgedOffset)
+  await new TimeBudget(environment.host).run(log.integrity.segmentList.add(cleaned, old, purgedEndOffset))
   await syncDirectory(disk, directory)
   if (!isCurrent(log, old)) throw new CleaningAborted()
   rename(disk, cleaned, CLEANED_SUFFIX, SWAP_SUFFIX)
   await syncDirectory(disk, directory)
   // A replica may have begun to copy the log while the segment was written.
   if ((purgedOffset > 0 && !log.mayPurge) || !log.replaceSegments(cleaned, old)) throw new CleaningAborted()
-  log.purgedOffset = Math.max(log.purgedOffset, purgedOffset)
+  log.purgedOffset = purgedEndOffset
   await Promise.all(old.map((segment) => markStray(environment, log, segment)))
   if (log.isEnding || cleaned.isReleased) return
   await syncDirectory(disk, directory)

@@ -8,8 +8,16 @@
 // Whatever needs disk space comes before the first rename, or may fail.
 
 import { DiskError } from '../../host/disk.ts'
-import { checkpointText, readTextFile, writeFile } from '../checkpoint.ts'
-import { join, partitionDirectoryName } from '../file-names.ts'
+import { checkpointText, readFile, readTextFile, writeFile } from '../checkpoint.ts'
+import {
+  join,
+  LOG_SUFFIX,
+  leadingOffset,
+  partitionDirectoryName,
+  SEGMENT_SUFFIXES,
+  SNAPSHOT_SUFFIX,
+  segmentFileName,
+} from '../file-names.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import type { LogOptions } from '../log/log-options.ts'
@@ -36,18 +44,56 @@ export class StagedLogs {
   }
 
   /** An empty log that is in no checkpoint and uses no journal. Throws DiskError. */
-  open({ topic, topicId, partition, config }: Log, replicatedEpoch: number): Log {
+  open(old: Log, replicatedEpoch: number): Log {
+    return Log.open(this.#optionsFor(old, replicatedEpoch))
+  }
+
+  /**
+   * As `open`, but the log begins with the closed segments of the old one, which must be durable. They are hard links,
+   * so they take no space. Returns null if that fails, as it does on file systems without links.
+   */
+  openLinked(old: Log, replicatedEpoch: number): Log | null {
+    const { disk, logger } = this.#state.environment.host
+    const options = this.#optionsFor(old, replicatedEpoch)
+    const { directory } = options
+    const { logStartOffset, cleanedOffset, segments } = old
+    const { baseOffset } = segments.at(-1)!
+    try {
+      disk.makeDirectory(directory)
+      for (const segment of segments.slice(0, -1)) {
+        for (const suffix of SEGMENT_SUFFIXES.filter((one) => disk.exists(segment.path(one)))) {
+          disk.link(segment.path(suffix), join(directory, segmentFileName(segment.baseOffset, suffix)))
+        }
+      }
+      for (const { name, isDirectory } of disk.list(old.directory)) {
+        const [from, to] = [join(old.directory, name), join(directory, name)]
+        if (name.endsWith(SNAPSHOT_SUFFIX)) disk.link(from, to)
+        else if (leadingOffset(name) < 0 && !isDirectory) writeFile(disk, to, readFile(disk, from) ?? '', true)
+      }
+      writeFile(disk, join(directory, segmentFileName(baseOffset, LOG_SUFFIX)), '')
+      return Log.open({ ...options, logStartOffset, cleanedOffset, recoveryPoint: baseOffset, cleanShutdown: true })
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      logger.info('a copy cannot share the segments of its log', { log: old.directory, error: error.message })
+      this.#remove(directory)
+      return null
+    }
+  }
+
+  #optionsFor({ topic, topicId, partition, config }: Log, replicatedEpoch: number): LogOptions {
     const { environment, names } = this.#state
     const directory = names.suffixedPath(topic, partition, randomHex(environment.host.random), 'delete')
-    return Log.open({ environment, directory, topic, partition, topicId: topicId!, config, replicatedEpoch })
+    return { environment, directory, topic, partition, topicId: topicId!, config, replicatedEpoch, isStaged: true }
   }
 
   discard(staged: Log): void {
-    const { environment } = this.#state
-    const { directory: path } = staged
     staged.abandon()
-    const isWanted = (): boolean => !this.#state.isClosed && environment.host.disk.exists(path)
-    environment.removals.add({ path, isDirectory: true, what: 'an unfinished copy of a log', isWanted })
+    this.#remove(staged.directory)
+  }
+
+  #remove(path: string): void {
+    const isWanted = (): boolean => !this.#state.isClosed
+    this.#state.environment.removals.add({ path, isDirectory: true, what: 'an unfinished copy of a log', isWanted })
   }
 
   /**
@@ -97,6 +143,8 @@ export class StagedLogs {
     // Recovery takes a gap in the last segment for damage, unless a checkpoint covers it.
     staged.roll()
     staged.close()
+    // A background fsync may still hold a file open, which would prevent the rename on Windows.
+    staged.abandon()
     const text = checkpointText([partitionDirectoryName(staged.topic, staged.partition)])
     writeFile(disk, join(staged.directory, MARKER), text, true)
     disk.syncDirectory(staged.directory)

@@ -86,7 +86,7 @@ export function appendAsFollower(log: LogState, records: Uint8Array): AppendResu
 
 /** A leader's transaction markers pass, so that transactions end. `records` is null for a follower. */
 function limitError(log: LogState, records: Uint8Array | null): AppendResult | null {
-  const refusal = log.environment.space.limit?.refusal(log.topic) ?? null
+  const refusal = log.limit?.refusal(log.topic) ?? null
   if (refusal === null || (records !== null && isMarker(records))) return null
   return appendError(ErrorCode.KAFKA_STORAGE_ERROR, refusal)
 }
@@ -135,7 +135,7 @@ function appendAssigned(
   lastOffset: number,
 ): void {
   const { local, config } = log
-  const { limit } = log.environment.space
+  const { limit } = log
   if (log.truncation !== null) throw new Error(`assertion: ${local.directory} is appended to during a truncation`)
   if (local.isRollDue(config, bytes.length, firstMaxTimestamp(bytes, view), lastOffset)) {
     if (!local.isActiveEmpty) {

@@ -2,6 +2,7 @@
 // between them.
 
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
+import { syncFile } from '../durability/sync-files.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
 
@@ -48,11 +49,7 @@ function commit({ local, epochs }: LogState, { directories, hasEpochCheckpoint }
 export function closeNow(log: LogState): void {
   const { disk } = log.environment.host
   const prepared = prepareClose(log)
-  for (const path of prepared?.paths ?? []) {
-    const file = disk.open(path, 'write')
-    file.syncSync()
-    file.close()
-  }
+  for (const path of prepared?.paths ?? []) syncFile(disk, path)
   for (const directory of finishClose(log, prepared)) disk.syncDirectory(directory)
 }
 

@@ -19,6 +19,8 @@ export interface LogOptions {
   readonly config: LogConfig
   /** Set for a log that may use the reserved space of a full disk. */
   readonly spendsReserve?: ReserveUse
+  /** The log will replace another one, so the broker's storage limit must not count both. */
+  readonly isStaged?: boolean
   /** Everything below this offset is known to be on disk; 0 when unknown. */
   readonly recoveryPoint?: number
   /** False if the recovery-point checkpoint could not be read. */

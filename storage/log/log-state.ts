@@ -7,6 +7,7 @@
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
+import type { AppendLimit } from '../limits/append-limit.ts'
 import type { DiskReserve } from '../limits/disk-reserve.ts'
 import { isDiskFailure, isNoSpace } from '../limits/disk-space.ts'
 import type { LogCipher } from '../log-cipher.ts'
@@ -51,6 +52,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   replacement: Segment | null = null
   /** null if the directory has no reserve, or the log may spend it. */
   readonly #reserve: DiskReserve | null
+  readonly #isStaged: boolean
 
   constructor(options: LogOptions, loaded: LoadedLog) {
     const { environment, directory } = options
@@ -60,6 +62,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.lacksStart = loaded.lacksStart ?? false
     this.directoryListener = options.directoryListener
     this.setAside = options.setAside
+    this.#isStaged = options.isStaged ?? false
     this.config = options.config
     this.cleanedOffset = options.cleanedOffset ?? null
     this.epochs = loaded.epochs
@@ -73,6 +76,10 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
 
   get isOffline(): boolean {
     return this.gate.fault !== null
+  }
+
+  get limit(): AppendLimit | null {
+    return this.#isStaged ? null : this.environment.space.limit
   }
 
   get topicId(): string | null {

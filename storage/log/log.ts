@@ -53,11 +53,8 @@ export class Log {
   isCopied = false
   /** The cleaner is to visit the log even if nothing in it is new, to remove the tombstones that are due. */
   wantsPurging = false
-  /**
-   * No tombstone or transaction marker at or above this offset was removed from the log, or was missing when the log
-   * was copied. The offset is not stored, so it begins at the log's end.
-   */
-  purgedOffset: number
+  readonly #openedEndOffset: number
+  #purgedOffset: number | null = null
   readonly #state: LogState
   readonly #local: LocalLog
   #preparedClose: PreparedClose | null = null
@@ -93,7 +90,7 @@ export class Log {
     this.directory = state.local.directory
     this.producers = state.producers
     this.recoveryReport = state.recoveryReport
-    this.purgedOffset = state.local.logEndOffset
+    this.#openedEndOffset = state.local.logEndOffset
   }
 
   get config(): LogConfig {
@@ -105,7 +102,7 @@ export class Log {
   }
 
   get appendLimit(): AppendLimit | null {
-    return this.#state.environment.space.limit
+    return this.#state.limit
   }
 
   get listener(): LogListener {
@@ -470,6 +467,19 @@ export class Log {
 
   set cleanedOffset(offset: number | null) {
     this.#state.cleanedOffset = offset
+  }
+
+  /**
+   * No tombstone or transaction marker at or above this offset was removed from the log, or was missing when the log
+   * was copied. Throws DiskError.
+   */
+  get purgedOffset(): number {
+    this.#purgedOffset ??= Math.min(this.#openedEndOffset, this.#local.segmentList.purgedOffset)
+    return this.#purgedOffset
+  }
+
+  set purgedOffset(offset: number) {
+    this.#purgedOffset = offset
   }
 
   /** The cleaner may change the log's files. */

@@ -4,6 +4,7 @@
 //   milena-segments    1 3735928559        the format version, and the CRC-32C of the lines below
 //                      1200                compaction has changed nothing from this offset on
 //                      0 52133 700         a segment's base offset and size, and the base offset of the next
+//                      purged below 400    no tombstone or marker from this offset on has been removed
 //
 // A line is durable before the segment that it describes joins the log. Kafka and older releases do not keep the list,
 // so it is void once the log is compacted further than it says. Without a list, every gap passes for compaction.
@@ -21,6 +22,8 @@ import { segmentAfter } from '../segment/segment-search.ts'
 
 export const SEGMENT_LIST = 'milena-segments'
 const VERSION = 1
+/** Release e62d87cf takes this line for that of a segment, and drops it when it compacts the log. */
+const PURGED = 'purged below'
 
 export interface ListedLog {
   readonly environment: StorageEnvironment
@@ -54,6 +57,15 @@ export class SegmentList {
     return this.#log.mayHaveGaps && this.#current() === null
   }
 
+  /** As Log.purgedOffset. Infinity unless the list has it and knows all compacted segments. Throws DiskError. */
+  get purgedOffset(): number {
+    const current = this.#current()
+    const isKnown = ([key, end]: readonly [string, number]) =>
+      end > current!.cleanedOffset || isListed(current, key, end)
+    const offset = current?.ends.get(PURGED)
+    return offset !== undefined && this.#presentEnds().every(isKnown) ? offset : Number.POSITIVE_INFINITY
+  }
+
   /** Lists the segments as they are, if the log needs a list and has none. A failure is logged, and loses nothing. */
   begin(): void {
     const { mayHaveGaps, segments, environment } = this.#log
@@ -70,14 +82,15 @@ export class SegmentList {
   }
 
   /** Adds a segment that is about to replace `old`. The caller must fsync the directory. Throws DiskError. */
-  *add(replacement: Segment, old: readonly Segment[]): Coroutine {
+  *add(replacement: Segment, old: readonly Segment[], purgedOffset: number): Coroutine {
     const { mayHaveGaps, segments, environment } = this.#log
     const next = segmentAfter(segments, old.at(-1)!)
     if (!mayHaveGaps || next === undefined) return
     const current = this.#current()
     const kept = this.#presentEnds().filter(([key, end]) => current === null || isListed(current, key, end))
     const cleanedOffset = Math.max(current?.cleanedOffset ?? 0, this.#log.cleanedOffset ?? 0, next.baseOffset)
-    const contents = { cleanedOffset, ends: new Map(kept).set(keyOf(replacement), next.baseOffset) }
+    const ends = new Map(kept).set(keyOf(replacement), next.baseOffset).set(PURGED, purgedOffset)
+    const contents = { cleanedOffset, ends }
     const { disk } = environment.host
     writeFile(disk, this.#path + TMP_SUFFIX, textOf(contents))
     yield syncOfPath(disk, this.#path + TMP_SUFFIX)

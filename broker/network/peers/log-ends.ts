@@ -1,8 +1,9 @@
 // The call by which an elected replica, or the controller, learns where the logs of a partition's replicas end.
 // replication/log-ends.ts serves it.
 
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { array, bool, float64, int16, int32, uuid, versions } from '../../../protocol/schema.ts'
-import { privateCall } from './private-calls.ts'
+import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from './private-calls.ts'
 
 /** Where a log ends. `lastEpoch` is the leader epoch of its last record, or -1 if it has none. */
 export interface LogEnd {
@@ -16,8 +17,8 @@ export function compareEnds(left: LogEnd, right: LogEnd): number {
   return byEpoch || left.endOffset - right.endOffset
 }
 
-export const MAX_LOGS_PER_CALL = 2000
-export const DESCRIBE_TIMEOUT_MS = 2000
+const MAX_LOGS_PER_CALL = 2000
+const TIMEOUT_MS = 2000
 
 /** A partition, and where the asking replica's log ends. */
 export const LOG_POSITION = { topicId: uuid(), index: int32(), lastEpoch: int32(), endOffset: float64() }
@@ -38,3 +39,21 @@ export const DescribeLogEnds = privateCall(
   { logs: array(LOG_POSITION) },
   { logs: array(DESCRIBED) },
 )
+
+/** `silent`: the broker does not respond, or cannot read that log. `unsupported`: its release lacks the call. */
+export type Described = (Body<typeof DESCRIBED> & { readonly brokerId: number }) | 'silent' | 'unsupported'
+
+/** Resolves to one result for each position. */
+export async function describeLogEnds(calls: PrivateCalls, brokerId: number, positions: Body<typeof LOG_POSITION>[]) {
+  const results: Described[] = positions.map(() => 'silent')
+  for (let first = 0; first < positions.length; first += MAX_LOGS_PER_CALL) {
+    const logs = positions.slice(first, first + MAX_LOGS_PER_CALL)
+    const response = await calls.attempt(brokerId, DescribeLogEnds, { logs }, TIMEOUT_MS)
+    if (response === null) break
+    if (response === UNKNOWN_CALL) return results.fill('unsupported')
+    for (const [place, log] of response.logs.entries()) {
+      if (log.errorCode === ErrorCode.NONE) results[first + place] = { ...log, brokerId }
+    }
+  }
+  return results
+}

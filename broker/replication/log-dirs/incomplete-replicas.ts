@@ -72,6 +72,12 @@ export class IncompleteReplicas {
     return true
   }
 
+  /** For an elected replica that lacks committed records and cannot store them. The controller elects another. */
+  resign({ topicId, index }: ReplicaName): void {
+    const { assignments, hasDirectories, isControllerKafka } = this.#options
+    if (hasDirectories() && !isControllerKafka()) assignments.add(topicId, index, DIRECTORY.lost)
+  }
+
   /** The broker has no such replica any more. */
   forget(topicId: string, index: number): void {
     this.#unreported.delete(`${topicId}-${index}`)

@@ -108,9 +108,11 @@ export class ReplicaMove {
   async #run(): Promise<void> {
     await this.#pause(PAUSE_MS)
     while (!this.#isOver) {
-      if (this.#filler.nextOffset < this.#log.writtenEndOffset) await this.#copyPiece()
-      else if (this.#finish()) return
-      else await this.#pause(IDLE_MS)
+      // Under a steady load the copy never reaches the present end.
+      const endOffset = this.#log.writtenEndOffset
+      while (this.#filler.nextOffset < endOffset) await this.#copyPiece()
+      if (this.#isOver || this.#finish()) return
+      await this.#pause(IDLE_MS)
     }
   }
 

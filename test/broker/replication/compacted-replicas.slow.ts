@@ -47,7 +47,7 @@ for (const policy of ['compact', 'compact,delete']) {
     t.equal(cluster.countLogged(HELD_BACK), 2, 'the leader and the follower say so, once')
     await rejoin(cluster)
     t.strictSame((await read(cluster, 3)).live, ['filler', 'kept'])
-    t.equal(cluster.countLogged(REPLACED), 1)
+    t.equal(cluster.countLogged(COPIES_ANEW), 0, 'the replica keeps its segments')
     await compact(cluster)
     for (const id of [1, 2, 3]) t.strictSame((await read(cluster, id)).stored, ['filler', 'kept'])
   })
@@ -179,7 +179,7 @@ await t.test('a wiped replica that copies slowly misses no tombstone', async (t)
   cluster.node(3).resume()
   await rejoin(cluster)
   t.strictSame((await read(cluster, 3)).live, ['filler'])
-  t.equal(cluster.countLogged(REPLACED), 1)
+  t.equal(cluster.countLogged(COPIES_ANEW), 0, 'its copy is not begun again')
 })
 
 await t.test('a copy ends although the high watermark of a restarted leader lies below its gaps', async (t) => {

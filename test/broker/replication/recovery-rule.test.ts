@@ -23,6 +23,7 @@ import {
 import { Replicated } from './replicated.ts'
 
 const WAIT = 'milena.replica.recovery.wait.ms'
+const LARGE = 'v'.repeat(900_000)
 const KEYS = ['a', 'b', 'c']
 
 async function start(configs = {}, properties = {}, value = 'v') {
@@ -56,7 +57,10 @@ async function withLeaderFromSnapshot(waitMs: number, minInsyncReplicas: number)
 for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, 'the elected replica': 1 })) {
   await t.test(`the timer of ${place} ends a wait uncleanly, and the late records are set aside`, async (t) => {
     const cluster = await withLeaderFromSnapshot(3000, minInsyncReplicas)
-    t.equal(countLines(cluster, UNCLEAN), 1)
+    await stop(cluster, 2)
+    await cluster.startAll([2])
+    await cluster.simulation.run(500)
+    t.equal(countLines(cluster, UNCLEAN), 1, 'a clean restart is no second unclean election')
     t.strictSame(await settled(cluster), [KEYS, KEYS])
     t.strictSame(setAsideKeys(cluster, 3), ['late'])
   })
@@ -120,28 +124,81 @@ await t.test('a power failure before each rename of a swap leaves the old log or
   }
 })
 
-await t.test('a copy waits for disk space', async (t) => {
-  const cluster = await withCompactedLeader('v'.repeat(900_000))
-  const { disk } = cluster.node(3)
-  disk.options.capacity = disk.usedSize + 2_500_000
+/** The leader removes a tombstone that node 3 has missed, so that node cannot keep its segments. */
+async function purge(cluster: Replicated) {
+  await cluster.reassign([2])
+  await put(cluster, 'deleted', null)
+  await compact(cluster)
+  await cluster.reassign([2, 3])
+}
+
+function limitSpace(cluster: Replicated, id: number, freeSize: number) {
+  const { disk } = cluster.node(id)
+  disk.options.capacity = disk.usedSize + freeSize
+}
+
+function damage(cluster: Replicated, id: number, text: string) {
+  const path = '/data/t-0/00000000000000000000.log'
+  const { disk } = cluster.node(id)
+  disk.flipBit(path, Buffer.from(disk.bytes(path)).indexOf(text), 0)
+}
+
+await t.test(
+  'a follower that has missed no tombstone keeps its segments, also after its leader restarts',
+  async (t) => {
+    const cluster = await withCompactedLeader(LARGE)
+    await stop(cluster, 2)
+    await cluster.startAll([2])
+    limitSpace(cluster, 3, 2_500_000)
+    t.strictSame((await settled(cluster))[1], [...KEYS, 'filler'])
+    t.notOk(hasLogged(cluster, 3, 'copies the log anew'))
+  },
+)
+
+await t.test('a copy from the start waits for disk space', async (t) => {
+  const cluster = await withCompactedLeader(LARGE)
+  await purge(cluster)
+  limitSpace(cluster, 3, 2_500_000)
   await cluster.startAll()
   await cluster.simulation.run(3000)
   t.ok(hasLogged(cluster, 3, 'bytes of free space'))
   t.equal(stagedFolder(cluster, 3), undefined)
-  delete disk.options.capacity
+  delete cluster.node(3).disk.options.capacity
   t.strictSame((await settled(cluster))[1], [...KEYS, 'filler'])
 })
 
 await t.test('a copy takes from the old log what its leader cannot read, and then repairs the leader', async (t) => {
   const cluster = await withCompactedLeader('early')
+  await purge(cluster)
   await stop(cluster, 2)
-  const path = '/data/t-0/00000000000000000000.log'
-  const { disk } = cluster.node(2)
-  disk.flipBit(path, Buffer.from(disk.bytes(path)).indexOf('early'), 0)
+  damage(cluster, 2, 'early')
   await cluster.startAll([2])
   await cluster.startAll()
   await cluster.simulation.run(5000)
   for (const live of await settled(cluster)) t.strictSame(live, [...KEYS, 'filler'])
+  t.equal(countLines(cluster, 'put together from two replicas'), 1)
+})
+
+await t.test('a follower rejoins although it has the same damage as its leader', async (t) => {
+  const cluster = await withCompactedLeader('early')
+  for (const id of [2, 3]) damage(cluster, id, 'early')
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 2)
+  t.equal(countLines(cluster, REPLACED), 1)
+})
+
+await t.test('an elected replica without space for the records that it lacks lets their source lead', async (t) => {
+  const cluster = await start({}, { [WAIT]: '-1' })
+  const snapshot = StoppedDisk.copyOf(cluster, 2)
+  for (const key of KEYS) await put(cluster, key, LARGE)
+  await cluster.simulation.run(1000)
+  for (const id of [3, 2]) await stop(cluster, id)
+  new StoppedDisk(cluster.node(2)).restore(snapshot)
+  limitSpace(cluster, 2, 2_500_000)
+  await cluster.startAll()
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  await cluster.simulation.run(500)
+  t.equal((await cluster.valuesAt(3)).length, 2 * KEYS.length)
 })
 
 await t.test('two replicas of a compacted log that have lost different segments repair each other', async (t) => {

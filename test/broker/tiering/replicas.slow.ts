@@ -51,6 +51,42 @@ t.test('a replica that has copied only the local records knows the producers of 
   }
 })
 
+for (const isDiverged of [false, true]) {
+  const name = isDiverged ? 'sets its records aside if the bucket has others' : 'drops the records that the bucket has'
+  t.test(`a follower that is behind the leader's local start ${name}`, async (t) => {
+    const cluster = await TieredCluster.start()
+    const { nodes } = cluster
+    const replicaAt = (id: number) => nodes.services(id).replicas.partition('other', 0)!
+    const produce = async (id: number, value: string, laterMs = 0) => {
+      const timestamp = nodes.node(1).wallClockMs() + laterMs
+      await (await cluster.client(id)).produce('other', batchOf([value], { timestamp }))
+    }
+    for (const id of [2, 3]) {
+      nodes.writeFile(id, KEY_PATH, masterKey(1))
+      await cluster.restart(id)
+    }
+    const configs = { 'remote.storage.enable': 'true', 'unclean.leader.election.enable': 'true' }
+    const settings = { ...configs, ...EAGER, 'segment.ms': '30000', 'milena.remote.max.delay.ms': '30000' }
+    await createReplicated(await cluster.client(1), 'other', [3, 2], settings)
+    await cluster.run(500)
+    if (isDiverged) await nodes.stop(2)
+    await produce(3, 'first')
+    await nodes.stop(3)
+    if (isDiverged) await cluster.restart(2)
+    await cluster.until(() => replicaAt(2).isLeader)
+    for (const value of ['second', 'third']) await produce(2, value)
+    await produce(2, 'rolls', 60_000)
+    await cluster.until(() => replicaAt(2).log.logStartOffset > 1)
+    await cluster.restart(3)
+    await cluster.until(() => replicaAt(2).leader?.isr.members.length === 2)
+    const kept = nodes.services(3).replicas.directories[0]!.setAside.list()
+    t.match(
+      kept.filter(({ topic }) => topic === 'other'),
+      isDiverged ? [{ fromOffset: 0, endOffset: 1 }] : [],
+    )
+  })
+}
+
 t.test('the controller refuses a broker without tiered storage while a topic is tiered', async (t) => {
   const cluster = await TieredCluster.start()
   const { nodes } = cluster

@@ -172,8 +172,15 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a replica that may have missed tombstones copies the log anew': {
     file: 'broker/replication/follower.ts',
-    original: 'endOfGaps(records, log.logEndOffset) !== NO_GAP',
-    broken: 'false',
+    original: 'followed.purgedOffset <= shared',
+    broken: 'true',
+    workloads: ['compacted'],
+    faults: ['absence'],
+  },
+  'a replica remembers how far it has removed tombstones': {
+    file: 'storage/cleaner/segment-swap.ts',
+    original: 'Math.max(log.purgedOffset, purgedOffset)',
+    broken: 'log.purgedOffset',
     workloads: ['compacted'],
     faults: ['absence'],
   },

@@ -1,0 +1,32 @@
+// The call by which a follower of a tiered partition learns whether the bucket has its records, before it restarts at
+// its leader's first local offset. After an unclean election, the bucket may hold other records at those offsets.
+
+import { releaseAll } from '../../host/memory/slab.ts'
+import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { bool, versions } from '../../protocol/schema.ts'
+import type { RemoteTier } from '../../storage/log/remote-tier.ts'
+import { LOG_POSITION } from '../network/peers/log-ends.ts'
+import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
+
+const CheckUploaded = privateCall('CheckUploaded', versions(0, 0, { flexible: 0 }), LOG_POSITION, { mayDrop: bool() })
+
+/** Resolves to true if the log that ends there is known to be uploaded, or to have been deleted from the bucket. */
+export type IsUploaded = (leaderId: number, position: Body<typeof LOG_POSITION>) => Promise<boolean>
+
+/** Serves the call, and returns the function that sends it. */
+export function connectUploadCheck(
+  calls: PrivateCalls,
+  find: (topicId: string, index: number) => { readonly remote: RemoteTier | null } | undefined,
+): IsUploaded {
+  calls.serve(CheckUploaded, ({ topicId, index, lastEpoch, endOffset }) => {
+    const remote = find(topicId, index)?.remote ?? null
+    if (remote === null || endOffset <= remote.startOffset) return { mayDrop: remote !== null }
+    return new Promise((resolve) => {
+      remote.read(endOffset - 1, 1, remote.endOffset, true, (_errorCode, slices) => {
+        resolve({ mayDrop: slices.length > 0 && batchLeaderEpoch(viewOf(slices[0]!), 0) === lastEpoch })
+        releaseAll(slices)
+      })
+    })
+  })
+  return async (leaderId, position) => (await calls.toBroker(leaderId, CheckUploaded, position))?.mayDrop === true
+}
