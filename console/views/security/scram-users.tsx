@@ -106,7 +106,7 @@ export function ScramUsers() {
           onConfirm={() => remove(deleted)}
           onClose={() => setDeleted(null)}
         >
-          <p>New logins are refused. Connections that are open stay, and so do the user's ACLs.</p>
+          <p>New logins are refused, and open connections are closed. The user's ACLs stay.</p>
         </ConfirmByName>
       )}
     </Page>
