@@ -33,7 +33,7 @@ interface Options {
 
 const WAIT_MS = 30_000
 
-const CONTENTS: ReadonlyMap<string, string> = new Map([
+export const CONTENTS: ReadonlyMap<string, string> = new Map([
   [GROUP_TOPIC, "groups' offsets; consumers would read records again"],
   [TRANSACTION_TOPIC, 'the state of transactions; some could stay open'],
   [SHARE_TOPIC, 'acknowledgements; queues would deliver messages again'],

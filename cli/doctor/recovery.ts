@@ -45,17 +45,12 @@ async function examineBroker(client: KafkaClient, id: number, fault: typeof prob
   if (damage[0]) {
     const { topic, partition, offset, nextOffset, canTrim } = damage[0]
     const message = `there is damage in ${namesOf(damage)}; the first is in offsets ${offset} to ${nextOffset - 1}`
-    const trim =
-      ' Failing that, delete the damaged and all earlier records: ' +
-      `milena topics trim ${topic} --partition ${partition} --before ${nextOffset}`
-    findings.push(
-      fault(
-        'partitions',
-        'damaged-log',
-        message,
-        `Start the other replicas, or restore a backup.${canTrim ? trim : ''}`,
-      ),
-    )
+    const wayOut = canTrim
+      ? 'delete the damaged and all earlier records: ' +
+        `milena topics trim ${topic} --partition ${partition} --before ${nextOffset}`
+      : `give the damaged records up: milena topics drop-damage ${topic} --partition ${partition}`
+    const cure = `Start the other replicas, or restore a backup. Failing that, ${wayOut}`
+    findings.push(fault('partitions', 'damaged-log', message, cure))
   }
   return [...findings, ...(await examineSetAside(client, id))]
 }

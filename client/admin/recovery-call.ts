@@ -5,7 +5,7 @@ import type { Fields } from '../../protocol/field.ts'
 import { type RecoveryCall, RecoveryReply } from '../../protocol/messages/cluster/recovery-calls.ts'
 import type { Infer, Message } from '../../protocol/schema.ts'
 import { asClientError, ClientError, checked } from '../errors.ts'
-import type { KafkaClient } from '../kafka-client.ts'
+import type { KafkaClient, RequestOptions } from '../kafka-client.ts'
 
 /** Rejects with a ClientError of the kind `unsupported` if the broker is Apache Kafka or an earlier release. */
 export async function recoveryCall<Request extends Fields, Result extends Fields>(
@@ -13,6 +13,7 @@ export async function recoveryCall<Request extends Fields, Result extends Fields
   brokerId: number,
   call: RecoveryCall<Request, Result>,
   request: Infer<Message<Request>>,
+  options?: RequestOptions,
 ): Promise<Infer<Message<Result>>> {
   const unsupported = (why: string) =>
     new ClientError(ErrorCode.UNSUPPORTED_VERSION, `broker ${brokerId} ${why}`, { kind: 'unsupported' })
@@ -23,7 +24,7 @@ export async function recoveryCall<Request extends Fields, Result extends Fields
     callVersion: 0,
     body: call.request.encodeBytes(request as never, 0),
   }
-  const response = await client.toBroker(brokerId, 'MilenaCall', sent).catch(asClientError)
+  const response = await client.toBroker(brokerId, 'MilenaCall', sent, options).catch(asClientError)
   if (response instanceof ClientError) {
     if (response.kind !== 'closed') throw response
     // This fails if the connection has ended because the broker has.

@@ -130,13 +130,21 @@ export class SetAside {
 
   /**
    * Durably keeps the batches that hold [fromOffset, endOffset), and leaves the log unchanged. Rejects
-   * with DiskError, whose reason is 'exhausted' if the log was closed, cut or appended to meanwhile.
+   * with DiskError, whose reason is 'exhausted' if the log was closed or cut meanwhile, or appended to without
+   * `mayGrow`, which is for a range in closed segments.
    */
-  async keep(log: CutLog, fromOffset: number, reason: SetAsideReason, endOffset = log.logEndOffset): Promise<void> {
+  async keep(
+    log: CutLog,
+    fromOffset: number,
+    reason: SetAsideReason,
+    endOffset = log.logEndOffset,
+    { mayGrow = false } = {},
+  ): Promise<void> {
     const { topic, partition, highWatermark, logEndOffset, cutCount } = log
     if (fromOffset >= endOffset) return
     const cut = { topic, topicId: log.topicId ?? ZERO_UUID, partition, fromOffset, endOffset, highWatermark, reason }
-    const isUnchanged = (): boolean => !log.isEnding && log.cutCount === cutCount && log.logEndOffset === logEndOffset
+    const isUnchanged = (): boolean =>
+      !log.isEnding && log.cutCount === cutCount && (mayGrow || log.logEndOffset === logEndOffset)
     const ofLog = this.#cutsByLog.get(log) ?? new Semaphore(1)
     this.#cutsByLog.set(log, ofLog)
     while (isUnchanged() && log.writtenEndOffset < logEndOffset) await sleep(this.#environment.host.timers, POLL_MS)

@@ -114,3 +114,16 @@ export const ReadSetAside = call(
 )
 
 export const DeleteSetAside = call('DeleteSetAside', { id: string() }, {})
+
+/** For the leader. It changes nothing unless `acceptedPlan` is the `plan` of an earlier result that still holds. */
+export const DropDamage = call(
+  'DropDamage',
+  { ...partition, acceptedPlan: string({ nullable: true }) },
+  {
+    /** `aborted` has the first offset of each transaction whose marker may be lost in the range. */
+    ranges: array({ offset: float64(), nextOffset: float64(), aborted: array(float64()) }),
+    /** The replicas that are down, and may have the records. */
+    absent: array(int32()),
+    plan: string(),
+  },
+)

@@ -49,6 +49,7 @@ function nodeAt(cli: Cli, id: number, port: number, properties: Record<string, s
 export const suite: CliSuite = async (cli, report) => {
   await inCluster(cli, report)
   await report.check('a single node gives back the sound records behind damage', () => alone(cli))
+  await report.check('damage at the end of a compacted log is dropped on request', () => dropsDamage(cli))
 }
 
 async function inCluster(cli: Cli, report: Report): Promise<void> {
@@ -173,6 +174,37 @@ async function alone(cli: Cli): Promise<void> {
     expect(stderr, /skipped \d+ damaged bytes at offset 0/, /Exported 3 records of orders-0/)
     await milena('produce orders --json', stdout)
     assert.deepEqual(contentsOf((await milena('consume orders --until end --json')).stdout), LOST)
+  } finally {
+    await node.kill()
+  }
+}
+
+async function dropsDamage(cli: Cli): Promise<void> {
+  const node = nodeAt(cli, 5, await reservePorts(2), {
+    'default.replication.factor': 1,
+    'min.insync.replicas': 1,
+    'milena.scrub.period.ms': 1000,
+  })
+  const milena = async (words: string, input = '') => (await cli.run(`${words} -b ${node.address}`, { input })).stdout
+  try {
+    await node.start()
+    await milena(`${CREATE} --config cleanup.policy=compact`)
+    for (const value of ['older', 'damaged']) await milena('produce orders --json', JSON.stringify({ key: 'a', value }))
+    await node.kill('SIGTERM')
+    await node.start()
+    await milena('consume orders --until end')
+    const segment = join(node.directory, 'orders-0', '00000000000000000000.log')
+    const bytes = readFileSync(segment)
+    writeFileSync(segment, bytes.with(bytes.indexOf('damaged'), 0), { flag: 'r+' })
+    const command = 'topics drop-damage orders --partition 0'
+    await eventually('the doctor names the command', async () => (await milena('doctor')).includes(command), 60_000)
+    expect(await milena(`${command} --dry-run`), /Would lose: offsets 1 to 1/, /deleted keys can return/)
+    expect(await milena(command), /Dropped the damage of orders-0/)
+    await node.kill()
+    await node.start()
+    expect(await milena('set-aside list'), /orders-0 +1-1 .* damaged/)
+    const kcat = await cli.shell(`kcat -C -b ${node.address} -t orders -e`)
+    assert.deepEqual([kcat.stdout, await milena('consume orders --until end')], ['older\n', 'older\n'])
   } finally {
     await node.kill()
   }

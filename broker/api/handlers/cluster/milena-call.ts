@@ -23,6 +23,7 @@ const RECOVERY_CALLS = [
   'ListSetAside',
   'ReadSetAside',
   'DeleteSetAside',
+  'DropDamage',
 ]
 const CLIENT_CALLS: ReadonlySet<string> = new Set([CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES, ...RECOVERY_CALLS])
 

@@ -10,10 +10,11 @@ import type { Outcome } from '../../../security/audit/audit.ts'
 import type { Services } from '../../services.ts'
 import type { HandlerResponse, RequestContext } from '../handler.ts'
 import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
+import { serveDropDamage } from './damage.ts'
 import { deleteSetAside, listSetAside, readSetAside } from './set-aside.ts'
 import { describeReplicas, describeWaits, endWaits } from './waits.ts'
 
-const CALLS = [describeWaits, describeReplicas, endWaits, listSetAside, readSetAside, deleteSetAside]
+const CALLS = [describeWaits, describeReplicas, endWaits, listSetAside, readSetAside, deleteSetAside, serveDropDamage]
 
 export async function serveRecoveryCall(
   services: Services,
