@@ -31,6 +31,22 @@ export function syncOfDirectory(disk: Disk, path: string): IoWait {
   return { inLoop: () => disk.syncDirectory(path), inPool: (done) => disk.syncDirectoryLater(path, done) }
 }
 
+/** Fsyncs them in no order. Fails with DiskError. */
+export function syncOfAll(disk: Disk, files: readonly string[], directories: readonly string[]): IoWait {
+  return {
+    inLoop() {
+      for (const path of files) syncFile(disk, path)
+      for (const path of directories) disk.syncDirectory(path)
+    },
+    inPool(done) {
+      const errors: DiskError[] = []
+      const onError: OnError = (_path, error) => errors.push(error)
+      const all = [syncFiles(disk, files, onError), syncDirectories(disk, directories, onError)]
+      void Promise.all(all).then(() => done(errors[0] ?? null))
+    },
+  }
+}
+
 /** The file is durable on return. Throws DiskError. */
 export function syncFile(disk: Disk, path: string): void {
   const file = disk.open(path, 'write')

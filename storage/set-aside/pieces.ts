@@ -8,7 +8,6 @@
 
 import { type Disk, DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
-import { syncOfPath } from '../durability/sync-files.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import { SET_ASIDE_SIZE } from '../limits/disk-reserve.ts'
 import type { Boundary } from '../segment/batch-checks.ts'
@@ -99,9 +98,9 @@ function* tryRead(segment: Segment, target: Uint8Array, position: number): Corou
   }
 }
 
-/** Creates the file and fsyncs it. */
+/** Creates the file. The caller must fsync it. */
 export function* store(disk: Disk, bytes: Bytes, path: string): Coroutine {
-  if (bytes.linkable !== undefined && tryLink(disk, bytes.linkable, path)) return yield syncOfPath(disk, path)
+  if (bytes.linkable !== undefined && tryLink(disk, bytes.linkable, path)) return
   if (bytes.size > SET_ASIDE_SIZE) checkSpace(disk, bytes.size, path)
   const file = disk.open(path, 'write')
   try {
@@ -109,7 +108,7 @@ export function* store(disk: Disk, bytes: Bytes, path: string): Coroutine {
       const chunks = [yield* bytes.chunkAt(position)]
       yield { inLoop: () => file.writeSync(chunks, position), inPool: (done) => file.write(chunks, position, done) }
       const end = position + CHUNK_SIZE
-      if (end < bytes.size && end % SYNC_SIZE !== 0) continue
+      if (end >= bytes.size || end % SYNC_SIZE !== 0) continue
       yield { inLoop: () => file.syncSync(), inPool: (done) => file.sync(done) }
     }
   } finally {

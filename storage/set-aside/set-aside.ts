@@ -12,7 +12,7 @@ import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { TMP_SUFFIX } from '../checkpoint.ts'
-import { syncOfDirectory } from '../durability/sync-files.ts'
+import { syncOfAll, syncOfDirectory, syncOfPath } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, parentOf, parsePartitionDirectory, RECORDS_FOLDER, uniqueIdOf } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -30,7 +30,7 @@ import { type KeptBatches, readKept, withKept } from './kept-batches.ts'
 import { type CutLog, piecesFrom } from './log-end.ts'
 import { areEqual, type Bytes, inMemory, type Piece, partOf, store } from './pieces.ts'
 
-/** Each cut in progress takes a thread of the pool, two file descriptors and up to 2 MiB. */
+/** Each cut in progress takes up to 2 MiB, and a thread of the pool for each file that it fsyncs. */
 const MAX_CONCURRENT_CUTS = 16
 const POLL_MS = 5
 /** A -delete folder with the name of the real topic would tell the next start that the log was deleted. */
@@ -210,8 +210,9 @@ export class SetAside {
       disk.makeDirectory(join(staged, RECORDS_FOLDER))
       for (const piece of pieces) yield* store(disk, piece, keptPath(staged, piece.baseOffset))
       yield* store(disk, inMemory(encodeDescription(description)), join(staged, DESCRIPTION))
-      yield syncOfDirectory(disk, join(staged, RECORDS_FOLDER))
-      yield syncOfDirectory(disk, staged)
+      // A start recovers one log at a time, and a power failure may have torn thousands.
+      const files = [join(staged, DESCRIPTION), ...pieces.map(({ baseOffset }) => keptPath(staged, baseOffset))]
+      yield syncOfAll(disk, files, [join(staged, RECORDS_FOLDER), staged])
       disk.rename(staged, path)
     } finally {
       // The next attempt needs the space at once if the disk is full.
@@ -263,6 +264,7 @@ export class SetAside {
     const { disk } = this.#environment.host
     disk.remove(path + TMP_SUFFIX)
     yield* store(disk, bytes, path + TMP_SUFFIX)
+    yield syncOfPath(disk, path + TMP_SUFFIX)
   }
 
   *#replacing(path: string): Coroutine {

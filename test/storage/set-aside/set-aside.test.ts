@@ -53,6 +53,13 @@ t.test('a repeated cut is kept once, and other records at the same offsets are k
   t.same(await kept(), [range(33, 35), range(43, 45)])
 })
 
+t.test('a cut waits for two rounds of fsyncs, however many files it has', async (t) => {
+  const { simulation, node, directory, log } = await filledLog(5)
+  node.disk.options.syncLatencyMs = [100, 100]
+  const keeping = directory.setAside.keep(log, 7, 'diverged').then(() => 'kept')
+  t.equal(await Promise.race([keeping, simulation.run(250)]), 'kept')
+})
+
 t.test('a power failure at any moment leaves a whole cut or none', async (t) => {
   const counts = new Set<number>()
   for (let seed = 0; seed < 20; seed++) {
@@ -87,7 +94,7 @@ t.test('nothing counts as kept if the device fails, or the log is cut meanwhile'
   node.disk.fault = (operation) => (operation === 'read' ? 'failed' : null)
   await t.rejects(keep(3), { reason: 'failed' })
   node.disk.fault = null
-  node.disk.options.syncLatencyMs = [1, 1]
+  node.disk.options.syncLatencyMs = [10, 10]
   const keeping = directory.setAside.keep(log, 3, 'diverged')
   await simulation.run(2)
   log.truncateTo(12)
