@@ -3,6 +3,7 @@
 import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { serveSpace } from '../controller/balance/space-report.ts'
+import { HAND_OVER_LIMIT_MS, URGENT_HAND_OVER_LIMIT_MS } from '../controller/decision.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { type Coordinators, createCoordinators } from '../coordinator/coordinators.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
@@ -126,14 +127,16 @@ export async function startReplicas(
 /** Comes after the unfencing, so that its hook runs before the controlled shutdown, while heartbeats are still sent. */
 export function handOverAtStop(
   { hostOf, shutdownHooks }: NodeSetup,
-  { metadata }: ControlPlane,
+  { metadata, channel }: ControlPlane,
   { replicas }: Replication,
   health: Health,
 ): void {
   shutdownHooks.push(async () => {
     // The health check would drop a stalled follower from the ISR during the wait, and might leave no successor.
     health.stop()
-    if (metadata.haltReason === null) await handOverToAny(hostOf('replicas'), [...replicas.partitions()])
+    // Without a controller, as when a whole cluster stops, a follower that has ended stays in the ISR.
+    const limitMs = () => (channel.controllerId < 0 ? URGENT_HAND_OVER_LIMIT_MS : HAND_OVER_LIMIT_MS)
+    if (metadata.haltReason === null) await handOverToAny(hostOf('replicas'), [...replicas.partitions()], limitMs)
   })
 }
 

@@ -22,20 +22,29 @@ export interface HandOverOptions {
 
 export function serveHandOvers(calls: PrivateCalls, { host, metadata, find }: HandOverOptions): void {
   calls.serve(PrepareHandOver, async ({ maxWaitMs, moves }) => ({
-    behind: await unreadyAfter(host, Math.min(maxWaitMs, HAND_OVER_LIMIT_MS), [...moves.keys()], (at) => {
-      const { topicId, index, leaderEpoch, successorId } = moves[at]!
-      const knownEpoch = metadata.image.topics.byId(topicId)?.partitions[index]?.leaderEpoch ?? -1
-      // A broker that has yet to learn of its election would acknowledge records after it has responded.
-      if (knownEpoch !== leaderEpoch) return knownEpoch > leaderEpoch
-      return find(topicId, index)?.leader?.prepareHandOver([successorId]) ?? true
-    }),
+    behind: await unreadyAfter(
+      host,
+      () => Math.min(maxWaitMs, HAND_OVER_LIMIT_MS),
+      [...moves.keys()],
+      (at) => {
+        const { topicId, index, leaderEpoch, successorId } = moves[at]!
+        const knownEpoch = metadata.image.topics.byId(topicId)?.partitions[index]?.leaderEpoch ?? -1
+        // A broker that has yet to learn of its election would acknowledge records after it has responded.
+        if (knownEpoch !== leaderEpoch) return knownEpoch > leaderEpoch
+        return find(topicId, index)?.leader?.prepareHandOver([successorId]) ?? true
+      },
+    ),
   }))
 }
 
 /** Prepares the partitions that this broker leads for whichever in-sync follower the controller will choose. */
-export async function handOverToAny(host: Host, partitions: readonly Partition[]): Promise<void> {
+export async function handOverToAny(
+  host: Host,
+  partitions: readonly Partition[],
+  limitMs = () => HAND_OVER_LIMIT_MS,
+): Promise<void> {
   const isReady = ({ leader }: Partition) => leader?.prepareHandOver(leader.isr.replicas) ?? true
-  const behind = await unreadyAfter(host, HAND_OVER_LIMIT_MS, [...partitions], isReady)
+  const behind = await unreadyAfter(host, limitMs, [...partitions], isReady)
   if (behind.length === 0) return
   const fields = { partitions: behind.length, first: `${behind[0]!.topic}-${behind[0]!.index}` }
   host.logger.warn('in-sync followers have not caught up for a hand-over; acks=1 records may be lost', fields)
@@ -50,12 +59,12 @@ export function handOverBefore(options: HandOverOptions, { topicId, index, propo
   return state.addingReplicas.every(isProposed) ? handOverToAny(options.host, [partition]) : null
 }
 
-async function unreadyAfter<T>({ clock, timers }: Host, limitMs: number, all: T[], isReady: (one: T) => boolean) {
+async function unreadyAfter<T>({ clock, timers }: Host, limitMs: () => number, all: T[], isReady: (one: T) => boolean) {
   const sinceMs = clock.monotonic()
   for (let rest = all; ; ) {
     rest = rest.filter((one) => !isReady(one))
     const waitedMs = clock.monotonic() - sinceMs
-    if (rest.length === 0 || waitedMs >= limitMs) return rest
+    if (rest.length === 0 || waitedMs >= limitMs()) return rest
     await sleep(timers, Math.min(MAX_CHECK_MS, MIN_CHECK_MS + waitedMs / 4))
   }
 }

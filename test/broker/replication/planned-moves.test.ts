@@ -248,6 +248,18 @@ await t.test('a shutdown goes on with a warning if the successor stays behind', 
   t.equal(scene.cluster.countLogged(UNCONFIRMED), 1)
 })
 
+await t.test('a shutdown does not wait for followers that no controller can remove from the ISR', async (t) => {
+  const { cluster } = await Scene.with([2, 3])
+  for (const id of [1, 3]) {
+    cluster.takeDown(id, 'stop')
+    await cluster.runUntil(() => cluster.stateOf(id) === 'down')
+  }
+  await cluster.simulation.run(200)
+  cluster.takeDown(2, 'stop')
+  await cluster.simulation.run(700)
+  t.equal(cluster.countLogged('in-sync followers have not caught up for a hand-over; acks=1 records may be lost'), 1)
+})
+
 for (const [name, errorCode, warnings] of [
   ['does not know the call is replaced without a wait', ErrorCode.UNSUPPORTED_VERSION, 0],
   ['never confirms is replaced with a warning', ErrorCode.UNKNOWN_SERVER_ERROR, 1],
