@@ -13,6 +13,7 @@
 //
 // A connection whose credential is withdrawn is closed at once, unless its last request was a change of credentials.
 // It may then have changed its own, and is left time for the response and for the user's other mechanism.
+// That request must be recent, or a deleted administrator could use an idle connection to create itself again.
 
 import type { Chunk } from '../../../host/file-part.ts'
 import type { Host, Timer } from '../../../host/host.ts'
@@ -32,7 +33,7 @@ const MAX_API_VERSIONS_REQUESTS = 4
 const MIN_REAUTHENTICATION_INTERVAL_MS = 1000
 /** The name that a refused client gave is cut to this length in reports. */
 const MAX_REPORTED_LENGTH = 256
-/** How long a connection may go on changing credentials after its own has been withdrawn. */
+/** How long a change of the connection's own credential may take, and how long it may then go on with others. */
 const OWN_CHANGE_MS = 3000
 const WITHDRAWN = 'the credential has been removed or replaced'
 
@@ -77,7 +78,8 @@ export class Authenticator implements OpenSession {
   #isClosed = false
   #isWithdrawn: Identity['isWithdrawn']
   #connection: ResponseSlot['connection']
-  #lastApiKey = -1
+  /** Monotonic; null if the last request was not a change of credentials. */
+  #changedAtMs: number | null = null
   #closing: Timer | null = null
   /** Both monotonic. */
   #expiresAtMs = Number.POSITIVE_INFINITY
@@ -93,7 +95,7 @@ export class Authenticator implements OpenSession {
   admits(frame: Uint8Array, slot: ResponseSlot): boolean {
     const state = this.#state
     const apiKey = frame.length < 2 ? -1 : (frame[0]! << 8) | frame[1]!
-    this.#lastApiKey = apiKey
+    this.#changedAtMs = apiKey === apis.AlterUserScramCredentials.key ? this.#listener.host.clock.monotonic() : null
     if (state.name === 'complete' && this.#expiresAtMs === Number.POSITIVE_INFINITY) return true
     try {
       if (state.name === 'complete') return this.#whenComplete(apiKey, frame, slot)
@@ -113,8 +115,9 @@ export class Authenticator implements OpenSession {
     if (this.#state.name !== 'complete' || !this.#isWithdrawn?.()) return
     this.#state = { name: 'withdrawn' }
     const close = () => this.#connection?.close(WITHDRAWN)
-    if (this.#lastApiKey !== apis.AlterUserScramCredentials.key) close()
-    else this.#closing = this.#listener.host.timers.after(OWN_CHANGE_MS, close)
+    const { clock, timers } = this.#listener.host
+    if (this.#changedAtMs === null || clock.monotonic() - this.#changedAtMs > OWN_CHANGE_MS) close()
+    else this.#closing = timers.after(OWN_CHANGE_MS, close)
   }
 
   onClose(): void {

@@ -107,6 +107,17 @@ t.test('users who change their own password get the responses for both mechanism
   t.strictSame(await areClosed(admin), [true])
 })
 
+t.test('a deleted user cannot create itself again on a connection that has once changed credentials', async (t) => {
+  const { cluster, as, admin } = await start()
+  const alice = await as('alice', 1)
+  await setPassword(alice, 'bob', 'secret')
+  await cluster.simulation.run(4000)
+  await remove(admin, 'alice')
+  await cluster.simulation.run(500)
+  await t.rejects(setPassword(alice, 'alice', 'secret'), /was closed/)
+  await t.rejects(as('alice', 1), /refused/)
+})
+
 t.test("a token's sessions end when it is revoked or expires, or with its owner's last credential", async (t) => {
   const { as, areClosed, admin } = await start()
   const alice = await as('alice')
