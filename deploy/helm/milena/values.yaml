@@ -64,7 +64,7 @@ internalTls:
   # A Secret with the keys ca.crt, tls.crt and tls.key. By default the chart generates one. Whoever can get a
   # certificate for those names from its CA controls the cluster.
   existingSecret: ""
-  # True if that CA signs nothing else. etcd then checks no names, and also serves gRPC (etcdctl) on its port 2379.
+  # True if that CA signs nothing else. No names are checked then, and etcd also serves gRPC (etcdctl) on port 2379.
   dedicatedCa: false
 
 # TLS for clients and the console. The certificate comes from one of the two sources, or else from a generated CA.

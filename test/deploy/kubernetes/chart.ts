@@ -104,8 +104,6 @@ await variant('the defaults give three brokers and three etcd members', {}, asyn
   )
   assert.equal(properties['min.insync.replicas'], '2')
   assert.equal(properties['milena.auto.balance.enable'], 'true')
-  const internal = new X509Certificate((await plane.secret(namespace, 'milena-internal-tls'))!['tls.crt']!)
-  assert.ok(internal.checkHost(properties['milena.node.certificate.host']))
   const { spec, metadata } = sets[0].spec.template
   await assert.rejects(
     admit(namespace, { metadata, spec: { ...spec, hostPID: true } }, [{ metadata: { name: 'data' } }]),
@@ -179,7 +177,13 @@ await variant('with an existing Secret, etcd checks names on both ports', OWN_SE
   }
   const host = `milena-etcd-0.milena-etcd.${namespace}.svc.cluster.local`
   assert.deepEqual(await allowed(), [host, host])
+  const lastArgument = async () => (await brokerSet(namespace)).spec.template.spec.containers[0].args.at(-1)
+  const broker = `milena-0.milena-brokers.${namespace}.svc.cluster.local`
+  assert.equal(await lastArgument(), `milena.node.certificate.host=${broker}`)
+  // Pods of release e62d87cf read this file during an upgrade, and would not start with that property.
+  assert.equal((await checkedProperties(namespace))['milena.node.certificate.host'], undefined)
   await apply(namespace, { ...OWN_SECRETS, internalTls: { existingSecret: 'b', dedicatedCa: true } })
+  assert.match(await lastArgument(), /server\.properties$/)
   assert.deepEqual(await allowed(), [])
 })
 

@@ -66,3 +66,8 @@ labels:
   {{- include "milena.selector" (initial .) | nindent 2 }}
   app.kubernetes.io/managed-by: {{ $root.Release.Service }}
 {{- end }}
+
+{{/* Not empty if the internal CA may sign other certificates. The generated one cannot, because its key is gone. */}}
+{{- define "milena.checksNames" -}}
+{{ if and .Values.internalTls.existingSecret (not .Values.internalTls.dedicatedCa) }}true{{ end }}
+{{- end }}

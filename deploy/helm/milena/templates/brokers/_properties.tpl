@@ -3,6 +3,9 @@ The brokers' server.properties. It is the same for all pods, and has no secret: 
 
 The listeners INTERNAL and CONTROLLER do not depend on any value. TLS and logins for clients can therefore be turned on
 in a rolling update, during which old and new brokers still replicate.
+
+A pod that restarts during an upgrade reads the new file with its old image, which refuses unknown properties. A
+property that the latest release lacks therefore goes into the container's arguments.
 */}}
 
 {{- define "milena.clientProtocol" -}}
@@ -51,7 +54,6 @@ listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:SSL,CONTROLLER:S
 inter.broker.listener.name: INTERNAL
 controller.listener.names: CONTROLLER
 milena.http.listeners: http://:9644
-milena.node.certificate.host: {{ include "milena.name" . }}-0.{{ include "milena.brokerDomain" . }}
 {{- range $prefix := list "listener.name.internal." "listener.name.controller." }}
 {{ include "milena.keyStore" (list $prefix "/etc/milena/internal") }}
 {{ include "milena.trustStore" (list $prefix "/etc/milena/internal") }}

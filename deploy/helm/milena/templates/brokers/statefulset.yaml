@@ -78,7 +78,13 @@ spec:
         - name: milena
           {{- include "milena.container" .Values.image | nindent 10 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          args: [serve, --config, /etc/milena/config/server.properties]
+          args:
+            - serve
+            - --config
+            - /etc/milena/config/server.properties
+            {{- if include "milena.checksNames" . }}
+            - milena.node.certificate.host={{ $name }}-0.{{ include "milena.brokerDomain" . }}
+            {{- end }}
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - name: POD_INDEX

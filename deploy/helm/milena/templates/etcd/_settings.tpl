@@ -1,12 +1,7 @@
-{{/* Not empty if the internal CA may sign other certificates. The generated one cannot, because its key is gone. */}}
-{{- define "milena.etcdChecksNames" -}}
-{{ if and .Values.internalTls.existingSecret (not .Values.internalTls.dedicatedCa) }}true{{ end }}
-{{- end }}
-
 {{/* As YAML, the configuration that all of etcd's members share. Their init container adds the rest. */}}
 {{- define "milena.etcdSettings" -}}
 data-dir: /var/lib/etcd/data
-{{- if include "milena.etcdChecksNames" . }}
+{{- if include "milena.checksNames" . }}
 # With allowed-hostname, the JSON gateway fails its own TLS handshake with the gRPC server. A socket needs none.
 listen-client-urls: unix:///run/etcd/grpc
 listen-client-http-urls: https://0.0.0.0:2379
@@ -24,7 +19,7 @@ auto-compaction-retention: 1h
   key-file: /etc/milena/internal/tls.key
   trusted-ca-file: /etc/milena/internal/ca.crt
   client-cert-auth: true
-  {{- if include "milena.etcdChecksNames" $ }}
+  {{- if include "milena.checksNames" $ }}
   # Brokers and members share the one certificate that has this name, whatever else its CA signs.
   allowed-hostname: [{{ include "milena.etcdHosts" $ | splitList "," | first | quote }}]
   {{- end }}
