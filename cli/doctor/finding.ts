@@ -30,6 +30,7 @@ export const CAUSES = {
   'waiting-partitions': ExitCode.FAILED,
   'damaged-log': ExitCode.FAILED,
   'set-aside-records': ExitCode.FAILED,
+  'unconfirmed-clock': ExitCode.FAILED,
   unexplained: ExitCode.FAILED,
   // Those of --bucket.
   'bucket-keys': ExitCode.DENIED,

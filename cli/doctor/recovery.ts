@@ -1,10 +1,12 @@
-// Examines what the metadata does not show: elected replicas that wait, damage, and records that were set aside.
+// Examines what the metadata does not show: elected replicas that wait, damage, set-aside records, a lagging clock.
 
+import { confirmClock } from '../../client/admin/clock.ts'
 import { describeConfigs } from '../../client/admin/configs.ts'
 import { recoveryCall } from '../../client/admin/recovery-call.ts'
 import { listSetAside } from '../../client/admin/set-aside.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionKey, type TopicPartition } from '../../client/partitions.ts'
+import { nodeOf } from '../../protocol/broker-ids.ts'
 import { DescribeWaits } from '../../protocol/messages/cluster/recovery-calls.ts'
 import type { Finding } from './finding.ts'
 import { attempt, ok, onEach, problem, someOf, warning } from './review/verdicts.ts'
@@ -52,7 +54,14 @@ async function examineBroker(client: KafkaClient, id: number, fault: typeof prob
     const cure = `Start the other replicas, or restore a backup. Failing that, ${wayOut}`
     findings.push(fault('partitions', 'damaged-log', message, cure))
   }
-  return [...findings, ...(await examineSetAside(client, id))]
+  return [...findings, ...(await examineSetAside(client, id)), ...(await examineClock(client, id))]
+}
+
+async function examineClock(client: KafkaClient, id: number): Promise<Finding[]> {
+  const { lagMs } = await confirmClock(client, id, { validateOnly: true })
+  if (lagMs === 0) return []
+  const cure = `Start another node, or check the clock and run: milena cluster confirm-clock ${nodeOf(id)}`
+  return [warning('clock', 'unconfirmed-clock', 'no other node confirms it, so delays and expiry are late', cure)]
 }
 
 async function examineSetAside(client: KafkaClient, id: number): Promise<Finding[]> {

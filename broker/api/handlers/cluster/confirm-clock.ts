@@ -1,4 +1,5 @@
 // ConfirmClock, inside MilenaCall. It needs Alter on the cluster, because retention then deletes by that clock.
+// Describe is enough to ask for the lag, as milena doctor does.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import {
@@ -20,11 +21,13 @@ export async function confirmClock(
   { callVersion, body }: MilenaCallRequest,
   context: RequestContext,
 ): Promise<HandlerResponse<'MilenaCall'>> {
-  const access = new Access(services, context, CONFIRM_CLOCK)
-  if (!access.checkCluster('alter')) return refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   if (callVersion !== 0) return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: 0 }
   const request = decodeOrNull(ConfirmClockRequest, body, 0)
   if (request === null) return refusal(ErrorCode.INVALID_REQUEST)
+  const isAllowed = new Access(services, context, CONFIRM_CLOCK).checkCluster(
+    request.validateOnly ? 'describe' : 'alter',
+  )
+  if (!isAllowed) return refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   const { clusterClock: clock, audit, host } = services
   const { machineBase, lagMs } = clock
   const machineMs = Math.floor(machineBase + clock.monotonic())

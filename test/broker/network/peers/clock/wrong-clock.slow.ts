@@ -1,7 +1,9 @@
 // One node's clock is days off, in simulated clusters. The topic `t` keeps its records for a day.
 
 import t from 'tap'
+import { loadRecoveryCalls } from '../../../../../broker/api/handlers/cluster/milena-call.ts'
 import { loadMovers } from '../../../../../broker/delivery/delay/delay.ts'
+import { examineRecovery } from '../../../../../cli/doctor/recovery.ts'
 import { confirmClock } from '../../../../../client/admin/clock.ts'
 import { WireClient } from '../../../../../client/connection/wire-client.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
@@ -14,6 +16,7 @@ import { creatableTopic } from '../../../../sim/placement.ts'
 import { Replicated } from '../../../replication/replicated.ts'
 
 await loadMovers()
+await loadRecoveryCalls()
 
 const DAY_MS = 86_400_000
 const WRONG_MS = 10 * DAY_MS
@@ -251,7 +254,11 @@ await t.test(
     t.strictSame(await confirm(false), { isMatching: false, lagHours: 241, isAlarmed: true, count: 1 })
     cluster.node(1).clockSkewMs = 0
     t.strictSame(await confirm(true), { isMatching: true, lagHours: 1, isAlarmed: true, count: 1 })
+    const diagnose = async () =>
+      (await cluster.runUntilSettled(examineRecovery(client, [1], false))).find(({ subject }) => subject === 'clock')
+    t.match(await diagnose(), { status: 'warning', cure: /milena cluster confirm-clock 1$/ })
     t.strictSame(await confirm(false), { isMatching: true, lagHours: 1, isAlarmed: false, count: 3 })
+    t.equal(await diagnose(), undefined)
     cluster.node(1).clockSkewMs = WRONG_MS
     t.match(await confirm(true), { lagHours: 240, count: 3 }, 'a later jump is not trusted')
   },
@@ -263,4 +270,5 @@ await t.test('a client without Alter on the cluster cannot confirm a clock', asy
   })
   const client = new WireClient(nodes.simulation.node('client').host, { bootstrap: [{ host: 'node1', port: 9092 }] })
   await t.rejects(nodes.simulation.complete(confirmClock(client, 1)), /authoriz/i)
+  await t.rejects(nodes.simulation.complete(confirmClock(client, 1, { validateOnly: true })), /authoriz/i)
 })
