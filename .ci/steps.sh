@@ -4,6 +4,7 @@ results="$(mktemp -d)"
 trap 'rm -rf "$results"' EXIT
 step_limit_seconds=900 # a hung step fails instead of blocking the run
 selected_steps='' # a regular expression; a step whose name does not match is skipped
+unqueued_job='' # the process id of the job that `beside_queue` has started
 
 # step NAME COMMAND…: prints the command's output when it has ended, so that concurrent steps do not interleave.
 step() {
@@ -26,8 +27,14 @@ first_failures() {
 
 # queue COMMAND…: starts the command in the background as soon as fewer than two are running.
 queue() {
-  while [ "$(jobs -rp | wc -l)" -ge 2 ]; do sleep 0.2; done
+  while [ "$(jobs -rp | grep -cvx "$unqueued_job")" -ge 2 ]; do sleep 0.2; done
   "$@" &
+}
+
+# beside_queue COMMAND…: starts the command in the background, where it takes no place in the queue.
+beside_queue() {
+  "$@" &
+  unqueued_job=$!
 }
 
 # Installs what the client suites need beyond Node, Go, Java, Maven and Python.

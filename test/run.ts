@@ -4,6 +4,7 @@
 //   npm test                            every *.test.ts
 //   npm test -- test/host               only these files or folders, *.slow.ts included, without types and lint
 //   SEED=7 npm test -- test/host/…      replays a random test
+//   JOBS=1 npm test                     runs one file at a time
 //
 // Tools are started by the Node that runs this file, from their JavaScript: no shell, no npm, the same on every system.
 
@@ -19,7 +20,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const modules = join(root, 'node_modules')
 const tapScript = join(modules, 'tap/dist/esm/run.mjs')
 /** One more than the cores of the smallest machine, because tests of real clients mostly wait. */
-const JOBS = 3
+const JOBS = Number(process.env['JOBS'] ?? 3)
 const FILE_LIMIT_SECONDS = 600
 const NODE_OPTIONS = [
   '--conditions=milena-source',
