@@ -4,7 +4,7 @@
 import { releaseAll } from '../../host/memory/slab.ts'
 import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { bool, versions } from '../../protocol/schema.ts'
-import type { RemoteTier } from '../../storage/log/remote-tier.ts'
+import type { Log } from '../../storage/log/log.ts'
 import { LOG_POSITION } from '../network/peers/log-ends.ts'
 import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 
@@ -13,14 +13,20 @@ const CheckUploaded = privateCall('CheckUploaded', versions(0, 0, { flexible: 0 
 /** Resolves to true if the log that ends there is known to be uploaded, or to have been deleted from the bucket. */
 export type IsUploaded = (leaderId: number, position: Body<typeof LOG_POSITION>) => Promise<boolean>
 
+type LedLog = Pick<Log, 'remote' | 'logStartOffset' | 'epochForOffset'>
+
 /** Serves the call, and returns the function that sends it. */
 export function connectUploadCheck(
   calls: PrivateCalls,
-  find: (topicId: string, index: number) => { readonly remote: RemoteTier | null } | undefined,
+  find: (topicId: string, index: number) => { readonly log: LedLog } | undefined,
 ): IsUploaded {
   calls.serve(CheckUploaded, ({ topicId, index, lastEpoch, endOffset }) => {
-    const remote = find(topicId, index)?.remote ?? null
-    if (remote === null || endOffset <= remote.startOffset) return { mayDrop: remote !== null }
+    const log = find(topicId, index)?.log
+    if (!log?.remote) return { mayDrop: false }
+    const { remote } = log
+    // Two logs that reach the same leader epoch are equal up to the end of the shorter one.
+    if (endOffset <= remote.startOffset || log.epochForOffset(log.logStartOffset) === lastEpoch)
+      return { mayDrop: true }
     return new Promise((resolve) => {
       remote.read(endOffset - 1, 1, remote.endOffset, true, (_errorCode, slices) => {
         resolve({ mayDrop: slices.length > 0 && batchLeaderEpoch(viewOf(slices[0]!), 0) === lastEpoch })
