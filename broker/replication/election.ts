@@ -203,8 +203,9 @@ export class Election {
     const knownEndOffset = Math.max(this.#doubted.knownEndOffset, Math.min(source.highWatermark, endOffset))
     const lacksCommitted = () => partition.log.logEndOffset < knownEndOffset
     this.#doubted.knownEndOffset = knownEndOffset
-    if (lacksCommitted())
+    if (lacksCommitted()) {
       placement.directoryHolding(partition.log)?.noteLostRecords(partition.topic, partition.index, knownEndOffset)
+    }
     const failure = await catchUps
       .run(() => (this.#hasEnded ? null : catchUp(calls, partition, source)))
       .catch((error): CopyFailure => {
@@ -227,8 +228,9 @@ export class Election {
     if (hasAdvanced) this.#failures.clear()
     if (failure === null) return
     if (hasAdvanced || !this.#sources.has(sourceId)) this.#sinceMs = nowMs
-    if (failure.cause === 'own disk' && lacksCommitted() && this.#acceptedBy === null)
+    if (failure.cause === 'own disk' && lacksCommitted() && this.#acceptedBy === null) {
       placement.incomplete.resign(partition)
+    }
     this.#sources.add(sourceId)
     this.#failures.set(sourceId, failure)
     this.#retryAtMs = nowMs + COPY_RETRY_MS

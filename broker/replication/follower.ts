@@ -208,12 +208,13 @@ export class Follower implements LogListener {
     this.#checkCurrent()
     if (this.isCopying) return this.#discardCopy()
     const { log, broker, isInSync } = this.#replica
-    // A leader that was elected from an ISR with this replica has every committed record, so what diverges is none.
+    // A leader that was elected from an ISR with this replica has every committed record.
     const mayBeCommitted = !isInSync || offset < log.highWatermark || this.hasUnverifiableTail
     // Compaction reads only closed segments, and all segments of a copy are closed.
     const mayBeCompacted = log.integrity.mayHaveGaps && offset < log.segments.at(-1)!.baseOffset
-    if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset)
+    if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset) {
       return await this.beginCopy('from the start', offset)
+    }
     if (mayBeCommitted) await broker.setAside(log, offset)
     if (this.#hasEnded || log.isEnding) return
     const { logEndOffset, highWatermark } = log

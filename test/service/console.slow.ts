@@ -121,7 +121,7 @@ t.test('the overview of a cluster', async (t) => {
   await t.test('a stopped broker and a full disk are problems, the most severe first', async (t) => {
     await nodes.stop(3)
     const { disk } = nodes.node(2)
-    disk.options.capacity = Math.ceil((Number.MAX_SAFE_INTEGER - disk.freeSize()) * 1.08)
+    disk.options.capacity = disk.usedSize + 50_000
     await wait(15_000)
     t.strictSame(
       named((await overview()).problems).filter((text) => !text.includes(' hidden')),

@@ -82,9 +82,8 @@ function shorten(cluster: Replicated, id: number, text: string): void {
 await t.test('damage that cannot be replaced in place is repaired in a new segment, without an election', async (t) => {
   const cluster = await filled()
   await restartBoth(cluster, () => shorten(cluster, 2, 'value 1'))
-  await cluster.simulation.run(1000)
   t.equal(await fetchError(cluster, 2, 1), ErrorCode.CORRUPT_MESSAGE)
-  await cluster.simulation.run(1000)
+  await cluster.simulation.run(2000)
   t.strictSame(await cluster.valuesAt(2), VALUES)
   t.equal((await cluster.state()).leaderId, 2)
 })

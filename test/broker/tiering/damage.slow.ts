@@ -154,13 +154,10 @@ t.test('a transaction index that cannot be read is rebuilt, without the scrub', 
   await losesNothing(t, cluster)
 })
 
-const CAN_WITHDRAW = Object.getOwnPropertyDescriptor(IncompleteReplicas.prototype, 'canWithdraw')!
-
 t.test('a leader that can neither repair nor hand over keeps the records, and names the way out', async (t) => {
   const cluster = await damaged([1, 2], { 1: withoutRoom }, { away: [2] })
   // As under Kafka's controllers.
-  Object.defineProperty(IncompleteReplicas.prototype, 'canWithdraw', { get: () => false })
-  t.teardown(() => Object.defineProperty(IncompleteReplicas.prototype, 'canWithdraw', CAN_WITHDRAW))
+  t.capture(IncompleteReplicas.prototype, 'withdraw')
   await cluster.restart(2, PROPERTIES)
   await cluster.run(WAIT_MS + 30_000)
   t.equal(cluster.manifest?.endOffset, 3)

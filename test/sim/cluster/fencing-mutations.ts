@@ -67,7 +67,7 @@ export const FENCING_MUTATIONS = {
   'a restarted broker refuses a restored controller': tested(
     CONTROLLER,
     'broker/controller/backends/control-plane.ts',
-    'copy?.since',
-    'null',
+    'since: copy?.since',
+    'since: null',
   ),
 }

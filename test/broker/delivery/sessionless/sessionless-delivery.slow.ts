@@ -251,15 +251,24 @@ t.test('a waiting call at another node is woken, and a new leader honours its lo
   t.strictSame(texts(await receive()), ['a'])
 })
 
+/** Node 2 prepares the hand-over and stays unfenced, but hears of the election late. */
+async function replaceLeaderUnnoticed(cluster, client) {
+  const { leader } = cluster.services(2).replicas.partition('q', 0)
+  const prepare = leader.prepareHandOver.bind(leader)
+  leader.prepareHandOver = (successorIds) => {
+    cluster.simulation.network.delay('node1', 'node2', 3000)
+    return prepare(successorIds)
+  }
+  const topics = [{ name: 'q', partitions: [{ partitionIndex: 0, replicas: [3] }] }]
+  await client.request('AlterPartitionReassignments', 0, { timeoutMs: 5000, topics })
+}
+
 t.test('a replaced leader does not deliver a record that was confirmed through its successor', async (t) => {
   const { cluster, simulation, client, of, receive, acknowledge, send } = await start({}, [2, 3])
   const limits = { maxRecords: 1, maxPayloadSize: 1 << 19, lockDurationMs: 30_000, waitMs: 0 }
   await send(['a', 'b'])
   await acknowledge(await receive({ maxRecords: 1, waitMs: 5000 }))
-  // Node 2 stays unfenced, but hears of the election late.
-  simulation.network.delay('node1', 'node2', 3000)
-  const topics = [{ name: 'q', partitions: [{ partitionIndex: 0, replicas: [3] }] }]
-  await client.request('AlterPartitionReassignments', 0, { timeoutMs: 5000, topics })
+  await replaceLeaderUnnoticed(cluster, client)
   const records = await receive({ waitMs: 1000 })
   t.strictSame([texts(records), await acknowledge(records)], [['b'], [CONFIRMED]])
   t.ok(cluster.services(2).replicas.partition('q', 0).isLeader)
@@ -273,9 +282,7 @@ t.test('a replaced leader does not judge a lock of its successor', async (t) => 
   const { cluster, simulation, client, of, receive, acknowledge, send } = await start({}, [2, 3])
   await send(['a', 'b'])
   await acknowledge(await receive({ maxRecords: 1, waitMs: 5000 }))
-  simulation.network.delay('node1', 'node2', 3000)
-  const topics = [{ name: 'q', partitions: [{ partitionIndex: 0, replicas: [3] }] }]
-  await client.request('AlterPartitionReassignments', 0, { timeoutMs: 5000, topics })
+  await replaceLeaderUnnoticed(cluster, client)
   const [b] = await receive({ waitMs: 1000 })
   t.ok(cluster.services(2).replicas.partition('q', 0).isLeader)
   const [outcome] = await simulation.complete(cluster.services(2).sessionless.acknowledgeEach(of(), deletionOf(b)))
