@@ -73,9 +73,7 @@ function serverSources(config: BrokerConfig, name: string): Synonym[] {
   }
   add(CONFIG_SOURCE.dynamicBroker, (each) => config.dynamicValues().get(each))
   add(CONFIG_SOURCE.dynamicDefaultBroker, (each) => config.dynamicDefaults().get(each))
-  // The built-in factor of an internal topic only holds until there are more nodes, unlike one that was set.
-  const isGrowing = name.endsWith('.replication.factor') && isBrokerConfigName(name) && !config.isGiven(name)
-  add(isGrowing ? CONFIG_SOURCE.default : CONFIG_SOURCE.staticBroker, (each) => config.staticValues.get(each))
+  add(CONFIG_SOURCE.staticBroker, (each) => config.staticValues.get(each))
   add(CONFIG_SOURCE.default, (each) => brokerConfigRow(each)?.default)
   const first = found.findIndex((synonym) => synonym.name === name)
   return first === -1 ? [] : found.slice(first)

@@ -11,8 +11,6 @@ import { reviewBrokers, reviewDisk, reviewTopics } from '../../cli/doctor/review
 import { reviewEtcd, reviewListeners } from '../../cli/doctor/review/ports.ts'
 import { review } from '../../cli/doctor/review/review.ts'
 import { reviewSettings } from '../../cli/doctor/review/settings.ts'
-import { describeConfigs } from '../../client/admin/configs.ts'
-import { WireClient } from '../../client/connection/wire-client.ts'
 import { realHost } from '../../host/real/host.ts'
 import { brokerIdOf } from '../../protocol/broker-ids.ts'
 import { freePorts } from '../clients/brokers.ts'
@@ -74,16 +72,6 @@ t.test('finds a single controller, and weak defaults', async (t) => {
     'problem single-controller: metadata',
     'problem min-isr: new topics',
   ])
-})
-
-t.test('the replication factor of an internal topic is low only if it is set', async (t) => {
-  await using broker = await Broker.start({ properties: { 'offsets.topic.replication.factor': 1 } })
-  const client = new WireClient(examiner.host, { bootstrap: parseBootstrap(broker.bootstrap)! })
-  const entries = await describeConfigs(client, { type: 'broker', name: '1' })
-  const configs = new Map(entries.map((entry) => [entry.name, entry]))
-  t.match(reviewSettings({ ...brokerIn(null, 1), configs }, 3)[0], {
-    cure: /^Set default.replication.factor=3 offsets.topic.replication.factor=3, and/,
-  })
 })
 
 t.test('what the user may not see, or the broker does not tell, is unknown', async (t) => {

@@ -56,9 +56,7 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
   const replicas = Math.min(SAFE_REPLICAS, brokerCount)
   const findings = [
     given('new topics', [...FACTORS, 'min.insync.replicas'], (subject) => {
-      // An internal topic grows with the cluster unless its factor is set.
-      const grows = (name: string) => name !== FACTORS[0] && broker.configs.get(name)?.source === 'default'
-      const low = FACTORS.filter((name) => Number(text(name)) < replicas && !grows(name))
+      const low = FACTORS.filter((name) => Number(text(name)) < replicas)
       if (low.length > 0) {
         const cure = `Set ${low.map((name) => `${name}=${replicas}`).join(' ')}, and restart the brokers one by one.`
         return problem(subject, 'low-replication', `they get fewer than ${replicas} replicas`, cure)
