@@ -173,7 +173,8 @@ function rewritten(
     reader.position = kept[index]!
     reader.varint()
     reader.position++
-    const timestamp = appendTime ?? oldBase + reader.varlong()
+    const createTime = oldBase + reader.varlong()
+    const timestamp = appendTime ?? createTime
     base ??= timestamp
     maxTimestamp = Math.max(maxTimestamp, timestamp)
     const delta = timestamp - base
