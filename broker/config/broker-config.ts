@@ -82,6 +82,11 @@ export class BrokerConfig {
     return this.#givenNames.has(name)
   }
 
+  /** Whether the property was given at the start or has been set since. */
+  isSet(name: BrokerConfigName): boolean {
+    return this.isGiven(name) || this.dynamicValue(name) !== undefined
+  }
+
   /** Makes DescribeConfigs show the ports that were chosen where advertised.listeners says port 0. */
   setAdvertisedPorts(portOf: (listenerName: string) => number | undefined): void {
     const text = this.#staticValues.get('advertised.listeners')

@@ -13,6 +13,7 @@ import { networkConfigs } from './tables/network.ts'
 import { oidcConfigs } from './tables/oidc.ts'
 import { registryConfigs } from './tables/registry.ts'
 import { remoteStorageConfigs } from './tables/remote-storage.ts'
+import { removedConfigs } from './tables/removed.ts'
 import { replicationConfigs } from './tables/replication.ts'
 import { saslConfigs } from './tables/sasl.ts'
 import { securityConfigs } from './tables/security.ts'
@@ -29,6 +30,7 @@ export const brokerConfigs = {
   ...tlsConfigs,
   ...saslConfigs,
   ...remoteStorageConfigs,
+  ...removedConfigs,
   ...milenaConfigs,
   ...coresConfigs,
   ...balanceConfigs,

@@ -36,6 +36,8 @@ export interface RowOptions {
   readonly dynamic?: 'cluster' | 'broker'
   /** Not shown by DescribeConfigs. */
   readonly internal?: true
+  /** Kafka 4 has removed the key. DescribeConfigs shows it only where it is set. */
+  readonly removed?: true
   /** For a topic's or a group's config: the server property that it inherits from. */
   readonly server?: string
   /** What the key does in Milena; a row without it is accepted and shown, and does nothing. */

@@ -158,7 +158,7 @@ function inheriting(
   const entries: DescribedConfig[] = []
   for (const [name, row] of Object.entries(table)) {
     // Tools copy a topic's listed configs to other clusters, and Kafka refuses names that it does not know.
-    if ((row.internal || name.startsWith('milena.')) && !own.has(name)) continue
+    if ((row.internal || row.removed || name.startsWith('milena.')) && !own.has(name)) continue
     const text = own.get(name)
     const usable = text !== undefined && configFault(name, row, text) === null
     const value = usable ? canonicalText(row, text) : inheritedText(config, row)
@@ -182,7 +182,8 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
     if (hasTenants && name.startsWith('milena.etcd.')) continue
     const row = dynamicConfigRow(name)
     const synonyms = serverSources(config, name)
-    if (row?.internal && synonyms.every((synonym) => synonym.source === CONFIG_SOURCE.default)) continue
+    const isSet = synonyms.some((synonym) => synonym.source !== CONFIG_SOURCE.default)
+    if ((row?.internal || row?.removed) && !isSet) continue
     const text = brokerConfigRow(name) === undefined ? (synonyms[0]?.value ?? null) : config.text(name)
     const value = text === null || row === undefined ? text : canonicalText(row, text)
     entries.push(described(name, row, value, synonyms, brokerConfigRow(name)?.dynamic === undefined))

@@ -11,6 +11,10 @@ export type TopicConfigValues = { readonly [Name in TopicConfigName]: ValueOf<(t
 
 const table: ConfigTable = topicConfigs
 
+/** Kafka 3.6 has split this config into the two after it (KIP-937). */
+export const TIMESTAMP_DIFFERENCE = 'message.timestamp.difference.max.ms'
+export const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms'] as const
+
 /** What a Java array can hold: as good as no limit. */
 const MAX_ARRAY_SIZE = 2_147_483_639
 
@@ -25,6 +29,7 @@ function isBrokerConfig(name: string): name is BrokerConfigName {
 /** The server properties, as broker-config.ts has them. */
 interface ServerConfig {
   get(name: BrokerConfigName): unknown
+  isSet(name: BrokerConfigName): boolean
 }
 
 function inherited(config: ServerConfig, row: ConfigRow): unknown {
@@ -39,6 +44,12 @@ export function topicConfigValues(config: ServerConfig, own: ReadonlyMap<string,
     const text = own.get(name)
     const usable = text !== undefined && configFault(name, row, text) === null
     values[name] = usable ? parseConfig(row, text) : inherited(config, row)
+  }
+  if (own.has(TIMESTAMP_DIFFERENCE) || config.isSet(`log.${TIMESTAMP_DIFFERENCE}`)) {
+    for (const name of TIMESTAMP_LIMITS) {
+      const hasLimit = (own.has(name) || config.isSet(`log.${name}`)) && values[name] !== UNLIMITED
+      if (!hasLimit) values[name] = values[TIMESTAMP_DIFFERENCE]
+    }
   }
   // The loop has filled every name of the table with a value of its row.
   return values as TopicConfigValues
@@ -79,6 +90,7 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,
     maxDecompressedMessageBytes: maxDecompressed < MAX_ARRAY_SIZE ? maxDecompressed : UNLIMITED,
     maxMessageBytes: values['max.message.bytes'],
+    messageDownConversionEnable: values['message.downconversion.enable'],
     messageTimestampAfterMaxMs: values['message.timestamp.after.max.ms'],
     messageTimestampBeforeMaxMs: values['message.timestamp.before.max.ms'],
     messageTimestampType: values['message.timestamp.type'] === 'LogAppendTime' ? 'LogAppendTime' : 'CreateTime',

@@ -39,8 +39,14 @@ export const topicConfigs = {
   'max.compaction.lag.ms': inherited('log.cleaner.max.compaction.lag.ms'),
   'max.decompressed.message.bytes': inherited('max.decompressed.message.bytes'),
   'max.message.bytes': inherited('message.max.bytes'),
+  'message.downconversion.enable': inherited('log.message.downconversion.enable'),
+  'message.format.version': string('3.0-IV1', {
+    removed: true,
+    check: (text) => (/^\d+(\.\d+)+(-IV\d+)?$/.test(text) ? null : 'Must be a version of Kafka, such as 2.8'),
+  }),
   'message.timestamp.after.max.ms': inherited('log.message.timestamp.after.max.ms'),
   'message.timestamp.before.max.ms': inherited('log.message.timestamp.before.max.ms'),
+  'message.timestamp.difference.max.ms': inherited('log.message.timestamp.difference.max.ms'),
   'message.timestamp.type': inherited('log.message.timestamp.type'),
   'milena.annotations': annotations,
   'milena.delay.enable': boolean(false, {

@@ -5,6 +5,7 @@ import { brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-confi
 import { baseOfListener } from './listener-configs.ts'
 import { topicConfigRow } from './log-configs.ts'
 import { nearestName } from './nearest-name.ts'
+import { isIgnoredProperty } from './tables/removed.ts'
 import { URL_ENCODE } from './tables/sasl.ts'
 
 export interface Finding {
@@ -12,13 +13,6 @@ export interface Finding {
   readonly isError: boolean
   readonly message: string
 }
-
-/** Properties that older Kafkas had, and the one that took the place of each. */
-const REPLACED: ReadonlyMap<string, string> = new Map([
-  ['delegation.token.master.key', 'delegation.token.secret.key'],
-  ['log.message.timestamp.difference.max.ms', 'log.message.timestamp.before.max.ms and .after.max.ms'],
-  ['zookeeper.connect', 'the built-in KRaft controller'],
-])
 
 /** Addresses of older Kafkas, and the properties that override them. Ignoring one would serve at another address. */
 const OLD_ADDRESSES: ReadonlyMap<string, readonly string[]> = new Map([
@@ -93,8 +87,7 @@ export function unknownKeyFinding(name: string, properties: Readonly<Record<stri
     const why = `Kafka replaced it with ${successors[0]}=PLAINTEXT://HOST:PORT`
     return successors.some(isSet) ? warning(why) : error(why)
   }
-  const successor = REPLACED.get(name)
-  if (successor !== undefined) return warning(`Kafka replaced it with ${successor}`)
+  if (isIgnoredProperty(name)) return warning('Kafka 4 has removed it')
 
   const same = sameProperty(name)
   if (same !== undefined) {

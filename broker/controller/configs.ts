@@ -165,8 +165,8 @@ function changesError(state: ControllerState, type: number, name: string, change
     const what = `it exceeds the maximum value size of ${MAX_VALUE_SIZE} bytes.`
     return apiError(ErrorCode.INVALID_CONFIG, `The configuration value cannot be added because ${what}`)
   }
-  // An older Kafka may have stored topic configs that no longer exist, such as message.format.version. They have no
-  // effect, and must not make every later change of the topic invalid.
+  // Another broker may have stored topic configs that this release does not know. They have no effect, and
+  // must not make every later change of the topic invalid.
   const stored = [...state.image.configs.of(type, name)]
   const values = new Map<string, string | null>(
     stored.filter(([key]) => type !== RESOURCE.topic || topicConfigRow(key) !== undefined),

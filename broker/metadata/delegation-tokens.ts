@@ -7,9 +7,11 @@ import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log
 import type { MetadataImage } from './image.ts'
 import { tokensOf } from './keyed-records.ts'
 
+type SecretName = 'delegation.token.secret.key' | 'delegation.token.master.key'
+
 /** null: delegation tokens are off. */
-export function tokenSecretOf(config: { get(name: 'delegation.token.secret.key'): string | null }): string | null {
-  return config.get('delegation.token.secret.key') || null
+export function tokenSecretOf(config: { get(name: SecretName): string | null }): string | null {
+  return (config.get('delegation.token.secret.key') ?? config.get('delegation.token.master.key')) || null
 }
 
 /** A request names a token by its HMAC alone, so finding it takes the HMAC of every token. */

@@ -4,6 +4,7 @@
 import { brokerConfigs, shippedProperties } from '../../broker/config/broker-configs.ts'
 import { type ConfigRow, type ConfigTable, formatNumber, UNLIMITED } from '../../broker/config/config-row.ts'
 import { groupConfigs } from '../../broker/config/group-configs.ts'
+import { IGNORED_PROPERTIES } from '../../broker/config/tables/removed.ts'
 import { topicConfigs } from '../../broker/config/topic-configs.ts'
 import { code, type Sections, table } from './markdown.ts'
 
@@ -49,10 +50,14 @@ function inheritingTable(entries: readonly Entry[]): string {
 }
 
 function namesWithoutEffect(title: string, entries: readonly Entry[]): string {
-  const names = entries.filter(([, row]) => row.doc === undefined).map(([name]) => code(name))
+  const names = entries.filter(([, row]) => row.doc === undefined).map(([name]) => name)
+  return paragraphOf(title, names)
+}
+
+function paragraphOf(title: string, names: readonly string[]): string {
   const lines: string[] = []
   let line = `**${title}:**`
-  for (const word of names.join(', ').split(' ')) {
+  for (const word of names.map(code).join(', ').split(' ')) {
     if (line.length + word.length < LINE_LENGTH) {
       line += ` ${word}`
     } else {
@@ -75,6 +80,7 @@ export function propertySections(): Sections {
     group: inheritingTable(group),
     'without effect': [
       namesWithoutEffect('Broker', broker),
+      paragraphOf('Broker, removed in Kafka 4', IGNORED_PROPERTIES),
       namesWithoutEffect('Topic', topic),
       namesWithoutEffect('Group', group),
     ].join('\n\n'),

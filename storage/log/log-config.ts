@@ -35,6 +35,8 @@ export interface LogConfig {
   /** The limit for one record of a compressed batch. */
   readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
+  /** Whether consumers may fetch in message formats 0 and 1. */
+  readonly messageDownConversionEnable: boolean
   readonly messageTimestampAfterMaxMs: number
   readonly messageTimestampBeforeMaxMs: number
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime'
@@ -93,6 +95,7 @@ export const defaultLogConfig: LogConfig = {
   maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,
   maxDecompressedMessageBytes: UNLIMITED,
   maxMessageBytes: 1_048_588,
+  messageDownConversionEnable: true,
   messageTimestampAfterMaxMs: 3_600_000,
   messageTimestampBeforeMaxMs: UNLIMITED,
   messageTimestampType: 'CreateTime',

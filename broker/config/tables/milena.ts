@@ -7,6 +7,9 @@ export const milenaConfigs = {
   'milena.client.leases.enable': boolean(false, {
     doc: 'Whether clients may lock and acknowledge records without a share session, for HTTP access to instances.',
   }),
+  'milena.old.api.versions.enable': boolean(true, {
+    doc: 'Whether clients may use the API versions that Kafka 3.9 serves and Kafka 4 has dropped.',
+  }),
   'milena.flush.on.acks.all': boolean(true, {
     doc: 'Whether acks=all waits until the records are synced to disk; false trusts the page cache, as Kafka does.',
   }),

@@ -37,7 +37,7 @@ function configsOf(...entries: [type: number, resource: string, name: string, va
   return replay.publish().image.configs
 }
 
-t.test('every key of Kafka 4.4 is there, with its type, default and visibility, and no other but our own', (t) => {
+t.test('every key of Kafka 4.4 is there, with its type, default and visibility, and others are ours or older', (t) => {
   const pairs: [string, readonly Fact[], ConfigTable][] = [
     ['server', facts.brokerConfigs, brokerConfigs],
     ['topic', facts.topicConfigs, topicConfigs],
@@ -55,7 +55,9 @@ t.test('every key of Kafka 4.4 is there, with its type, default and visibility, 
       kind,
     )
     const known = new Set(expected.map(({ name }) => name))
-    const others = Object.keys(table).filter((name) => !known.has(name) && !name.startsWith('milena.'))
+    const others = Object.keys(table).filter(
+      (name) => !known.has(name) && !table[name]!.removed && !name.startsWith('milena.'),
+    )
     // Kafka's authorizer reads these from the broker's properties, though they are not among the broker's keys.
     t.strictSame(others, kind === 'server' ? ['allow.everyone.if.no.acl.found', 'super.users'] : [], kind)
   }

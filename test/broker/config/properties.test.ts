@@ -18,8 +18,6 @@ t.test('a misspelt key is an error with the nearest name, one without effect a w
   t.same(checkProperties({ 'com.example.plugin.setting': '1' }).warnings, [
     'Unknown configuration com.example.plugin.setting is ignored',
   ])
-  for (const former of ['log.message.timestamp.difference.max.ms', 'delegation.token.master.key'])
-    t.same(checkProperties({ [former]: '5' }).errors, [], 'what Kafka once had, and ignores')
   t.match(checkProperties({ 'authorizer.class.name': 'x.Authorizer' }).errors[0], /the only authorizer is/)
   t.strictSame(checkProperties({ 'authorizer.class.name': ' ' }), { errors: [], warnings: [] })
   t.equal(checkProperties({ 'milena.nothing.of.the.kind': '1' }).errors.length, 1)
@@ -52,7 +50,7 @@ t.test('the properties of older Kafkas are ignored, unless the address or the id
   const older = [
     ...['zookeeper.connect', 'zookeeper.connection.timeout.ms', 'inter.broker.protocol.version', 'port', 'host.name'],
     ...['log.message.format.version', 'broker.id.generation.enable', 'reserved.broker.max.id', 'advertised.port'],
-    ...['log.message.downconversion.enable', 'offsets.commit.required.acks', 'control.plane.listener.name'],
+    ...['offsets.commit.required.acks', 'control.plane.listener.name'],
   ]
   const properties = Object.fromEntries(older.map((name) => [name, '1']))
   const { errors, warnings } = checkProperties({ ...properties, listeners: 'PLAINTEXT://:9093' })
