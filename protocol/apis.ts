@@ -190,6 +190,9 @@ export interface Api<Request extends Fields = Fields, Response extends Fields = 
   readonly name: string
   readonly request: Message<Request>
   readonly response: Message<Response>
+  /** Versions from here to below `minVersion` are served to old clients. Kafka 4 has dropped them (KIP-896). */
+  readonly oldestVersion: number
+  /** The first version in Kafka 4, and the lowest that Milena itself sends. */
   readonly minVersion: number
   readonly maxVersion: number
   readonly latestVersionUnstable: boolean
@@ -225,6 +228,7 @@ function api<Request extends Fields, Response extends Fields>(
     name: request.name.slice(0, -'Request'.length),
     request,
     response,
+    oldestVersion: request.oldestVersion,
     minVersion: request.minVersion,
     maxVersion: request.maxVersion,
     latestVersionUnstable: traits.latestVersionUnstable ?? false,

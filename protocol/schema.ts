@@ -98,14 +98,17 @@ export function array<E extends Field | Fields, const O extends Options<null> = 
 }
 
 export interface Versions {
+  /** The first version in Kafka 3.9. Those below `min` are the old versions, which Kafka 4 has dropped (KIP-896). */
+  readonly oldest: number
+  /** The first version in Kafka 4. */
   readonly min: number
   readonly max: number
   /** First flexible version (KIP-482: compact lengths, tagged fields); infinite when none is. */
   readonly flexible: number
 }
 
-export function versions(min: number, max: number, options?: { readonly flexible: number }): Versions {
-  return { min, max, flexible: options?.flexible ?? Number.POSITIVE_INFINITY }
+export function versions(min: number, max: number, options?: Partial<Pick<Versions, 'flexible' | 'oldest'>>): Versions {
+  return { oldest: options?.oldest ?? min, min, max, flexible: options?.flexible ?? Number.POSITIVE_INFINITY }
 }
 
 export type MessageKind = 'request' | 'response' | 'header' | 'record'
@@ -115,6 +118,7 @@ export class Message<F extends Fields = Fields> {
   readonly kind: MessageKind
   /** The API's key, or the record's type id; -1 if the message has neither. */
   readonly apiKey: number
+  readonly oldestVersion: number
   readonly minVersion: number
   readonly maxVersion: number
   readonly flexibleSince: number
@@ -124,10 +128,11 @@ export class Message<F extends Fields = Fields> {
   /** The size of the last encoded message, as an estimate for the next one. */
   #sizeHint = 64
 
-  constructor(name: string, kind: MessageKind, apiKey: number, { min, max, flexible }: Versions, fields: F) {
+  constructor(name: string, kind: MessageKind, apiKey: number, { oldest, min, max, flexible }: Versions, fields: F) {
     this.name = name
     this.kind = kind
     this.apiKey = apiKey
+    this.oldestVersion = oldest
     this.minVersion = min
     this.maxVersion = max
     this.flexibleSince = flexible
@@ -135,7 +140,7 @@ export class Message<F extends Fields = Fields> {
   }
 
   supports(version: number): boolean {
-    return version >= this.minVersion && version <= this.maxVersion
+    return version >= this.oldestVersion && version <= this.maxVersion
   }
 
   /**
@@ -192,7 +197,7 @@ export class Message<F extends Fields = Fields> {
 
   #checkVersion(version: number): void {
     if (this.supports(version)) return
-    throw new RangeError(`${this.name} has versions ${this.minVersion} to ${this.maxVersion}, not ${version}`)
+    throw new RangeError(`${this.name} has versions ${this.oldestVersion} to ${this.maxVersion}, not ${version}`)
   }
 }
 

@@ -47,9 +47,10 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     this.#services = services
     this.#logger = services.host.logger
     for (const row of rows) {
-      const { minVersion, maxVersion } = servedVersions(row)
+      const advertised = services.servedApis.find(({ name }) => name === row.name)
+      const { minVersion, maxVersion } = advertised ?? servedVersions(row)
       const api: Api = apis[row.name]
-      const metrics = services.requestMetrics.of(api, minVersion, maxVersion)
+      const metrics = services.requestMetrics.of(api, api.oldestVersion, maxVersion)
       this.#routes[api.key] = { api, row, minVersion, maxVersion, metrics }
     }
   }

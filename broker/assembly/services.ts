@@ -83,7 +83,7 @@ export function createServices(
     catalog,
     encryption,
     shares,
-    servedApis: servedApis(clientHandlers(control.sharedListener)),
+    servedApis: servedApis(clientHandlers(control.sharedListener), node.config.get('milena.old.api.versions.enable')),
     sessionless,
     producer,
     deduplication,

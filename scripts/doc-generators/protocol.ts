@@ -12,7 +12,7 @@ function range({ minVersion, maxVersion }: Versions): string {
 }
 
 export function protocolSections(): Sections {
-  const listeners = [servedApis(handlers), servedApis(controllerHandlers)]
+  const listeners = [servedApis(handlers, true), servedApis(controllerHandlers)]
   const rows = Object.values<Api>(apis).map((api) => {
     const served = listeners.map((all) => all.find(({ apiKey }) => apiKey === api.key))
     return [String(api.key), api.name, range(api), ...served.map((one) => (one === undefined ? 'none' : range(one)))]

@@ -114,6 +114,7 @@ const runBlocking = ['consumer', 'share'].flatMap((kind) => [
 
 /** Of Milena: as Kafka is told where to listen. */
 const listening = [
+  'milena.old.api.versions.enable=false',
   'listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
   'advertised.listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
   'inter.broker.listener.name=PLAINTEXT',

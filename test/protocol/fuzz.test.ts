@@ -93,6 +93,10 @@ function sizeOf(value: unknown): number {
 
 // The compiler and the drawing up of stack traces append to arrays as well, which is not what is counted below.
 for (const { message, version, bytes } of corpus) messages.get(message)!.decode(bytes, version)
+for (const message of messages.values()) {
+  // The corpus has no old versions, in all of which zeros are a valid message.
+  for (let old = message.oldestVersion; old < message.minVersion; old++) message.decode(new Uint8Array(100), old)
+}
 Error.stackTraceLimit = 0
 
 /** Elements that decoders append, counted in arrays that are thrown away on failure, too. */
@@ -145,7 +149,7 @@ t.test('damaged vectors', async (t) => {
     const sameVersion = random(4) > 0
     const version = sameVersion
       ? vector.version
-      : message.minVersion + random(message.maxVersion - message.minVersion + 1)
+      : message.oldestVersion + random(message.maxVersion - message.oldestVersion + 1)
     tryDecode(message, version, damaged(vector.bytes))
   }
   t.same(faults.slice(0, 5), [], `${outcome.decoded} decoded, ${outcome.refused} refused`)
@@ -156,7 +160,11 @@ t.test('noise', async (t) => {
   const all = [...messages.values()]
   for (let index = 0; index < caseCount / 4; index++) {
     const message = all[random(all.length)]!
-    tryDecode(message, message.minVersion + random(message.maxVersion - message.minVersion + 1), noise(random(200)))
+    tryDecode(
+      message,
+      message.oldestVersion + random(message.maxVersion - message.oldestVersion + 1),
+      noise(random(200)),
+    )
   }
   t.same(faults.slice(0, 5), [])
 })

@@ -28,6 +28,8 @@ const OWN_FIELDS = ['ShareSnapshotValue.offsetsEpoch int32 0- null never tag 100
 function describeOurs(fields: Fields, parent: Range, path: string, lines: string[]): void {
   for (const [name, field] of Object.entries(fields)) {
     const range = within([field.since, field.until], parent)
+    // The fields of old versions are compared with Kafka 3.9 in test/conformance.
+    if (field.until < parent[0]) continue
     const nullable = field.nullableSince === END ? 'never' : said(within([field.nullableSince, END], range))
     const fallback = typeof field.default === 'bigint' ? `${field.default}` : JSON.stringify(field.default)
     lines.push(`${path}.${name} ${typeOf(field)} ${said(range)} null ${nullable} tag ${field.tag} default ${fallback}`)

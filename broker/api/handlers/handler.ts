@@ -108,15 +108,16 @@ export function deferredHandler<Name extends ApiName>(name: Name, handleDeferred
   return { name, handleDeferred }
 }
 
-/** The versions that a row serves: the protocol's, less an unstable latest one. */
-export function servedVersions(row: HandlerRow<never>): ServedApi {
+/** The versions that a row serves: Kafka 4's without an unstable latest one, and optionally the old ones. */
+export function servedVersions(row: HandlerRow<never>, withOldVersions = false): ServedApi {
   const api: Api = apis[row.name]
   const latest = api.latestVersionUnstable ? api.maxVersion - 1 : api.maxVersion
   const maxVersion = Math.min(latest, row.maxVersion ?? latest)
-  return { apiKey: api.key, name: row.name, minVersion: api.minVersion, maxVersion }
+  const minVersion = withOldVersions ? api.oldestVersion : api.minVersion
+  return { apiKey: api.key, name: row.name, minVersion, maxVersion }
 }
 
 /** What ApiVersions and the generated documentation list, by key. */
-export function servedApis(rows: readonly HandlerRow[]): ServedApi[] {
-  return rows.map(servedVersions).sort((a, b) => a.apiKey - b.apiKey)
+export function servedApis(rows: readonly HandlerRow[], withOldVersions = false): ServedApi[] {
+  return rows.map((row) => servedVersions(row, withOldVersions)).sort((a, b) => a.apiKey - b.apiKey)
 }

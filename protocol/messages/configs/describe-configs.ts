@@ -2,13 +2,15 @@
 
 import { array, bool, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 
-export const DescribeConfigsRequest = request('DescribeConfigs', 32, versions(1, 4, { flexible: 4 }), {
+const VERSIONS = versions(1, 4, { flexible: 4, oldest: 0 })
+
+export const DescribeConfigsRequest = request('DescribeConfigs', 32, VERSIONS, {
   resources: array({
     resourceType: int8(),
     resourceName: string(),
     configurationKeys: array(string(), { nullable: true }),
   }),
-  includeSynonyms: bool(),
+  includeSynonyms: bool({ since: 1 }),
   includeDocumentation: bool({ since: 3 }),
 })
 
@@ -16,13 +18,10 @@ export const DescribeConfigsResourceResult = {
   name: string(),
   value: string({ nullable: true }),
   readOnly: bool(),
-  configSource: int8({ default: -1 }),
+  isDefault: bool({ until: 0 }),
+  configSource: int8({ since: 1, default: -1 }),
   isSensitive: bool(),
-  synonyms: array({
-    name: string(),
-    value: string({ nullable: true }),
-    source: int8(),
-  }),
+  synonyms: array({ name: string(), value: string({ nullable: true }), source: int8() }, { since: 1 }),
   configType: int8({ since: 3 }),
   documentation: string({ since: 3, nullable: true }),
 }
@@ -35,7 +34,7 @@ export const DescribeConfigsResult = {
   configs: array(DescribeConfigsResourceResult),
 }
 
-export const DescribeConfigsResponse = response('DescribeConfigs', 32, versions(1, 4, { flexible: 4 }), {
+export const DescribeConfigsResponse = response('DescribeConfigs', 32, VERSIONS, {
   throttleTimeMs: int32(),
   results: array(DescribeConfigsResult),
 })

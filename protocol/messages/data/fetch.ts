@@ -18,6 +18,8 @@ import {
 } from '../../schema.ts'
 import { BrokerEndpoint, LeaderIdAndEpoch } from '../common-structs.ts'
 
+const VERSIONS = versions(4, 18, { flexible: 12, oldest: 0 })
+
 export const FetchPartition = {
   partition: int32(),
   currentLeaderEpoch: int32({ since: 9, default: -1 }),
@@ -46,12 +48,12 @@ export const ReplicaState = {
   replicaEpoch: int64({ default: -1n }),
 }
 
-export const FetchRequest = request('Fetch', 1, versions(4, 18, { flexible: 12 }), {
+export const FetchRequest = request('Fetch', 1, VERSIONS, {
   replicaId: int32({ until: 14, default: -1 }),
   maxWaitMs: int32(),
   minBytes: int32(),
-  maxBytes: int32({ default: 2147483647 }),
-  isolationLevel: int8(),
+  maxBytes: int32({ since: 3, default: 2147483647 }),
+  isolationLevel: int8({ since: 4 }),
   sessionId: int32({ since: 7 }),
   sessionEpoch: int32({ since: 7, default: -1 }),
   topics: array(FetchTopic),
@@ -81,9 +83,9 @@ export const PartitionData = {
   partitionIndex: int32(),
   errorCode: int16(),
   highWatermark: int64OrNumber(),
-  lastStableOffset: int64OrNumber({ default: -1n }),
+  lastStableOffset: int64OrNumber({ since: 4, default: -1n }),
   logStartOffset: int64OrNumber({ since: 5, default: -1n }),
-  abortedTransactions: array(AbortedTransaction, { nullable: true }),
+  abortedTransactions: array(AbortedTransaction, { since: 4, nullable: true }),
   preferredReadReplica: int32({ since: 11, default: -1 }),
   records: recordsToSend({ nullable: true }),
   divergingEpoch: struct(EpochEndOffset, { since: 12, tag: 0 }),
@@ -97,8 +99,8 @@ export const FetchableTopicResponse = {
   partitions: array(PartitionData),
 }
 
-export const FetchResponse = response('Fetch', 1, versions(4, 18, { flexible: 12 }), {
-  throttleTimeMs: int32(),
+export const FetchResponse = response('Fetch', 1, VERSIONS, {
+  throttleTimeMs: int32({ since: 1 }),
   errorCode: int16({ since: 7 }),
   sessionId: int32({ since: 7 }),
   responses: array(FetchableTopicResponse),

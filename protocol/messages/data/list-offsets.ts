@@ -2,16 +2,19 @@
 
 import { array, int8, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
+const VERSIONS = versions(1, 11, { flexible: 6, oldest: 0 })
+
 export const ListOffsetsTopic = {
   name: string(),
   partitions: array({
     partitionIndex: int32(),
     currentLeaderEpoch: int32({ since: 4, default: -1 }),
     timestamp: int64(),
+    maxNumOffsets: int32({ until: 0, default: 1 }),
   }),
 }
 
-export const ListOffsetsRequest = request('ListOffsets', 2, versions(1, 11, { flexible: 6 }), {
+export const ListOffsetsRequest = request('ListOffsets', 2, VERSIONS, {
   replicaId: int32(),
   isolationLevel: int8({ since: 2 }),
   topics: array(ListOffsetsTopic),
@@ -23,13 +26,14 @@ export const ListOffsetsTopicResponse = {
   partitions: array({
     partitionIndex: int32(),
     errorCode: int16(),
-    timestamp: int64({ default: -1n }),
-    offset: int64({ default: -1n }),
+    oldStyleOffsets: array(int64(), { until: 0 }),
+    timestamp: int64({ since: 1, default: -1n }),
+    offset: int64({ since: 1, default: -1n }),
     leaderEpoch: int32({ since: 4, default: -1 }),
   }),
 }
 
-export const ListOffsetsResponse = response('ListOffsets', 2, versions(1, 11, { flexible: 6 }), {
+export const ListOffsetsResponse = response('ListOffsets', 2, VERSIONS, {
   throttleTimeMs: int32({ since: 2 }),
   topics: array(ListOffsetsTopicResponse),
 })

@@ -2,6 +2,8 @@
 
 import { array, bool, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
 
+const VERSIONS = versions(1, 10, { flexible: 6, oldest: 0 })
+
 export const OffsetFetchRequestTopic = {
   name: string(),
   partitionIndexes: array(int32()),
@@ -20,7 +22,7 @@ export const OffsetFetchRequestGroup = {
   topics: array(OffsetFetchRequestTopics, { nullable: true }),
 }
 
-export const OffsetFetchRequest = request('OffsetFetch', 9, versions(1, 10, { flexible: 6 }), {
+export const OffsetFetchRequest = request('OffsetFetch', 9, VERSIONS, {
   groupId: string({ until: 7 }),
   topics: array(OffsetFetchRequestTopic, { until: 7, nullable: 2 }),
   groups: array(OffsetFetchRequestGroup, { since: 8 }),
@@ -56,7 +58,7 @@ export const OffsetFetchResponseGroup = {
   errorCode: int16(),
 }
 
-export const OffsetFetchResponse = response('OffsetFetch', 9, versions(1, 10, { flexible: 6 }), {
+export const OffsetFetchResponse = response('OffsetFetch', 9, VERSIONS, {
   throttleTimeMs: int32({ since: 3 }),
   topics: array(OffsetFetchResponseTopic, { until: 7 }),
   errorCode: int16({ since: 2, until: 7 }),

@@ -2,12 +2,14 @@
 
 import { array, int16, int32, request, response, string, versions } from '../../schema.ts'
 
+const VERSIONS = versions(1, 2, { flexible: 2, oldest: 0 })
+
 export const AlterReplicaLogDir = {
   path: string(),
   topics: array({ name: string(), partitions: array(int32()) }),
 }
 
-export const AlterReplicaLogDirsRequest = request('AlterReplicaLogDirs', 34, versions(1, 2, { flexible: 2 }), {
+export const AlterReplicaLogDirsRequest = request('AlterReplicaLogDirs', 34, VERSIONS, {
   dirs: array(AlterReplicaLogDir),
 })
 
@@ -16,7 +18,7 @@ export const AlterReplicaLogDirTopicResult = {
   partitions: array({ partitionIndex: int32(), errorCode: int16() }),
 }
 
-export const AlterReplicaLogDirsResponse = response('AlterReplicaLogDirs', 34, versions(1, 2, { flexible: 2 }), {
+export const AlterReplicaLogDirsResponse = response('AlterReplicaLogDirs', 34, VERSIONS, {
   throttleTimeMs: int32(),
   results: array(AlterReplicaLogDirTopicResult),
 })

@@ -2,12 +2,14 @@
 
 import { array, bool, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
+const VERSIONS = versions(1, 5, { flexible: 2, oldest: 0 })
+
 export const DescribableLogDirTopic = {
   topic: string(),
   partitions: array(int32()),
 }
 
-export const DescribeLogDirsRequest = request('DescribeLogDirs', 35, versions(1, 5, { flexible: 2 }), {
+export const DescribeLogDirsRequest = request('DescribeLogDirs', 35, VERSIONS, {
   topics: array(DescribableLogDirTopic, { nullable: true }),
 })
 
@@ -30,7 +32,7 @@ export const DescribeLogDirsResult = {
   isCordoned: bool({ since: 5 }),
 }
 
-export const DescribeLogDirsResponse = response('DescribeLogDirs', 35, versions(1, 5, { flexible: 2 }), {
+export const DescribeLogDirsResponse = response('DescribeLogDirs', 35, VERSIONS, {
   throttleTimeMs: int32(),
   errorCode: int16({ since: 3 }),
   results: array(DescribeLogDirsResult),

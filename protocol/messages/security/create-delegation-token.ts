@@ -2,14 +2,16 @@
 
 import { array, bytes, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
-export const CreateDelegationTokenRequest = request('CreateDelegationToken', 38, versions(1, 3, { flexible: 2 }), {
+const VERSIONS = versions(1, 3, { flexible: 2, oldest: 0 })
+
+export const CreateDelegationTokenRequest = request('CreateDelegationToken', 38, VERSIONS, {
   ownerPrincipalType: string({ since: 3, nullable: true }),
   ownerPrincipalName: string({ since: 3, nullable: true }),
   renewers: array({ principalType: string(), principalName: string() }),
   maxLifetimeMs: int64(),
 })
 
-export const CreateDelegationTokenResponse = response('CreateDelegationToken', 38, versions(1, 3, { flexible: 2 }), {
+export const CreateDelegationTokenResponse = response('CreateDelegationToken', 38, VERSIONS, {
   errorCode: int16(),
   principalType: string(),
   principalName: string(),

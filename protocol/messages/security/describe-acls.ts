@@ -3,12 +3,14 @@
 import { array, int8, int16, int32, request, response, string, versions } from '../../schema.ts'
 import { DeleteAclsFilter } from './delete-acls.ts'
 
-export const DescribeAclsRequest = request('DescribeAcls', 29, versions(1, 3, { flexible: 2 }), DeleteAclsFilter)
+const VERSIONS = versions(1, 3, { flexible: 2, oldest: 0 })
+
+export const DescribeAclsRequest = request('DescribeAcls', 29, VERSIONS, DeleteAclsFilter)
 
 export const DescribeAclsResource = {
   resourceType: int8(),
   resourceName: string(),
-  patternType: int8({ default: 3 }),
+  patternType: int8({ since: 1, default: 3 }),
   acls: array({
     principal: string(),
     host: string(),
@@ -17,7 +19,7 @@ export const DescribeAclsResource = {
   }),
 }
 
-export const DescribeAclsResponse = response('DescribeAcls', 29, versions(1, 3, { flexible: 2 }), {
+export const DescribeAclsResponse = response('DescribeAcls', 29, VERSIONS, {
   throttleTimeMs: int32(),
   errorCode: int16(),
   errorMessage: string({ nullable: true }),

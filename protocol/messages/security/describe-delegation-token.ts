@@ -2,12 +2,14 @@
 
 import { array, bytes, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 
+const VERSIONS = versions(1, 3, { flexible: 2, oldest: 0 })
+
 export const DescribeDelegationTokenOwner = {
   principalType: string(),
   principalName: string(),
 }
 
-export const DescribeDelegationTokenRequest = request('DescribeDelegationToken', 41, versions(1, 3, { flexible: 2 }), {
+export const DescribeDelegationTokenRequest = request('DescribeDelegationToken', 41, VERSIONS, {
   owners: array(DescribeDelegationTokenOwner, { nullable: true }),
 })
 
@@ -24,13 +26,8 @@ export const DescribedDelegationToken = {
   renewers: array({ principalType: string(), principalName: string() }),
 }
 
-export const DescribeDelegationTokenResponse = response(
-  'DescribeDelegationToken',
-  41,
-  versions(1, 3, { flexible: 2 }),
-  {
-    errorCode: int16(),
-    tokens: array(DescribedDelegationToken),
-    throttleTimeMs: int32(),
-  },
-)
+export const DescribeDelegationTokenResponse = response('DescribeDelegationToken', 41, VERSIONS, {
+  errorCode: int16(),
+  tokens: array(DescribedDelegationToken),
+  throttleTimeMs: int32(),
+})

@@ -2,6 +2,8 @@
 
 import { array, bool, int8, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
 
+const VERSIONS = versions(2, 7, { flexible: 5, oldest: 0 })
+
 export const CreatableTopic = {
   name: string(),
   numPartitions: int32(),
@@ -10,10 +12,10 @@ export const CreatableTopic = {
   configs: array({ name: string(), value: string({ nullable: true }) }),
 }
 
-export const CreateTopicsRequest = request('CreateTopics', 19, versions(2, 7, { flexible: 5 }), {
+export const CreateTopicsRequest = request('CreateTopics', 19, VERSIONS, {
   topics: array(CreatableTopic),
   timeoutMs: int32({ default: 60000 }),
-  validateOnly: bool(),
+  validateOnly: bool({ since: 1 }),
 })
 
 export const CreatableTopicConfigs = {
@@ -28,14 +30,14 @@ export const CreatableTopicResult = {
   name: string(),
   topicId: uuid({ since: 7 }),
   errorCode: int16(),
-  errorMessage: string({ nullable: true }),
+  errorMessage: string({ since: 1, nullable: true }),
   numPartitions: int32({ since: 5, default: -1 }),
   replicationFactor: int16({ since: 5, default: -1 }),
   configs: array(CreatableTopicConfigs, { since: 5, nullable: true }),
   topicConfigErrorCode: int16({ since: 5, tag: 0 }),
 }
 
-export const CreateTopicsResponse = response('CreateTopics', 19, versions(2, 7, { flexible: 5 }), {
-  throttleTimeMs: int32(),
+export const CreateTopicsResponse = response('CreateTopics', 19, VERSIONS, {
+  throttleTimeMs: int32({ since: 2 }),
   topics: array(CreatableTopicResult),
 })

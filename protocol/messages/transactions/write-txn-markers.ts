@@ -14,6 +14,8 @@ import {
   versions,
 } from '../../schema.ts'
 
+const VERSIONS = versions(1, 2, { flexible: 1, oldest: 0 })
+
 export const WritableTxnMarker = {
   producerId: int64(),
   producerEpoch: int16(),
@@ -23,7 +25,7 @@ export const WritableTxnMarker = {
   transactionVersion: int8({ since: 2 }),
 }
 
-export const WriteTxnMarkersRequest = request('WriteTxnMarkers', 27, versions(1, 2, { flexible: 1 }), {
+export const WriteTxnMarkersRequest = request('WriteTxnMarkers', 27, VERSIONS, {
   markers: array(WritableTxnMarker),
 })
 export type WriteTxnMarkersRequest = Infer<typeof WriteTxnMarkersRequest>
@@ -38,6 +40,6 @@ export const WritableTxnMarkerResult = {
   topics: array(WritableTxnMarkerTopicResult),
 }
 
-export const WriteTxnMarkersResponse = response('WriteTxnMarkers', 27, versions(1, 2, { flexible: 1 }), {
+export const WriteTxnMarkersResponse = response('WriteTxnMarkers', 27, VERSIONS, {
   markers: array(WritableTxnMarkerResult),
 })

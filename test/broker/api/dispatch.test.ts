@@ -78,7 +78,7 @@ t.test('what cannot be answered closes its connection, with one line, and no oth
   const bad: [name: string, bytes: Uint8Array, line: RegExp][] = [
     ['an unknown API', withKey(999, 0), /unsupported API 999/],
     ['an API that has no handler', withKey(apis.Vote.key, 0), /unsupported API Vote/],
-    ['a version below', withKey(apis.Fetch.key, 3), /unsupported version 3 of Fetch/],
+    ['a version below', withKey(apis.ShareFetch.key, 0), /unsupported version 0 of ShareFetch/],
     ['a version above', withKey(apis.Heartbeat.key, 5), /unsupported version 5 of Heartbeat/],
     ['an unstable version', withKey(apis.InitProducerId.key, 6), /unsupported version 6 of InitProducerId/],
     ['a negative version', withKey(apis.Heartbeat.key, -1), /unsupported version -1/],

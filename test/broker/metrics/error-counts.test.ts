@@ -44,7 +44,7 @@ t.test('what a version lacks does not count; what a response leaves out is NONE'
 
 t.test('of every response and version there is a count', async (t) => {
   for (const { name, response } of Object.values<Api>(apis)) {
-    for (let version = response.minVersion; version <= response.maxVersion; version++) {
+    for (let version = response.oldestVersion; version <= response.maxVersion; version++) {
       const counts = new ErrorCounts()
       compileErrorCount(response, version)({}, counts)
       const { errorCode } = response.fields

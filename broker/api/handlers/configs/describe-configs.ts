@@ -43,6 +43,7 @@ export const describeConfigs = controlHandler('DescribeConfigs', (services, requ
       .filter(({ name }) => keys === null || keys.has(name))
       .map((config) => ({
         ...config,
+        isDefault: isDefault(resourceType, config),
         synonyms: request.includeSynonyms ? config.synonyms : [],
         // A logger's empty documentation is sent even if it was not requested, as in Kafka.
         documentation: request.includeDocumentation || config.documentation === '' ? config.documentation : null,
@@ -51,6 +52,11 @@ export const describeConfigs = controlHandler('DescribeConfigs', (services, requ
   })
   return { throttleTimeMs: 0, results }
 })
+
+/** Version 0 has no sources. A value that a topic inherits from the broker counts as its default. */
+function isDefault(resourceType: number, { configSource }: DescribedConfig): boolean {
+  return resourceType === RESOURCE.topic ? configSource !== CONFIG_SOURCE.topic : configSource === CONFIG_SOURCE.default
+}
 
 function describe(services: ControlServices, type: number, name: string): DescribedConfig[] | ApiError | NoSuchTopic {
   const { config, metadata, nodeId } = services

@@ -6,6 +6,8 @@ export interface CommitPartition {
   readonly partitionIndex: number
   readonly committedOffset: bigint
   readonly committedLeaderEpoch: number
+  /** Only OffsetCommit v1 has it. Retention counts from this time; -1n means now. */
+  readonly commitTimestamp?: bigint
   readonly committedMetadata: string | null
 }
 

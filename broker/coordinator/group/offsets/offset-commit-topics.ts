@@ -1,14 +1,14 @@
 // The topics of an OffsetCommit: v10 names them by id, earlier versions by name. Unknown topics and partitions fail
 // without reaching the group; the rest is passed to it by name.
 
-import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
+import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { CommitTopic } from '../model/commit-request.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import type { CommitResponse } from './offset-commit.ts'
 
-type RequestTopics = RequestOf<'OffsetCommit'>['topics']
+type RequestTopics = readonly CommitTopic[]
 
 /** Where each partition's error code comes from: a code known already, or its place among the known topics. */
 type Source = { readonly errorCode: number } | { readonly topic: number; readonly partition: number }

@@ -83,11 +83,12 @@ function offsetRecord(
 ): GroupRecord {
   // The one version of the record that has room for an expiry has none for epoch and id.
   const expires = retentionTimeMs !== -1n
+  const { commitTimestamp = -1n } = partition
   const value = {
     offset: partition.committedOffset,
     leaderEpoch: expires ? -1 : partition.committedLeaderEpoch,
     metadata,
-    commitTimestamp: BigInt(now),
+    commitTimestamp: commitTimestamp === -1n ? BigInt(now) : commitTimestamp,
     expireTimestamp: expires ? lesser(BigInt(now) + retentionTimeMs, MAX_INT64) : -1n,
     topicId: expires ? ZERO_UUID : topicId,
   }

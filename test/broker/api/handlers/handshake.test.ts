@@ -35,10 +35,14 @@ t.test('KAFKA-18659, KAFKA-17011: every version of ApiVersions is answered with 
 const OF_CLUSTERS = new Set([52, 53, 54, 70, 82])
 
 t.test(
-  'what Apache Kafka 4.4.0 advertises on either listener is advertised, but for the requests between voters',
+  'without old versions, either listener advertises what Apache Kafka 4.4.0 does, but for the requests between voters',
   async (t) => {
     const listeners = 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093'
-    const world = await SimulatedBroker.start(t, { ...WITH_TELEMETRY, listeners })
+    const world = await SimulatedBroker.start(t, {
+      ...WITH_TELEMETRY,
+      listeners,
+      'milena.old.api.versions.enable': 'false',
+    })
     const { network } = world.simulation.node('client').host
     for (const [listener, port] of [
       ['BROKER', 9092],
