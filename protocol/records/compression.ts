@@ -11,7 +11,7 @@ import { lz4Package } from './codec-packages.ts'
 import { CodecUnavailable, CorruptBatch } from './errors.ts'
 import { gzipChunks, gzipChunksInPool } from './gzip.ts'
 import type { Codec } from './layout.ts'
-import { joinLz4Frames, lz4Chunks, repairLz4Header } from './lz4.ts'
+import { joinLz4Frames, lz4Chunks } from './lz4.ts'
 import { OutputLimit } from './output-limit.ts'
 import { compressXerial, snappyChunks } from './snappy.ts'
 import { POOL_CHUNK_SIZE } from './zlib-calls.ts'
@@ -98,13 +98,11 @@ function inPool(start: (done: (error: Error | null, result: Uint8Array) => void)
   return new Promise((resolve, reject) => start((error, result) => (error === null ? resolve(result) : reject(error))))
 }
 
-/** `legacyLz4`: the bytes are from a message set of magic 0, see `repairLz4Header`. */
-export function decompress(codec: Codec, bytes: Uint8Array, maxSize: number, legacyLz4 = false): Uint8Array {
+export function decompress(codec: Codec, bytes: Uint8Array, maxSize: number): Uint8Array {
   if (codec === 'none') return bytes
   const limit = new OutputLimit(maxSize)
-  const input = codec === 'lz4' && legacyLz4 ? repairLz4Header(bytes) : bytes
   try {
-    return joinChunks([...DECODERS[codec](input, limit)])
+    return joinChunks([...DECODERS[codec](bytes, limit)])
   } catch (cause) {
     throw decodingError(codec, limit, cause)
   }

@@ -1,5 +1,5 @@
 /**
- * Messages of magic 0 and 1, which old logs hold and no producer may send any more. Read only.
+ * Reads messages of magic 0 and 1, which old logs hold and old producers send.
  *
  * A plain message is a batch of one. A compressed one wraps a set of plain messages: in magic 0 with absolute offsets,
  * in magic 1 with offsets from 0 such that the last one is the wrapper's own; a wrapper of LogAppendTime lends its
@@ -14,6 +14,7 @@ import { getInt64 } from './int64.ts'
 import * as at from './layout.ts'
 import { CODECS, type Codec } from './layout.ts'
 import type { LogRecord } from './log-record.ts'
+import { repairLz4Header } from './lz4.ts'
 
 /** The limit on the decompressed size of a legacy wrapper message. */
 const MAX_WRAPPED_SIZE = 128 * 1024 * 1024
@@ -23,16 +24,16 @@ export function legacyCrcMatches(bytes: Uint8Array, view: DataView, position: nu
   return view.getUint32(position + at.LEGACY_CRC) === crc32(bytes, position + at.MAGIC, end)
 }
 
-function legacyCodec(view: DataView, position: number): Codec {
+export function legacyCodec(view: DataView, position: number): Codec {
   const codec = CODECS[view.getInt8(position + at.LEGACY_ATTRIBUTES) & at.COMPRESSION_MASK]
   if (codec === undefined || codec === 'zstd') throw new CorruptBatch('a message of an unknown compression type')
   return codec
 }
 
-function isLegacyLogAppendTime(view: DataView, position: number): boolean {
-  return (
-    batchMagic(view, position) === 1 && (view.getInt8(position + at.LEGACY_ATTRIBUTES) & at.LOG_APPEND_TIME_FLAG) !== 0
-  )
+/** The timestamp of a message of LogAppendTime, otherwise null. */
+export function legacyAppendTime(view: DataView, position: number): number | null {
+  const hasFlag = (view.getInt8(position + at.LEGACY_ATTRIBUTES) & at.LOG_APPEND_TIME_FLAG) !== 0
+  return hasFlag && batchMagic(view, position) === 1 ? getInt64(view, position + at.LEGACY_TIMESTAMP) : null
 }
 
 /** The offset of the first message; needs to decompress a wrapper. */
@@ -44,41 +45,57 @@ export function legacyBaseOffset(bytes: Uint8Array, view: DataView, position: nu
 
 /** The messages of the message at `position`, one unless it is a wrapper; never none. Does not check the checksum. */
 export function readLegacyRecords(bytes: Uint8Array, view: DataView, position: number, maxSize: number): LogRecord[] {
-  const wrapper = readMessage(bytes, view, position)
   const codec = legacyCodec(view, position)
-  if (codec === 'none') return [wrapper]
-  if (wrapper.value === null) throw new CorruptBatch('a compressed message without a value')
-  const magic = batchMagic(view, position)
-  const inner = decompress(codec, wrapper.value, maxSize, magic === 0)
-  const records = readInner(inner, magic)
-  if (magic === 1) {
-    const shift = wrapper.offset - records.at(-1)!.offset
-    for (const record of records) record.offset += shift
-    if (isLegacyLogAppendTime(view, position)) for (const record of records) record.timestamp = wrapper.timestamp
-  }
-  return records
+  if (codec === 'none') return [readMessage(bytes, view, position)]
+  return [...innerMessages(view, position, decompress(codec, wrappedBytes(bytes, view, position), maxSize), false)]
 }
 
-function readInner(bytes: Uint8Array, magic: number): LogRecord[] {
-  const view = viewOf(bytes)
-  const minSize = magic === 0 ? at.LEGACY_MIN_SIZE_V0 : at.LEGACY_MIN_SIZE_V1
-  const records: LogRecord[] = []
-  let position = 0
-  while (position < bytes.length) {
-    const left = bytes.length - position
+/** The value of a wrapper, as the decoder of its codec takes it. */
+export function wrappedBytes(bytes: Uint8Array, view: DataView, position: number): Uint8Array {
+  const { value } = readMessage(bytes, view, position)
+  if (value === null) throw new CorruptBatch('a compressed message without a value')
+  return batchMagic(view, position) === 0 && legacyCodec(view, position) === 'lz4' ? repairLz4Header(value) : value
+}
+
+/** The messages in `inner`, which is the decompressed value of the wrapper at `position`. */
+export function* innerMessages(
+  view: DataView,
+  position: number,
+  inner: Uint8Array,
+  verifiesCrc: boolean,
+): Generator<LogRecord> {
+  const magic = batchMagic(view, position)
+  const innerView = viewOf(inner)
+  const last = lastInnerPosition(innerView, magic)
+  const shift = magic === 1 ? batchBaseOffset(view, position) - batchBaseOffset(innerView, last) : 0
+  const appendTime = legacyAppendTime(view, position)
+  for (let start = 0; start <= last; start += batchSize(innerView, start)) {
+    if (batchMagic(innerView, start) !== magic) throw new CorruptBatch('two formats in one compressed message')
+    if (legacyCodec(innerView, start) !== 'none') throw new CorruptBatch('a compressed message inside another')
+    if (verifiesCrc && !legacyCrcMatches(inner, innerView, start)) {
+      throw new CorruptBatch('a wrong checksum inside a compressed message')
+    }
+    const record = readMessage(inner, innerView, start)
+    record.offset += shift
+    record.timestamp = appendTime ?? record.timestamp
+    yield record
+  }
+}
+
+/** Throws CorruptBatch unless whole messages fill the view. */
+function lastInnerPosition(view: DataView, magic: number): number {
+  if (view.byteLength === 0) throw new CorruptBatch('a compressed message that holds none')
+  const minSize = at.minSizeOf(magic)
+  for (let position = 0; ; position += batchSize(view, position)) {
+    const left = view.byteLength - position
     if (left < minSize || batchSize(view, position) < minSize || batchSize(view, position) > left) {
       throw new CorruptBatch('a message of impossible size inside a compressed message')
     }
-    if (batchMagic(view, position) !== magic) throw new CorruptBatch('messages of two formats in a compressed message')
-    if (legacyCodec(view, position) !== 'none') throw new CorruptBatch('a compressed message inside another')
-    records.push(readMessage(bytes, view, position))
-    position += batchSize(view, position)
+    if (batchSize(view, position) === left) return position
   }
-  if (records.length === 0) throw new CorruptBatch('a compressed message that holds none')
-  return records
 }
 
-function readMessage(bytes: Uint8Array, view: DataView, position: number): LogRecord {
+export function readMessage(bytes: Uint8Array, view: DataView, position: number): LogRecord {
   const end = position + batchSize(view, position)
   const hasTimestamp = batchMagic(view, position) === 1
   const keyAt = position + (hasTimestamp ? at.LEGACY_KEY_V1 : at.LEGACY_KEY_V0)

@@ -195,9 +195,15 @@ function exactBlockSize(bytes: Uint8Array, position: number, end: number): numbe
 /** The same frame with a correct header checksum. For magic 0, Kafka computed it over the magic too (KAFKA-3160). */
 export function repairLz4Header(frame: Uint8Array): Uint8Array {
   const headerSize = headerSizeOf(frame)
-  const repaired = Uint8Array.from(frame)
+  const repaired = new Uint8Array(frame)
   repaired[headerSize - 1] = headerChecksum(frame, headerSize)
   return repaired
+}
+
+/** Gives a frame the wrong header checksum that readers of magic 0 expect. */
+export function breakLz4Header(frame: Uint8Array): void {
+  const position = headerSizeOf(frame) - 1
+  frame[position] = (xxHash32(frame, 0, position) >>> 8) & 0xff
 }
 
 const PRIME_1 = 0x9e3779b1

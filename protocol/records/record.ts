@@ -33,7 +33,10 @@ export function plainRecords(bytes: Uint8Array, view: DataView, position: number
 
 /** The records of a batch of magic 2, yet to be read, and what of its header they are read with. */
 function openBatch(bytes: Uint8Array, view: DataView, position: number, maxSize: number) {
-  const reader = plainRecords(bytes, view, position, maxSize)
+  return withHeader(plainRecords(bytes, view, position, maxSize), view, position)
+}
+
+function withHeader(reader: RecordReader, view: DataView, position: number) {
   const count = batch.batchRecordCount(view, position)
   checkCount(count, reader)
   return {
@@ -121,6 +124,18 @@ export function walkRecords(
     reader.position = end
   }
   return size
+}
+
+/** The records in `plain`, which the caller has decompressed from the batch at `position`, without their headers. */
+export function* eachRecord(view: DataView, position: number, plain: Uint8Array): Generator<VisitedRecord> {
+  const { reader, count, ...times } = withHeader(new RecordReader(plain, 0, plain.length), view, position)
+  for (let index = 0; index < count; index++) {
+    const end = recordEnd(reader)
+    const record = readHead(reader, times)
+    if (reader.position >= end) throw new CorruptBatch('a record whose length does not match its fields')
+    reader.position = end
+    yield record
+  }
 }
 
 /** A reader of users' records lets others have a turn once it has walked this many decompressed bytes. */
