@@ -1,7 +1,7 @@
 // Apache Kafka's jars, resolved by Maven into a cache outside the tree, and the tools and the broker started from them.
 
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cacheDir } from '../cache.ts'
 import { Child, type RunOptions, run } from '../harness.ts'
@@ -11,13 +11,16 @@ export const JAR_SETS = ['tools', 'broker', 'streams', 'connect', 'openstack4j']
 export const jars = (set: (typeof JAR_SETS)[number]): Promise<string> =>
   jarsOfPom(join(import.meta.dirname, `${set}.xml`), `kafka-${set}`)
 
+export const jarsOfPom = (path: string, name: string): Promise<string> =>
+  jarsOfPomText(readFileSync(path, 'utf8'), name)
+
 /** A folder per content of the pom, complete once it has its final name. */
-export async function jarsOfPom(pom: string, name: string): Promise<string> {
-  const dir = join(cacheDir(), `${name}-${createHash('sha256').update(readFileSync(pom)).digest('hex').slice(0, 12)}`)
+export async function jarsOfPomText(pom: string, name: string): Promise<string> {
+  const dir = join(cacheDir(), `${name}-${createHash('sha256').update(pom).digest('hex').slice(0, 12)}`)
   if (existsSync(dir)) return dir
   const incomplete = `${dir}.${process.pid}`
   mkdirSync(incomplete, { recursive: true })
-  cpSync(pom, join(incomplete, 'pom.xml'))
+  writeFileSync(join(incomplete, 'pom.xml'), pom)
   const args = ['-q', '-B', '-f', join(incomplete, 'pom.xml'), 'dependency:copy-dependencies']
   await run('mvn', [...args, '-DincludeScope=runtime', `-DoutputDirectory=${incomplete}`], { timeoutMs: 600_000 })
   rmSync(join(incomplete, 'pom.xml'))
