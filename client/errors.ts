@@ -109,3 +109,9 @@ export function asClientError(error: unknown): ClientError {
   if (error instanceof ClientError) return error
   throw error
 }
+
+/** For `catch`: the result is null if the broker is too old for the request, and any other error is thrown on. */
+export function nullIfUnsupported(error: unknown): null {
+  if (error instanceof ClientError && error.kind === 'unsupported') return null
+  throw error
+}

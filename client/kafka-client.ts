@@ -12,7 +12,7 @@ export type ClientHost = Pick<Host, 'clock' | 'timers' | 'random' | 'offload' | 
 export interface RequestOptions {
   /** For one attempt, including the connection. The default is 30 seconds. */
   readonly timeoutMs?: number
-  /** The highest version that both sides have is used, within these bounds. */
+  /** The highest version that both sides have is used, within these bounds. See also connection/needed-version.ts. */
   readonly minVersion?: number
   readonly maxVersion?: number
   /** Over sockets, a response beyond it is not read, and the request fails with MESSAGE_TOO_LARGE. */

@@ -1,5 +1,6 @@
 // Examines what the user may do, from the authorized operations that brokers report. Nothing is read or written.
 
+import { clusterOperations } from '../../client/admin/cluster.ts'
 import { checked, hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -20,9 +21,8 @@ function grant(principal: string, resource: string, operations: readonly string[
 
 export async function examineVisibility(client: KafkaClient, principal: string): Promise<Finding[]> {
   const { topics } = await client.send('Metadata', { topics: null, allowAutoTopicCreation: false })
-  const cluster = await client.send('DescribeCluster', { includeClusterAuthorizedOperations: true })
   const subject = 'access'
-  if (topics.length === 0 && (cluster.clusterAuthorizedOperations & OPERATIONS.describe) === 0) {
+  if (topics.length === 0 && ((await clusterOperations(client)) & OPERATIONS.describe) === 0) {
     const message = `${principal} sees no topic and may not describe the cluster; --topic and --group examine more`
     return [
       { subject, status: 'warning', cause: 'missing-acl', message, cure: grant(principal, '--topic NAME', ['read']) },

@@ -23,7 +23,7 @@ export type AclQuery = Partial<Omit<AclEntry, 'patternType'>> & {
 
 /** Sorted by principal and resource. */
 export async function listAcls(client: KafkaClient, query: AclQuery = {}): Promise<AclEntry[]> {
-  const { resources } = checked(await client.send('DescribeAcls', filterOf(query)), 'ACLs')
+  const { resources } = checked(await client.send('DescribeAcls', filterOf(query), versionsFor([query])), 'ACLs')
   return sorted(resources.flatMap((resource) => resource.acls.map((acl) => entryOf({ ...resource, ...acl }))))
 }
 
@@ -38,16 +38,21 @@ export async function createAcls(client: KafkaClient, entries: readonly AclEntry
     operation: OPERATION[named.operation],
     permissionType: PERMISSION[named.permission],
   }))
-  const { results } = await client.send('CreateAcls', { creations })
+  const { results } = await client.send('CreateAcls', { creations }, versionsFor(entries))
   for (const [index, { principal }] of entries.entries()) checked(results[index], `the ACL for ${principal}`)
 }
 
 /** Resolves to the entries that were deleted. An entry is a query for itself; an empty query deletes all. */
 export async function deleteAcls(client: KafkaClient, queries: readonly AclQuery[]): Promise<AclEntry[]> {
-  const { filterResults } = await client.send('DeleteAcls', { filters: queries.map(filterOf) })
+  const { filterResults } = await client.send('DeleteAcls', { filters: queries.map(filterOf) }, versionsFor(queries))
   const deleted = filterResults.flatMap((result) => checked(result, 'ACLs').matchingAcls)
   return sorted(deleted.map((acl) => entryOf(checked(acl, `the ACL for ${acl.principal}`))))
 }
+
+/** A broker closes the connection at a resource type that it does not know. */
+const versionsFor = (queries: readonly AclQuery[]) => ({
+  minVersion: queries.some(({ resourceType }) => resourceType === 'user') ? 3 : 0,
+})
 
 function filterOf({ resourceType, patternType, operation, permission, ...texts }: AclQuery) {
   return {

@@ -1,6 +1,6 @@
 // The cluster's id, its controller and its brokers.
 
-import { ClientError, checked } from '../errors.ts'
+import { ClientError, checked, nullIfUnsupported } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 
 export interface BrokerDescription {
@@ -21,10 +21,24 @@ export interface ClusterDescription {
 }
 
 export async function describeCluster(client: KafkaClient): Promise<ClusterDescription> {
-  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
-  const { clusterId, controllerId, brokers } = checked(await client.send('DescribeCluster', request), 'the cluster')
+  const { clusterId, controllerId, brokers } = await askCluster(client, false)
   const described = brokers.map(({ brokerId: id, host, port, rack, isFenced }) => ({ id, host, port, rack, isFenced }))
   return { clusterId, controllerId, brokers: described.sort((a, b) => a.id - b.id) }
+}
+
+/** What the caller may do with the cluster: one bit for the code of each operation. */
+export async function clusterOperations(client: KafkaClient): Promise<number> {
+  return (await askCluster(client, true)).clusterAuthorizedOperations
+}
+
+/** Before Kafka 2.8, only Metadata describes the cluster. */
+async function askCluster(client: KafkaClient, includeClusterAuthorizedOperations: boolean) {
+  const request = { includeClusterAuthorizedOperations, includeFencedBrokers: true }
+  const response = await client.send('DescribeCluster', request).catch(nullIfUnsupported)
+  if (response !== null) return checked(response, 'the cluster')
+  const metadata = await client.send('Metadata', { topics: [], includeClusterAuthorizedOperations })
+  const brokers = metadata.brokers.map((broker) => ({ ...broker, brokerId: broker.nodeId, isFenced: false }))
+  return { ...metadata, clusterId: metadata.clusterId ?? '', brokers }
 }
 
 export async function liveBrokerIds(client: KafkaClient): Promise<number[]> {

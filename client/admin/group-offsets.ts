@@ -15,7 +15,11 @@ export interface GroupRef {
 export interface GroupOffset extends PartitionOffset {
   /** A share group's lag as the broker counts it: without the records after `offset` that are complete. */
   readonly shareLag: bigint | null
+  /** The text that the consumer has committed with the offset. Kafka Streams keeps its stream time there. */
+  readonly metadata: string
 }
+
+export type NewGroupOffset = PartitionOffset & { readonly metadata?: string }
 
 /** Later versions of OffsetFetch and OffsetCommit name topics by id. */
 const BY_NAME = { maxVersion: 9 }
@@ -27,7 +31,7 @@ export async function groupOffsets(client: KafkaClient, { id, type }: GroupRef):
 }
 
 /** The group must have no members. It is created if it does not exist. */
-export async function setGroupOffsets(client: KafkaClient, group: GroupRef, offsets: readonly PartitionOffset[]) {
+export async function setGroupOffsets(client: KafkaClient, group: GroupRef, offsets: readonly NewGroupOffset[]) {
   const results = await (group.type === 'share' ? alterStartOffsets : commitOffsets)(client, group.id, offsets)
   if (results.some(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_MEMBER_ID)) {
     throw responseError({ errorCode: ErrorCode.NON_EMPTY_GROUP }, `group ${group.id}`)
@@ -55,11 +59,12 @@ export async function deleteGroupOffsets(client: KafkaClient, group: GroupRef, t
 }
 
 async function committedOffsets(client: KafkaClient, groupId: string): Promise<GroupOffset[]> {
-  const request = { groups: [{ groupId, topics: null }] }
-  const response = await client.toGroupCoordinator(groupId, 'OffsetFetch', request, { ...BY_NAME, minVersion: 8 })
-  const results = checkAll(groupId, flatten(checked(response.groups[0], `group ${groupId}`).topics))
-  return results.map(({ topic, partition, committedOffset }) => {
-    return { topic, partition, offset: committedOffset, shareLag: null }
+  // From version 8 on, the request and the response have a list of groups.
+  const request = { groupId, topics: null, groups: [{ groupId, topics: null }] }
+  const response = await client.toGroupCoordinator(groupId, 'OffsetFetch', request, BY_NAME)
+  const results = checkAll(groupId, flatten(checked(response.groups[0] ?? response, `group ${groupId}`).topics))
+  return results.map(({ topic, partition, committedOffset, metadata }) => {
+    return { topic, partition, offset: committedOffset, shareLag: null, metadata: metadata ?? '' }
   })
 }
 
@@ -69,15 +74,15 @@ async function startOffsets(client: KafkaClient, groupId: string): Promise<Group
   const { topics } = checked(response.groups[0], `group ${groupId}`)
   const results = flatten(topics.map(({ topicName, partitions }) => ({ name: topicName, partitions })))
   return checkAll(groupId, results).map(({ topic, partition, startOffset, lag }) => {
-    return { topic, partition, offset: startOffset, shareLag: lag < 0n ? null : lag }
+    return { topic, partition, offset: startOffset, shareLag: lag < 0n ? null : lag, metadata: '' }
   })
 }
 
-async function commitOffsets(client: KafkaClient, groupId: string, offsets: readonly PartitionOffset[]) {
+async function commitOffsets(client: KafkaClient, groupId: string, offsets: readonly NewGroupOffset[]) {
   const topics = byTopic(offsets).map(([name, list]) => ({
     name,
-    partitions: list.map(({ partition, offset }) => {
-      return { partitionIndex: partition, committedOffset: offset, committedMetadata: '' }
+    partitions: list.map(({ partition, offset, metadata = '' }) => {
+      return { partitionIndex: partition, committedOffset: offset, committedMetadata: metadata }
     }),
   }))
   const response = await client.toGroupCoordinator(groupId, 'OffsetCommit', { groupId, memberId: '', topics }, BY_NAME)

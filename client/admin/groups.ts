@@ -10,6 +10,7 @@ import { checked, hasCode, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions, compareText, type TopicPartition } from '../partitions.ts'
 import { COORDINATOR_ERRORS, COORDINATOR_LOAD_MS, Retries } from '../retries.ts'
+import { batchesOf } from './batches.ts'
 import { type BrokerFailure, fromBrokers, liveBrokerIds } from './cluster.ts'
 
 export interface GroupListing {
@@ -47,10 +48,13 @@ export async function listGroups(client: KafkaClient): Promise<{ groups: GroupLi
     while (COORDINATOR_ERRORS.includes(response.errorCode) && (await retries.wait())) {
       response = await client.toBroker(coordinator, 'ListGroups', {})
     }
-    return checked(response, `the groups of broker ${coordinator}`).groups.map((group) => ({
+    const { groups } = checked(response, `the groups of broker ${coordinator}`)
+    const stateless = groups.filter(({ groupState }) => groupState === '').map(({ groupId }) => groupId)
+    const states = await statesOf(client, coordinator, stateless)
+    return groups.map((group) => ({
       id: group.groupId,
       type: GROUP_TYPES.find((type) => type === group.groupType.toLowerCase()) ?? 'classic',
-      state: group.groupState,
+      state: group.groupState || states.get(group.groupId) || 'Unknown',
       protocolType: group.protocolType,
       coordinator,
     }))
@@ -59,6 +63,16 @@ export async function listGroups(client: KafkaClient): Promise<{ groups: GroupLi
   // Two brokers list a group while it moves between them.
   const groups = [...new Map(results.map((group) => [group.id, group])).values()]
   return { groups: groups.sort((a, b) => compareText(a.id, b.id)), failures }
+}
+
+/** Kafka before 2.6 lists groups without their states. A group that the caller may not describe has an empty one. */
+async function statesOf(client: KafkaClient, coordinator: number, ids: readonly string[]) {
+  const states = new Map<string, string>()
+  for (const groups of batchesOf(ids)) {
+    const response = await client.toBroker(coordinator, 'DescribeGroups', { groups })
+    for (const { groupId, groupState } of response.groups) states.set(groupId, groupState)
+  }
+  return states
 }
 
 /** `likelyType`, as from a listing, saves requests. Rejects with GROUP_ID_NOT_FOUND. */

@@ -37,6 +37,8 @@ export async function describeLogDirs(
   const topics = partitions && byTopic(partitions).map(([topic, list]) => ({ topic, partitions: list.map(indexOf) }))
   const { results, failures } = await fromBrokers(brokerIds ?? (await liveBrokerIds(client)), async (brokerId) => {
     const response = await client.toBroker(brokerId, 'DescribeLogDirs', { topics: topics ?? null })
+    // Before Kafka 3.2 the response has no error code, and a refusal is an empty list.
+    if (response.results.length === 0) response.errorCode ||= ErrorCode.CLUSTER_AUTHORIZATION_FAILED
     return checked(response, `the log directories of broker ${brokerId}`).results.map((dir) => ({
       brokerId,
       path: dir.logDir,

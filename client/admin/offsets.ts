@@ -43,6 +43,8 @@ export async function listOffsets(
   options: OffsetOptions = {},
 ): Promise<ListedOffset[]> {
   const timestamp = typeof query === 'number' ? BigInt(Math.max(0, Math.floor(query))) : SPECIAL_TIMESTAMPS[query]
+  // An older version takes this query for a time, and finds the first record.
+  const sendOptions = { signal: options.signal, minVersion: query === 'max-timestamp' ? 7 : 0 }
   const ask = async (leaderId: number, own: TopicPartition[]) => {
     const topics = byTopic(own).map(([name, list]) => ({
       name,
@@ -50,7 +52,7 @@ export async function listOffsets(
     }))
     const isolationLevel = options.readCommitted ? 1 : 0
     const request = { replicaId: -1, isolationLevel, topics, timeoutMs: CONTROLLER_TIMEOUT_MS }
-    return flatten((await client.toBroker(leaderId, 'ListOffsets', request, { signal: options.signal })).topics)
+    return flatten((await client.toBroker(leaderId, 'ListOffsets', request, sendOptions)).topics)
   }
   return (await toLeaders(client, partitions, ask, options)).map(({ topic, partition, result, error }) => ({
     topic,

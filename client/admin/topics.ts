@@ -6,10 +6,12 @@
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
-import { checked, invalidArgument } from '../errors.ts'
+import { checked, hasCode, invalidArgument, nullIfUnsupported } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText, type TopicPartition } from '../partitions.ts'
 import { Retries } from '../retries.ts'
+import { liveBrokerIds } from './cluster.ts'
+import { describeConfigs } from './configs.ts'
 
 export interface PartitionDescription extends TopicPartition {
   /** null: the partition is offline. */
@@ -23,6 +25,7 @@ export interface PartitionDescription extends TopicPartition {
 
 export interface TopicDescription {
   readonly name: string
+  /** ZERO_UUID before Kafka 2.8, whose topics have no ids. */
   readonly id: string
   readonly isInternal: boolean
   /** The least of any partition. */
@@ -79,6 +82,14 @@ export async function findTopics(client: KafkaClient, names: readonly string[]):
 
 /** Resolves to the numbers that the broker chose. */
 export async function createTopic(client: KafkaClient, topic: NewTopic, { validateOnly = false }: ChangeOptions = {}) {
+  const created =
+    (await sendCreation(client, topic, validateOnly).catch(nullIfUnsupported)) ??
+    (await sendCreation(client, await withBrokerDefaults(client, topic), validateOnly))
+  if (!validateOnly) await untilVisible(client, topic.name, (partitionCount) => partitionCount > 0)
+  return created
+}
+
+async function sendCreation(client: KafkaClient, topic: NewTopic, validateOnly: boolean) {
   const { name } = topic
   const creatable = {
     name,
@@ -88,9 +99,29 @@ export async function createTopic(client: KafkaClient, topic: NewTopic, { valida
     configs: Object.entries(topic.configs ?? {}).map(([name, value]) => ({ name, value })),
   }
   const request = { topics: [creatable], timeoutMs: CONTROLLER_TIMEOUT_MS, validateOnly }
-  const created = checked((await client.send('CreateTopics', request)).topics[0], `topic ${name}`)
-  if (!validateOnly) await untilVisible(client, name, (partitionCount) => partitionCount > 0)
+  const partitions = topic.assignments?.length ?? creatable.numPartitions
+  const replicationFactor = topic.assignments?.[0]?.length ?? creatable.replicationFactor
+  const minVersion = partitions === -1 || replicationFactor === -1 ? 4 : 0
+  const created = checked((await client.send('CreateTopics', request, { minVersion })).topics[0], `topic ${name}`)
+  // The response lacks the numbers before Kafka 2.4, and for a caller who may not describe the topic's configs.
+  if (created.numPartitions < 0) return { name, id: created.topicId, partitions, replicationFactor }
   return { name, id: created.topicId, partitions: created.numPartitions, replicationFactor: created.replicationFactor }
+}
+
+/** Kafka 2.3 does not apply its own defaults to a request. */
+async function withBrokerDefaults(client: KafkaClient, topic: NewTopic): Promise<NewTopic> {
+  const keys = ['num.partitions', 'default.replication.factor']
+  const [brokerId] = await liveBrokerIds(client)
+  const configs = await describeConfigs(client, { type: 'broker', name: `${brokerId}` }, { keys }).catch((error) => {
+    if (!hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)) throw error
+    throw invalidArgument('give the numbers of partitions and replicas: their defaults need Kafka 2.4 or later')
+  })
+  const [partitions, replicas] = keys.map((key) => Number(configs.find(({ name }) => name === key)?.value ?? -1))
+  return {
+    ...topic,
+    partitions: topic.partitions ?? partitions,
+    replicationFactor: topic.replicationFactor ?? replicas,
+  }
 }
 
 /** `count` is the new total. `assignments` are the replicas of the added partitions. */

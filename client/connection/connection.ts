@@ -6,6 +6,7 @@ import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
 import { isTlsRecord } from '../../host/tls.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
 import { RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
 import { Reader } from '../../protocol/reader.ts'
@@ -91,7 +92,7 @@ export class PeerConnection implements ConnectionEvents {
     const reader = new Reader(frame, allowance?.elementCount)
     try {
       // The API's name ties the response to its type; the table behind it does not.
-      return { response: this.#decode(api, version, reader) as ResponseOf<Name>, frame }
+      return { response: this.#decode(api, version, frame, reader) as ResponseOf<Name>, frame }
     } catch (error) {
       release(frame)
       if (!(error instanceof MalformedRequest)) throw error
@@ -189,11 +190,15 @@ export class PeerConnection implements ConnectionEvents {
     return writer.toBytes()
   }
 
-  #decode(api: Api, version: number, reader: Reader): unknown {
+  #decode(api: Api, version: number, frame: Uint8Array, reader: Reader): unknown {
     const { correlationId } = ResponseHeader.decode(reader, api.responseHeaderVersion(version))
     if (correlationId !== this.#correlationId) {
       throw new MalformedRequest(`correlation id ${correlationId} where ${this.#correlationId} was sent`)
     }
-    return api.response.decode(reader, version)
+    // A broker refuses a version of ApiVersions that it does not know in the layout of version 0 (KIP-511).
+    const isRefusal =
+      api.key === apis.ApiVersions.key &&
+      new Reader(frame.subarray(reader.position)).int16() === ErrorCode.UNSUPPORTED_VERSION
+    return api.response.decode(reader, isRefusal ? 0 : version)
   }
 }

@@ -23,7 +23,7 @@ const FIRST_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 200
 /** After this part of a SASL session's lifetime, a new connection takes the place of its own. */
 const SESSION_USE = 0.8
-/** Every Kafka since 2.4 serves this version of ApiVersions. */
+/** Every Kafka since 2.4 serves this version of ApiVersions. An older one is asked again in version 0. */
 const API_VERSIONS_VERSION = 3
 const SOFTWARE = { clientSoftwareName: 'milena', clientSoftwareVersion: '1' }
 
@@ -185,7 +185,9 @@ export class PeerClient {
     })
     if (attempt.error !== null) throw connection.close(attempt.error)
     attempt.connection = connection
-    const { response } = await connection.request('ApiVersions', API_VERSIONS_VERSION, SOFTWARE)
+    const ask = async (version: number) => (await connection.request('ApiVersions', version, SOFTWARE)).response
+    let response = await ask(API_VERSIONS_VERSION)
+    if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) response = await ask(0)
     if (response.errorCode !== ErrorCode.NONE) {
       throw connection.close(this.#error('unsupported', `ApiVersions failed with ${errorName(response.errorCode)}`))
     }

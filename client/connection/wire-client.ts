@@ -1,4 +1,4 @@
-// A KafkaClient over sockets, for Milena and for Apache Kafka (tested with 4.4).
+// A KafkaClient over sockets, for Milena and for Apache Kafka from 2.3 on.
 //
 // `send` uses the bootstrap addresses, so it works even where the advertised ones are wrong. It tries each address once
 // and then fails, so that a mistyped address is reported at once. Advertised addresses are cached from every Metadata
@@ -12,6 +12,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ClientError, type ClientErrorKind, checked, invalidArgument, rethrowEncodingError } from '../errors.ts'
 import type { ClientHost, KafkaClient, RequestOptions } from '../kafka-client.ts'
 import { canResend, containsCode, holdAndSleep, isReadOnly, Retries, retryAtCoordinator } from '../retries.ts'
+import { neededKafka, neededVersion } from './needed-version.ts'
 import { PeerClient, type PeerHost } from './peer-client.ts'
 import { PeerError } from './peer-error.ts'
 import type { PeerSecurity } from './peer-security.ts'
@@ -59,7 +60,8 @@ export class WireClient implements KafkaClient {
     let response = await this.#toAny(name, request, options)
     // A broker in KRaft mode forwards to the controller. With ZooKeeper the client has to find it.
     const retries = new Retries(this.host)
-    while (!isReadOnly(name) && containsCode(response, [ErrorCode.NOT_CONTROLLER])) {
+    const mayNeedController = !isReadOnly(name) || name === 'ListPartitionReassignments'
+    while (mayNeedController && containsCode(response, [ErrorCode.NOT_CONTROLLER])) {
       if (!(await retries.wait(options.signal))) break
       const { controllerId } = await this.#toAny('Metadata', NO_TOPICS, { signal: options.signal })
       if (controllerId >= 0) response = await this.toBroker(controllerId, name, request, options)
@@ -139,14 +141,15 @@ export class WireClient implements KafkaClient {
     options: RequestOptions,
   ): Promise<ResponseOf<Name>> {
     options.signal?.throwIfAborted()
-    const sendOptions = { timeoutMs: this.#options.timeoutMs, ...options }
+    const minVersion = Math.max(options.minVersion ?? 0, neededVersion(name, request))
+    const sendOptions = { timeoutMs: this.#options.timeoutMs, ...options, minVersion }
     try {
       const response = await abortable(this.#peerAt(target).send(name, request, sendOptions), options.signal)
       // The name does not narrow the response's type.
       if (name === 'Metadata') this.#cacheBrokers(response as ResponseOf<'Metadata'>)
       return response
     } catch (error) {
-      if (error instanceof PeerError) throw connectionError(error, target)
+      if (error instanceof PeerError) throw connectionError(error, target, neededKafka(name, minVersion))
       return rethrowEncodingError(error)
     }
   }
@@ -166,7 +169,7 @@ export class WireClient implements KafkaClient {
   }
 }
 
-function connectionError(error: PeerError, { host, port, brokerId }: Target): ClientError {
+function connectionError(error: PeerError, { host, port, brokerId }: Target, needed: string | null): ClientError {
   const address = { host, port }
   const [kind, errorCode] = classify(error)
   const detail = error.message.replace(`${host}:${port}: `, '')
@@ -175,7 +178,8 @@ function connectionError(error: PeerError, { host, port, brokerId }: Target): Cl
       ? formatAddress(address)
       : `broker ${brokerId} at its advertised address ${formatAddress(address)}`
   const message = kind === 'unreachable' ? `cannot connect to ${where}: ${detail}` : `${where}: ${detail}`
-  return new ClientError(errorCode, message, { kind, address, brokerId, cause: error.cause ?? error })
+  const need = kind === 'unsupported' && needed !== null ? `this needs ${needed}: ` : ''
+  return new ClientError(errorCode, need + message, { kind, address, brokerId, cause: error.cause ?? error })
 }
 
 function classify({ reason, cause }: PeerError): [ClientErrorKind, number] {

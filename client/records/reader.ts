@@ -9,6 +9,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CodecUnavailable, CorruptBatch } from '../../protocol/records/errors.ts'
+import { ZERO_UUID } from '../../protocol/wire.ts'
 import { ClientError, type Coded, checked, hasCode, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
@@ -222,8 +223,10 @@ class Read {
         partitions: own.map(({ partition, offset }) => ({ partition, fetchOffset: offset, partitionMaxBytes })),
       })),
     }
+    // A cluster with an old inter.broker.protocol.version has no topic ids, whichever versions it serves.
+    const byName = request.topics.some(({ topicId }) => topicId === ZERO_UUID) && { maxVersion: 12 }
     const response = checked(
-      await this.#client.toBroker(leaderId, 'Fetch', request, { signal }),
+      await this.#client.toBroker(leaderId, 'Fetch', request, { signal, ...byName }),
       `topic ${first.topic}`,
     )
     // A response names each topic by its name or, from version 13 on, by its id.
