@@ -1,24 +1,26 @@
 // From settings to the addresses and the security of Kafka connections. TLS and SASL are loaded only if they are used.
 
+import { parseBootstrap } from '../../client/connection/bootstrap.ts'
 import type { SaslClient } from '../../client/connection/sasl-login.ts'
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 import { UsageError } from '../arguments.ts'
 import { DEFAULT_BOOTSTRAP } from '../option-table.ts'
-import { ClientFile, type Surroundings } from './client-file.ts'
-import { checkSetting, parseBootstrap, type Settings } from './settings.ts'
+import { ClientFile, rethrowAsUsage, type Surroundings } from './client-file.ts'
+import { checkSetting, type Settings } from './settings.ts'
 
 export interface KafkaTarget {
   readonly bootstrap: readonly Address[]
   readonly security: { readonly tls: TlsClientOptions | undefined; readonly sasl: SaslClient | undefined }
 }
 
-const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
-
 /** Settings override the properties of the file `command-config`. Throws UsageError. */
 export async function kafkaTarget(host: Host, settings: Settings, surroundings: Surroundings): Promise<KafkaTarget> {
-  const file = new ClientFile(settings['command-config'], surroundings)
+  return await targetOf(host, settings, new ClientFile(settings['command-config'], surroundings)).catch(rethrowAsUsage)
+}
+
+async function targetOf(host: Host, settings: Settings, file: ClientFile): Promise<KafkaTarget> {
   const protocol = protocolOf(file, settings)
   const listed =
     settings.bootstrap ??
@@ -33,23 +35,18 @@ export async function kafkaTarget(host: Host, settings: Settings, surroundings: 
   const usesTls = settings.tls === undefined ? impliesTls : settings.tls === 'true'
   const usesSasl = settings.mechanism !== undefined || protocol.startsWith('SASL')
   const tls = usesTls ? await (await import('./tls.ts')).tlsOptions(host, settings, file) : undefined
-  const sasl = usesSasl ? (await import('./sasl.ts')).saslClient(host, settings, file) : undefined
+  const sasl = usesSasl ? await (await import('./sasl.ts')).saslClient(host, bootstrap, settings, file) : undefined
   return { bootstrap, security: { tls, sasl } }
 }
 
 /** Warns if the file was evidently meant to secure the connection, and does not. */
 function protocolOf(file: ClientFile, { tls, ca, cert, mechanism }: Settings): string {
-  const named = file.get('security.protocol')?.toUpperCase()
-  if (named !== undefined) {
-    if (PROTOCOLS.includes(named)) return named
-    throw new UsageError(`${file.path}: security.protocol must be one of ${PROTOCOLS.join(', ')}`)
-  }
   if (file.path !== undefined && file.keys.length === 0) file.warn('the file sets no properties')
-  const unused = file.keys.find((key) => /security.protocol\W*$|^(ssl|sasl)\./i.test(key))
+  const unused = file.unusedSecurity()
   if (unused !== undefined && (tls ?? ca ?? cert ?? mechanism) === undefined) {
-    file.warn(`${unused} has no effect, because no key is named security.protocol; connecting without TLS and SASL`)
+    file.warn(`${unused}; connecting without TLS and SASL`)
   }
-  return 'PLAINTEXT'
+  return file.protocol() ?? 'PLAINTEXT'
 }
 
 /** Throws UsageError if only the REST API of another machine is given: the local broker is not its cluster. */

@@ -1,10 +1,9 @@
 // The settings that say where a cluster is and how to log in. A profile, an environment variable or `-X` gives each.
 
-import type { Address } from '../../host/network.ts'
+import { parseBootstrap } from '../../client/connection/bootstrap.ts'
+import { MECHANISMS, mechanismNamed } from '../../client/connection/sasl/mechanisms.ts'
 import { UsageError } from '../arguments.ts'
 import { DEFAULT_BOOTSTRAP, DEFAULT_REGISTRY, DEFAULT_SERVICE } from '../option-table.ts'
-
-export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
 
 /** A `secret` is never taken from the command line, where other users can see it, and never printed. */
 type Kind = 'text' | 'flag' | 'file' | 'secret'
@@ -54,7 +53,7 @@ export function checkSetting(name: SettingName, value: string, source: string): 
   }
   if (name === 'tls' && value !== 'true' && value !== 'false') throw refuse('write true or false')
   if (name === 'mechanism') {
-    if (!MECHANISMS.includes(value.toUpperCase())) throw refuse(`write one of ${MECHANISMS.join(', ')}`)
+    if (mechanismNamed(value) === undefined) throw refuse(`write one of ${MECHANISMS.join(', ')}`)
     return value.toUpperCase()
   }
   if (name !== 'service' && name !== 'registry') return value
@@ -70,17 +69,3 @@ export const isLocalBootstrap = (bootstrap: string): boolean =>
   (parseBootstrap(bootstrap) ?? []).every(
     ({ host, port }) => port === 9092 && ['127.0.0.1', 'localhost'].includes(host),
   )
-
-/** Takes `HOST:PORT`, `[v6]:PORT`, `PORT` and `HOST`, and ignores a listener's name in front, as Kafka does. */
-export function parseBootstrap(text: string): Address[] | null {
-  const addresses: Address[] = []
-  for (const part of text.split(',')) {
-    const bare = part.trim().replace(/^(?!https?:)\w+:\/\//i, '')
-    const address = bare.replace(/^:?(?=\d+$)/, '127.0.0.1:')
-    const [, v6, name, port = '9092'] = /^(?:\[([\da-f:.]+(?:%[\w.-]+)?)\]|([\w.-]+))(?::(\d+))?$/i.exec(address) ?? []
-    const host = v6 ?? name
-    if (host === undefined || Number(port) < 1 || Number(port) > 65_535) return null
-    addresses.push({ host, port: Number(port) })
-  }
-  return addresses
-}

@@ -1,5 +1,6 @@
 // Examines one Kafka address: connects as any command would, and if that fails, finds out why.
 
+import { mechanismNamed, STANDARD_MECHANISMS } from '../../client/connection/sasl/mechanisms.ts'
 import { WireClient } from '../../client/connection/wire-client.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { Host } from '../../host/host.ts'
@@ -8,7 +9,6 @@ import { formatAddress } from '../../host/network.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { KafkaTarget } from '../connection/kafka-target.ts'
-import { MECHANISMS } from '../connection/settings.ts'
 import type { Diagnosis } from './finding.ts'
 import { type Probe, probe } from './probe.ts'
 import { diagnoseConnection, diagnoseTls } from './transport.ts'
@@ -106,9 +106,9 @@ async function diagnoseLogin(address: Address, error: ClientError, examiner: Exa
       cure: "Use the port of the broker's SASL listener, or remove the setting mechanism.",
     }
   }
-  const usable = enabled.find((one) => MECHANISMS.includes(one))
+  const usable = enabled.find(mechanismNamed)
   const secret = usable === 'OAUTHBEARER' ? 'set MILENA_OAUTH_TOKEN' : '-X user=NAME, and set MILENA_PASSWORD'
-  const noneUsable = `Enable one of ${MECHANISMS.join(', ')} in sasl.enabled.mechanisms of the broker.`
+  const noneUsable = `Enable one of ${STANDARD_MECHANISMS.join(', ')} in sasl.enabled.mechanisms of the broker.`
   if (own === undefined) {
     return {
       cause: 'sasl-required',

@@ -6,7 +6,6 @@ import { type ClientError, type Coded, checked, invalidArgument, responseError }
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText } from '../partitions.ts'
 import { batchesOf } from './batches.ts'
-import type { ChangeOptions } from './topics.ts'
 
 const RESOURCE_CODES = { topic: 2, broker: 4, 'broker-logger': 8, 'client-metrics': 16, group: 32 } as const
 
@@ -55,6 +54,11 @@ export interface DescribeConfigsOptions {
   /** Absent: all. */
   readonly keys?: readonly string[] | undefined
   readonly includeDocumentation?: boolean | undefined
+}
+
+export interface ChangeOptions {
+  /** The broker checks the change, and does not make it. */
+  readonly validateOnly?: boolean | undefined
 }
 
 /** New values by name. null deletes an override. */

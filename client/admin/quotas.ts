@@ -3,7 +3,7 @@
 import { checked, invalidArgument } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText } from '../partitions.ts'
-import type { ChangeOptions } from './topics.ts'
+import type { ChangeOptions } from './configs.ts'
 
 const ENTITY_TYPES = [
   ['user', 'user'],

@@ -11,7 +11,7 @@ import type { KafkaClient } from '../kafka-client.ts'
 import { compareText, type TopicPartition } from '../partitions.ts'
 import { Retries } from '../retries.ts'
 import { liveBrokerIds } from './cluster.ts'
-import { describeConfigs } from './configs.ts'
+import { type ChangeOptions, describeConfigs } from './configs.ts'
 
 export interface PartitionDescription extends TopicPartition {
   /** null: the partition is offline. */
@@ -42,11 +42,6 @@ export interface NewTopic {
   /** The replicas of each partition, in place of the two numbers. */
   readonly assignments?: readonly (readonly number[])[] | undefined
   readonly configs?: Readonly<Record<string, string>> | undefined
-}
-
-export interface ChangeOptions {
-  /** The broker checks the change, and does not make it. */
-  readonly validateOnly?: boolean | undefined
 }
 
 /** Less than a request's own timeout, so that the controller's response arrives first. */

@@ -6,6 +6,7 @@ import type { Host } from '../../host/host.ts'
 import type { OutgoingRequest } from '../../host/http.ts'
 import { NetworkError } from '../../host/network.ts'
 import { StoreError } from '../../host/object-store.ts'
+import { authorizationOf, formatTime, sha256Hex } from './signature-v4.ts'
 import { rootOf, textAt } from './xml.ts'
 
 const MAX_FILE_SIZE = 1024 * 1024
@@ -28,6 +29,12 @@ export interface Credentials {
   readonly expiresAtMs?: number
 }
 
+export interface Role {
+  readonly arn: string
+  readonly sessionName?: string | undefined
+  readonly externalId?: string | undefined
+}
+
 export type CredentialsHost = ConfigFileHost & Pick<Host, 'clock' | 'http' | 'environment'>
 type Source = (host: CredentialsHost, region: string) => Promise<Credentials | null> | Credentials | null
 
@@ -39,12 +46,18 @@ const SOURCES: Readonly<Record<string, Source>> = {
   instance: fromInstance,
 }
 
+export const CREDENTIAL_SOURCES = Object.keys(SOURCES)
+
+/** For messages: what the credentials are for, and how else they can be given. */
+const BUCKET = { purpose: 'the bucket', advice: 'set milena.remote.access.key and milena.remote.secret.key' }
+
 const NEVER = { monotonicMs: Number.POSITIVE_INFINITY, wallMs: Number.POSITIVE_INFINITY }
 
 export class CredentialChain {
   readonly #host: CredentialsHost
   readonly #names: readonly string[]
   readonly #region: string
+  readonly #use: typeof BUCKET
   #known: Credentials | null = null
   /** The last look-up, which may have failed or still be running. */
   #lookup: Promise<Credentials> | null = null
@@ -52,10 +65,11 @@ export class CredentialChain {
   #until = NEVER
 
   /** `names` are keys of SOURCES. The first source that is configured counts, even if it fails. */
-  constructor(host: CredentialsHost, names: readonly string[], region: string) {
+  constructor(host: CredentialsHost, names: readonly string[], region: string, use = BUCKET) {
     this.#host = host
     this.#names = names
     this.#region = region
+    this.#use = use
   }
 
   /** Rejects with StoreError. */
@@ -88,7 +102,7 @@ export class CredentialChain {
     } catch (error) {
       if (!(error instanceof StoreError || error instanceof DiskError || error instanceof NetworkError)) throw error
       if (this.#known === null || !(this.#host.clock.now() < (this.#known.expiresAtMs ?? 0))) {
-        throw new StoreError('failed', `no credentials for the bucket: ${error.message}`)
+        throw new StoreError('failed', `no credentials for ${this.#use.purpose}: ${error.message}`)
       }
     }
     return this.#known
@@ -99,8 +113,7 @@ export class CredentialChain {
       const found = await SOURCES[name]!(this.#host, this.#region)
       if (found !== null) return found
     }
-    const advice = 'set milena.remote.access.key and milena.remote.secret.key'
-    throw new StoreError('failed', `none was found in ${this.#names.join(', ') || 'any source'}; ${advice}`)
+    throw new StoreError('failed', `none was found in ${this.#names.join(', ') || 'any source'}; ${this.#use.advice}`)
   }
 }
 
@@ -147,7 +160,6 @@ async function fromWebIdentity(host: CredentialsHost, region: string): Promise<C
   const { environment = {} } = host
   const { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: role } = environment
   if (!tokenFile || !role) return null
-  const domain = region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
   const form = new URLSearchParams({
     Action: 'AssumeRoleWithWebIdentity',
     Version: '2011-06-15',
@@ -155,15 +167,42 @@ async function fromWebIdentity(host: CredentialsHost, region: string): Promise<C
     RoleSessionName: environment.AWS_ROLE_SESSION_NAME || 'milena',
     WebIdentityToken: readText(host, tokenFile),
   })
-  const root = rootOf(
-    await send(host, {
-      method: 'POST',
-      url: environment.AWS_ENDPOINT_URL_STS || environment.AWS_ENDPOINT_URL || `https://sts.${region}.${domain}/`,
-      headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
-      body: form.toString(),
-    }),
-  )
-  const field = (name: string) => textAt(root, 'AssumeRoleWithWebIdentityResult', 'Credentials', name)
+  return await askSts(host, stsUrl(host, region), form, {})
+}
+
+/** Rejects with StoreError or NetworkError. */
+export function assumeRole(host: CredentialsHost, region: string, keys: Credentials, role: Role): Promise<Credentials> {
+  const form = new URLSearchParams({
+    Action: 'AssumeRole',
+    Version: '2011-06-15',
+    RoleArn: role.arn,
+    RoleSessionName: role.sessionName ?? 'milena',
+    ...(role.externalId && { ExternalId: role.externalId }),
+  })
+  const url = stsUrl(host, region)
+  const scope = { time: formatTime(host.clock.now()), region, service: 'sts' }
+  const headers = { 'x-amz-date': scope.time, ...(keys.sessionToken && { 'x-amz-security-token': keys.sessionToken }) }
+  const authorization = authorizationOf(keys.accessKey, keys.secretKey, scope, {
+    method: 'POST',
+    path: url.pathname,
+    query: url.searchParams,
+    headers: Object.entries({ ...headers, host: url.host }),
+    bodyHash: sha256Hex(form.toString()),
+  })
+  return askSts(host, url, form, { ...headers, authorization })
+}
+
+function stsUrl({ environment = {} }: CredentialsHost, region: string): URL {
+  const usual = `https://sts.${region}.${region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'}/`
+  const url = URL.parse(environment.AWS_ENDPOINT_URL_STS || environment.AWS_ENDPOINT_URL || usual)
+  if (url === null) throw new StoreError('failed', 'the endpoint of STS is not a URL')
+  return url
+}
+
+async function askSts(host: CredentialsHost, url: URL, form: URLSearchParams, signed: Record<string, string>) {
+  const headers = { ...signed, 'Content-Type': 'application/x-www-form-urlencoded' }
+  const root = rootOf(await send(host, { method: 'POST', url: url.href, headers, body: form.toString() }))
+  const field = (name: string) => textAt(root, `${form.get('Action')}Result`, 'Credentials', name)
   return temporary(field('AccessKeyId'), field('SecretAccessKey'), field('SessionToken'), field('Expiration'))
 }
 

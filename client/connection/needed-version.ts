@@ -1,5 +1,5 @@
-// The least version in which a request keeps its meaning, and the release of Kafka that introduced it. An encoder leaves
-// out the fields that a version lacks, which would turn an unclean election into a preferred one, for example.
+// The least version in which a request keeps its meaning, and the release of Kafka that introduced it. An encoder
+// leaves out the fields that a version lacks, which would turn an unclean election into a preferred one.
 
 import { type ApiName, apis } from '../../protocol/apis.ts'
 import type { Field, Fields } from '../../protocol/field.ts'

@@ -10,8 +10,15 @@ export type SaslLogin =
       readonly mechanism: 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512'
       readonly user: string
       readonly password: string
+      /** The user is the id of a delegation token, and the password its HMAC in base64. */
+      readonly isToken?: boolean
     }
-  | { readonly mechanism: 'OAUTHBEARER'; readonly token: string }
+  | {
+      readonly mechanism: 'OAUTHBEARER'
+      readonly token: string
+      /** Each has the form `name=value`. */
+      readonly extensions?: readonly string[]
+    }
 
 export interface WireSecurity {
   /** Absent: no TLS. The defaults are the authorities that Node.js trusts, a verified host name and TLS 1.2 or 1.3. */
@@ -22,15 +29,17 @@ export interface WireSecurity {
   readonly sasl?: SaslLogin | SaslClient | undefined
 }
 
+export const withTlsDefaults = (tls: Partial<TlsClientOptions>): TlsClientOptions => ({
+  identities: tls.identities ?? [],
+  trusted: tls.trusted ?? null,
+  minVersion: tls.minVersion ?? 'TLSv1.2',
+  maxVersion: tls.maxVersion ?? 'TLSv1.3',
+  ciphers: tls.ciphers ?? null,
+  verifiesHostName: tls.verifiesHostName ?? true,
+})
+
 export function peerSecurity(host: ClientHost, { tls, currentTrust, sasl }: WireSecurity): PeerSecurity {
-  let options: TlsClientOptions = {
-    identities: tls?.identities ?? [],
-    trusted: tls?.trusted ?? null,
-    minVersion: tls?.minVersion ?? 'TLSv1.2',
-    maxVersion: tls?.maxVersion ?? 'TLSv1.3',
-    ciphers: tls?.ciphers ?? null,
-    verifiesHostName: tls?.verifiesHostName ?? true,
-  }
+  let options = withTlsDefaults(tls ?? {})
   const currentOptions = () => {
     const trusted = currentTrust?.()
     if (trusted !== undefined && trusted !== options.trusted?.[0]) options = { ...options, trusted: [trusted] }
@@ -43,7 +52,7 @@ export function peerSecurity(host: ClientHost, { tls, currentTrust, sasl }: Wire
 }
 
 /** The mechanisms load at the first login, so that a client without SASL starts sooner. */
-function lazySaslClient(host: ClientHost, login: SaslLogin): SaslClient {
+export function lazySaslClient(host: ClientHost, login: SaslLogin): SaslClient {
   let client: Promise<SaslClient> | undefined
   return {
     mechanism: login.mechanism,
@@ -57,7 +66,7 @@ function lazySaslClient(host: ClientHost, login: SaslLogin): SaslClient {
 async function saslClient(host: ClientHost, login: SaslLogin): Promise<SaslClient> {
   const { oauthBearerClient, plainClient, scramClient } = await import('./sasl/client.ts')
   const { SCRAM_HASHES } = await import('./sasl/scram-keys.ts')
-  if (login.mechanism === 'OAUTHBEARER') return oauthBearerClient(async () => login.token)
+  if (login.mechanism === 'OAUTHBEARER') return oauthBearerClient(async () => login.token, login.extensions)
   const hash = SCRAM_HASHES.find(({ name }) => name === login.mechanism)
   return hash === undefined ? plainClient(login) : scramClient(host, hash, login)
 }

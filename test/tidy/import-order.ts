@@ -44,6 +44,8 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
     'metadata/image.ts',
     // The port cannot export this, because only a node with TLS loads it.
     'security/tls/node-tls.ts',
+    // The same holds for this, which reads the login for another cluster.
+    'security/client-login/stored.ts',
   ],
   cli: [
     'assembly/broker.ts',
@@ -52,12 +54,10 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
     // The command reads a broker's listeners, credentials and audit log as the broker does.
     'network/listeners.ts',
     'security/audit/verify.ts',
+    'security/client-login',
     'security/sasl/configured-client.ts',
     'security/sasl/jaas.ts',
-    'security/sasl/settings.ts',
     'security/tls/certificate-usage.ts',
-    'security/tls/load-options.ts',
-    'security/tls/settings.ts',
     // The doctor opens the bucket as the broker does.
     'tiering/open-store.ts',
   ],

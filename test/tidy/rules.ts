@@ -111,6 +111,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'node:buffer': ['service', 'client/records'],
   'node:crypto': [
     'client/aws',
+    'client/connection/login-shape.ts',
     'client/connection/sasl',
     'broker/metadata/delegation-tokens.ts',
     'broker/controller',
@@ -127,7 +128,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'protocol/records',
   ],
   'node:path': ['storage', 'broker', 'service'],
-  'node:url': ['broker/security/sasl'],
+  'node:url': ['client/connection/sasl'],
   kafkajs: ['test', 'bench'],
   '@aws-sdk/client-sqs': ['test/clients/sqs'],
   '@kafkajs/confluent-schema-registry': ['test/clients/registry'],

@@ -2,6 +2,7 @@
 // else keeps fresh, or made with a private key. The files are read for each request. Source: AssertionSupplierFactory.
 
 import { CompactSign, errors } from 'jose'
+import { EndpointError, jsonObject } from '../../../client/connection/sasl/endpoint.ts'
 import { newNonce } from '../../../client/connection/sasl/scram-messages.ts'
 import { type ConfigFileHost, readConfigFile } from '../../../host/config-file.ts'
 import { DiskError } from '../../../host/disk.ts'
@@ -9,7 +10,6 @@ import type { Host } from '../../../host/host.ts'
 import { StoreError } from '../tls/stores/format.ts'
 import { pem } from '../tls/stores/pem.ts'
 import { reasonOf } from '../tls/stores/read-stores.ts'
-import { EndpointError, jsonObject } from './endpoint.ts'
 import type { SaslSettings } from './settings.ts'
 
 const PREFIX = 'sasl.oauthbearer.assertion'

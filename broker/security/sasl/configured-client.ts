@@ -1,13 +1,13 @@
 // From Kafka's sasl.* properties to a SASL client: a node's login at other nodes, or that of the command.
 
-import { oauthBearerClient, plainClient, scramClient } from '../../../client/connection/sasl/client.ts'
+import { AccessTokens } from '../../../client/connection/sasl/access-tokens.ts'
+import { plainClient, scramClient } from '../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
-import { type SaslClient, SaslClientError } from '../../../client/connection/sasl-login.ts'
+import type { SaslClient } from '../../../client/connection/sasl-login.ts'
 import type { Host } from '../../../host/host.ts'
-import { AccessTokens } from './access-tokens.ts'
-import { EndpointError } from './endpoint.ts'
+import { configuredEndpoint } from './configured-endpoint.ts'
 import type { SaslSettings } from './settings.ts'
-import type { TokenHost } from './token-request.ts'
+import { type TokenHost, tokenRequest } from './token-request.ts'
 
 const EXTENSION_OPTION = 'extension_'
 
@@ -16,14 +16,7 @@ export function configuredClient(host: TokenHost & Pick<Host, 'offload'>, settin
   const entries = settings.jaasEntries(host)
   if (settings.mechanism === 'OAUTHBEARER') {
     const options = entries[0]?.options ?? new Map<string, string>()
-    const tokens = new AccessTokens(host, settings, options)
-    const extensions = [...options].filter(([name]) => name.startsWith(EXTENSION_OPTION))
-    const pairs = extensions.map(([name, value]) => `${name.slice(EXTENSION_OPTION.length)}=${value}`)
-    const accessToken = () =>
-      tokens.get().catch((error: unknown) => {
-        throw error instanceof EndpointError ? new SaslClientError(error.message) : error
-      })
-    return oauthBearerClient(accessToken, pairs)
+    return configuredTokens(host, settings, options).saslClient(extensionsOf(options))
   }
   const options = entries.find((entry) => entry.options.has('username'))?.options
   const [user, password] = [options?.get('username'), options?.get('password')]
@@ -34,4 +27,20 @@ export function configuredClient(host: TokenHost & Pick<Host, 'offload'>, settin
   const hash = SCRAM_HASHES.find(({ name }) => name === settings.mechanism)
   if (hash === undefined) return plainClient({ user, password })
   return scramClient(host, hash, { user, password, isToken: options?.get('tokenauth')?.toLowerCase() === 'true' })
+}
+
+/** `options` are those of the JAAS entry. @throws {ListenerError} */
+export function configuredTokens(host: TokenHost, settings: SaslSettings, options: ReadonlyMap<string, string>) {
+  const endpoint = configuredEndpoint(host, settings, 'sasl.oauthbearer.token.endpoint.url', options)
+  return new AccessTokens(host, endpoint, endpoint.isFile ? null : tokenRequest(host, settings, options), {
+    refreshFactor: Math.min(1, Math.max(0.5, settings.get('sasl.login.refresh.window.factor'))),
+    firstRetryMs: Math.max(1, settings.get('sasl.login.retry.backoff.ms')),
+    retryForMs: settings.get('sasl.login.retry.backoff.max.ms'),
+  })
+}
+
+/** The OAUTHBEARER extensions among the options of a JAAS entry, as `name=value`. */
+export function extensionsOf(options: ReadonlyMap<string, string>): string[] {
+  const extensions = [...options].filter(([name]) => name.startsWith(EXTENSION_OPTION))
+  return extensions.map(([name, value]) => `${name.slice(EXTENSION_OPTION.length)}=${value}`)
 }

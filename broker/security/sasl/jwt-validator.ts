@@ -2,9 +2,10 @@
 // `iat`, a subject, and the expected issuer and audience. Source: BrokerJwtValidator.
 
 import { errors, type JWTPayload, type JWTVerifyOptions } from 'jose'
+import type { Endpoint } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host } from '../../../host/host.ts'
 import type { IdentityProvider } from '../identity-provider.ts'
-import { Endpoint } from './endpoint.ts'
+import { configuredEndpoint } from './configured-endpoint.ts'
 import { KeySet } from './key-set.ts'
 import type { Identity } from './mechanism.ts'
 import type { SaslSettings } from './settings.ts'
@@ -23,7 +24,7 @@ export class JwtValidator {
 
   /** A provider that is down does not stop the start, but a wrong file does. Rejects with ListenerError. */
   static async open(host: Host, settings: SaslSettings, options?: ReadonlyMap<string, string>): Promise<JwtValidator> {
-    const endpoint = new Endpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url', options)
+    const endpoint = configuredEndpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url', options)
     const keys = new KeySet(host, endpoint, settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms'))
     const validator = new JwtValidator(host, settings, endpoint, keys)
     await keys.refresh()

@@ -2,8 +2,8 @@
 // them verifies a token. While the provider is unreachable, the last keys stay in use.
 
 import { errors, type JWTPayload, type JWTVerifyOptions } from 'jose'
+import { type Endpoint, EndpointError, jsonObject } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host, Timer } from '../../../host/host.ts'
-import { type Endpoint, EndpointError, jsonObject } from './endpoint.ts'
 import { SigningKeys } from './signing-keys.ts'
 
 /** Anybody can present a token that no key verifies, and must not make the broker flood the provider. */

@@ -18,8 +18,8 @@ import type { IdentityProvider } from '../identity-provider.ts'
 import type { ListenerLogins } from '../logins.ts'
 import { type Authenticated, Authenticator, type SaslListener } from './authenticator.ts'
 import { configuredClient } from './configured-client.ts'
+import { configuredEndpoint } from './configured-endpoint.ts'
 import { dynamicSaslValues, withDynamicValues } from './dynamic-settings.ts'
-import { Endpoint } from './endpoint.ts'
 import { type HttpLogins, httpLogins } from './http-logins.ts'
 import { ignoredSettings } from './ignored-settings.ts'
 import type { JaasEntry } from './jaas.ts'
@@ -108,7 +108,8 @@ export class Sasl {
       for (const listener of this.#servers.keys()) {
         for (const settings of mechanismsOf(this.#settingsOf(listener, dynamicSaslValues(own, defaults))!)) {
           serverEntries(host, settings)
-          if (settings.mechanism === 'OAUTHBEARER') new Endpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url')
+          if (settings.mechanism === 'OAUTHBEARER')
+            configuredEndpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url')
         }
       }
       return null

@@ -145,7 +145,7 @@ export class SaslSettings {
     return entries.filter(({ module }) => module === LOGIN_MODULES.get(this.mechanism))
   }
 
-  error(problem: string): ListenerError {
+  error(problem: string): Error {
     return new ListenerError(`listener ${this.listener}: ${problem}`)
   }
 

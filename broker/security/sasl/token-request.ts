@@ -1,16 +1,16 @@
 // The request for an access token: the client credentials grant (RFC 6749, 4.4) with a secret or with an assertion, or
 // the jwt-bearer grant (RFC 7523). Source: ClientCredentialsRequestFormatterFactory, JwtBearerJwtRetriever.
 
+import { type ClientCredentials, clientCredentialsForm } from '../../../client/connection/sasl/access-tokens.ts'
+import type { Form } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host } from '../../../host/host.ts'
-import type { EndpointHost, Form } from './endpoint.ts'
+import type { ProviderHost } from './configured-endpoint.ts'
 import { JWT_BEARER_RETRIEVER, type SaslSettings } from './settings.ts'
 
 const ASSERTION = 'sasl.oauthbearer.assertion'
 const CREDENTIALS = 'sasl.oauthbearer.client.credentials.client'
 
-export type TokenHost = EndpointHost & Pick<Host, 'random' | 'timers'>
-
-const formEncoded = (text: string): string => new URLSearchParams({ '': text }).toString().slice(1)
+export type TokenHost = ProviderHost & Pick<Host, 'random' | 'timers'>
 
 /** `options` are those of the JAAS entry. The result rejects with EndpointError. @throws {ListenerError} */
 export function tokenRequest(
@@ -18,19 +18,9 @@ export function tokenRequest(
   settings: SaslSettings,
   options: ReadonlyMap<string, string>,
 ): () => Promise<Form> {
-  const id = settings.get(`${CREDENTIALS}.id`) || options.get('clientId')?.trim()
-  const secret = settings.get(`${CREDENTIALS}.secret`) || options.get('clientSecret')?.trim()
-  const scope = settings.get('sasl.oauthbearer.scope') || options.get('scope')?.trim()
-  const isJwtBearer = settings.get('sasl.oauthbearer.jwt.retriever.class') === JWT_BEARER_RETRIEVER
-  const hasAssertionFile = Boolean(settings.get(`${ASSERTION}.file`))
-  if (!isJwtBearer && !hasAssertionFile && !settings.get(`${ASSERTION}.claim.iss`)) {
-    if (!id || !secret) throw settings.error(`OAUTHBEARER needs ${CREDENTIALS}.id and .secret, or an assertion`)
-    const encode = settings.encodesCredentials ? formEncoded : String
-    // Kafka puts a scope that it does not encode into the form as it is, so users write it encoded, as in a%20b.
-    const fields = new URLSearchParams(`grant_type=client_credentials${scope ? `&scope=${encode(scope)}` : ''}`)
-    const authorization = `Basic ${Buffer.from(`${encode(id)}:${encode(secret)}`).toString('base64')}`
-    return async () => ({ authorization, fields })
-  }
+  const credentials = clientCredentialsOf(settings, options)
+  if (credentials !== null) return async () => clientCredentialsForm(credentials)
+  const { id, scope, isJwtBearer, hasAssertionFile } = grantOf(settings, options)
   if (!hasAssertionFile && !settings.get(`${ASSERTION}.private.key.file`)) {
     throw settings.error(`an assertion needs ${ASSERTION}.private.key.file, or ${ASSERTION}.file`)
   }
@@ -47,3 +37,27 @@ export function tokenRequest(
     return { fields: new URLSearchParams({ ...grant, ...(scope && { scope }) }) }
   }
 }
+
+/** null if an assertion takes the place of the secret. @throws {ListenerError} */
+export function clientCredentialsOf(
+  settings: SaslSettings,
+  options: ReadonlyMap<string, string>,
+): ClientCredentials | null {
+  const { id, secret, scope, isJwtBearer, hasAssertionFile } = grantOf(settings, options)
+  if (isJwtBearer || hasAssertionFile || settings.get(`${ASSERTION}.claim.iss`)) return null
+  if (!id || !secret) throw settings.error(`OAUTHBEARER needs ${CREDENTIALS}.id and .secret, or an assertion`)
+  return {
+    clientId: id,
+    clientSecret: secret,
+    ...(scope && { scope }),
+    encodesCredentials: settings.encodesCredentials,
+  }
+}
+
+const grantOf = (settings: SaslSettings, options: ReadonlyMap<string, string>) => ({
+  id: settings.get(`${CREDENTIALS}.id`) || options.get('clientId')?.trim(),
+  secret: settings.get(`${CREDENTIALS}.secret`) || options.get('clientSecret')?.trim(),
+  scope: settings.get('sasl.oauthbearer.scope') || options.get('scope')?.trim(),
+  isJwtBearer: settings.get('sasl.oauthbearer.jwt.retriever.class') === JWT_BEARER_RETRIEVER,
+  hasAssertionFile: Boolean(settings.get(`${ASSERTION}.file`)),
+})

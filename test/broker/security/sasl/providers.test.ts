@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { jwtVerify, SignJWT } from 'jose'
 import t, { type Test } from 'tap'
-import { AccessTokens } from '../../../../broker/security/sasl/access-tokens.ts'
+import { configuredTokens } from '../../../../broker/security/sasl/configured-client.ts'
 import { JwtValidator } from '../../../../broker/security/sasl/jwt-validator.ts'
 import { JWT_BEARER_RETRIEVER, SaslSettings } from '../../../../broker/security/sasl/settings.ts'
 import { realHost } from '../../../../host/real/host.ts'
@@ -71,7 +71,7 @@ const keySet = (...keys: object[]): Reply => ({ body: { keys } })
 const TOKEN = { body: { access_token: 'opaque', expires_in: 3600 } }
 const SECRET = { 'client.credentials.client.id': 'app:1', 'client.credentials.client.secret': 'a+b %c' }
 const tokensFrom = (url: string, properties: Record<string, string> = SECRET, options = {}) =>
-  new AccessTokens(host, settingsOf({ 'token.endpoint.url': url, ...properties }), new Map(Object.entries(options)))
+  configuredTokens(host, settingsOf({ 'token.endpoint.url': url, ...properties }), new Map(Object.entries(options)))
 
 t.test('every key that fits a token is tried, and a new one is fetched', async (t) => {
   for (const id of [undefined, 'shared']) {

@@ -6,13 +6,9 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { HttpReply, OutgoingRequest } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
-import type { ProviderRequest } from '../identity-provider.ts'
-import type { SaslSettings } from './settings.ts'
 
 /** A key set or a token is a few kilobytes. */
 const MAX_SIZE = 1024 * 1024
-/** For each of sasl.login.connect.timeout.ms and sasl.login.read.timeout.ms, which Kafka leaves unlimited. */
-const DEFAULT_TIMEOUT_MS = 5000
 const MAX_REDIRECTS = 5
 const REDIRECTS = [301, 302, 303, 307, 308]
 const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504]
@@ -20,7 +16,13 @@ const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504]
 const OAUTH_ERRORS = /^(invalid_(request|client|grant|scope)|unauthorized_client|unsupported_grant_type|access_denied)$/
 const UNTRUSTED = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/
 
-export type EndpointHost = ConfigFileHost & Pick<Host, 'clock' | 'http' | 'logger' | 'network'>
+export type EndpointHost = ConfigFileHost & Pick<Host, 'http'>
+
+export interface EndpointOptions {
+  readonly timeoutMs: number
+  /** Sends the https requests, if they need TLS options of their own. */
+  readonly sendWithTls?: ((request: OutgoingRequest) => Promise<HttpReply>) | undefined
+}
 
 export interface Form {
   readonly authorization?: string
@@ -36,30 +38,12 @@ export class EndpointError extends Error {
 export class Endpoint {
   readonly #host: EndpointHost
   readonly #url: URL
-  readonly #timeoutMs: number
-  readonly #options: ReadonlyMap<string, string>
-  #sendWithTls: ((request: OutgoingRequest) => Promise<HttpReply>) | undefined
+  readonly #options: EndpointOptions
 
-  /** `options` are those of the JAAS entry. @throws {ListenerError} */
-  constructor(
-    host: EndpointHost,
-    settings: SaslSettings,
-    key: 'sasl.oauthbearer.jwks.endpoint.url' | 'sasl.oauthbearer.token.endpoint.url',
-    options: ReadonlyMap<string, string> = new Map(),
-  ) {
-    const text = settings.get(key)
-    if (!text) throw settings.error(`OAUTHBEARER needs ${settings.fullKeyOf(key)}; unsecured tokens are not supported`)
-    const url = URL.parse(text)
-    const isLocalFile = url?.protocol === 'file:' && url.host === '' && !/%(2f|5c|(?![0-9a-f]{2}))/i.test(url.pathname)
-    if (url === null || !(isLocalFile || /^https?:$/.test(url.protocol)) || url.username + url.password !== '') {
-      throw settings.error(`${settings.keyOf(key)} must be an https, http or file:/// URL, without a user or password`)
-    }
+  constructor(host: EndpointHost, url: URL, options: EndpointOptions) {
     this.#host = host
     this.#url = url
     this.#options = options
-    this.#timeoutMs =
-      Math.max(0, settings.get('sasl.login.connect.timeout.ms') || DEFAULT_TIMEOUT_MS) +
-      Math.max(0, settings.get('sasl.login.read.timeout.ms') || DEFAULT_TIMEOUT_MS)
   }
 
   get isFile(): boolean {
@@ -121,13 +105,10 @@ export class Endpoint {
   }
 
   /** Sends to any URL of the provider, with this endpoint's limits and TLS options. Rejects with NetworkError. */
-  async send(unlimited: ProviderRequest): Promise<HttpReply> {
-    const request = { ...unlimited, timeoutMs: this.#timeoutMs, maxSize: MAX_SIZE }
-    const hasTlsOptions = [...this.#options.keys()].some((name) => name.startsWith('ssl.'))
-    if (!request.url.startsWith('https:') || !hasTlsOptions) return this.#host.http.send(request)
-    const { senderWithTls } = await import('./endpoint-tls.ts')
-    this.#sendWithTls ??= senderWithTls(this.#host, this.#options)
-    return this.#sendWithTls(request)
+  async send(unlimited: Omit<OutgoingRequest, 'timeoutMs' | 'maxSize'>): Promise<HttpReply> {
+    const { timeoutMs, sendWithTls } = this.#options
+    const request = { ...unlimited, timeoutMs, maxSize: MAX_SIZE }
+    return sendWithTls && request.url.startsWith('https:') ? sendWithTls(request) : this.#host.http.send(request)
   }
 }
 
