@@ -3,7 +3,7 @@
 //   requestData        the client's header and body, without the size prefix
 //   requestPrincipal   int16 version, DefaultPrincipal
 //   clientHostAddress  4 or 16 bytes
-//   responseData       the response header and body, at the client's version
+//   responseData       the response header and body, at the version of requestData
 
 import { encodeAddress, IPV6_GROUPS } from '../../host/ip-address.ts'
 import { canonicalAddress } from '../../host/network.ts'
@@ -17,8 +17,12 @@ import type { ForwardedClient } from './controller-channel.ts'
 
 const PRINCIPAL_VERSION = 0
 
+/** Controllers serve no old versions. The first one that they serve has the same meaning, with fields added. */
+const forwardedVersion = (api: Api, clientVersion: number): number => Math.max(clientVersion, api.minVersion)
+
 export function encodeEnvelope(api: Api, request: unknown, client: ForwardedClient): RequestOf<'Envelope'> {
-  const { apiVersion, clientId } = client
+  const { clientId } = client
+  const apiVersion = forwardedVersion(api, client.apiVersion)
   const writer = new Writer()
   const header = { requestApiKey: api.key, requestApiVersion: apiVersion, correlationId: 0, clientId }
   RequestHeader.encodeTo(writer, header, api.requestHeaderVersion(apiVersion))
@@ -49,7 +53,8 @@ export function encodeEnvelopedResponse(api: Api, header: RequestHeader, respons
 }
 
 /** @throws {MalformedRequest} */
-export function decodeEnvelopedResponse(api: Api, version: number, responseData: Uint8Array): unknown {
+export function decodeEnvelopedResponse(api: Api, clientVersion: number, responseData: Uint8Array): unknown {
+  const version = forwardedVersion(api, clientVersion)
   const reader = new Reader(responseData)
   ResponseHeader.decode(reader, api.responseHeaderVersion(version))
   return api.response.decode(reader, version)

@@ -236,14 +236,12 @@ export class RemoteChannel implements ControllerChannel {
 
   /** null: NOT_CONTROLLER, after which Kafka's brokers and clients send an admin request again, too. */
   async #forward(api: Api, request: unknown, client: ForwardedClient, timeoutMs: number): Promise<unknown> {
-    // Controllers serve no old versions. The first one that they serve has the same meaning, with fields added.
-    const apiVersion = Math.max(client.apiVersion, api.minVersion)
-    const envelope = encodeEnvelope(api, request, { ...client, apiVersion })
+    const envelope = encodeEnvelope(api, request, client)
     const { errorCode, responseData } = await this.#client.send('Envelope', envelope, { timeoutMs })
     if (errorCode === ErrorCode.NOT_CONTROLLER) return null
     if (errorCode !== ErrorCode.NONE) throw new EnvelopeRefused(errorCode)
     try {
-      return decodeEnvelopedResponse(api, apiVersion, responseData ?? new Uint8Array(0))
+      return decodeEnvelopedResponse(api, client.apiVersion, responseData ?? new Uint8Array(0))
     } catch (error) {
       if (!(error instanceof MalformedRequest)) throw error
       throw new ControllerUnavailable(`the controller's response to ${api.name} is malformed: ${error.message}`)
