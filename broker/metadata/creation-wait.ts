@@ -1,5 +1,5 @@
-// FindCoordinator waits for the internal topic that it causes to be created, which takes milliseconds. A client that is
-// told COORDINATOR_NOT_AVAILABLE instead retries after 100 to 300 ms.
+// FindCoordinator and Metadata wait for a topic that they cause to be created, which takes milliseconds. A client that
+// gets an error instead retries after 100 to 300 ms, or fails.
 
 import type { Timers } from '../../host/host.ts'
 

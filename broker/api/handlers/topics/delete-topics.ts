@@ -1,9 +1,10 @@
-// DeleteTopics (20), v1–6. KIP-4, KIP-516 (by id, v6). Decided by the controller (controller/topics.ts).
+// DeleteTopics (20), v0–6. KIP-4, KIP-516 (by id, v6). Decided by the controller (controller/topics.ts).
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { controlHandler } from '../handler.ts'
+import { noteDeletion } from './auto-create.ts'
 import { askController } from './controller-request.ts'
 
 /** Earlier versions do not support TOPIC_DELETION_DISABLED. */
@@ -20,6 +21,9 @@ export const deleteTopics = controlHandler('DeleteTopics', async (services, requ
     return { throttleTimeMs: 0, responses: asked.map((topic) => ({ ...topic, ...fault })) }
   }
   const response = await askController(services, 'DeleteTopics', request, onNoResponse, { client, mutations })
+  for (const { name, errorCode } of response.responses) {
+    if (errorCode === ErrorCode.NONE && name !== null) noteDeletion(services, name, client)
+  }
   if (apiVersion >= DISABLED_SINCE) return response
   const { throttleTimeMs, responses } = response
   return {

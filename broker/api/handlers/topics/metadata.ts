@@ -2,8 +2,7 @@
 // v10; by id from v12).
 //
 // Null topics are all of them; so is an empty array at v0, where there is no null. A topic that is not there is created
-// when the client allows it (always before v4) and auto.create.topics.enable does. As in Apache Kafka, the response
-// to that request says UNKNOWN_TOPIC_OR_PARTITION, and the client asks again.
+// when the client allows it (always before v4) and auto.create.topics.enable does (auto-create.ts).
 //
 // A topic needs Describe, whether or not it exists, and its creation needs Create.
 
@@ -33,22 +32,38 @@ export const metadata = handler('Metadata', (services, request, context) => {
     const topics = (request.topics ?? []).map(({ name, topicId }) => failed(name ?? '', topicId, wrong))
     return { throttleTimeMs: 0, brokers: [], topics, errorCode: wrong }
   }
-  const access = new Access(services, context, 'Metadata')
+  const query = { services, request, context, access: new Access(services, context, 'Metadata') }
   const toCreate: string[] = []
-  const response = {
+  const rows = topicRows(query, toCreate)
+  return toCreate.length === 0 ? responseOf(query, rows) : respondAfterCreation(query, rows, toCreate)
+})
+
+async function respondAfterCreation(query: Query, rows: readonly TopicRow[], toCreate: readonly string[]) {
+  const created = await autoCreateTopics(query.services, toCreate, query.context)
+  const { topics } = query.services.metadata.image
+  const current = rows.map((row) => {
+    const name = row.name ?? ''
+    // The other topics are read again, so that their leaders match the list of brokers.
+    const outcome = row.errorCode === ErrorCode.NONE ? topics.byName(name) : created.get(name)
+    if (outcome === undefined) return row
+    return typeof outcome === 'number' ? { ...row, errorCode: outcome } : topicRow(query, outcome)
+  })
+  return responseOf(query, current)
+}
+
+function responseOf({ services, request, context, access }: Query, topics: readonly TopicRow[]) {
+  return {
     throttleTimeMs: 0,
     brokers: services.metadata.image.brokers.endpoints(context.listener),
     clusterId: services.clusterId,
     controllerId: shownControllerId(services, context.listener),
-    topics: topicRows({ services, request, context, access }, toCreate),
+    topics,
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
       ? access.clusterOperations()
       : OPERATIONS_NOT_ASKED,
     errorCode: ErrorCode.NONE,
   }
-  autoCreateTopics(services, toCreate, context)
-  return response
-})
+}
 
 interface Query {
   readonly services: Services

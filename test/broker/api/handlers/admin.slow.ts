@@ -65,19 +65,14 @@ t.test('Metadata: by id from v12 on, where the name may be null', async (t) => {
   await world.stop()
 })
 
-t.test('Metadata creates a topic when client and broker allow it, and only a later response has it', async (t) => {
+t.test('Metadata creates a topic when client and broker allow it', async (t) => {
   const { world, client } = await ready(t, { 'num.partitions': '3' })
   const ask = (name: string, allowAutoTopicCreation: boolean) =>
     client.request('Metadata', 9, { topics: named(name), allowAutoTopicCreation })
   t.match((await ask('not-made', false)).topics, [{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }])
   t.match((await ask('not a name', true)).topics, [{ errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION }])
   const summary = async () => (await ask('made', true)).topics.map((one) => [one.errorCode, one.partitions.length])
-  for (const when of ['at first', 'after a deletion']) {
-    t.strictSame(await summary(), [[ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0]], when)
-    await world.simulation.run(100)
-    t.strictSame(await summary(), [[ErrorCode.NONE, 3]], when)
-    await client.request('DeleteTopics', 5, { topicNames: ['made'], timeoutMs: 1000 })
-  }
+  t.strictSame(await summary(), [[ErrorCode.NONE, 3]])
   t.match((await ask('not-made', false)).topics, [{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }])
   await world.stop()
 

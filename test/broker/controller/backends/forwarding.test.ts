@@ -73,15 +73,6 @@ t.test("the controller applies the quota of the forwarded client's id, by the ru
   t.equal(await create('other', 7, 'd'), ErrorCode.NONE)
 })
 
-t.test('a Metadata request creates a topic through the controller', async (t) => {
-  const cluster = await SimulatedCluster.start(2)
-  const client = await cluster.connect(2)
-  const ask = async () => (await client.request('Metadata', 9, { topics: [{ name: 'auto' }] })).topics[0]!.errorCode
-  t.equal(await ask(), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-  await cluster.simulation.run(500)
-  t.equal(await ask(), ErrorCode.NONE)
-})
-
 t.test('without a controller, changes time out and partitions are served; it is found again', async (t) => {
   const cluster = await SimulatedCluster.start(2)
   const client = await cluster.connect(2)

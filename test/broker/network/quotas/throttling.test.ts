@@ -231,7 +231,7 @@ t.test('topics that are made because they are named count against who names them
     await world.simulation.run(1000)
   }
   t.equal((await ask('a')).topics[0]?.errorCode, ErrorCode.NONE, 'into debt')
-  t.equal((await ask('b')).topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  t.equal((await ask('b')).topics[0]?.errorCode, ErrorCode.LEADER_NOT_AVAILABLE)
   await world.stop()
 })
 

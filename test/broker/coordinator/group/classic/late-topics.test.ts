@@ -84,6 +84,9 @@ t.test("a leader whose Metadata request creates the topic at another broker gets
   const { nodeId } = await find()
   const coordinator = await cluster.connect(nodeId)
   const other = await cluster.connect((nodeId % 3) + 1)
+  // The response that creates a deleted topic again does not show it, like one to which the controller is too slow.
+  await other.createTopic('late')
+  await other.request('DeleteTopics', 5, { topicNames: ['late'], timeoutMs: 1000 })
   const protocols = [{ name: 'range', metadata: subscription('late') }]
   const joining = { groupId: 'g', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, protocolType: 'consumer' }
   const assigned: number[][] = []
