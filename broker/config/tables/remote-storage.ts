@@ -29,7 +29,7 @@ export const remoteStorageConfigs = {
     doc: 'Memory for the indexes of segments in the bucket; at most 32 MiB of it is used.',
   }),
   'remote.log.index.file.cache.ttl.ms': long(900_000, { min: -1, internal: true }),
-  'remote.log.manager.copier.thread.pool.size': int(10, { min: 1, dynamic: 'cluster' }),
+  'remote.log.manager.copier.thread.pool.size': int(10, { min: 1, also: -1, dynamic: 'cluster' }),
   'remote.log.manager.copy.max.bytes.per.second': long(UNLIMITED, {
     min: 1,
     dynamic: 'cluster',
@@ -37,7 +37,7 @@ export const remoteStorageConfigs = {
   }),
   'remote.log.manager.copy.quota.window.num': int(11, { min: 1 }),
   'remote.log.manager.copy.quota.window.size.seconds': int(1, { min: 1 }),
-  'remote.log.manager.expiration.thread.pool.size': int(10, { min: 1, dynamic: 'cluster' }),
+  'remote.log.manager.expiration.thread.pool.size': int(10, { min: 1, also: -1, dynamic: 'cluster' }),
   'remote.log.manager.fetch.max.bytes.per.second': long(UNLIMITED, {
     min: 1,
     dynamic: 'cluster',

@@ -6,7 +6,7 @@ import { kindProblem, preliminaryFaults, respondToEach } from './resources.ts'
 
 export const alterConfigs = controlHandler('AlterConfigs', async (services, request, client) => {
   const faults = await preliminaryFaults(request.resources, (resource) => kindProblem(resource, services, client))
-  return respondToEach(request.resources, faults, (resources, onNoResponse) =>
+  return respondToEach(services, request.resources, faults, (resources, onNoResponse) =>
     askController(services, 'AlterConfigs', { ...request, resources }, onNoResponse, { client }),
   )
 })

@@ -1,4 +1,4 @@
-// DescribeConfigs (32), v1–4. KIP-133, KIP-226 (synonyms), KIP-569 (type and documentation, v3), KIP-714 (client
+// DescribeConfigs (32), v0–4. KIP-133, KIP-226 (synonyms), KIP-569 (type and documentation, v3), KIP-714 (client
 // metrics), KIP-848 (groups). A null or empty list of keys means all keys. config/describe.ts decides what is shown for
 // each resource type; the documentation texts are Milena's own.
 

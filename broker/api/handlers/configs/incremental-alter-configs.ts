@@ -16,7 +16,7 @@ export const incrementalAlterConfigs = controlHandler('IncrementalAlterConfigs',
       ? alterLoggers(resource, nodeId, loggers, request.validateOnly)
       : kindProblem(resource, services, client),
   )
-  return respondToEach(request.resources, faults, (resources, onNoResponse) =>
+  return respondToEach(services, request.resources, faults, (resources, onNoResponse) =>
     askController(services, 'IncrementalAlterConfigs', { ...request, resources }, onNoResponse, { client }),
   )
 })

@@ -17,6 +17,7 @@ import { RESOURCE } from '../../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import type { RequestContext } from '../handler.ts'
 import { TIMED_OUT } from '../topics/controller-request.ts'
+import { retryWithoutRemovedConfigs } from './removed-configs.ts'
 
 export interface AlteredResource {
   readonly resourceType: number
@@ -52,6 +53,7 @@ type AlterResponse = ResponseInputOf<'AlterConfigs'>
 
 /** `ask` sends the resources without an error to the controller, if there are any. */
 export async function respondToEach<R extends AlteredResource>(
+  { host }: ControlServices,
   resources: readonly R[],
   faults: ReadonlyMap<R, ApiError>,
   ask: (passed: R[], onNoResponse: (fault: ApiError) => AlterResponse) => Promise<AlterResponse>,
@@ -63,8 +65,9 @@ export async function respondToEach<R extends AlteredResource>(
     return nothing
   }
   const passed = resources.filter((resource) => !faults.has(resource))
-  const response = passed.length === 0 ? nothing : await ask(passed, onNoResponse)
-  const decided = new Map(response.responses.map((one) => [keyOf(one), one]))
+  const send = async (some: R[]) => (some.length === 0 ? [] : (await ask(some, onNoResponse)).responses)
+  const results = await retryWithoutRemovedConfigs(host.logger, passed, await send(passed), keyOf, send)
+  const decided = new Map(results.map((one) => [keyOf(one), one]))
   const responses = resources.map((resource) => {
     const { errorCode, errorMessage } = faults.get(resource) ?? decided.get(keyOf(resource)) ?? missing
     const { resourceType, resourceName } = resource
