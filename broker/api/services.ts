@@ -1,5 +1,6 @@
 // The parts of a broker that handlers use, which assembly/ creates.
 
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Host } from '../../host/host.ts'
 import type { Loggers, NamedLogger } from '../../host/logging/loggers.ts'
 import type { ApiName } from '../../protocol/apis.ts'
@@ -36,7 +37,7 @@ import type { PeerRouter } from '../network/peers/router.ts'
 import type { Quotas } from '../network/quotas/quotas.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Authorizer } from '../security/acl/authorizer.ts'
-import type { Audit } from '../security/audit/audit.ts'
+import type { Audit, Requester } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
 import type { ListenerLogins } from '../security/logins.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
@@ -117,6 +118,8 @@ export interface Services extends ControlServices {
   readonly deduplication: Deduplication
   readonly delay: Delay
   readonly coordinators: CoordinatorFinder
+  /** The local client, in the name of a caller that this node has authenticated. */
+  clientAs(caller: Requester): KafkaClient
   /** null without tiered storage. */
   readonly tiering: TieringStatus | null
 }

@@ -9,7 +9,7 @@ import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { Dispatch } from '../api/dispatch.ts'
 import { controllerHandlers } from '../api/handlers/table.ts'
-import { BROKER, LocalClient } from '../api/local-client/local-client.ts'
+import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
 import { usesEtcd } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
@@ -123,9 +123,8 @@ export async function assemble(
   freeFullFollowers(node, storage, replication)
   const cleaner = startCleaner(node, storage)
   const scrubber = startScrubber(node, storage)
-  const services = createServices(node, controlServices, control, replication, catalogAndKeys, tiering)
+  const { services, localClient } = createServices(node, controlServices, control, replication, catalogAndKeys, tiering)
   if (audit !== null) node.shutdownHooks.push(audit.ship({ ...services, createTopics: replication.createTopics }))
-  const localClient = new LocalClient(services)
   serveNodeReports(services)
   authorizeClosedQueues(node, services)
   const isRestoring = restoreProgress(control.metadata.image) !== null

@@ -3,6 +3,7 @@
 import { StorageQuota } from '../../service/queues/storage-quota.ts'
 import { servedApis } from '../api/handlers/handler.ts'
 import { clientHandlers } from '../api/handlers/table.ts'
+import { LocalClient } from '../api/local-client/local-client.ts'
 import type { ControlServices, Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { FetchService } from '../data/fetch/fetch-service.ts'
@@ -28,7 +29,7 @@ export function createServices(
   replication: Replication,
   { catalog, encryption }: CatalogAndKeys,
   tiering: Services['tiering'],
-): Services {
+): { services: Services; localClient: LocalClient } {
   const { host, config, nodeId, hostOf, shutdownHooks } = node
   const { metadata } = controlServices
   const { replicas, router, calls, leadership, coordinators, createTopics } = replication
@@ -71,7 +72,7 @@ export function createServices(
   shutdownHooks.push(() => delay.close())
   const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas, calls })
   shutdownHooks.push(() => storageLimit.stop())
-  return {
+  const services: Services = {
     ...controlServices,
     ...producing,
     responseMemory: consumerMemory,
@@ -90,5 +91,8 @@ export function createServices(
     delay,
     storageLimit,
     tiering,
+    clientAs: (caller) => localClient.as(caller),
   }
+  const localClient = new LocalClient(services)
+  return { services, localClient }
 }

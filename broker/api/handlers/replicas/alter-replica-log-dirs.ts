@@ -1,4 +1,4 @@
-// AlterReplicaLogDirs (34), v1–2. KIP-113: moves replicas between this broker's log directories while they stay online.
+// AlterReplicaLogDirs (34), v0–2. KIP-113: moves replicas between this broker's log directories while they stay online.
 // The response is sent when the move has begun; DescribeLogDirs reports its progress.
 //
 // A partition that is not here yet will be created in the requested directory, but still gets an error, as in Kafka.

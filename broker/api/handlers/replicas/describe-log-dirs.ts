@@ -1,4 +1,4 @@
-// DescribeLogDirs (35), v1–5. KIP-113, KIP-827 (space, v4), KIP-1066 (cordoned, v5).
+// DescribeLogDirs (35), v0–5. KIP-113, KIP-827 (space, v4), KIP-1066 (cordoned, v5).
 //
 // topics null: all. A log directory that has failed is listed with its error and without topics.
 

@@ -1,4 +1,4 @@
-// DescribeAcls (29), CreateAcls (30), DeleteAcls (31), v1–3. KIP-140, KIP-290 (prefixes). Changes are decided by the
+// DescribeAcls (29), CreateAcls (30), DeleteAcls (31), v0–3. KIP-140, KIP-290 (prefixes). Changes are decided by the
 // controller (controller/acls.ts). Without an authorizer all three fail, and stored ACLs are kept but not enforced.
 
 import { isValidFilter } from '../../../../protocol/acl.ts'

@@ -1,4 +1,4 @@
-// WriteTxnMarkers (27), v1–2. KIP-98, KIP-664 (tools that end hanging transactions); v2: by whose rules a marker is.
+// WriteTxnMarkers (27), v0–2. KIP-98, KIP-664 (tools that end hanging transactions); v2: by whose rules a marker is.
 //
 // What coordinators send to leaders. The response is sent when the markers are committed.
 
