@@ -31,6 +31,7 @@ import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
+import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
@@ -117,6 +118,7 @@ export interface Services extends ControlServices {
   readonly producer: BrokerProducer
   readonly deduplication: Deduplication
   readonly delay: Delay
+  readonly mirrors: MirrorsOnDemand
   readonly coordinators: CoordinatorFinder
   /** The local client, in the name of a caller that this node has authenticated. */
   clientAs(caller: Requester): KafkaClient

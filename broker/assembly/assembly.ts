@@ -43,6 +43,7 @@ import {
   sendClientsAwayWhenIsolated,
   serve,
   serveHttp,
+  startMirrors,
   watchHealth,
 } from './serving.ts'
 import { isControllerOnly, type NodeSetup, setUpNode } from './setup.ts'
@@ -138,6 +139,7 @@ export async function assemble(
     serve(node, ports, control, services)
   }
   tiering?.keepBucket(localClient.as(BROKER), node.masterKey)
+  startMirrors(node, services, localClient)
   // Fetched ahead, so that new idempotent producers can start while etcd is down.
   if (usesEtcd(properties)) void services.producerIds.replenish()
   sendClientsAwayWhenIsolated(node, ports, control, replication)

@@ -15,6 +15,7 @@ import { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import { Delay } from '../delivery/delay/delay.ts'
 import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import { createSharePartitions } from '../delivery/share/share-services.ts'
+import { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import { MemoryBudget } from '../network/memory-budget.ts'
 import type { CatalogAndKeys, Replication } from './replication.ts'
 import type { NodeSetup } from './setup.ts'
@@ -89,6 +90,7 @@ export function createServices(
     producer,
     deduplication,
     delay,
+    mirrors: new MirrorsOnDemand(),
     storageLimit,
     tiering,
     clientAs: (caller) => localClient.as(caller),

@@ -7,7 +7,7 @@ import { reconcileOnDemand } from '../../service/queues/reconcile/on-demand.ts'
 import type { RegistryOnDemand } from '../../service/registry/on-demand.ts'
 import { Dispatch } from '../api/dispatch.ts'
 import { clientHandlers, privateHandlers } from '../api/handlers/table.ts'
-import type { LocalClient } from '../api/local-client/local-client.ts'
+import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { OperatorHttp } from '../metrics/endpoints/operator-http.ts'
@@ -63,6 +63,12 @@ export function watchHealth(
   const health = new Health({ host, config, starvation: node.starvation, ...cluster, replicas, space, commits, keys })
   node.shutdownHooks.push(() => health.stop())
   return health
+}
+
+/** After the unfencing, so that a mirror stops appending before its partitions are handed over. */
+export function startMirrors({ hostOf, shutdownHooks }: NodeSetup, services: Services, localClient: LocalClient): void {
+  services.mirrors.start({ ...services, host: hostOf('mirrors'), local: localClient.as(BROKER) })
+  shutdownHooks.push(() => services.mirrors.stop())
 }
 
 export function sendClientsAwayWhenIsolated(

@@ -29,6 +29,7 @@ import { usesEtcd } from './etcd.ts'
 import { limitedLogConfig } from './limited-log-config.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
+import { mirroredLogConfig } from './mirrored-log-config.ts'
 import type { Properties } from './properties.ts'
 import type { ReplicationRateName } from './replication-quotas.ts'
 
@@ -192,7 +193,7 @@ export class BrokerConfig {
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
       const valuesOf = (name: string) => this.topicValues(this.topicConfigs(name))
-      config = derivedLogConfig(this.#logConfigOf(own), topic, this.#configs, valuesOf)
+      config = derivedLogConfig(mirroredLogConfig(this.#logConfigOf(own), own), topic, this.#configs, valuesOf)
       // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
       if (topic === CATALOG_TOPIC || topic === MOVES_TOPIC) config = { ...config, flushOnAcksAll: true }
       if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))

@@ -109,6 +109,7 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     checkRecord: null,
     quota: null,
     encryptedWithTopicId: null,
+    mirror: null,
     ...server,
   }
 }

@@ -28,6 +28,7 @@ export const LOGGERS = {
   catalog: 'milena.catalog',
   encryption: 'milena.encryption',
   http: 'milena.http',
+  mirrors: 'milena.mirrors',
   service: 'milena.service',
 } as const
 

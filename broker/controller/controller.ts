@@ -45,6 +45,7 @@ import { assignReplicasToDirs } from './directories.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
 import { HandOverWait } from './hand-overs.ts'
+import { changeLinks } from './mirrored-topics.ts'
 import { Observers } from './observers.ts'
 import { Probes } from './probes.ts'
 import { allocateProducerIds } from './producer-ids.ts'
@@ -76,7 +77,7 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   CreatePartitions: createPartitions,
   AlterConfigs: alterConfigsForUser,
   IncrementalAlterConfigs: (state, request) =>
-    noteDataKey(state, request) ?? incrementalAlterConfigsForUser(state, request),
+    noteDataKey(state, request) ?? changeLinks(state, request) ?? incrementalAlterConfigsForUser(state, request),
   BrokerRegistration: registerBroker,
   BrokerHeartbeat: brokerHeartbeat,
   AllocateProducerIds: allocateProducerIds,

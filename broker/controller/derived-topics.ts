@@ -17,6 +17,7 @@ import {
   viewSourceOf,
 } from '../metadata/derived-topics.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
+import { isMirrorConfig, mirrorOf } from '../metadata/mirrored-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, isActive, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
 import { clearElr } from './partition-change.ts'
@@ -52,7 +53,7 @@ const isViewConfig = (name: string): boolean => name.startsWith('milena.view.')
 
 /** A config that no request changes once the topic exists. */
 export function isFixedConfig(name: string): boolean {
-  return name === DELAY_TARGET_ID || name === NOTES || isViewConfig(name)
+  return name === DELAY_TARGET_ID || name === NOTES || isViewConfig(name) || isMirrorConfig(name)
 }
 
 export interface Parent {
@@ -130,6 +131,7 @@ function newInlet(state: ControllerState, topic: Parent): MetadataRecord[] | Api
   const name = inletName(topic.name)
   const refusal = (reason: string) => invalid(`Delay cannot be enabled on ${topic.name}: ${reason}.`)
   if (!isPlain(image, topic.name)) return refusal('it is an internal topic, an inlet or a view')
+  if (mirrorOf(image.configs, topic.name) !== null) return refusal('it is mirrored')
   if (topicNameError(name) !== null) return refusal('its name is too long for the name of an inlet')
   const taken = image.topics.byName(name)?.name ?? image.topics.collidingName(name)
   if (taken !== undefined) return refusal(`the topic ${taken} exists and is not its inlet`)

@@ -11,11 +11,13 @@ import { JOURNAL_NAME } from '../../storage/durability/journal/journal-layout.ts
 import { describeTopicValues } from '../config/describe.ts'
 import { DELAY_ENABLE, enablesDelay, inletName } from '../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
+import { linkConfigs, linkIn } from '../metadata/mirrored-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { nullConfigs, topicConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
 import { derivedOnCreate, derivedTopicError, inletIdOf } from './derived-topics.ts'
 import { configEntries, metadataAllowance } from './metadata-limit.ts'
+import { distantProducerIds, mirrorGrowthError, takeLink } from './mirrored-topics.ts'
 import { partitionAllowance } from './partition-limit.ts'
 import { newPartition, placeReplicas } from './placement.ts'
 import { MAX_TOPIC_NAME_LENGTH, topicNameError } from './topic-names.ts'
@@ -72,6 +74,7 @@ export function createTopics(
     if (!request.validateOnly) records.push(...outcome.records)
     results.push(outcome.result)
   }
+  records.push(...distantProducerIds(state, records))
   return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, topics: results } }
 }
 
@@ -122,6 +125,8 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
   const nulls = topic.configs.filter(({ value }) => value === null).map(({ name }) => name)
   if (nulls.length > 0) return nullConfigs(nulls)
   const configs = new Map(topic.configs.map((config) => [config.name, config.value]))
+  const link = takeLink(state, configs)
+  if (link !== null && 'errorCode' in link) return link
   const configFault = topicConfigError(state, topic.name, configs)
   if (configFault !== null) return configFault
   const replicas =
@@ -133,10 +138,12 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
   const make = recordMaker(state.image)
   const topicId = state.newUuid()
   const records = [make('TopicRecord', { name: topic.name, topicId })]
-  for (const [name, value] of configs) {
+  for (const [name, value] of [...configs, ...Object.entries(link === null ? {} : linkConfigs(link))]) {
     records.push(make('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: topic.name, name, value }))
   }
-  for (const [index, nodes] of replicas.entries()) records.push(newPartition(state, topicId, index, nodes))
+  for (const [index, nodes] of replicas.entries()) {
+    records.push(newPartition(state, topicId, index, nodes, link?.firstEpoch))
+  }
   const derived = derivedOnCreate(state, { name: topic.name, id: topicId, configs, replicas })
   if ('errorCode' in derived) return derived
   records.push(...derived)
@@ -271,9 +278,10 @@ function addPartitions(
   if (existing === undefined) {
     return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null }
   }
-  const ofDerived = derivedTopicError(image, topic.name, 'grow')
+  const ofDerived = derivedTopicError(image, topic.name, 'grow') ?? mirrorGrowthError(state, topic.name)
   if (ofDerived !== null) return ofDerived
   const inletId = inletIdOf(image, topic.name)
+  const firstEpoch = linkIn(image.configs.of(RESOURCE.topic, topic.name))?.firstEpoch
   const before = existing.partitions.length
   if (topic.count === before) return apiError(ErrorCode.INVALID_PARTITIONS, `Topic already has ${before} partition(s).`)
   if (topic.count < before) {
@@ -301,7 +309,7 @@ function addPartitions(
     if (!nodes.some((id) => isActive(image.brokers.get(id)))) {
       return allFenced(before + index)
     }
-    records.push(newPartition(state, existing.id, before + index, nodes))
+    records.push(newPartition(state, existing.id, before + index, nodes, firstEpoch))
     if (inletId !== undefined) records.push(newPartition(state, inletId, before + index, nodes))
   }
   if (!state.mutations.admit(records.length)) return QUOTA_EXCEEDED

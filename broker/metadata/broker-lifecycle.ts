@@ -20,6 +20,7 @@ import {
   LEAVING_FEATURE,
   MASTER_KEY_FEATURE,
   MILENA_FEATURE,
+  MIRROR_FEATURE,
   TIERING_FEATURE,
 } from './features.ts'
 import type { EndPoint, MetadataImage } from './image.ts'
@@ -222,7 +223,7 @@ export class BrokerLifecycle {
       ...(hasMasterKey ? [MASTER_KEY_FEATURE] : []),
       ...(encryptsByDefault ? [ENCRYPTS_FEATURE] : []),
     ]
-    const features = [...FEATURES, MILENA_FEATURE, ...optional].map(({ name, min, max }) => ({
+    const features = [...FEATURES, MILENA_FEATURE, MIRROR_FEATURE, ...optional].map(({ name, min, max }) => ({
       name,
       minSupportedVersion: min,
       maxSupportedVersion: max,

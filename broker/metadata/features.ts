@@ -58,6 +58,9 @@ export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 2 
 /** Listed in the same way by a broker with remote.log.storage.system.enable. Its level is the bucket's layout. */
 export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 1 }
 
+/** Listed in the same way by every broker that knows mirrored topics. Its level is the format of their links. */
+export const MIRROR_FEATURE: Feature = { name: 'milena.mirrors', min: 0, max: 1 }
+
 /** Listed in the same way by the broker of a core that its node is giving up. The controller empties it. */
 export const LEAVING_FEATURE: Feature = { name: 'milena.leaving', min: 0, max: 1 }
 
@@ -81,6 +84,10 @@ export function isLeaving(broker: { readonly features: readonly { readonly name:
 
 export function hasTiering(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
   return broker.features.some(({ name }) => name === TIERING_FEATURE.name)
+}
+
+export function hasMirrors(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
+  return broker.features.some(({ name }) => name === MIRROR_FEATURE.name)
 }
 
 export function isMilena(broker: { readonly features: readonly { readonly name: string }[] }): boolean {

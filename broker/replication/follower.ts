@@ -14,7 +14,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { batchBaseOffset, batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
@@ -26,6 +26,8 @@ import { firstOffsetOf, type LogFiller } from './log-filler.ts'
 import type { DescribeLeader, FollowedLog, Replica } from './role.ts'
 
 const NO_EPOCH = -1
+/** One append goes into one segment, whose index holds offsets of 32 bits. */
+const MAX_SEGMENT_SPAN = 2 ** 31 - 1
 const cursor = new BatchCursor()
 
 interface Copy extends FollowedLog {
@@ -134,9 +136,12 @@ export class Follower implements LogListener {
   // Appending
 
   /** Whether `beginCopy` has to come before these batches can be appended. */
-  needsCopy(records: Uint8Array): boolean {
+  needsCopy(records: Uint8Array, leaderHighWatermark = Number.POSITIVE_INFINITY): boolean {
     const { log, isPartialCopy, isInSync } = this.#replica
-    return !this.isCopying && ((isPartialCopy && !isInSync) || endOfGaps(records, log.logEndOffset) !== NO_GAP)
+    // A mirror appends batches that its source has compacted. The leader itself compacts only below its high watermark.
+    const isAsAppended = log.config.mirror !== null && log.logEndOffset >= leaderHighWatermark
+    const isCompacted = endOfGaps(records, log.logEndOffset, isAsAppended ? 'between batches' : 'anywhere') !== NO_GAP
+    return !this.isCopying && ((isPartialCopy && !isInSync) || isCompacted)
   }
 
   /** Appends the whole batches of a response that belong to this leadership or an earlier one. Throws DiskError. */
@@ -384,6 +389,9 @@ export class Follower implements LogListener {
 function usableSize(records: Uint8Array, leaderEpoch: number): number {
   const view = viewOf(records)
   cursor.reset(records, view, 0, records.length)
-  while (cursor.next()) if (cursor.magic === 2 && batchLeaderEpoch(view, cursor.position) > leaderEpoch) break
+  while (cursor.next()) {
+    if (cursor.magic === 2 && batchLeaderEpoch(view, cursor.position) > leaderEpoch) break
+    if (cursor.lastOffset - batchBaseOffset(view, 0) > MAX_SEGMENT_SPAN) break
+  }
   return cursor.position
 }

@@ -271,7 +271,7 @@ export class ReplicaFetcher {
     }
     fetched.isMatched = true
     if (records !== null && records.length > 0) {
-      if (follower.needsCopy(records)) {
+      if (follower.needsCopy(records, Number(data.highWatermark))) {
         follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))
         this.#whileLeftOut(fetched, () => follower.beginCopy('as needed'))
         return

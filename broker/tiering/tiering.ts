@@ -14,6 +14,7 @@ import type { ObjectStore } from '../../host/object-store.ts'
 import { every } from '../../host/scheduling/every.ts'
 import { queueMicrotask } from '../../host/scheduling/microtask.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
+import { sharedRuns } from '../../host/scheduling/shared-runs.ts'
 import { BucketReader } from '../../storage/remote/bucket-reader.ts'
 import { partitionKey } from '../../storage/remote/manifest.ts'
 import type { PartitionImage } from '../metadata/image.ts'
@@ -156,19 +157,6 @@ export class Tiering implements TierGate, TieringStatus {
     this.#leaders.set(partition, leader)
     queueMicrotask(() => leader.wake())
     return leader.isAdmitted
-  }
-}
-
-/** Calls that arrive during a run share the next one, because the current one has begun too early for them. */
-function sharedRuns(work: () => Promise<void>): () => Promise<void> {
-  const runs = new Semaphore(1)
-  let next: Promise<void> | null = null
-  return () => {
-    next ??= runs.run(() => {
-      next = null
-      return work()
-    })
-    return next
   }
 }
 

@@ -76,12 +76,7 @@ export class WireClient implements KafkaClient {
     options: RequestOptions = {},
   ): Promise<ResponseOf<Name>> {
     if (!this.#brokers.has(brokerId)) await this.#toAny('Metadata', NO_TOPICS, { signal: options.signal })
-    const target = this.#brokers.get(brokerId)
-    if (target === undefined) {
-      const message = `broker ${brokerId} is down, or not part of the cluster`
-      throw new ClientError(ErrorCode.BROKER_NOT_AVAILABLE, message, { kind: 'unreachable', brokerId })
-    }
-    return await this.#toTarget(target, name, request, options)
+    return await this.#toTarget(this.#targetOf(brokerId), name, request, options)
   }
 
   toGroupCoordinator<Name extends ApiName>(
@@ -96,6 +91,11 @@ export class WireClient implements KafkaClient {
     })
   }
 
+  /** For responses in pooled memory. The last Metadata response must have listed the broker. */
+  peerOf(brokerId: number): PeerClient {
+    return this.#peerAt(this.#targetOf(brokerId))
+  }
+
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     return holdAndSleep(this.host, delayMs, signal)
   }
@@ -104,6 +104,13 @@ export class WireClient implements KafkaClient {
     this.#isClosed = true
     for (const peer of this.#peers.values()) peer.close()
     this.#peers.clear()
+  }
+
+  #targetOf(brokerId: number): Target {
+    const target = this.#brokers.get(brokerId)
+    if (target !== undefined) return target
+    const message = `broker ${brokerId} is down, or not part of the cluster`
+    throw new ClientError(ErrorCode.BROKER_NOT_AVAILABLE, message, { kind: 'unreachable', brokerId })
   }
 
   async #findCoordinator(key: string, { signal }: RequestOptions): Promise<number> {

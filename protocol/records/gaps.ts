@@ -12,7 +12,11 @@ const cursor = new BatchCursor()
  * Returns the end offset of the last whole batch that follows a gap or contains one, or NO_GAP. `fromOffset` is where
  * the batches were read from. Only batches of magic 2 are examined, because compaction writes no others.
  */
-export function endOfGaps(batches: Uint8Array, fromOffset: number): number {
+export function endOfGaps(
+  batches: Uint8Array,
+  fromOffset: number,
+  where: 'anywhere' | 'between batches' = 'anywhere',
+): number {
   const view = viewOf(batches)
   let found = NO_GAP
   cursor.reset(batches, view, 0, batches.length)
@@ -20,7 +24,8 @@ export function endOfGaps(batches: Uint8Array, fromOffset: number): number {
     if (cursor.magic < 2) continue
     const { position } = cursor
     const isComplete = batchRecordCount(view, position) > batchLastOffsetDelta(view, position)
-    if (!isComplete || batchBaseOffset(view, position) > expected) found = cursor.lastOffset + 1
+    if ((where === 'anywhere' && !isComplete) || batchBaseOffset(view, position) > expected)
+      found = cursor.lastOffset + 1
   }
   return found
 }

@@ -1,10 +1,10 @@
 // Makes access keys, and reads their secrets back.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
+import { readSecret, storeSecret } from '../../broker/api/service-port.ts'
 import { ABSENT, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { Random } from '../../host/host.ts'
 import { changeCatalog } from '../catalog-changes.ts'
-import { readSecret, storeSecret } from './stored-secrets.ts'
 import { ACCESS_KEYS, type AccessKey, USERS, UserStore } from './user-store.ts'
 
 /** Base 32, so that each random byte gives five unbiased bits. */

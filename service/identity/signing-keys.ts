@@ -3,8 +3,8 @@
 
 import { hkdfSync } from 'node:crypto'
 import type { ServicePort } from '../../broker/api/service-port.ts'
+import { readSecret, storeSecret } from '../../broker/api/service-port.ts'
 import { ABSENT, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
-import { readSecret, storeSecret } from './stored-secrets.ts'
 
 /** The key that signs, and a marker for each reset of the administrator. */
 export const SETUP = catalogKind<string>('service-setup')

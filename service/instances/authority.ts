@@ -7,10 +7,10 @@
 //   trusted   A     │    A and B             │    B and A             │    B
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
+import { readSecret, storeSecret } from '../../broker/api/service-port.ts'
 import { ABSENT, catalogKind, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
 import { readConfigFile } from '../../host/config-file.ts'
 import type { ActiveCaller } from '../caller.ts'
-import { readSecret, storeSecret } from '../identity/stored-secrets.ts'
 import {
   hasMisencodedName,
   type Issued,

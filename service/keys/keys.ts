@@ -2,12 +2,12 @@
 // master key if there is one. They wrap the master keys of encrypted instances, and clients' own data keys.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
+import { isSealed, readSecret, storeSecret } from '../../broker/api/service-port.ts'
 import { ABSENT, type Change, catalogKind, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
 import { decrypt, encrypt, KEY_SIZE } from '../../host/aes-gcm.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { changeCatalog } from '../catalog-changes.ts'
 import { projectDeleted, ResourceError } from '../errors.ts'
-import { isSealed, readSecret, storeSecret } from '../identity/stored-secrets.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { newUuid } from '../uuid.ts'
 

@@ -33,8 +33,9 @@ import { type LogConfig, UNLIMITED } from './log-config.ts'
  * Who appends. `client`: exactly one batch, everything is checked. `coordinator`: group, share and transaction
  * coordinators, trusted, may write control batches. `controller`: records of the metadata log, kept as they are.
  * `validated-client`: a batch that an accept function has returned; the log checks only its producer's state.
+ * `mirror`: batches that another cluster has accepted, with their timestamps and without any check of their producers.
  */
-export type AppendOrigin = 'client' | 'validated-client' | 'coordinator' | 'controller'
+export type AppendOrigin = 'client' | 'validated-client' | 'coordinator' | 'controller' | 'mirror'
 
 export const isClient = (origin: AppendOrigin): boolean => origin === 'client' || origin === 'validated-client'
 

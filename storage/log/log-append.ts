@@ -15,6 +15,7 @@ import { type AppendResult, appendError, appended } from './append-result.ts'
 import { type AppendOrigin, acceptProduced, isClient } from './append-validator.ts'
 import { quotaError } from './log-quota.ts'
 import type { LogState } from './log-state.ts'
+import { mirrorError } from './mirrored-log.ts'
 
 export function appendAsLeader(
   log: LogState,
@@ -25,9 +26,14 @@ export function appendAsLeader(
   const { config } = log
   const now = log.environment.host.clock.now()
   const { cipher } = log
-  const rejection = log.gate.check() ?? limitError(log, records) ?? (cipher && keyError(log, cipher, records))
+  const rejection =
+    mirrorError(log.topic, config, origin) ??
+    log.gate.check() ??
+    limitError(log, records) ??
+    (cipher && keyError(log, cipher, records))
   if (rejection !== null) {
-    log.producers.refused(records)
+    // A producer does not send a batch again after a final error, so its next batch must not wait for that.
+    if (rejection.errorCode !== ErrorCode.POLICY_VIOLATION) log.producers.refused(records)
     return rejection
   }
   const given = batch.viewOf(records)
@@ -35,11 +41,13 @@ export function appendAsLeader(
   if (!(bytes instanceof Uint8Array)) return bytes
   const view = bytes === records ? given : batch.viewOf(bytes)
   try {
-    const response = batch.hasProducerId(view, 0) ? log.producers.check(bytes, view, origin) : null
+    const response =
+      batch.hasProducerId(view, 0) && origin !== 'mirror' ? log.producers.check(bytes, view, origin) : null
     if (response !== null) return response
     const overQuota = config.quota !== null && isClient(origin) ? quotaError(log, config.quota) : null
     if (overQuota !== null) return overQuota
-    const logAppendTimeMs = config.messageTimestampType === 'LogAppendTime' && origin !== 'controller' ? now : -1
+    const keepsTime = origin === 'controller' || origin === 'mirror'
+    const logAppendTimeMs = config.messageTimestampType === 'LogAppendTime' && !keepsTime ? now : -1
     const baseOffset = log.local.logEndOffset
     const lastOffset = assignOffsets(bytes, view, baseOffset, leaderEpoch, logAppendTimeMs)
     if (cipher === null || batch.isControl(view, 0)) appendAssigned(log, bytes, view, baseOffset, lastOffset)

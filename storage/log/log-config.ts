@@ -62,6 +62,16 @@ export interface LogConfig {
   readonly quota: LogQuota | null
   /** The log is encrypted if the topic with this id is. */
   readonly encryptedWithTopicId: string | null
+  readonly mirror: LogMirror | null
+}
+
+/** The part of a topic's link to its source that a log acts on. broker/metadata/mirrored-topics.ts explains it. */
+export interface LogMirror {
+  readonly name: string
+  readonly state: 'mirroring' | 'draining' | 'stopped' | 'promoted'
+  readonly version: number
+  readonly firstEpoch: number
+  readonly cuts: readonly number[]
 }
 
 /** The size from which a log refuses producers, and the config that sets it. */
@@ -115,4 +125,5 @@ export const defaultLogConfig: LogConfig = {
   checkRecord: null,
   quota: null,
   encryptedWithTopicId: null,
+  mirror: null,
 }

@@ -34,6 +34,7 @@ import { type ReadDone, readLog, readLogSync, type SendDone, sendPart } from './
 import { deleteExpired, deleteWithoutCheckpoint, expire } from './log-retention.ts'
 import { LogState } from './log-state.ts'
 import { deleteRecordsBefore, restartingAt, truncatingTo } from './log-truncation.ts'
+import { endOfSourceEpoch } from './mirrored-log.ts'
 import type { PartitionProducers } from './partition-producers.ts'
 import { loadLog, type RecoveryReport } from './recovery.ts'
 import { type RemoteTier, searchBothTiers } from './remote-tier.ts'
@@ -192,7 +193,8 @@ export class Log {
   }
 
   endOffsetForEpoch(epoch: number): { epoch: number; endOffset: number } {
-    return this.#state.epochs.endOffsetFor(epoch, this.logEndOffset)
+    const ofSource = endOfSourceEpoch(this.config, this.partition, epoch, this.logEndOffset)
+    return ofSource ?? this.#state.epochs.endOffsetFor(epoch, this.logEndOffset)
   }
 
   epochForOffset(offset: number): number {

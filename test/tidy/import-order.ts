@@ -17,7 +17,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'tiering',
     'data',
     'security',
-    'delivery',
+    'delivery mirror',
     'metrics',
     'api',
     'assembly',

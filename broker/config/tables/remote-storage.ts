@@ -88,6 +88,10 @@ export const remoteStorageConfigs = {
     values: ['environment', 'web-identity', 'profile', 'container', 'instance'],
     doc: 'Where keys for the bucket are looked for without those two properties, in this order.',
   }),
+  'milena.mirror.credential.sources': list('', {
+    values: ['environment', 'web-identity', 'profile', 'container', 'instance'],
+    doc: "Where a mirror without keys may find this node's own, to log in to Amazon MSK. By default it may not.",
+  }),
   'milena.remote.region': string(null, {
     check: (text) => (/^[\w.-]{1,64}$/.test(text) ? null : 'Must be letters, digits, _ . and -'),
     doc: 'The region in signatures; by default that in the host name, then AWS_REGION, then us-east-1.',

@@ -13,6 +13,7 @@ export interface CoordinatorDependencies {
   readonly host: Host
   readonly config: BrokerConfig
   readonly metadata: {
+    catchUp(timeoutMs: number): Promise<boolean>
     readonly image: MetadataImage
     subscribe(listener: (image: MetadataImage, delta: MetadataDelta) => void): void
     catchUp(timeoutMs: number): Promise<boolean>

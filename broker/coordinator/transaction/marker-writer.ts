@@ -9,6 +9,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
+import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { EPOCH_BUMP_VERSION } from './transaction.ts'
 import type { Marker } from './transaction-machine.ts'
@@ -20,6 +21,8 @@ export interface MarkerWriterOptions {
   readonly groupTopic: string
   /** Appends synchronously; resolves when the marker is committed or rejected. */
   readonly endGroupTransaction: (index: number, marker: Marker) => Promise<number>
+  /** Resolves to whether this broker has applied all metadata that was committed at the call. */
+  readonly catchUp: () => Promise<boolean>
 }
 
 export class MarkerWriter {
@@ -36,7 +39,15 @@ export class MarkerWriter {
     if (partition === undefined) return Promise.resolve(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     const errorCode = partition.isLeader ? epochError(partition, marker) : ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (errorCode !== ErrorCode.NONE) return Promise.resolve(errorCode)
+    // A mirrored log has none of the transaction's records, and a marker would take an offset of the source.
+    if (isMirrored(partition.log.config)) return this.#skip(partition)
     return topic === groupTopic ? endGroupTransaction(index, marker) : this.#append(partition, marker)
+  }
+
+  /** A leader that has been replaced may not know of the promotion, after which its successor needs the marker. */
+  async #skip(partition: Partition): Promise<number> {
+    const isNeedless = (await this.#options.catchUp()) && partition.isLeader && isMirrored(partition.log.config)
+    return isNeedless ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
   #append(partition: Partition, marker: Marker): Promise<number> {

@@ -32,6 +32,10 @@ export class ProducerIds {
     return this.#next === this.#end ? undefined : this.#next++
   }
 
+  discardBelow(firstId: bigint): void {
+    if (this.#next < firstId) this.#next = this.#end
+  }
+
   /** Allocates a block unless ids are left. Resolves to an error code. */
   replenish(): Promise<number> {
     if (this.#next !== this.#end) return Promise.resolve(ErrorCode.NONE)

@@ -4,6 +4,7 @@ import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topic
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { initialFactor, initialMinIsr } from '../../controller/internal-replication.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { DISTANT_PRODUCER_IDS } from '../../metadata/mirrored-topics.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import { endGroupTransaction } from '../group/offsets/transactional-commit.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
@@ -16,6 +17,8 @@ import { type AllocateBlock, ProducerIds } from './producer-ids.ts'
 import { transactionConfigOf } from './transaction-config.ts'
 import { TransactionCoordinator } from './transaction-coordinator.ts'
 import { TransactionVerifier } from './verifier.ts'
+
+const CATCH_UP_MS = 5000
 
 export interface TransactionServices {
   readonly transactions: TransactionCoordinator
@@ -33,10 +36,14 @@ export function createTransactionServices(
   allocateBlock: AllocateBlock,
 ): TransactionServices {
   const producerIds = new ProducerIds(allocateBlock)
+  metadata.subscribe(({ nextProducerId }) => {
+    if (nextProducerId >= DISTANT_PRODUCER_IDS) producerIds.discardBelow(DISTANT_PRODUCER_IDS)
+  })
   const markers = new MarkerWriter({
     host,
     partition: (topic, index) => replicas.partition(topic, index),
     groupTopic: GROUP_TOPIC,
+    catchUp: () => metadata.catchUp(CATCH_UP_MS),
     endGroupTransaction: (index, marker) => endGroupTransaction(groups, index, marker),
   })
   const transactions = new TransactionCoordinator({

@@ -19,6 +19,7 @@ import { type Chunk, dropChunks } from '../../../host/file-part.ts'
 import { queueMicrotask } from '../../../host/scheduling/microtask.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import { Deadline, type Deadlines } from '../../replication/deadlines.ts'
 import type { Partition, ReadableLog } from '../../replication/partition.ts'
 import { type FetchTarget, isUnknownOrDenied, NO_RECORDS } from './fetch-target.ts'
@@ -313,7 +314,9 @@ export class DelayedFetch extends Deadline {
     target.seenProgress = this.#progressOf(partition)
     target.errorCode = this.#accessError(target, partition) || target.errorCode
     const logStartOffset = this.#readsStored ? log.logStartOffset : log.earliestOffset
-    const isOutOfRange = target.fetchOffset < logStartOffset || target.fetchOffset > log.logEndOffset
+    // A consumer that brings its position from a mirror's source waits until the copy has reached it.
+    const isBeyondEnd = target.fetchOffset > log.logEndOffset && (this.#readsStored || !isMirrored(log.config))
+    const isOutOfRange = target.fetchOffset < logStartOffset || isBeyondEnd
     if (isOutOfRange && target.errorCode === ErrorCode.NONE && target.divergingEpoch === undefined) {
       // A follower may lag. Only the leader may make a consumer reset its offset.
       target.errorCode = partition.isLeader ? ErrorCode.OFFSET_OUT_OF_RANGE : ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -8,6 +8,7 @@ import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
 import { batchBaseSequence, batchProducerEpoch, batchProducerId, viewOf } from '../../../protocol/records/batch.ts'
 import { RECORDS } from '../../../protocol/records/layout.ts'
 import type { UnwrittenMemory } from '../../../storage/durability/commit/write-coalescer.ts'
+import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import {
   endedError,
   lastEpoch,
@@ -139,7 +140,8 @@ function verificationRequest(
       if (isOther) return ErrorCode.INVALID_PRODUCER_ID_MAPPING
       // The append to a partition that is not led here fails by itself.
       if (typeof partition === 'number') continue
-      if (!partition.isLeader) {
+      // A mirrored log gets no markers, so a verification must not outlast its promotion.
+      if (!partition.isLeader || isMirrored(partition.log.config)) {
         found.delete(partition)
         continue
       }

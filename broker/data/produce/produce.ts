@@ -13,6 +13,7 @@ import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
 import type { Acceptance, AppendOrigin } from '../../../storage/log/append-validator.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
+import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import { ACKS_ALL } from '../../replication/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { DelayedProduce, ProducedPartition } from './delayed-produce.ts'
@@ -134,7 +135,9 @@ export abstract class Produce extends DelayedProduce {
     }
     const pause = this.acks === 1 ? (partition.leader?.pause ?? null) : null
     const mayWait = pause !== null || this.#context.validations.mayConcern(partition)
-    if (mayWait || isCompressed(batch) || this.rulesOf(partition) !== null) {
+    const isValidatedFirst = mayWait || isCompressed(batch) || this.rulesOf(partition) !== null
+    // A mirrored log has to refuse the batch now, because its transaction has not been verified.
+    if (isValidatedFirst && !isMirrored(partition.log.config)) {
       this.#validateAndAppend(partition, batch, pause, produced)
     } else {
       this.#append(partition, batch, 'client', this.#transactionError(partition), produced)

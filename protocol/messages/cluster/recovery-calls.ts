@@ -38,7 +38,7 @@ export interface RecoveryCall<Request extends Fields, Result extends Fields> {
 export type RequestOfCall<Call extends { request: Message<Fields> }> = Infer<Call['request']>
 export type ResultOfCall<Call extends { result: Message<Fields> }> = Infer<Call['result']>
 
-function call<Request extends Fields, Result extends Fields>(
+export function call<Request extends Fields, Result extends Fields>(
   name: string,
   asked: Request,
   result: Result,

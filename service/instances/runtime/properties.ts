@@ -3,13 +3,13 @@
 
 import {
   type BrokerConfig,
+  readSecret,
   type ServicePort,
   STANDARD_AUTHORIZER,
   segmentSizeWithin,
 } from '../../../broker/api/service-port.ts'
 import { MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../../../client/connection/sasl/scram-keys.ts'
 import { countNodesOf } from '../../../protocol/broker-ids.ts'
-import { readSecret } from '../../identity/stored-secrets.ts'
 import type { Authority } from '../authority.ts'
 import type { Issued } from '../certificates.ts'
 import {

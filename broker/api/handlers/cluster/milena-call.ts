@@ -17,6 +17,16 @@ import { nameQueues } from './name-queues.ts'
 const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
 
 const RECOVERY_CALLS = [
+  'CheckMirror',
+  'CreateMirror',
+  'UpdateMirror',
+  'PauseMirror',
+  'ResumeMirror',
+  'PromoteMirror',
+  'CancelMirrorPromotion',
+  'DeleteMirror',
+  'DescribeMirror',
+  'ListMirrors',
   'DescribeWaits',
   'DescribeReplicas',
   'EndWaits',

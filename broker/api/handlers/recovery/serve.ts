@@ -1,5 +1,5 @@
-// Serves the calls with which an operator recovers partitions, on any listener. Each needs Describe on the cluster, and
-// its handler may ask for more. Only decryption depends on the catalog.
+// Serves the calls with which an operator recovers partitions, lists clients or runs mirrors, on any listener. Each
+// needs Describe on the cluster, and its handler may ask for more. Recovery depends on the catalog only to decrypt.
 
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import type { MilenaCallRequest } from '../../../../protocol/messages/cluster/milena-call.ts'
@@ -8,13 +8,23 @@ import { refusal } from '../../../network/peers/private-calls.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { Outcome } from '../../../security/audit/audit.ts'
 import type { Services } from '../../services.ts'
+import { mirrorCalls } from '../cluster/mirrors.ts'
 import type { HandlerResponse, RequestContext } from '../handler.ts'
 import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
 import { serveDropDamage } from './damage.ts'
 import { deleteSetAside, listSetAside, readSetAside } from './set-aside.ts'
 import { describeReplicas, describeWaits, endWaits } from './waits.ts'
 
-const CALLS = [describeWaits, describeReplicas, endWaits, listSetAside, readSetAside, deleteSetAside, serveDropDamage]
+const CALLS = [
+  describeWaits,
+  describeReplicas,
+  endWaits,
+  listSetAside,
+  readSetAside,
+  deleteSetAside,
+  serveDropDamage,
+  ...mirrorCalls,
+]
 
 export async function serveRecoveryCall(
   services: Services,

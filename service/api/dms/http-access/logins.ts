@@ -1,13 +1,13 @@
 // Finds the user of an instance who has signed a request. The secret is a password that a person has chosen, so wrong
 // signatures are limited like failed logins.
 
+import { readSecret } from '../../../../broker/api/service-port.ts'
 import type { HttpRequest } from '../../../../host/http.ts'
 import { ServiceError } from '../../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import type { Guest, ReadBody } from '../../../http/route.ts'
 import { LoginFailures } from '../../../identity/login-failures.ts'
 import { auditFailedLogin } from '../../../identity/password-checks.ts'
-import { readSecret } from '../../../identity/stored-secrets.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, type InstanceUser, userSecretContext } from '../../../instances/definition.ts'
 import { networkOf } from '../../../shares/client-network.ts'

@@ -2,9 +2,9 @@
 // instance therefore applies its own ACLs, quotas and limits.
 
 import { createHmac } from 'node:crypto'
+import { readSecret } from '../../../../broker/api/service-port.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { guestHolder } from '../../../http/admission.ts'
-import { readSecret } from '../../../identity/stored-secrets.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, serviceSecretContext } from '../../../instances/definition.ts'
 import { HANDLE_KEY } from '../../../queues/handles.ts'

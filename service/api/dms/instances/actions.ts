@@ -1,6 +1,7 @@
 // Restarts and deletes several instances at once, and changes the initial password and automatic topic creation.
 
 import { type Static, Type } from 'typebox'
+import { storeSecret } from '../../../../broker/api/service-port.ts'
 import { setScramPassword } from '../../../../client/admin/scram.ts'
 import { checkMayCreateCredentials, type ProjectCaller } from '../../../caller.ts'
 import { ServiceError } from '../../../errors.ts'
@@ -8,7 +9,6 @@ import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
-import { storeSecret } from '../../../identity/stored-secrets.ts'
 import { awaitChange, beginChange, deleteInstance } from '../../../instances/changes.ts'
 import { type InstanceContext, openInstance } from '../../../instances/context.ts'
 import { userSecretContext } from '../../../instances/definition.ts'

@@ -1,12 +1,12 @@
 // Creates an instance. The v1.0 body and the v2 body differ only in their optional members, so one schema takes both.
 
 import { type Static, Type } from 'typebox'
+import { storeSecret } from '../../../../broker/api/service-port.ts'
 import { checkMayCreateCredentials, type ProjectCaller } from '../../../caller.ts'
 import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
-import { storeSecret } from '../../../identity/stored-secrets.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import {
   INSTANCE_FORMAT,

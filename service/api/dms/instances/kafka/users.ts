@@ -3,6 +3,7 @@
 // first, so a call that fails halfway leaves no login behind and can be repeated.
 
 import { type Static, Type } from 'typebox'
+import { storeSecret } from '../../../../../broker/api/service-port.ts'
 import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../../../client/admin/acls.ts'
 import { deleteScramUser, listScramUsers, setScramPassword } from '../../../../../client/admin/scram.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
@@ -10,7 +11,6 @@ import { checkMayCreateCredentials, type ProjectCaller } from '../../../../calle
 import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
-import { storeSecret } from '../../../../identity/stored-secrets.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import { type Instance, type InstanceUser, userSecretContext } from '../../../../instances/definition.ts'
 import { needsSasl } from '../../../../instances/errors.ts'

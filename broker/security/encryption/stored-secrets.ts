@@ -1,10 +1,14 @@
-// Secrets that the service has to read back from the catalog: sealed where a master key is configured, else clear.
+// Secrets that a node has to read back from the catalog: sealed where a master key is configured, else clear.
 
-import type { ServicePort } from '../../broker/api/service-port.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Secrets } from './secrets.ts'
 
 const CLEAR = 'clear:'
 
-type SecretServices = Pick<ServicePort, 'config' | 'encryption'>
+interface SecretServices {
+  readonly config: BrokerConfig
+  readonly encryption: { readonly secrets: Secrets }
+}
 
 /** `context` names the secret's entry. Rejects with KeyUnavailable. */
 export async function storeSecret({ config, encryption }: SecretServices, secret: string, context: string) {

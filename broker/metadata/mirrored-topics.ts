@@ -1,0 +1,84 @@
+// The link between a topic and its source in another cluster (broker/mirror/). It is stored in the topic's configs, so
+// a leader knows it before it serves. Only brokers change those configs, and DescribeConfigs does not list them.
+//
+//   state       the mirror appends   producers are
+//   mirroring   yes                  refused
+//   draining    yes                  told to retry
+//   stopped     no                   told to retry
+//   promoted    no                   served. No other state follows this one.
+
+import { type ConfigsImage, RESOURCE } from './image.ts'
+
+export const MIRROR_LINK = 'milena.mirror'
+const CUTS = `${MIRROR_LINK}.cuts.`
+/** A config holds 32 KiB, and an offset takes up to 17 bytes. */
+const CUTS_PER_CONFIG = 1000
+export const LINK_FORMAT = 1
+
+/** A cluster with mirrors allocates producer ids from here on, because producers may bring theirs from the source. */
+export const DISTANT_PRODUCER_IDS = 2n ** 40n
+/** This is added to the producer id of each copied batch. No cluster allocates such ids. */
+export const COPIED_PRODUCER_IDS = 2n ** 50n
+
+export interface MirrorLink {
+  readonly format: number
+  readonly mirror: string
+  readonly sourceClusterId: string
+  /** Kafka has topic ids since 2.8. */
+  readonly sourceTopicId: string | null
+  /** Tells the topic from an earlier copy of the same name. */
+  readonly createdAtMs: number
+  /** The leader epoch of new partitions. All lower epochs are the source's. */
+  readonly firstEpoch: number
+  readonly state: 'mirroring' | 'draining' | 'stopped' | 'promoted'
+  /** The topic was promoted without its source, and may hold transactions that the source will never end. */
+  readonly isForced: boolean
+  /** Each change adds one, and the controller refuses a change that is based on an earlier version. */
+  readonly version: number
+}
+
+type Configs = ReadonlyMap<string, string | null>
+
+export const isMirrorConfig = (name: string): boolean => name === MIRROR_LINK || name.startsWith(CUTS)
+
+/** `values` are the configs of one topic. */
+export function linkIn(values: Configs): MirrorLink | null {
+  const text = values.get(MIRROR_LINK)
+  return text ? JSON.parse(text) : null
+}
+
+/** The end offset of each partition at the promotion. The list is empty before that. */
+export function cutsIn(values: Configs): number[] {
+  const cuts: number[] = []
+  for (let part = 0; values.has(CUTS + part); part++) cuts.push(...JSON.parse(values.get(CUTS + part)!))
+  return cuts
+}
+
+export function linkConfigs(link: MirrorLink, cuts: readonly number[] = []): Record<string, string> {
+  const configs: Record<string, string> = { [MIRROR_LINK]: JSON.stringify(link) }
+  for (let from = 0; from < cuts.length; from += CUTS_PER_CONFIG) {
+    configs[CUTS + from / CUTS_PER_CONFIG] = JSON.stringify(cuts.slice(from, from + CUTS_PER_CONFIG))
+  }
+  return configs
+}
+
+const indexed = new WeakMap<ConfigsImage, ReadonlyMap<string, MirrorLink>>()
+
+/** By topic name, with the promoted topics. The configs are searched once after each change. */
+export function mirrorLinks(configs: ConfigsImage): ReadonlyMap<string, MirrorLink> {
+  const known = indexed.get(configs)
+  if (known !== undefined) return known
+  const found = new Map<string, MirrorLink>()
+  for (const [{ type, name }, values] of configs) {
+    const link = type === RESOURCE.topic ? linkIn(values) : null
+    if (link !== null) found.set(name, link)
+  }
+  indexed.set(configs, found)
+  return found
+}
+
+/** The name of the mirror that fills a topic, or null if the topic takes writes. */
+export function mirrorOf(configs: ConfigsImage, topic: string): string | null {
+  const link = linkIn(configs.of(RESOURCE.topic, topic))
+  return link === null || link.state === 'promoted' ? null : link.mirror
+}

@@ -1,0 +1,37 @@
+// The requests about mirrors between the brokers of this cluster.
+
+import { array, bool, bytes, float64, int32, string, uuid, versions } from '../../protocol/schema.ts'
+import { type Body, privateCall } from '../network/peers/private-calls.ts'
+
+const V0 = versions(0, 0, { flexible: 0 })
+
+const REPORT = {
+  topicId: uuid(),
+  index: int32(),
+  leaderEpoch: int32(),
+  /** The version of the topic's link that the leader obeys. */
+  linkVersion: int32(),
+  endOffset: float64(),
+  committedOffset: float64(),
+  /** Every in-sync replica ends where the leader does. */
+  isReplicated: bool(),
+  /** The source is known to hold the log that was copied, and the copy begins where that log does. */
+  isVerified: bool(),
+  isFailed: bool(),
+  problem: string({ nullable: true }),
+  /** The source's transactions that are open in the copy. */
+  open: array({ producerId: string(), firstOffset: float64() }),
+}
+
+export type PartitionReport = Body<typeof REPORT>
+
+/** The response has the partitions of a mirror that the broker leads. */
+export const ReportMirrored = privateCall('ReportMirrored', V0, { mirror: string() }, { partitions: array(REPORT) })
+
+/** For the catalog's leader. `status` is the JSON of a MirrorStatus, or null if the broker does not run the mirror. */
+export const ReadMirrorStatus = privateCall(
+  'ReadMirrorStatus',
+  V0,
+  { mirror: string() },
+  { status: bytes({ nullable: true }) },
+)

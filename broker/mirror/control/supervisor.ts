@@ -1,0 +1,166 @@
+// The work for one mirror that a single broker does. Each job is a task of its own, so that a source which does not
+// respond cannot delay a forced promotion.
+
+import { batchesOf } from '../../../client/admin/batches.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
+import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import { Task } from '../../../host/scheduling/task.ts'
+import { MirrorError, type MirrorFinding, type MirrorStatus } from '../../../protocol/mirrors.ts'
+import { ANY_REVISION, check, put, remove } from '../../coordinator/catalog/entries.ts'
+import type { MirrorContext } from '../context.ts'
+import { type Definition, MIRRORS, OWNED_KINDS } from '../entries.ts'
+import { currentImage, isUnpromoted, type LinkedTopic, linkedTopics } from '../links.ts'
+import { problemOf } from '../problems.ts'
+import { Source } from '../source.ts'
+import { Promotion } from './promotion.ts'
+import { LagTrend, statusOf } from './status.ts'
+import { type RangeOf, readReports, readSourceRanges } from './survey.ts'
+import { followTopics } from './topics.ts'
+
+const TOPICS_MS = 2000
+const STATUS_MS = 5000
+const PROMOTION_MS = 100
+/** An earlier supervisor may still change a topic's state, so promotions are also looked at without a request. */
+const IDLE_PROMOTION_MS = 5000
+/** A job rests this many times as long as it has taken, which bounds the load of a large mirror on its source. */
+const REST_FACTOR = 10
+const MAX_REST_MS = 30_000
+const RETRY = { firstMs: 100, maxMs: 5000 }
+/** A status waits this long for the source's offsets, and then shows the last ones that were read. */
+const SOURCE_WAIT_MS = 2000
+const NO_RANGES: RangeOf = () => undefined
+
+export class Supervisor {
+  readonly source: Source
+  /** For metrics. It is renewed every few seconds. */
+  lastStatus: MirrorStatus | null = null
+  readonly #context: MirrorContext
+  readonly #promotion: Promotion
+  readonly #tasks: Task[] = []
+  /** By job. A failure stands beside the findings of the job's last complete run. */
+  readonly #findings = new Map<string, readonly MirrorFinding[]>()
+  readonly #failures = new Map<string, MirrorFinding>()
+  readonly #trend = new LagTrend()
+  readonly #topicRounds = new Semaphore(1)
+  readonly #readRanges = sharedRuns(() => this.#readRangesNow())
+  #rangeOf = NO_RANGES
+
+  constructor(context: MirrorContext, definition: Definition) {
+    this.#context = context
+    this.source = new Source(context, definition)
+    this.#promotion = new Promotion(context, this.source, (topics, isWhole) => this.#copyRest(topics, isWhole))
+    this.#repeat('topics', TOPICS_MS, async () => this.#isFollowing && (await this.#followTopics()))
+    this.#repeat('status', STATUS_MS, () => this.status())
+    this.#add('promotion', () => this.#promote('planned'))
+    this.#add('forced promotion', () => this.#promote('forced'))
+  }
+
+  wake(): void {
+    for (const task of this.#tasks) task.wake()
+  }
+
+  stop(): void {
+    for (const task of this.#tasks) task.stop()
+    this.source.close()
+  }
+
+  async status(): Promise<MirrorStatus> {
+    await Promise.race([this.#readRanges(), sleep(this.#context.host.timers, SOURCE_WAIT_MS)])
+    const reportOf = await readReports(this.#context, this.source.definition.name)
+    const findings = [...this.#failures.values(), ...[...this.#findings.values()].flat()]
+    const { definition } = this.source
+    const observed = { definition, reportOf, rangeOf: this.#rangeOf, waitingFor: this.#promotion.waitingFor, findings }
+    this.lastStatus = statusOf(this.#context, observed, this.#trend)
+    return this.lastStatus
+  }
+
+  get #isFollowing(): boolean {
+    const { isPaused, isPromoted, promotion } = this.source.definition
+    return !isPaused && !isPromoted && promotion !== 'forced'
+  }
+
+  #add(job: string, step: () => Promise<number>): void {
+    const { host } = this.#context
+    const recorded = async (): Promise<number> => {
+      try {
+        const delayMs = await step()
+        this.#failures.delete(job)
+        return delayMs
+      } catch (error) {
+        this.#failures.set(job, { level: 'error', subject: job, message: problemOf(host.logger, error) })
+        throw error
+      }
+    }
+    const log = (): void => {
+      const fields = { mirror: this.source.definition.name, job, problem: this.#failures.get(job)?.message }
+      host.logger.warn('a job of a mirror keeps failing', fields)
+    }
+    this.#tasks.push(new Task(host, recorded, { retry: RETRY, logFromMs: RETRY.maxMs, log }))
+  }
+
+  #repeat(job: string, intervalMs: number, run: () => Promise<unknown>): void {
+    const { clock } = this.#context.host
+    this.#add(job, async () => {
+      const startMs = clock.monotonic()
+      await run()
+      return Math.ceil(Math.min(MAX_REST_MS, Math.max(intervalMs, REST_FACTOR * (clock.monotonic() - startMs))))
+    })
+  }
+
+  async #readRangesNow(): Promise<void> {
+    const { metadata, host } = this.#context
+    try {
+      this.#rangeOf = await readSourceRanges(this.source, linkedTopics(metadata.image, this.source.definition))
+      this.#failures.delete('source')
+    } catch (error) {
+      this.#rangeOf = NO_RANGES
+      const level = this.source.definition.isPromoted ? 'note' : 'error'
+      this.#failures.set('source', { level, subject: 'source', message: problemOf(host.logger, error) })
+    }
+  }
+
+  #followTopics(): Promise<readonly MirrorFinding[]> {
+    return this.#topicRounds.run(async () => {
+      const { findings, failures } = await followTopics(this.#context, this.source)
+      this.#findings.set('topics', [...failures, ...findings])
+      return failures
+    })
+  }
+
+  async #copyRest(topics: readonly LinkedTopic[], isWholeMirror: boolean): Promise<void> {
+    const subjects = new Set(topics.map(({ name }) => `topic ${name}`))
+    const failure = (await this.#followTopics()).find(({ subject }) => isWholeMirror || subjects.has(subject))
+    if (failure !== undefined) throw new MirrorError('refused', `${failure.subject}: ${failure.message}`)
+  }
+
+  async #promote(kind: 'planned' | 'forced'): Promise<number> {
+    await this.#context.catalog.sync()
+    const wasDue = await (kind === 'forced' ? this.#promotion.advanceForced() : this.#promotion.advancePlanned())
+    const isFinishing = this.source.definition.promotion === kind && (await this.#finish())
+    return wasDue || isFinishing ? PROMOTION_MS : IDLE_PROMOTION_MS
+  }
+
+  /** Ends the promotion or the deletion of the whole mirror, once no topic is left. Resolves to whether that is due. */
+  async #finish(): Promise<boolean> {
+    const { catalog } = this.#context
+    const { definition, isDefined } = this.source
+    const { name, promotion, isPromoted, isDeleting } = definition
+    if (!isDefined || (isPromoted && !isDeleting)) return false
+    const { revision } = catalog.get(MIRRORS, name)!
+    const isDone = async () => !linkedTopics(await currentImage(this.#context), definition).some(isUnpromoted)
+    if (!(await isDone())) return true
+    // The source may have topics that the mirror has not created yet.
+    if (promotion === 'planned') await this.#copyRest([], true)
+    if (!(await isDone())) return true
+    if (!isDeleting) await catalog.write([put(MIRRORS, name, { ...definition, isPromoted: true }, revision)])
+    else {
+      const owned = OWNED_KINDS.flatMap((kind) =>
+        catalog.list<unknown>(kind, `${name}/`).map(({ key }) => remove(kind, key, ANY_REVISION)),
+      )
+      for (const changes of batchesOf(owned)) await catalog.write([check(MIRRORS, name, revision), ...changes])
+      await catalog.write([remove(MIRRORS, name, revision)])
+    }
+    return true
+  }
+}

@@ -1,0 +1,53 @@
+// What the catalog holds about mirrors. It has no record of progress: a partition goes on from the end of its log.
+
+import type { AbortedAtPromotion, MirrorSettings } from '../../protocol/mirrors.ts'
+import { catalogKind } from '../coordinator/catalog/entries.ts'
+
+/** The format of a definition and of the other entries of its mirror. */
+export const MIRROR_FORMAT = 1
+
+export interface Definition {
+  readonly format: number
+  readonly name: string
+  readonly settings: MirrorSettings
+  /** The JSON of the login, as `storeSecret` has stored it. */
+  readonly secret: string
+  /** The login without its secrets, for operators. */
+  readonly login: string
+  readonly sourceClusterId: string
+  readonly createdAtMs: number
+  readonly isPaused: boolean
+  /** The promotion of all topics that an operator has requested. */
+  readonly promotion: 'planned' | 'forced' | null
+  /** That promotion has ended, so the mirror takes no further topics. */
+  readonly isPromoted: boolean
+  readonly isDeleting: boolean
+}
+
+/** The promotion of a single topic. It keeps the mirror from copying the topic again after a deletion. */
+export interface TopicPromotion {
+  /** The topics of one planned request are promoted together. */
+  readonly requestId: string
+  readonly isForced: boolean
+  readonly aborted: readonly AbortedAtPromotion[]
+}
+
+/** What the leader of a partition has found, and its successors have to know. */
+export interface PartitionNotes {
+  /** Why the source's log may not be the one that was copied. It stands until the source shows a copied record. */
+  readonly divergence?: string | undefined
+  /** The latest range that the source deleted before it was copied, and the offsets in all such ranges. */
+  readonly lost?: { readonly fromOffset: number; readonly toOffset: number; readonly totalCount: number }
+  /** From this offset on, the source may have removed tombstones and markers before they were copied. */
+  readonly purgedOffset?: number
+}
+
+export const MIRRORS = catalogKind<Definition>('mirror')
+export const PROMOTIONS = catalogKind<TopicPromotion>('mirror-promotion')
+export const PARTITION_NOTES = catalogKind<PartitionNotes>('mirror-partition')
+
+/** The keys of these kinds begin with a mirror's name and a slash. Their entries are removed with the mirror. */
+export const OWNED_KINDS = [PROMOTIONS, PARTITION_NOTES]
+
+export const promotionKey = (mirror: string, topic: string): string => `${mirror}/${topic}`
+export const notesKey = (mirror: string, topicId: string, index: number): string => `${mirror}/${topicId}/${index}`

@@ -1,0 +1,29 @@
+// A mirror copies topics from another cluster with the same offsets, until an operator promotes them.
+//
+//   operations.ts   on any broker            writes what the operator wants to the catalog
+//   control/        at the catalog's leader  follows the source's topics, configs and groups, and promotes
+//   copy/           at partitions' leaders   reads the source as a consumer does, and appends
+//
+// docs/internals/decisions/mirrors.md has the reasons for this design.
+
+import type { MirrorContext } from './context.ts'
+import { Supervisors } from './control/supervisors.ts'
+import { Copiers } from './copy/copiers.ts'
+import { MirrorOperations } from './operations.ts'
+
+export class Mirrors {
+  readonly operations: MirrorOperations
+  readonly copiers: Copiers
+  readonly supervisors: Supervisors
+
+  constructor(context: MirrorContext) {
+    this.copiers = new Copiers(context)
+    this.supervisors = new Supervisors(context)
+    this.operations = new MirrorOperations(context)
+  }
+
+  stop(): void {
+    this.supervisors.stop()
+    this.copiers.stop()
+  }
+}

@@ -1,0 +1,55 @@
+// Loads the code for mirrors when the cluster has one, or when an operator asks about them.
+
+import { MirrorError } from '../../protocol/mirrors.ts'
+import { mirrorLinks } from '../metadata/mirrored-topics.ts'
+import type { MirrorContext } from './context.ts'
+import { MIRRORS } from './entries.ts'
+import type { Mirrors } from './mirrors.ts'
+
+const RELOAD_MS = 5000
+
+let code: typeof import('./mirrors.ts') | null = null
+
+/** A simulation calls this first, because an import takes real time. */
+export async function loadMirrors() {
+  code ??= await import('./mirrors.ts')
+  return code
+}
+
+export class MirrorsOnDemand {
+  #context: MirrorContext | null = null
+  #loaded: Mirrors | null = null
+
+  get loaded(): Mirrors | null {
+    return this.#loaded
+  }
+
+  start(context: MirrorContext): void {
+    const { catalog, metadata } = context
+    this.#context = context
+    catalog.subscribe(MIRRORS, () => this.#loadInBackground())
+    // A topic outlives its mirror, and its next leader may have transactions to abort (copy/open-transactions.ts).
+    const hasForced = [...mirrorLinks(metadata.image.configs).values()].some(({ isForced }) => isForced)
+    if (hasForced || catalog.list(MIRRORS).length > 0) this.#loadInBackground()
+  }
+
+  async load(): Promise<Mirrors> {
+    const { Mirrors } = await loadMirrors()
+    if (this.#context === null) throw new MirrorError('unavailable', 'the broker is starting or stopping')
+    this.#loaded ??= new Mirrors(this.#context)
+    return this.#loaded
+  }
+
+  stop(): void {
+    this.#context = null
+    this.#loaded?.stop()
+  }
+
+  #loadInBackground(): void {
+    this.load().catch((error: unknown) => {
+      const host = this.#context?.host
+      host?.logger.error('the code for mirrors cannot be loaded', { error: String(error) })
+      host?.timers.after(RELOAD_MS, () => this.#loadInBackground())
+    })
+  }
+}

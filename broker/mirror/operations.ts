@@ -1,0 +1,257 @@
+// What an operator can do with mirrors. The caller has checked the operator's rights, but not the arguments. An
+// operation is a change in the catalog, which the supervisor then carries out, also after a crash.
+//
+// Every method rejects with MirrorError.
+
+import { LoginError } from '../../client/connection/login-error.ts'
+import { describeLogin, parseStoredLogin } from '../../client/connection/stored-login.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { Retries } from '../../client/retries.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
+import { type MirrorCheck, MirrorError, type MirrorSettings, type MirrorStatus } from '../../protocol/mirrors.ts'
+import { ABSENT, type Change, put, remove } from '../coordinator/catalog/entries.ts'
+import { hasMirrors } from '../metadata/features.ts'
+import { mirrorLinks } from '../metadata/mirrored-topics.ts'
+import { storeSecret } from '../security/encryption/stored-secrets.ts'
+import { ReadMirrorStatus } from './calls.ts'
+import type { MirrorContext } from './context.ts'
+import { checkSource } from './control/check.ts'
+import { followTopics } from './control/topics.ts'
+import { type Definition, MIRROR_FORMAT, MIRRORS, PROMOTIONS, promotionKey } from './entries.ts'
+import { currentImage, isUnpromoted, linkedTopics } from './links.ts'
+import { isExpected, problemOf } from './problems.ts'
+import {
+  arePatterns,
+  changedSettings,
+  check,
+  checkName,
+  DEFAULT_SETTINGS,
+  MAX_LISTED_TOPICS,
+  matches,
+  PATTERNS_RULE,
+} from './settings.ts'
+import { connect, readMetadata, Source, secretContext } from './source.ts'
+
+/** Each mirror has its own connections and fetch buffers on every broker. */
+export const MAX_MIRRORS = 16
+const DESCRIBE_TIMEOUT_MS = 10_000
+const NEW = { format: MIRROR_FORMAT, isPaused: false, promotion: null, isPromoted: false, isDeleting: false }
+
+export class MirrorOperations {
+  readonly #context: MirrorContext
+
+  constructor(context: MirrorContext) {
+    this.#context = context
+  }
+
+  /** Changes nothing. `login` is a StoredLogin. */
+  check(given: Partial<MirrorSettings>, login: unknown): Promise<MirrorCheck> {
+    return this.#run(() => this.#check(null, changedSettings(DEFAULT_SETTINGS, given), login))
+  }
+
+  /** Resolves to the findings of the check, once the topics exist. */
+  create(name: string, given: Partial<MirrorSettings>, login: unknown): Promise<MirrorCheck> {
+    return this.#run(async () => {
+      const { catalog, host } = this.#context
+      checkName(name)
+      const settings = changedSettings(DEFAULT_SETTINGS, given)
+      const exists = new MirrorError('exists', `the mirror ${name} exists already`)
+      if (catalog.get(MIRRORS, name) !== undefined) throw exists
+      if (catalog.list(MIRRORS).length >= MAX_MIRRORS) throw refused(`a cluster can have ${MAX_MIRRORS} mirrors`)
+      const result = await this.#check(name, settings, login)
+      refuseUseless(settings, result)
+      const identity = { name, sourceClusterId: result.sourceClusterId, createdAtMs: host.clock.now() }
+      const definition = { ...NEW, ...identity, settings, ...(await this.#stored(name, login)) }
+      if (!(await catalog.write([put(MIRRORS, name, definition, ABSENT)]))) throw exists
+      return { ...result, findings: [...result.findings, ...(await this.#createTopics(definition))] }
+    })
+  }
+
+  /** New addresses need the login again, because the stored one must not be sent to whoever an operator names. */
+  update(name: string, changes: Partial<MirrorSettings>, login?: unknown): Promise<void> {
+    return this.#change(name, async (definition) => {
+      const settings = changedSettings(definition.settings, changes)
+      if (login === undefined) {
+        check(`${settings.source}` === `${definition.settings.source}`, 'a new source address needs the login too')
+        return { settings }
+      }
+      const { clusterId } = await this.#atSource(settings, login, (client) => readMetadata(client, []))
+      if (clusterId !== definition.sourceClusterId) {
+        throw refused(`that is cluster ${clusterId}, but the mirror copies ${definition.sourceClusterId}`)
+      }
+      return { settings, ...(await this.#stored(name, login)) }
+    })
+  }
+
+  /** A promotion goes on while its mirror is paused. */
+  setPaused(name: string, isPaused: boolean): Promise<void> {
+    return this.#change(name, () => ({ isPaused }))
+  }
+
+  /** Begins to promote the topics that match, or all for null, and resolves to their names. */
+  async promote(name: string, patterns: readonly string[] | null, isForced: boolean): Promise<string[]> {
+    const { catalog, host } = this.#context
+    let names: string[] = []
+    await this.#change(name, async (definition, changes) => {
+      check(typeof isForced === 'boolean', 'force must be true or false')
+      const topics = linkedTopics(await currentImage(this.#context), definition)
+      names = selectedNames(
+        topics.map((topic) => topic.name),
+        patterns,
+      )
+      if (patterns === null) return { promotion: isForced ? 'forced' : (definition.promotion ?? 'planned') }
+      const requestId = randomUuid(host.random)
+      for (const topic of topics.filter((one) => isUnpromoted(one) && names.includes(one.name))) {
+        const key = promotionKey(name, topic.name)
+        const { value, revision = ABSENT } = catalog.get(PROMOTIONS, key) ?? {}
+        if (!value?.isForced) changes.push(put(PROMOTIONS, key, { requestId, isForced, aborted: [] }, revision))
+      }
+      return {}
+    })
+    return names
+  }
+
+  /** Withdraws the planned promotions that have not ended. One that is in its last step may still end. */
+  cancelPromotion(name: string): Promise<void> {
+    return this.#change(name, async (definition, changes) => {
+      for (const topic of linkedTopics(await currentImage(this.#context), definition).filter(isUnpromoted)) {
+        const entry = this.#context.catalog.get(PROMOTIONS, promotionKey(name, topic.name))
+        if (entry?.value.isForced === false) changes.push(remove(PROMOTIONS, entry.key, entry.revision))
+      }
+      return definition.promotion === 'planned' && !definition.isPromoted ? { promotion: null } : {}
+    })
+  }
+
+  /** The topics stay. Those that are still mirrored are promoted by force, and the mirror is listed until they are. */
+  async delete(name: string): Promise<void> {
+    await this.#run(() => this.#adoptOrphans(name))
+    await this.#change(name, () => ({ promotion: 'forced', isDeleting: true }))
+  }
+
+  describe(name: string): Promise<MirrorStatus> {
+    return this.#run(async () => {
+      checkName(name)
+      const status = await this.#status(name)
+      if (status === null) throw unknown(name)
+      return status
+    })
+  }
+
+  list(): Promise<MirrorStatus[]> {
+    return this.#run(async () => {
+      const names = this.#context.catalog.list(MIRRORS).map(({ key }) => key)
+      return (await Promise.all(names.sort().map((name) => this.#status(name)))).filter((status) => status !== null)
+    })
+  }
+
+  async #run<Result>(operation: () => Promise<Result>): Promise<Result> {
+    const { config, catalog, host } = this.#context
+    // A tenant could make the brokers connect to any address in the operator's network.
+    if (config.get('milena.operator.listener') !== null) throw refused('a dedicated instance cannot have mirrors')
+    try {
+      await catalog.sync()
+      return await operation()
+    } catch (error) {
+      if (error instanceof MirrorError || !isExpected(error)) throw error
+      throw new MirrorError(error instanceof LoginError ? 'invalid' : 'unavailable', problemOf(host.logger, error))
+    }
+  }
+
+  /** `edit` returns the fields to change, and may add to the write. It runs again after a conflict. */
+  #change(
+    name: string,
+    edit: (definition: Definition, changes: Change[]) => Partial<Definition> | Promise<Partial<Definition>>,
+  ) {
+    return this.#run(async () => {
+      const { catalog, host } = this.#context
+      const retries = new Retries(host)
+      checkName(name)
+      do {
+        const entry = catalog.get(MIRRORS, name)
+        if (entry === undefined) throw unknown(name)
+        const changes: Change[] = []
+        const definition = { ...entry.value, ...(await edit(entry.value, changes)) }
+        if (await catalog.write([put(MIRRORS, name, definition, entry.revision), ...changes])) return
+      } while (await retries.wait())
+      throw new MirrorError('unavailable', `others keep changing the mirror ${name}`)
+    })
+  }
+
+  async #check(name: string | null, settings: MirrorSettings, login: unknown): Promise<MirrorCheck> {
+    const { brokers } = await currentImage(this.#context)
+    const unable = [...brokers.values()].find((broker) => !hasMirrors(broker))
+    if (unable !== undefined) throw refused(`broker ${unable.id} cannot hold mirrored topics: upgrade or unregister it`)
+    if (this.#context.controller.isKafka) throw refused("Apache Kafka's controllers cannot hold mirrored topics")
+    return await this.#atSource(settings, login, (client) => checkSource(this.#context, client, name, settings))
+  }
+
+  async #atSource<Result>({ source }: MirrorSettings, login: unknown, use: (client: KafkaClient) => Promise<Result>) {
+    const client = await connect(this.#context, source, parseStoredLogin(login))
+    return await use(client).finally(() => client.close())
+  }
+
+  async #stored(name: string, given: unknown): Promise<Pick<Definition, 'secret' | 'login'>> {
+    const login = parseStoredLogin(given)
+    const secret = await storeSecret(this.#context, JSON.stringify(login), secretContext(name))
+    return { secret, login: describeLogin(login) }
+  }
+
+  /** A consumer that came before its topic would create an ordinary one of that name. */
+  async #createTopics(definition: Definition): Promise<MirrorCheck['findings']> {
+    const source = new Source(this.#context, definition)
+    try {
+      return (await followTopics(this.#context, source)).failures
+    } catch (error) {
+      const message = `they will be created later: ${problemOf(this.#context.host.logger, error)}`
+      return [{ level: 'warning', subject: 'topics', message }]
+    } finally {
+      source.close()
+    }
+  }
+
+  /** Topics whose definition is lost would refuse writes for ever. They get one that has no source. */
+  async #adoptOrphans(name: string): Promise<void> {
+    const { catalog, host, metadata } = this.#context
+    const links = [...mirrorLinks(metadata.image.configs).values()]
+    const link = links.find(({ mirror, state }) => mirror === name && state !== 'promoted')
+    if (link === undefined || catalog.get(MIRRORS, name) !== undefined) return
+    const identity = { name, sourceClusterId: link.sourceClusterId, createdAtMs: host.clock.now() }
+    const definition = { ...NEW, ...identity, isPaused: true, settings: DEFAULT_SETTINGS, secret: '', login: 'none' }
+    await catalog.write([put(MIRRORS, name, definition, ABSENT)])
+  }
+
+  async #status(mirror: string): Promise<MirrorStatus | null> {
+    const { catalog, privateCalls, host } = this.#context
+    const retries = new Retries(host)
+    do {
+      if (catalog.get(MIRRORS, mirror) === undefined) return null
+      const response = await privateCalls.toLeader(CATALOG_TOPIC, 0, ReadMirrorStatus, { mirror }, DESCRIBE_TIMEOUT_MS)
+      if (response?.status) return JSON.parse(new TextDecoder().decode(response.status))
+    } while (await retries.wait())
+    throw new MirrorError('unavailable', "the catalog's leader, which supervises the mirrors, does not respond")
+  }
+}
+
+const refused = (message: string) => new MirrorError('refused', message)
+const unknown = (name: string) => new MirrorError('unknown', `there is no mirror ${name}`)
+
+/** A mirror is created although some topics cannot move, unless the operator has named one of those, or none can. */
+function refuseUseless({ topics: patterns }: MirrorSettings, { topics, findings }: MirrorCheck): void {
+  const named = new Set(patterns.map((name) => `topic ${name}`))
+  const error = findings.find(({ level, subject }) => level === 'error' && (topics.length === 0 || named.has(subject)))
+  if (error !== undefined) throw refused(`${error.subject}: ${error.message}`)
+}
+
+function selectedNames(all: string[], patterns: readonly string[] | null): string[] {
+  if (patterns === null) return all
+  check(arePatterns(patterns) && patterns.length > 0, `the topics ${PATTERNS_RULE}`)
+  for (const pattern of patterns)
+    check(
+      all.some((name) => matches(pattern, name)),
+      `the mirror has no topic ${pattern}`,
+    )
+  const names = all.filter((name) => patterns.some((pattern) => matches(pattern, name)))
+  check(names.length <= MAX_LISTED_TOPICS, `promote all topics, or at most ${MAX_LISTED_TOPICS} at a time`)
+  return names
+}

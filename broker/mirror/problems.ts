@@ -1,0 +1,33 @@
+// Turns the errors of a mirror's background work into text for operators.
+
+import { LoginError } from '../../client/connection/login-error.ts'
+import { PeerError } from '../../client/connection/peer-error.ts'
+import { ClientError } from '../../client/errors.ts'
+import { DiskError } from '../../host/disk.ts'
+import type { Logger } from '../../host/host.ts'
+import { MirrorError } from '../../protocol/mirrors.ts'
+import { CodecUnavailable, CorruptBatch } from '../../protocol/records/errors.ts'
+import { KeyUnavailable } from '../../storage/log-cipher.ts'
+import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
+
+/** A message may quote the source, and is repeated for each partition. */
+const MAX_PROBLEM_LENGTH = 500
+
+/** The source has something that the copy cannot continue with. Waiting will probably not help. */
+export class SourceFault extends Error {
+  override readonly name = 'SourceFault'
+}
+
+const EXPECTED = [
+  ...[ClientError, PeerError, LoginError, SourceFault, CorruptBatch],
+  ...[MirrorError, DiskError, KeyUnavailable, CodecUnavailable, CatalogUnavailable],
+]
+
+export const isExpected = (error: unknown): error is Error => EXPECTED.some((type) => error instanceof type)
+
+/** Logs an error that is a bug. It still stops only the work that has met it. */
+export function problemOf(logger: Logger, error: unknown): string {
+  if (!isExpected(error))
+    logger.error('a mirror has met a bug', { error: (error instanceof Error && error.stack) || String(error) })
+  return (error instanceof Error ? error.message : String(error)).slice(0, MAX_PROBLEM_LENGTH)
+}
