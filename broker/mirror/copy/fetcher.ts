@@ -109,6 +109,9 @@ export class Fetcher {
       `${isByName ? partition.topic : route.topicId}/${partition.index}`
     const byKey = new Map(asked.map((one) => [keyOf(one), one]))
     const outOfRange: Asked[] = []
+    const firstFilled = response.responses
+      .flatMap(({ partitions }) => partitions)
+      .find(({ records }) => records?.length)
     try {
       if (response.errorCode !== ErrorCode.NONE) throw responseError(response, 'the source')
       await this.#written
@@ -119,7 +122,8 @@ export class Fetcher {
           if (one === undefined || !byKey.delete(key) || !isCurrent(one)) continue
           if (isOutOfRange(one, fetched)) outOfRange.push(one)
           else if (fetched.errorCode !== ErrorCode.NONE) one.copy.takeError(fetched.errorCode)
-          else await this.#take(one, fetched).catch((error) => one.copy.fail(error))
+          else if (!firstFilled && fetched.highWatermark > one.offset) one.copy.takeSilence()
+          else await this.#take(one, fetched, fetched === firstFilled).catch((error) => one.copy.fail(error))
         }
       }
     } finally {
@@ -132,7 +136,8 @@ export class Fetcher {
     return Math.ceil(Math.max(pauseMs, Math.min(response.throttleTimeMs, MAX_QUOTA_WAIT_MS)))
   }
 
-  async #take(asked: Asked, fetched: Fetched): Promise<void> {
+  /** The source may cut any batch short, except the first of its response. */
+  async #take(asked: Asked, fetched: Fetched, isFirst: boolean): Promise<void> {
     const { copy, route, offset } = asked
     const { host, onFetched } = this.#options
     const { records, highWatermark } = fetched
@@ -142,6 +147,7 @@ export class Fetcher {
       : [records]
     const batches = parts.flatMap(checkedBatches)
     if (!isCurrent(asked)) return
+    if (isFirst && batches.length === 0) throw new CorruptBatch('a batch is shorter than its stated length')
     const { baseOffset = -1 } = batches.at(-1) ?? {}
     if (baseOffset >= highWatermark) throw new CorruptBatch(`offset ${baseOffset} lies beyond the source's end`)
     // A comparison is not throttled, because the wait for the throttle could make the next one due.

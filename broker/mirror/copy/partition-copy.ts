@@ -25,6 +25,7 @@ import { Comparison } from './comparison.ts'
 import { abortMarker, openAtSource } from './open-transactions.ts'
 
 const RETRY = { firstMs: 20, maxMs: 2000 }
+const MAX_SILENCES = 20
 const JOINED_SIZE = 256 * 1024
 /** A topic without an id may be replaced while nothing is fetched, so it is compared again after this long. */
 const UNWATCHED_MS = 10_000
@@ -57,6 +58,7 @@ export class PartitionCopy {
   #isBusy = false
   #sourceStartOffset = 0
   #respondedAtMs = 0
+  #silenceCount = 0
   #caughtUpAtMs: number
   /** The log's end before the last append. The next fetch waits for its commit, which bounds the followers' lag. */
   #awaitedOffset = 0
@@ -136,6 +138,11 @@ export class PartitionCopy {
         fetched,
         batches.filter(({ endOffset }) => endOffset > offset),
       )
+  }
+
+  /** The source has later records, and has sent none although it had room. It may be reading them from a bucket. */
+  takeSilence(): void {
+    if (++this.#silenceCount > MAX_SILENCES) this.problem = `the source sends nothing from offset ${this.#offset} on`
   }
 
   takeError(errorCode: number): void {
@@ -253,6 +260,7 @@ export class PartitionCopy {
   #onProgress(): void {
     this.problem = null
     this.isFailed = false
+    this.#silenceCount = 0
     this.#backoff.reset()
   }
 

@@ -10,7 +10,9 @@ import { createTopic, describeTopic } from '../../../client/admin/topics.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
+import { KEY_PATH, masterKey } from '../../harness/nodes.ts'
 import { FaultyCluster } from '../../sim/faulty-cluster.ts'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
 
 await loadMirrors()
 await loadRecoveryCalls()
@@ -94,7 +96,9 @@ export class Side {
 export class Mirrored extends FaultyCluster {
   static async with({ nodeCount = 1, properties = {}, sourceProperties = {} } = {}) {
     const world = new Mirrored({ ...SMALL, 'default.replication.factor': String(nodeCount), ...properties })
-    await world.startAll(Array.from({ length: nodeCount }, (_, index) => index + 1))
+    const ids = Array.from({ length: nodeCount }, (_, index) => index + 1)
+    for (const id of ids) new StoppedDisk(world.node(id), world.node(id).host.disk).write(KEY_PATH, masterKey(1))
+    await world.startAll(ids)
     world.sourceProperties = sourceProperties
     await world.startSource()
     world.source = new Side(world, [{ host: 'source', port: 9092 }])
