@@ -43,6 +43,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'users', summary: 'Manage SCRAM users', load: () => import('./users.ts') },
   { name: 'quotas', summary: 'Limit the rates of clients', load: () => import('./quotas.ts') },
   { name: 'cluster', summary: 'Describe brokers, and move replicas between them', load: () => import('./cluster.ts') },
+  { name: 'mirrors', summary: 'Copy another cluster with the same offsets', load: () => import('./mirrors.ts') },
   { name: 'set-aside', summary: 'List and export records that recovery has cut', load: () => import('./set-aside.ts') },
   { name: 'login', summary: 'Log in to the REST API', load: () => import('./login.ts') },
   { name: 'logout', summary: 'Revoke and forget the tokens of the REST API', load: () => import('./logout.ts') },
