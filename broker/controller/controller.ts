@@ -137,8 +137,6 @@ export interface ControllerOptions {
 export class Controller {
   readonly quorum: Quorum
   readonly observers = new Observers()
-  /** Why no topic may be created for now (backends/probation.ts); null if nothing prevents it. */
-  topicRefusal: string | null = null
   readonly #absentReplicas = new AbsentReplicas()
   readonly #survivors = new SurvivorElections()
   readonly #host: Host
@@ -218,7 +216,6 @@ export class Controller {
     principal = '',
     clientHost = '',
   ): Promise<ResponseInputOf<Name>> {
-    if (name === 'CreateTopics' && this.topicRefusal !== null) throw new NotCommitted(this.topicRefusal)
     const decide: Decide<Name> = deciders[name]
     return this.#run((state) => decide({ ...state, principal, clientHost }, request), mutations)
   }

@@ -42,7 +42,7 @@ export class BrokerCopy implements MetadataCopy {
   readonly lossAdvice = ({ endOffset }: LogMark): string => {
     if (this.#channel.isKafka && this.since === null) return 'restore the newer log, or restart to accept this one'
     const copy = `this broker's ${METADATA_COPY} ends at offset ${endOffset}`
-    return `${copy}; see "Losing the controller's disk" in docs/guides/cluster.md`
+    return `${copy}; see "Losing the controller's disk" in docs/guides/backup-and-upgrade.md`
   }
 
   start(metadata: MetadataLoader): void {

@@ -8,13 +8,12 @@
 // log that has been in use yields only to its own registered brokers, and only if none of them follows during the hold.
 // A new log yields to a broker of any cluster, until its node has run for NEW_LOG_MS.
 //
-// A new log knows no broker, so only a login and ACLs can tell its former brokers from strangers. An objection without
-// that proof stops nothing and is not stored. For DOUBT_MS it prolongs the hold, and no topic is created.
+// A new log knows no broker, so without ACLs it cannot tell its former brokers from strangers, and the operator
+// decides. That is final: a log that has yielded is no longer new, so no stranger stops it a second time.
 
 import { type Disk, DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
 import type { Address } from '../../../host/network.ts'
-import { every } from '../../../host/scheduling/every.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { nodeOf } from '../../../protocol/broker-ids.ts'
@@ -26,8 +25,6 @@ import type { Controller } from '../controller.ts'
 /** A broker calls every 100 ms, or within 1.6 s of the return of a machine that has dropped its packets. */
 const HOLD_MS = 2000
 const NEW_LOG_MS = 3_600_000
-/** Longer than a supervisor takes to restart a broker that has objected and exited. */
-const DOUBT_MS = 10_000
 const RESTORE = 'restore it as "Losing the controller\'s disk" in docs/guides/backup-and-upgrade.md says'
 /** Files in the directory of the metadata log, so that they go when the log is replaced. Kafka ignores them. */
 const NEW_FILE = 'milena-new-log'
@@ -70,7 +67,6 @@ export class Probation {
   readonly #timers: Timer[] = []
   /** The other nodes' brokers that the log had at the start. A later one cannot know more than the log. */
   readonly #formerIds: readonly number[]
-  #doubt: Timer | null = null
   #isNew: boolean
   #isHeld = true
   #hasFailed = false
@@ -84,8 +80,8 @@ export class Probation {
     // A start that has failed for another reason does not wait for the hold. `failure` has the same error.
     this.held.catch(() => {})
     this.#isNew = host.disk.exists(`${directory}/${NEW_FILE}`)
-    controller.observers.onRequest = (request, isVerified) => this.#onFetch(request, isVerified)
-    if (this.#isNew) this.#timers.push(every(host.timers, NEW_LOG_MS, () => this.#endNewLog()))
+    controller.observers.onRequest = (request) => this.#onFetch(request)
+    if (this.#isNew) this.#timers.push(host.timers.after(NEW_LOG_MS, () => this.#endNewLog()))
     // Single nodes with Kafka's sample configuration have a controller listener on loopback.
     const isFirstStart = this.#isNew && controller.image.brokers.size === 0 && !LOOPBACK.test(listener.host)
     const ids = [...controller.image.brokers.values()].map(({ id }) => id)
@@ -102,11 +98,10 @@ export class Probation {
 
   #end(): void {
     this.#options.controller.observers.onRequest = null
-    this.#doubt?.cancel()
     for (const timer of this.#timers) timer.cancel()
   }
 
-  #onFetch({ clusterId, replicaId, replicaState, topics }: RequestOf<'Fetch'>, isVerified: boolean): void {
+  #onFetch({ clusterId, replicaId, replicaState, topics }: RequestOf<'Fetch'>): void {
     const { quorum } = this.#options.controller
     const brokerId = Math.max(replicaId, replicaState.replicaId)
     const position = topics[0]?.partitions[0]
@@ -116,50 +111,27 @@ export class Probation {
     const offset = Number(position.fetchOffset)
     if (clusterId !== this.#options.clusterId) {
       // Only a broker that has followed a controller at this address fetches from the middle of a log.
-      if (this.#isNew && offset > 0)
-        this.#objectToNewLog(`broker ${brokerId} of cluster ${clusterId.slice(0, MAX_ID_LENGTH)}`, isVerified)
+      if (this.#isNew && offset > 0) this.#fail(`broker ${brokerId} of cluster ${clusterId.slice(0, MAX_ID_LENGTH)}`)
     } else if (offset === OBJECTION.endOffset) {
-      if (this.#isNew) this.#objectToNewLog(`broker ${brokerId}`, isVerified)
-      else if (this.#formerIds.includes(brokerId)) this.#objectorId = brokerId
-      if (!this.#isHeld) this.#release()
+      if (this.#isNew || this.#formerIds.includes(brokerId)) this.#objectorId = brokerId
+      if (this.#isNew || !this.#isHeld) this.#release()
     } else if (offset === quorum.highWatermark && position.lastFetchedEpoch === quorum.leaderEpoch) {
       // A broker names no high watermark while it is still comparing this log with the one that it knows.
-      if (position.highWatermark < 0n || this.#doubt !== null) return
+      if (position.highWatermark < 0n) return
       this.#end()
       this.#endNewLog()
       this.#hold.resolve()
     }
   }
 
-  #objectToNewLog(caller: string, isVerified: boolean): void {
-    if (isVerified) {
-      this.#fail(caller)
-      return
-    }
-    const { host, controller, directory } = this.#options
-    if (this.#doubt === null) {
-      controller.topicRefusal = `${caller} says that this controller has lost its metadata`
-      const advice = `if the caller is right, ${RESTORE}; if not, delete ${directory}/${NEW_FILE} and restart`
-      host.logger.error('no topic is created while a caller says that the metadata is lost', { caller, advice })
-    }
-    this.#doubt?.cancel()
-    this.#doubt = host.timers.after(DOUBT_MS, () => {
-      this.#doubt = null
-      controller.topicRefusal = null
-      host.logger.info('nobody says any longer that the metadata is lost')
-      this.#release()
-    })
-  }
-
   #release(): void {
-    if (this.#doubt !== null || this.#hasFailed) return
     this.#isHeld = false
     if (this.#objectorId === null) this.#hold.resolve()
     else this.#fail(`broker ${this.#objectorId}`)
   }
 
   #endNewLog(): void {
-    if (!this.#isNew || this.#doubt !== null) return
+    if (!this.#isNew) return
     const { host, directory } = this.#options
     this.#isNew = false
     this.#tryWrite(() => {
@@ -172,7 +144,10 @@ export class Probation {
     const { host, directory } = this.#options
     const fault = supersededFault(directory, caller)
     this.#end()
-    this.#tryWrite(() => replaceFile(host.disk, directory, SUPERSEDED_FILE, `${fault.message}\n`))
+    this.#tryWrite(() => {
+      replaceFile(host.disk, directory, SUPERSEDED_FILE, `${fault.message}\n`)
+      this.#endNewLog()
+    })
     this.#hasFailed = true
     this.#hold.reject(fault)
     this.#failure.resolve(fault)

@@ -8,29 +8,14 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 import { createReplicated } from '../../../harness/nodes.ts'
-import { PLAIN_MODULE } from '../../../harness/sasl-client.ts'
 
 const LOST = /lacks the metadata that .* has had from this controller/
 const COPY = 'milena-metadata-copy'
 const EMPTY = { 'log.dirs': '/empty' }
 
-/** The controller can verify its brokers. */
-const WITH_ACLS = {
-  'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
-  'sasl.enabled.mechanisms': 'PLAIN',
-  'sasl.mechanism.controller.protocol': 'PLAIN',
-  'sasl.jaas.config': `${PLAIN_MODULE} username=node password=secret user_node=secret;`,
-  'authorizer.class.name': STANDARD_AUTHORIZER,
-  'super.users': 'User:node;User:ANONYMOUS',
-}
-
 /** Three nodes, and the topic `t` with one record. */
-async function startCluster(properties = {}): Promise<SimulatedCluster> {
-  const cluster = new SimulatedCluster({
-    'milena.http.listeners': 'http://0.0.0.0:9644',
-    'milena.journal.size': '0',
-    ...properties,
-  })
+async function startCluster(): Promise<SimulatedCluster> {
+  const cluster = new SimulatedCluster({ 'milena.http.listeners': 'http://0.0.0.0:9644', 'milena.journal.size': '0' })
   for (const id of [1, 2, 3]) await cluster.start(id)
   const client = await cluster.connect(2)
   await createReplicated(client, 't', [2, 1, 3])
@@ -77,7 +62,7 @@ async function isrOf(cluster: SimulatedCluster, name: string): Promise<number[] 
 }
 
 await t.test("a wiped controller never serves, and takes up the cluster from a broker's copy", async (t) => {
-  const cluster = await startCluster(WITH_ACLS)
+  const cluster = await startCluster()
   const { clusterId } = cluster.brokers.get(1)!
   cluster.node(3).pause()
   cluster.simulation.node('client').host.timers.after(1000, () => cluster.node(3).resume())
@@ -99,7 +84,7 @@ await t.test("a wiped controller never serves, and takes up the cluster from a b
 })
 
 await t.test('running brokers follow a restored controller without a restart', async (t) => {
-  const cluster = await startCluster(WITH_ACLS)
+  const cluster = await startCluster()
   await t.rejects(cluster.start(1, EMPTY), LOST)
   putCopy(cluster, '/restored')
   await cluster.start(1, { 'log.dirs': '/restored' })
@@ -135,7 +120,7 @@ await t.test('a lost metadata log beside intact partitions stops the start, and 
 })
 
 await t.test('a wiped controller that serves already stops when one of its brokers starts', async (t) => {
-  const cluster = await startCluster(WITH_ACLS)
+  const cluster = await startCluster()
   await cluster.stop(2)
   await cluster.stop(3)
   await cluster.start(1, EMPTY)
@@ -183,40 +168,24 @@ await t.test('a stranger cannot stop a cluster, even while its controller restar
   t.strictSame(await isrOf(cluster, 't'), [1, 2, 3])
 })
 
-await t.test('without ACLs, a wiped controller does not serve while a broker objects', async (t) => {
-  const cluster = await startCluster()
-  const { clusterId } = cluster.brokers.get(1)!
-  for (const properties of [EMPTY, { 'log.dirs': '/same-id', 'milena.cluster.id': clusterId }]) {
-    void cluster.launch(1, properties)
-    await cluster.simulation.run(30_000)
-    t.match(await readyz(cluster, 1), /^503 .*brokers that have used this controller/s)
-  }
-  t.match(cluster.logLines(1).join('\n'), /a caller says that the metadata is lost/)
-  putCopy(cluster, '/restored')
-  await cluster.start(1, { 'log.dirs': '/restored' })
-  for (const id of [2, 3]) await cluster.start(id)
-  t.strictSame(await isrOf(cluster, 't'), [1, 2, 3])
-})
-
-await t.test('without ACLs, a caller cannot stop a new controller, and only delays new topics', async (t) => {
+await t.test('no caller stops a new controller again once the operator has confirmed its log', async (t) => {
   const cluster = new SimulatedCluster({ 'milena.http.listeners': 'http://0.0.0.0:9644' })
   const broker = await cluster.start(1)
-  void broker.failure.then((error) => t.error(error))
-  const [client, stranger] = [await cluster.connect(1), await cluster.connect(1, 'stranger', 9093)]
-  await client.createTopic('t')
-  for (const clusterId of ['another', broker.clusterId]) {
-    await stranger.request(
-      'Fetch',
-      18,
-      fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, OBJECTION, -1, 0),
-    )
+  const object = async (clusterId: string) => {
+    const request = fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, OBJECTION, -1, 0)
+    await (await cluster.connect(1, 'stranger', 9093)).request('Fetch', 18, request)
   }
-  await t.rejects(client.createTopic('u'))
-  t.equal((await client.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE)
-  await cluster.simulation.run(11_000)
-  t.ok(await client.createTopic('u'))
+  await (await cluster.connect(1)).createTopic('t')
+  await object('another')
+  t.match((await cluster.simulation.complete(broker.failure)).message, /delete milena-superseded/)
+  await cluster.simulation.run(60_000)
+  await t.rejects(cluster.start(1), LOST)
+  cluster.node(1).restart().disk.remove('/data/__cluster_metadata-0/milena-superseded')
   await cluster.start(1)
-  t.match(await readyz(cluster, 1), /^200/)
+  for (const clusterId of ['another', broker.clusterId]) await object(clusterId)
+  t.ok(await (await cluster.connect(1)).createTopic('u'))
+  await cluster.start(1)
+  t.strictSame(await isrOf(cluster, 't'), [1])
 })
 
 await t.test('a caller without ClusterAction cannot stop a new controller', async (t) => {

@@ -170,9 +170,7 @@ t.test('a controller with a lower epoch is not followed', async (t) => {
   const client = await cluster.connect(2)
   await client.createTopic('t')
   cluster.node(1).crash()
-  cluster
-    .launch(1, { 'log.dirs': '/wiped', 'milena.cluster.id': clusterId })
-    .then(() => t.fail('the controller serves'))
+  await t.rejects(cluster.start(1, { 'log.dirs': '/wiped', 'milena.cluster.id': clusterId }), /replaced or set back/)
   await cluster.simulation.run(40_000)
   t.match(cluster.logLines(2).join('\n'), /the controller is not followed .*was set back/)
   t.strictSame(
