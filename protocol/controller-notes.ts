@@ -3,7 +3,7 @@
 // reach the next controller. No client can change them, and DescribeConfigs does not list them.
 
 export const NOTES = 'milena.controller.notes'
-/** No config: a broker sets this name to a topic's id, and the controller then gives that topic `hasDataKey`. */
+/** No config: a broker sets this name to a topic's id, which gives that topic `hasDataKey` or `areKeysNoted`. */
 export const NOTE_DATA_KEY = 'milena.controller.notes.data.key'
 const FORMAT = 1
 
@@ -37,6 +37,8 @@ export interface Notes {
   readonly restoredReplicas?: number | undefined
   /** On a topic: it has been given a data key, and stays encrypted whatever its config says. */
   readonly hasDataKey?: true | undefined
+  /** On the catalog's topic: every topic that has a data key has `hasDataKey`. */
+  readonly areKeysNoted?: true | undefined
   /** On a topic or the cluster: a user has asked for a min.insync.replicas of 1, or has deleted the config. */
   readonly hasChosenMinIsr?: true | undefined
   /** On a broker: a user has moved its last replica away. */

@@ -16,6 +16,7 @@ import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../me
 import { mirrorLinks } from '../metadata/mirrored-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { firstTieredTopic } from '../metadata/unsupported-features.ts'
+import { voidKeyNotes } from './data-key-note.ts'
 import {
   type ControllerState,
   canLead,
@@ -61,7 +62,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   }
   const amended = existing?.incarnationId === incarnationId
   // The registration comes last: a broker that has replayed it holds no role of its previous incarnation.
-  const changes = amended ? [] : endIncarnation(state, existing, request)
+  const changes = amended ? [] : [...voidKeyNotes(image, request), ...endIncarnation(state, existing, request)]
   const brokerEpoch = amended ? existing.epoch : BigInt(state.nextOffset + changes.length)
   const record = recordMaker(image)('RegisterBrokerRecord', {
     brokerId,

@@ -1,9 +1,12 @@
-// Notes that a topic has a data key, at a broker's request (security/encryption/key-notes.ts).
+// Notes that a topic has a data key, at a broker's request (security/encryption/key-notes.ts). The same request
+// for the catalog's topic says that no key lacks its note. That holds until a broker of an earlier release takes part.
 
 import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { NOTE_DATA_KEY } from '../../protocol/controller-notes.ts'
-import { RESOURCE } from '../metadata/image.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
+import { makesUnnotedKeys } from '../metadata/features.ts'
+import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR } from './decision.ts'
 
@@ -16,7 +19,19 @@ export function noteDataKey(
   if (principal !== BROKER_PRINCIPAL || config?.name !== NOTE_DATA_KEY || others.length > 0 || validateOnly) return null
   const notes = new NotesEdit(image)
   const topic = image.topics.byId(config.value ?? '')
-  if (topic !== undefined) notes.set(RESOURCE.topic, topic.name, { hasDataKey: true })
+  if (topic?.name === CATALOG_TOPIC) {
+    if (![...image.brokers.values()].some(makesUnnotedKeys))
+      notes.set(RESOURCE.topic, topic.name, { areKeysNoted: true })
+  } else if (topic !== undefined) notes.set(RESOURCE.topic, topic.name, { hasDataKey: true })
   const responses = resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...NO_ERROR }))
   return { records: notes.records(), response: { throttleTimeMs: 0, responses } }
+}
+
+/** The present registrations count too, because a controller of an earlier release may have accepted them. */
+export function voidKeyNotes(image: MetadataImage, request: RequestOf<'BrokerRegistration'>) {
+  const notes = new NotesEdit(image)
+  if ([...image.brokers.values(), request].some(makesUnnotedKeys)) {
+    notes.set(RESOURCE.topic, CATALOG_TOPIC, { areKeysNoted: undefined })
+  }
+  return notes.records()
 }

@@ -64,8 +64,8 @@ export const MIRROR_FEATURE: Feature = { name: 'milena.mirrors', min: 0, max: 1 
 /** Listed in the same way by the broker of a core that its node is giving up. The controller empties it. */
 export const LEAVING_FEATURE: Feature = { name: 'milena.leaving', min: 0, max: 1 }
 
-/** Listed in the same way by a broker that has a master key. */
-export const MASTER_KEY_FEATURE: Feature = { name: 'milena.master.key', min: 0, max: 1 }
+/** Listed in the same way by a broker that has a master key. From level 2 on, it has its data keys noted. */
+export const MASTER_KEY_FEATURE: Feature = { name: 'milena.master.key', min: 0, max: 2 }
 
 /** Listed in the same way by a broker that was started with milena.encryption.enable=true. */
 export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max: 1 }
@@ -98,6 +98,13 @@ export function isEarlierMilena(broker: {
   readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
 }): boolean {
   return broker.features.some((one) => one.name === MILENA_FEATURE.name && one.maxSupportedVersion < MILENA_FEATURE.max)
+}
+
+/** Release e62d87cf makes data keys without telling the controller (controller/data-key-note.ts). */
+export function makesUnnotedKeys(broker: {
+  readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
+}): boolean {
+  return broker.features.some((one) => one.name === MASTER_KEY_FEATURE.name && one.maxSupportedVersion < 2)
 }
 
 /** Levels of metadata.version that changed what records hold: a downgrade past one could lose something. */

@@ -8,7 +8,7 @@
 //
 // A node that knows of a master key on any node, or has ever known an encrypted topic, appends to no user topic after
 // its start until it has asked the other nodes for their lists, and has one complete record: the catalog, or else the
-// notes, or else the lists.
+// notes, or else the list of a node that has the catalog.
 //
 // If any registered broker encrypts by default, all do, so that a node which lacks the setting stores nothing in the
 // clear.
@@ -47,7 +47,7 @@ const EncryptTopic = privateCall(
 )
 
 const ENABLE = 'milena.encryption.enable'
-/** The catalog gets this long to load, because the notes lack the keys that were made under another controller. */
+/** The catalog gets this long to load, because the other records are only derived from it. */
 const CATALOG_WAIT_MS = 1000
 
 export interface EncryptionOptions {
@@ -76,7 +76,6 @@ export class Encryption implements LogCiphers {
   readonly #maintenance: KeyMaintenance
   readonly #marker: KeyMarker
   readonly #notes: KeyNotes
-  readonly #sealed: SealedSearch
   readonly #lists: ListExchange
   readonly #errors: LogRateLimiter
   /** By topic id. */
@@ -84,8 +83,7 @@ export class Encryption implements LogCiphers {
   /** The cipher of every user topic until this node knows which topics are encrypted; then null. */
   #untilKnown: AwaitedCatalog | null = null
   #catalogWait: Timer | null = null
-  #hasSearchedLogs = false
-  #isStopped = false
+  #isCatalogLate = false
   /** Whether one of `brokers` was started with encryption as its default. */
   #default: { readonly brokers: object; readonly isOn: boolean } | null = null
 
@@ -95,8 +93,8 @@ export class Encryption implements LogCiphers {
     this.#options = options
     this.#errors = new LogRateLimiter(host.clock)
     this.#notes = new KeyNotes(options)
-    this.#sealed = new SealedSearch(options)
-    const store = new KeyStore(host, catalog, master, metadata, this.#sealed, (id) => this.#beforeFirstKey(id))
+    const sealed = new SealedSearch(options)
+    const store = new KeyStore(host, catalog, master, metadata, sealed, (id) => this.#beforeFirstKey(id))
     const onFailure = (owner: string, problem: string) => this.#report(owner, problem)
     this.keyWatch = new KeyWatch({ host, nodeId: options.config.nodeId, metadata, calls, store })
     this.#parts = { host, metadata, catalog, store, nonces: new Nonces(host.random), onFailure }
@@ -133,8 +131,9 @@ export class Encryption implements LogCiphers {
         this.#topics.delete(id)
         this.#marker.remove(id)
       }
-      if (deletedTopics.length > 0 || changedBrokers.size > 0) this.#endWaitIfKnown()
-      if (deletedTopics.length > 0 || changedConfigs.length > 0) this.#maintenance.request()
+      if (deletedTopics.length + changedConfigs.length + changedBrokers.size === 0) return
+      this.#endWaitIfKnown()
+      if (deletedTopics.length + changedConfigs.length > 0 || !this.#notes.areComplete) this.#maintenance.request()
     })
     calls.serve(EncryptTopic, async ({ topicId }) => ({ problem: await this.#encryptTopic(topicId) }))
   }
@@ -142,11 +141,13 @@ export class Encryption implements LogCiphers {
   /** To be called once the logs are open and recovered. */
   onLogsOpened(): void {
     if (this.#untilKnown === null) return
-    this.#catalogWait = this.#options.host.timers.after(CATALOG_WAIT_MS, () => void this.#searchLogs())
+    this.#catalogWait = this.#options.host.timers.after(CATALOG_WAIT_MS, () => {
+      this.#isCatalogLate = true
+      this.#endWaitIfKnown()
+    })
   }
 
   stop(): void {
-    this.#isStopped = true
     this.#catalogWait?.cancel()
     this.#maintenance.stop()
     this.keyWatch.stop()
@@ -193,7 +194,7 @@ export class Encryption implements LogCiphers {
 
   get #knowsTopics(): boolean {
     const { catalog } = this.#options
-    const hasOtherRecord = this.#hasSearchedLogs && (this.#notes.areKept || this.#lists.isComplete)
+    const hasOtherRecord = this.#isCatalogLate && (this.#notes.areComplete || this.#lists.isComplete)
     return (catalog.isLoaded || !catalog.exists || hasOtherRecord) && this.#lists.hasAsked
   }
 
@@ -203,21 +204,11 @@ export class Encryption implements LogCiphers {
     this.#untilKnown = null
   }
 
-  /** Completes this node's list, whose file may be missing or damaged, or be that of release 898b9a1e. */
-  async #searchLogs(): Promise<void> {
-    for (const { id, name } of this.#options.metadata.image.topics.values()) {
-      if (this.#untilKnown === null || this.#isStopped) return
-      const isSealed = mayBeEncrypted(name) && !this.#topics.has(id) && (await this.#sealed.findsLocally(id))
-      if (isSealed && !this.#isStopped) this.#list(id)
-    }
-    this.#hasSearchedLogs = true
-    this.#endWaitIfKnown()
-  }
-
-  /** While the controller is down no config can change, so the config is enough until key maintenance adds the note. */
   async #beforeFirstKey(topicId: string): Promise<void> {
     const topic = this.#options.metadata.image.topics.byId(topicId)
-    if (topic === undefined || (await this.#notes.add(topic)) || this.#isConfigured(topic.name)) return
+    if (topic === undefined) return
+    const outcome = await this.#notes.add(topic)
+    if (outcome === 'noted' || (outcome === 'unsupported' && !this.#notes.areComplete)) return
     throw new KeyUnavailable('the controller has not yet recorded that the topic is encrypted')
   }
 

@@ -11,6 +11,7 @@ import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { type Entry, remove } from '../../coordinator/catalog/entries.ts'
 import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
+import { isListedByAny, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import type { KeyNotes } from './key-notes.ts'
 import { DATA_KEYS, type KeyStore, SECRETS, type StoredKeys } from './key-store.ts'
@@ -57,7 +58,7 @@ export class KeyMaintenance {
     })
   }
 
-  /** Starts a pass, after the one that is running. It does nothing unless this node leads a catalog with keys. */
+  /** Starts a pass, after the one that is running. It does nothing unless this node leads the catalog. */
   request(): void {
     this.#task.wake()
   }
@@ -67,12 +68,24 @@ export class KeyMaintenance {
   }
 
   get #isResponsible(): boolean {
-    return this.#task.isActive && this.#options.catalog.get(DATA_KEYS, SECRETS) !== undefined
+    return this.#task.isActive && (this.#hasKeys || this.#lacksNotes)
+  }
+
+  get #hasKeys(): boolean {
+    return this.#options.catalog.get(DATA_KEYS, SECRETS) !== undefined
+  }
+
+  get #lacksNotes(): boolean {
+    const { metadata, notes } = this.#options
+    return isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE) && notes.areKept && !notes.areComplete
   }
 
   async #pass(): Promise<void> {
-    const { catalog } = this.#options
+    const { catalog, notes } = this.#options
+    const lacksNotes = this.#lacksNotes
     await catalog.sync()
+    if (lacksNotes) await notes.complete(catalog.list(DATA_KEYS).map(({ key }) => key))
+    if (!this.#hasKeys) return
     // A part that fails does not hold up the others, and the next pass repeats it.
     await this.#rewrapAll().catch((error) => this.#report(error))
     for (const entry of catalog.list(DATA_KEYS)) {

@@ -1,18 +1,25 @@
 // Has the controller note in the metadata which topics have a data key. Every leader has the metadata, so it can tell
 // a plain topic from an encrypted one without the catalog, even if it was down when the key was made.
+//
+// Earlier releases, and brokers under Kafka's controllers, make keys without notes. So the lack of a note proves
+// nothing until key maintenance has noted all keys and recorded that. From then on no key is made before its note.
 
 import type { Host } from '../../../host/host.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { NOTE_DATA_KEY } from '../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { type ControllerChannel, NotCommitted } from '../../metadata/controller-channel.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
+import { makesUnnotedKeys } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 
 /** Well below the time for which the first produce request of a topic waits for its key. */
 const TIMEOUT_MS = 1000
 const SET = 0
+
+type Outcome = 'noted' | 'unsupported' | 'failed'
 
 export interface KeyNotesOptions {
   readonly host: Host
@@ -29,42 +36,59 @@ export class KeyNotes {
     this.#options = options
   }
 
-  /** Apache Kafka's controllers store no notes. */
+  /** Whether new keys get notes. Apache Kafka's controllers store none. */
   get areKept(): boolean {
-    return this.#options.controller.isKafka !== true
+    const { controller, metadata } = this.#options
+    return controller.isKafka !== true && ![...metadata.image.brokers.values()].some(makesUnnotedKeys)
+  }
+
+  /** Whether a topic without a note has no key. */
+  get areComplete(): boolean {
+    return this.areKept && topicNotes(this.#options.metadata.image.configs, CATALOG_TOPIC).areKeysNoted === true
+  }
+
+  /** `topicIds` are the owners of all keys. They must have been read from the catalog after `areKept` was true. */
+  async complete(topicIds: readonly string[]): Promise<void> {
+    const { topics } = this.#options.metadata.image
+    for (const topic of [...topicIds.map((id) => topics.byId(id)), topics.byName(CATALOG_TOPIC)]) {
+      if (topic !== undefined && (await this.add(topic)) !== 'noted') return
+    }
   }
 
   has(topic: string): boolean {
     return topicNotes(this.#options.metadata.image.configs, topic).hasDataKey === true
   }
 
-  /** Resolves to true once the note is stored or the controller is known to keep none, and to false after a timeout. */
-  async add(topic: TopicImage): Promise<boolean> {
+  async add(topic: TopicImage): Promise<Outcome> {
     const { host, metadata } = this.#options
-    if (!this.areKept || this.has(topic.name) || this.#refusedWith === metadata.image.brokers) return true
+    if (this.has(topic.name)) return 'noted'
+    if (!this.areKept || this.#refusedWith === metadata.image.brokers) return 'unsupported'
     // The channel's own timeout does not apply to a controller in this process.
-    const late = Promise.withResolvers<boolean>()
-    const timer = host.timers.after(TIMEOUT_MS, () => late.resolve(false))
+    const late = Promise.withResolvers<Outcome>()
+    const timer = host.timers.after(TIMEOUT_MS, () => late.resolve('failed'))
     try {
       return await Promise.race([this.#send(topic), late.promise])
     } catch (error) {
-      if (error instanceof NotCommitted) return false
+      if (error instanceof NotCommitted) return 'failed'
       throw error
     } finally {
       timer.cancel()
     }
   }
 
-  async #send({ name, id }: TopicImage): Promise<boolean> {
+  async #send({ name, id }: TopicImage): Promise<Outcome> {
     const { controller, metadata } = this.#options
     const { brokers } = metadata.image
     const apiVersion = apis.IncrementalAlterConfigs.maxVersion
     const client = { apiVersion, clientId: null, clientHost: '127.0.0.1', principal: BROKER_PRINCIPAL }
     const configs = [{ name: NOTE_DATA_KEY, configOperation: SET, value: id }]
-    const request = { resources: [{ resourceType: RESOURCE.topic, resourceName: name, configs }], validateOnly: false }
+    // No request may name a reserved topic, and the controller goes by the id.
+    const resourceName = name === CATALOG_TOPIC ? id : name
+    const request = { resources: [{ resourceType: RESOURCE.topic, resourceName, configs }], validateOnly: false }
     const { responses } = await controller.send('IncrementalAlterConfigs', request, { client, timeoutMs: TIMEOUT_MS })
     const errorCode = responses[0]?.errorCode
-    if (errorCode === ErrorCode.INVALID_CONFIG) this.#refusedWith = brokers
-    return errorCode === ErrorCode.NONE || errorCode === ErrorCode.INVALID_CONFIG
+    if (errorCode !== ErrorCode.INVALID_CONFIG) return errorCode === ErrorCode.NONE ? 'noted' : 'failed'
+    this.#refusedWith = brokers
+    return 'unsupported'
   }
 }

@@ -41,11 +41,12 @@ export class ListExchange {
    * waited for, because every broker has the whole list.
    */
   hasAsked: boolean
+  /** Whether a broker that has loaded the catalog has responded. All other lists may have lost the same topic. */
+  isComplete = false
   readonly #options: ListExchangeOptions
   /** By broker id, the epoch in which the broker has responded. */
   readonly #responded = new Map<number, bigint>()
   #retry: Timer | null = null
-  #hasCatalogsList = false
   #isAsking = false
   #isStopped = false
 
@@ -59,11 +60,6 @@ export class ListExchange {
     })
     // A broker that was alone at its registration is unfenced already.
     void this.#askAll()
-  }
-
-  /** Whether a broker that has loaded the catalog has responded, or else every registered one. */
-  get isComplete(): boolean {
-    return this.#hasCatalogsList || this.#peers().every(({ id }) => this.#responded.has(id))
   }
 
   stop(): void {
@@ -99,7 +95,7 @@ export class ListExchange {
     if (response === null || this.#isStopped) return
     this.#responded.set(id, epoch)
     if (response === UNKNOWN_CALL) return
-    this.#hasCatalogsList ||= response.hasLoadedCatalog
+    this.isComplete ||= response.hasLoadedCatalog
     for (const topicId of response.topicIds) onListed(topicId)
   }
 

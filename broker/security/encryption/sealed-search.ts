@@ -28,7 +28,7 @@ export class SealedSearch {
 
   constructor(options: SealedSearchOptions) {
     this.#options = options
-    options.calls.serve(FindSealed, async ({ topicId }) => ({ isFound: await this.findsLocally(topicId) }))
+    options.calls.serve(FindSealed, async ({ topicId }) => ({ isFound: await this.#findsLocally(topicId) }))
   }
 
   /** Asks the brokers of all replicas. One that does not respond counts as empty, or it would stall every new topic. */
@@ -39,7 +39,7 @@ export class SealedSearch {
     return responses.some((response) => response?.isFound)
   }
 
-  async findsLocally(topicId: string): Promise<boolean> {
+  async #findsLocally(topicId: string): Promise<boolean> {
     const { metadata, replicas } = this.#options
     for (const index of metadata.image.topics.byId(topicId)?.partitions.keys() ?? []) {
       const log = replicas.partitionById(topicId, index)?.log

@@ -1,12 +1,14 @@
 import t, { type Test } from 'tap'
 import type { Properties } from '../../../../broker/config/properties.ts'
 import { ABSENT, catalogKind, put as putEntry, remove } from '../../../../broker/coordinator/catalog/entries.ts'
-import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
+import { topicNotes } from '../../../../broker/metadata/controller-notes.ts'
+import { MASTER_KEY_FEATURE, MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
 import { refusal as callRefusal, PrivateCalls } from '../../../../broker/network/peers/private-calls.ts'
 import { KeyNotes } from '../../../../broker/security/encryption/key-notes.ts'
 import { DATA_KEYS } from '../../../../broker/security/encryption/key-store.ts'
 import { NOTE_DATA_KEY } from '../../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { batchSize, computeCrc, viewOf } from '../../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import * as at from '../../../../protocol/records/layout.ts'
@@ -463,8 +465,9 @@ t.test("a node that lacks the other nodes' settings stores nothing in the clear"
 })
 
 /** Nodes 1 and 2 are stopped. `secret` has lost its config, and has a record only on node 2. The catalog is damaged. */
-async function withoutCatalog() {
+async function withoutCatalog(beforeKey = async (_nodes: Nodes) => {}, afterKey = async (_nodes: Nodes) => {}) {
   const nodes = await Nodes.start(2, { ...WITH_KEY, ...ENCRYPTED })
+  await beforeKey(nodes)
   const client = await nodes.connect(1)
   await createReplicated(client, 'open', [1], { [ENABLE]: 'false' })
   await createReplicated(client, 'secret', [2])
@@ -472,6 +475,7 @@ async function withoutCatalog() {
   await client.request('CreatePartitions', 3, { topics, timeoutMs: 10_000, validateOnly: false })
   await nodes.simulation.run(100)
   await (await nodes.connect(2)).produce('secret', marked('HIDDEN'))
+  await afterKey(nodes)
   await nodes.simulation.run(2_000)
   for (const id of [2, 1]) {
     await nodes.stop(id)
@@ -499,23 +503,61 @@ t.test('a lone node without the catalog tells plain topics from encrypted ones b
   t.equal(forged, ErrorCode.INVALID_CONFIG, 'no client can add the note')
 })
 
-t.test('without the catalog and the notes, a node needs the lists of all nodes', async (t) => {
-  withoutNotes(t)
-  const { nodes, produce } = await withoutCatalog()
-  await nodes.start(1)
-  t.match(await produce(1, 'secret', 1), { errorMessage: /unknown whether the topic is encrypted/ })
-  await nodes.start(2)
-  t.equal((await produce(1, 'open')).errorCode, NONE)
-  t.match(await produce(1, 'secret', 1), NO_KEYS)
-})
+const UNKNOWN = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /unknown whether the topic is encrypted/ }
 
-t.test('a log with sealed records stays encrypted without the catalog, the notes and the lists', async (t) => {
+t.test('without the catalog and the notes, a topic that no node lists is not taken for a plain one', async (t) => {
   withoutNotes(t)
   const { nodes, produce } = await withoutCatalog()
   nodes.node(2).host.disk.remove('/data/milena-encrypted')
   for (const id of [1, 2]) await nodes.start(id)
-  await nodes.simulation.run(3_000)
-  t.match(await produce(2, 'secret'), NO_KEYS)
+  t.match([await produce(1, 'secret', 1), await produce(2, 'secret')], [UNKNOWN, UNKNOWN])
+})
+
+t.test('the notes are not trusted if the controller has refused them, as that of e62d87cf does', async (t) => {
+  const { add } = KeyNotes.prototype
+  KeyNotes.prototype.add = async () => 'unsupported'
+  const { nodes, produce } = await withoutCatalog().finally(() => Object.assign(KeyNotes.prototype, { add }))
+  await nodes.start(1)
+  t.match(await produce(1, 'secret', 1), UNKNOWN)
+})
+
+/** The notes are complete, and then node 2 registers as release e62d87cf does. */
+async function downgrade(nodes: Nodes) {
+  await nodes.simulation.complete(nodes.services(1).catalog.write([putEntry(catalogKind('thing'), 'a', 1, ABSENT)]))
+  await nodes.simulation.run(1000)
+  const { max } = MASTER_KEY_FEATURE
+  Object.assign(MASTER_KEY_FEATURE, { max: 1 })
+  await restartSecond(nodes).finally(() => Object.assign(MASTER_KEY_FEATURE, { max }))
+}
+
+async function restartSecond(nodes: Nodes) {
+  await nodes.stop(2)
+  await nodes.start(2, { ...WITH_KEY, ...ENCRYPTED })
+}
+
+t.test('after a broker of e62d87cf, the notes count only once they have been compared with the catalog', async (t) => {
+  const early = await withoutCatalog(downgrade)
+  await early.nodes.start(1)
+  t.match(await early.produce(1, 'secret', 1), UNKNOWN)
+  const { nodes, produce } = await withoutCatalog(downgrade, restartSecond)
+  await nodes.start(1)
+  t.equal((await produce(1, 'open')).errorCode, NONE)
+  t.match(await produce(1, 'secret', 1), NO_KEYS)
+})
+
+t.test('a catalog without keys completes the notes, also if the controller is on another node', async (t) => {
+  const nodes = await Nodes.start(2)
+  const { catalog, metadata } = nodes.services(1)
+  withoutNotes(t)
+  await nodes.simulation.complete(catalog.write([putEntry(catalogKind('thing'), 'a', 1, ABSENT)]))
+  const topics = [{ name: CATALOG_TOPIC, partitions: [{ partitionIndex: 0, replicas: [2] }] }]
+  await (await nodes.connect(1)).request('AlterPartitionReassignments', 0, { timeoutMs: 10_000, topics })
+  await nodes.simulation.run(2000)
+  t.notOk(catalog.isLeader)
+  Object.defineProperty(KeyNotes.prototype, 'areKept', { get: () => true })
+  await restartSecond(nodes)
+  await nodes.simulation.run(2000)
+  t.ok(topicNotes(metadata.image.configs, CATALOG_TOPIC).areKeysNoted)
 })
 
 t.test('a cluster without encryption appends while the catalog cannot be read', async (t) => {
