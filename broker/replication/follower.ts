@@ -179,7 +179,10 @@ export class Follower implements LogListener {
     if (start > log.logStartOffset) log.deleteRecordsBefore(start)
   }
 
-  /** Continues at the leader's log start offset, because the leader has deleted or uploaded all earlier records. */
+  /**
+   * Continues at the leader's log start offset, because the leader has deleted or uploaded all earlier records. If a
+   * question goes unanswered, the caller finds the log unchanged, and tries again.
+   */
   async restartAt(offset: number): Promise<void> {
     this.#checkCurrent()
     const { broker, topicId, index } = this.#replica
@@ -188,10 +191,11 @@ export class Follower implements LogListener {
     if (this.isCopying && log.size > 0) return this.#discardCopy()
     if (log.config.isTiered && logStartOffset < endOffset) {
       const position = { topicId, index, lastEpoch: this.lastFetchedEpoch, endOffset }
-      if (!(await broker.isUploaded(this.leaderId, position)) && !this.#hasEnded) await broker.setAside(log, 0)
+      const isUploaded = await broker.isUploaded(this.leaderId, position)
+      if (isUploaded === null || this.#hasEnded) return
+      if (!isUploaded) await broker.setAside(log, 0)
     }
     const producers = await broker.earlierProducersAt(this.leaderId, { topicId, index, offset })
-    // The caller finds the log unchanged, and tries again.
     if (producers === null || this.#hasEnded || log.isEnding) return
     this.#earlierProducers = producers
     await log.restartLater(offset, () => this.#beforeCut(), producers)

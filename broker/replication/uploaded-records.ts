@@ -2,16 +2,23 @@
 // its leader's first local offset. After an unclean election, the bucket may hold other records at those offsets.
 
 import { releaseAll } from '../../host/memory/slab.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { bool, versions } from '../../protocol/schema.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { LOG_POSITION } from '../network/peers/log-ends.ts'
-import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
+import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
 
-const CheckUploaded = privateCall('CheckUploaded', versions(0, 0, { flexible: 0 }), LOG_POSITION, { mayDrop: bool() })
+const CheckUploaded = privateCall('CheckUploaded', versions(0, 0, { flexible: 0 }), LOG_POSITION, {
+  mayDrop: bool(),
+  isBucketDown: bool(),
+})
 
-/** Resolves to true if the log that ends there is known to be uploaded, or to have been deleted from the bucket. */
-export type IsUploaded = (leaderId: number, position: Body<typeof LOG_POSITION>) => Promise<boolean>
+/**
+ * Resolves to whether the log that ends there is known to be uploaded, or to have been deleted from the bucket.
+ * Resolves to null while the leader or the bucket does not respond.
+ */
+export type IsUploaded = (leaderId: number, position: Body<typeof LOG_POSITION>) => Promise<boolean | null>
 
 type LedLog = Pick<Log, 'remote' | 'logStartOffset' | 'epochForOffset'>
 
@@ -22,17 +29,23 @@ export function connectUploadCheck(
 ): IsUploaded {
   calls.serve(CheckUploaded, ({ topicId, index, lastEpoch, endOffset }) => {
     const log = find(topicId, index)?.log
-    if (!log?.remote) return { mayDrop: false }
+    if (!log?.remote) return { mayDrop: false, isBucketDown: false }
     const { remote } = log
     // Two logs that reach the same leader epoch are equal up to the end of the shorter one.
     if (endOffset <= remote.startOffset || log.epochForOffset(log.logStartOffset) === lastEpoch)
-      return { mayDrop: true }
+      return { mayDrop: true, isBucketDown: false }
     return new Promise((resolve) => {
-      remote.read(endOffset - 1, 1, remote.endOffset, true, (_errorCode, slices) => {
-        resolve({ mayDrop: slices.length > 0 && batchLeaderEpoch(viewOf(slices[0]!), 0) === lastEpoch })
+      remote.read(endOffset - 1, 1, log.logStartOffset, true, (errorCode, slices) => {
+        const isSame = slices.length > 0 && batchLeaderEpoch(viewOf(slices[0]!), 0) === lastEpoch
+        const mayDrop = isSame || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
+        resolve({ mayDrop, isBucketDown: errorCode === ErrorCode.KAFKA_STORAGE_ERROR })
         releaseAll(slices)
       })
     })
   })
-  return async (leaderId, position) => (await calls.toBroker(leaderId, CheckUploaded, position))?.mayDrop === true
+  return async (leaderId, position) => {
+    const response = await calls.attempt(leaderId, CheckUploaded, position)
+    if (response === UNKNOWN_CALL) return false
+    return response === null || response.isBucketDown ? null : response.mayDrop
+  }
 }

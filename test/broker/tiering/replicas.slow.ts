@@ -77,7 +77,11 @@ for (const isDiverged of [false, true]) {
     for (const value of ['second', 'third']) await produce(2, value)
     await produce(2, 'rolls', 60_000)
     await cluster.until(() => replicaAt(2).log.logStartOffset > 1)
+    cluster.bucket.faults.refused = 1
     await cluster.restart(3)
+    await cluster.run(20_000)
+    t.equal(replicaAt(3).log.logEndOffset, 1, 'it waits while the bucket is down')
+    cluster.bucket.faults.refused = 0
     await cluster.until(() => replicaAt(2).leader?.isr.members.length === 2)
     const kept = nodes.services(3).replicas.directories[0]!.setAside.list()
     t.match(
