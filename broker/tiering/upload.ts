@@ -39,7 +39,7 @@ export function whyUnsettled(partition: Partition): string {
   const offset = settledOffset(partition)
   const state = `uploads wait at offset ${offset}`
   if (offset === log.lastStableOffset && offset < log.highWatermark) {
-    const command = `kafka-transactions abort --topic ${topic} --partition ${index} --start-offset ${offset}`
+    const command = `milena topics abort-transaction ${topic} --partition ${index}`
     return `${state} for a transaction that has outlasted its timeout: if it hangs, end it with ${command}`
   }
   if (!log.damage.some(({ damage }) => damage.nextOffset > offset)) {

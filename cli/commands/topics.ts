@@ -14,6 +14,7 @@ import { countOf } from '../output/units.ts'
 import { applyChanges, changesOf, previewChanges, printChanges } from './config-changes.ts'
 import { withDryRun } from './dry-run.ts'
 import { forEachName } from './partial-failure.ts'
+import { registerAbortTransaction } from './topics-abort-transaction.ts'
 import { registerDropDamage } from './topics-drop-damage.ts'
 import { recordCount, registerDescribe, registerList } from './topics-show.ts'
 import { registerTrim } from './topics-trim.ts'
@@ -79,6 +80,7 @@ export function register(topics: Command, context: Context): void {
 
   registerTrim(topics.command('trim'), context)
   registerDropDamage(topics.command('drop-damage'), context)
+  registerAbortTransaction(topics.command('abort-transaction'), context)
 }
 
 async function create(context: Context, names: readonly string[], options: CreateOptions): Promise<void> {

@@ -175,7 +175,7 @@ t.test('a transaction that a lost marker leaves open raises the alarm, whose com
   for (const path of [fileAt(0, 'index'), fileAt(5, 'snapshot')]) disk.unlink(path)
   await release(cluster)
   await cluster.until(() => problemOf(cluster) !== '', 2 * WAIT_MS)
-  t.match(problemOf(cluster), /kafka-transactions abort --topic events --partition 0 --start-offset 1$/)
+  t.match(problemOf(cluster), /milena topics abort-transaction events --partition 0$/)
   t.equal(cluster.manifest?.endOffset, 1)
   await mark(cluster, false)
   await cluster.until(() => cluster.manifest?.endOffset === 6, 2 * WAIT_MS)

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Kafka, logLevel } from 'kafkajs'
 import { Authority, pemProperties } from '../../harness/certificates.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
@@ -11,6 +12,7 @@ import { loopback } from '../cluster/network.ts'
 import { filesWith } from '../cluster/secure.ts'
 import { etcdMembers, eventually, MilenaNode, untilInSync } from '../cluster/servers.ts'
 import { expect, type Report } from '../harness.ts'
+import { hang } from '../java/transactions.ts'
 import type { Cli, CliSuite } from './cli.ts'
 
 const SECRET = 'a payment that no disk may show'
@@ -50,6 +52,7 @@ export const suite: CliSuite = async (cli, report) => {
   await inCluster(cli, report)
   await report.check('a single node gives back the sound records behind damage', () => alone(cli))
   await report.check('damage at the end of a compacted log is dropped on request', () => dropsDamage(cli))
+  await report.check('a hanging transaction is aborted, and one in progress is not', () => abortsTransaction(cli))
 }
 
 async function inCluster(cli: Cli, report: Report): Promise<void> {
@@ -206,6 +209,35 @@ async function dropsDamage(cli: Cli): Promise<void> {
     const kcat = await cli.shell(`kcat -C -b ${node.address} -t orders -e`)
     assert.deepEqual([kcat.stdout, await milena('consume orders --until end')], ['older\n', 'older\n'])
   } finally {
+    await node.kill()
+  }
+}
+
+async function abortsTransaction(cli: Cli): Promise<void> {
+  const node = nodeAt(cli, 6, await reservePorts(2), {
+    'default.replication.factor': 1,
+    'min.insync.replicas': 1,
+    'transaction.partition.verification.enable': 'false',
+  })
+  const milena = (words: string, exitCode = 0) => cli.run(`${words} -b ${node.address}`, { exitCode })
+  const command = 'topics abort-transaction orders --partition 0'
+  const producer = new Kafka({ brokers: [node.address], logLevel: logLevel.NOTHING }).producer({ transactionalId: 'a' })
+  try {
+    await node.start()
+    await milena(CREATE)
+    await hang(node.address, 'orders', 'hanging')
+    await producer.connect()
+    const transaction = await producer.transaction()
+    await transaction.send({ topic: 'orders', messages: [{ value: 'committed' }] })
+    expect((await milena(`${command} --idle 7d`, 1)).stderr, /has recent records/)
+    expect((await milena(`${command} --dry-run`)).stdout, /Would abort: .* at offset 0 /)
+    expect((await milena(command)).stdout, /Aborted .* at offset 0 /)
+    expect((await milena(`${command} --idle 0s`, 1)).stderr, /offset 1 .* does not hang/)
+    await transaction.commit()
+    assert.equal((await cli.shell(`kcat -C -b ${node.address} -t orders -c 1`)).stdout, 'committed\n')
+    expect((await milena(command)).stdout, /no open transaction/)
+  } finally {
+    await producer.disconnect()
     await node.kill()
   }
 }

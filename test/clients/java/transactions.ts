@@ -50,7 +50,7 @@ export async function transactions(bootstrap: string, tool: Tool, report: Report
 }
 
 /** Opens a transaction in partition 0 of which its coordinator knows nothing. */
-async function hang(bootstrap: string, topic: string, transactionalId: string) {
+export async function hang(bootstrap: string, topic: string, transactionalId: string) {
   const peer = new Peer(bootstrap)
   try {
     const asked = { transactionalId, transactionTimeoutMs: 60_000 }
