@@ -50,9 +50,8 @@ export async function catchUp(calls: PrivateCalls, partition: Partition, source:
     if (response === null) return failureOf(ErrorCode.REQUEST_TIMED_OUT)
     const { errorCode, logStartOffset, highWatermark, divergingEpoch, divergingEndOffset, batches } = response
     purgedOffset = response.purgedOffset
-    if (errorCode === ErrorCode.CORRUPT_MESSAGE && follower.canSkipDamage) await follower.skipDamage()
-    else if (errorCode !== ErrorCode.NONE) return failureOf(errorCode)
-    else if (divergingEndOffset !== NONE) await follower.cutAt(follower.commonEnd(divergingEpoch, divergingEndOffset))
+    if (errorCode !== ErrorCode.NONE) return failureOf(errorCode)
+    if (divergingEndOffset !== NONE) await follower.cutAt(follower.commonEnd(divergingEpoch, divergingEndOffset))
     else if (fetchOffset < logStartOffset) await follower.restartAt(logStartOffset)
     else if (fetchOffset >= source.endOffset) {
       follower.followOffsets(highWatermark, logStartOffset)

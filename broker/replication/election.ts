@@ -15,6 +15,7 @@ import { type Doubt, decide, type Inquiry, type OtherLog, type Risk } from './lo
 import type { LogPlacement } from './log-dirs/log-placement.ts'
 import { endOf } from './log-ends.ts'
 import type { Partition } from './partition.ts'
+import { nameOf } from './role.ts'
 
 const FOR_EVER = Number.POSITIVE_INFINITY
 /** The short waits let brokers that were started together finish their start. */
@@ -239,8 +240,4 @@ export class Election {
       host.logger.warn(message, { ...fields, error: failure.reason })
     }
   }
-}
-
-export function nameOf({ topic, index }: Partition): string {
-  return `${topic}-${index}`
 }

@@ -21,7 +21,6 @@ import { type AppendResult, appendError } from '../../storage/log/append-result.
 import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import { sharedEndOffset } from './epoch-history.ts'
-import { MIXED_COPY } from './log-copy.ts'
 import { firstOffsetOf, type LogFiller } from './log-filler.ts'
 import type { DescribeLeader, FollowedLog, Replica } from './role.ts'
 
@@ -34,8 +33,6 @@ interface Copy extends FollowedLog {
   readonly filler: LogFiller
   /** The replica's records from here on are not in the leader's log. */
   readonly sharedEndOffset: number
-  /** The copy goes on from the replica's own segments, unless the file system cannot share them. */
-  readonly keepsSegments: boolean
 }
 
 /** The asynchronous methods reject with DiskError. Nothing may be fetched or appended until they have ended. */
@@ -264,20 +261,15 @@ export class Follower implements LogListener {
     const isPrefix = extent === 'as needed' && log.size > 0 && shared === log.logEndOffset && !isPartialCopy
     // The own records may stay if the leader still has every tombstone and marker that came after them.
     const keepsSegments = isPrefix && followed.purgedOffset <= shared
-    await this.#stage({ ...followed, sharedEndOffset: shared, keepsSegments })
-    if (log.size > 0 && !keepsSegments) {
-      broker.logger.warn('a replica may have missed tombstones, and copies the log anew', this.#fields)
-    }
-  }
-
-  async #stage(copy: Omit<Copy, 'filler'>): Promise<void> {
-    const { log, broker } = this.#replica
-    if (copy.keepsSegments && !log.isEnding) {
+    if (keepsSegments && !log.isEnding) {
       log.roll()
       await broker.copies.syncClosedSegments(log)
     }
     if (this.#hasEnded || this.#replica.isInSync) return
-    this.#copy = { ...copy, filler: broker.copies.begin(log, copy.keepsSegments) }
+    this.#copy = { ...followed, sharedEndOffset: shared, filler: broker.copies.begin(log, keepsSegments) }
+    if (log.size > 0 && !keepsSegments) {
+      broker.logger.warn('a replica may have missed tombstones, and copies the log anew', this.#fields)
+    }
     this.#earlierProducers = undefined
   }
 
@@ -303,24 +295,6 @@ export class Follower implements LogListener {
     } finally {
       this.#discardCopy()
     }
-  }
-
-  /** The leader cannot read the next batch of the copy, the own log has it, and no third replica is sure to. */
-  get canSkipDamage(): boolean {
-    const { broker, log } = this.#replica
-    const copy = this.#copy
-    if (copy === null || copy.keepsSegments || copy.sharedEndOffset < log.logEndOffset) return false
-    const isThird = (id: number) => id !== this.leaderId && id !== broker.nodeId
-    return this.fetchOffset < log.logEndOffset && !broker.eligibleReplicas(this).some(isThird)
-  }
-
-  /** Begins the copy again from the own segments, although the leader may have removed their tombstones. */
-  async skipDamage(): Promise<void> {
-    const copy = this.#copy!
-    const endOffset = Math.max(copy.endOffset, this.#leaderHighWatermark)
-    this.#discardCopy()
-    this.#replica.broker.logger.warn(MIXED_COPY, this.#fields)
-    await this.#stage({ ...copy, endOffset, keepsSegments: true })
   }
 
   async #syncCopy(copy: Copy): Promise<boolean> {

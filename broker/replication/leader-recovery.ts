@@ -14,10 +14,11 @@ import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { RECOVERING } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { describeLogEnds } from '../network/peers/log-ends.ts'
-import { type Doubted, Election, type ElectionContext, nameOf, type Wait } from './election.ts'
+import { type Doubted, Election, type ElectionContext, type Wait } from './election.ts'
 import { type Doubt, isEligible } from './log-comparison.ts'
 import { endOf, serveLogEnds } from './log-ends.ts'
 import type { Partition } from './partition.ts'
+import { nameOf } from './role.ts'
 
 const POLL_MS = 50
 /** Each holds a response of a megabyte. */

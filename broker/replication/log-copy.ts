@@ -20,9 +20,6 @@ const REFUSAL_MS = 30_000
 /** For the fsync of a rolled segment. */
 const SYNC = { pollMs: 10, limitMs: 5000 }
 
-/** One replica may still hold a record while the other has removed both that record and its tombstone. */
-export const MIXED_COPY = 'a damaged log is put together from two replicas: deleted or aborted records may return'
-
 type CopiedReplica = MovableReplica & { readonly leaderEpoch: number }
 
 export interface LogCopiesOptions {

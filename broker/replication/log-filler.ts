@@ -5,6 +5,7 @@ import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { offsetAt } from '../../storage/log/append-assign.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
@@ -19,6 +20,8 @@ export class LogFiller implements LogListener {
   readonly log: Log
   /** The replica's present log. */
   readonly original: Log
+  /** The copy fails at a gap in batches that are read from below this offset. */
+  gaplessEndOffset = 0
   #failure: DiskError | null = null
   readonly #waiting: (() => void)[] = []
   #skippedEndOffset = 0
@@ -49,6 +52,9 @@ export class LogFiller implements LogListener {
     const { log, original } = this
     if (log.logEndOffset < original.logStartOffset) {
       this.#startAt(Math.min(original.logStartOffset, firstOffsetOf(batches) ?? original.logStartOffset))
+    }
+    if (log.logEndOffset < this.gaplessEndOffset && endOfGaps(batches, log.logEndOffset) !== NO_GAP) {
+      this.fail('a copy from two replicas could bring deleted keys back; see milena topics drop-damage')
     }
     const { errorCode, errorMessage } = log.appendAsFollower(batches)
     if (errorCode !== ErrorCode.NONE) this.fail(errorMessage ?? errorName(errorCode))

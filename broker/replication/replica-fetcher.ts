@@ -18,6 +18,7 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { FollowerSession, type Position } from './follower-session.ts'
+import { nameOf } from './role.ts'
 
 type FetchedPartition = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
 
@@ -252,10 +253,6 @@ export class ReplicaFetcher {
   #take(fetched: Fetched, data: FetchedPartition): void {
     const { follower } = fetched
     const { errorCode, divergingEpoch, records } = data
-    if (errorCode === ErrorCode.CORRUPT_MESSAGE && follower.canSkipDamage) {
-      this.#whileLeftOut(fetched, () => follower.skipDamage())
-      return
-    }
     if (errorCode !== ErrorCode.NONE) {
       this.#delay(fetched, EXPECTED.has(errorCode) ? null : `the leader responds with ${errorName(errorCode)}`)
       return
@@ -415,8 +412,4 @@ function nextBackoff(previousMs: number, { maxBackoffMs }: FetchSettings): numbe
 
 function keyOf({ topicId, index }: { readonly topicId: string; readonly index: number }): string {
   return `${topicId}-${index}`
-}
-
-function nameOf({ topic, index }: { readonly topic: string; readonly index: number }): string {
-  return `${topic}-${index}`
 }

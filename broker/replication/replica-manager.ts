@@ -16,7 +16,6 @@ import { Deadlines } from './deadlines.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
-import { isEligible } from './log-comparison.ts'
 import type { LogCopies } from './log-copy.ts'
 import type { LogPlacement } from './log-dirs/log-placement.ts'
 import { Partition } from './partition.ts'
@@ -107,10 +106,6 @@ export class ReplicaManager {
       isUploaded: options.isUploaded,
       describeLeader: options.describeLeader,
       earlierProducersAt: options.earlierProducersAt,
-      eligibleReplicas: ({ topicId, index }) => {
-        const state = metadata.image.topics.byId(topicId)?.partitions[index]
-        return state?.replicas.filter((id) => isEligible(state, id)) ?? []
-      },
       setAside: (log, offset) => placement.requireDirectory(log).setAside.keep(log, offset, 'diverged'),
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),

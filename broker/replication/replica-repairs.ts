@@ -3,8 +3,8 @@
 //
 //   1. Patch: the batches are fetched and written in place.
 //   2. Rewrite: a new segment is written and swapped in (storage/scrub/segment-rewrite.ts).
-//   3. Rebuild: a whole new log is written and swapped in (log-rebuild.ts). Two replicas of a compacted log are mixed
-//      only if none is sound, so such a log takes this way in place of the second.
+//   3. Rebuild: a whole new log is written and swapped in (log-rebuild.ts). A compacted log takes this way in place of
+//      the second, and from one replica if possible, because two may not fit together.
 //
 // The replica keeps its role, except for a leader that holds the others up: its followers cannot fetch past the damage,
 // or it cannot upload. A repair that fails is tried again, with a growing delay. Tiered storage asks what the last
@@ -15,6 +15,7 @@ import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { checkSegment } from '../../storage/cleaner/checked-cleaning.ts'
 import { CleaningAborted, Pace } from '../../storage/cleaner/pace.ts'
 import type { Log } from '../../storage/log/log.ts'
@@ -25,11 +26,12 @@ import type { Segment } from '../../storage/segment/segment.ts'
 import type { Damage } from '../../storage/segment/segment-damage.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
+import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { FollowerProgress } from './isr.ts'
-import { isEligible } from './log-comparison.ts'
-import { type LogCopies, MIXED_COPY } from './log-copy.ts'
+import type { LogCopies } from './log-copy.ts'
 import type { LogPlacement } from './log-dirs/log-placement.ts'
+import { ReadLogEnd } from './log-ends.ts'
 import { rebuildLog } from './log-rebuild.ts'
 import type { Partition } from './partition.ts'
 import type { PurgeHolds } from './purge-holds.ts'
@@ -44,6 +46,7 @@ export interface ReplicaRepairsOptions {
   readonly host: Host
   readonly metadata: { readonly image: MetadataImage }
   readonly router: Pick<PeerRouter, 'newClient'>
+  readonly calls: PrivateCalls
   readonly placement: LogPlacement
   readonly copies: LogCopies
   readonly holds: PurgeHolds
@@ -243,17 +246,9 @@ export class ReplicaRepairs {
       if (outcome === 'repaired') return
       if (outcome === 'does not fit' && (await this.#rebuild(repair, sourceId, isCompacted))) return
     }
-    if (!isCompacted || !this.#areAllDamaged(repair)) return
-    for (const sourceId of serving) {
-      if (!(await this.#rebuild(repair, sourceId, false))) continue
-      return this.#options.host.logger.warn(MIXED_COPY, { ...about(partition), sourceId })
+    for (const sourceId of isCompacted ? serving : []) {
+      if (repair.refusals.get(sourceId)?.isLacking && (await this.#rebuild(repair, sourceId, false))) return
     }
-  }
-
-  #areAllDamaged({ partition, refusals }: Repair): boolean {
-    const state = this.#stateOf(partition)
-    const others = state?.replicas.filter((id) => id !== this.#options.nodeId && isEligible(state, id)) ?? []
-    return others.every((id) => refusals.get(id)?.isLacking)
   }
 
   /** As a follower, the replica sets aside what its successor lacks, and gets the rest by a later attempt. */
@@ -323,11 +318,24 @@ export class ReplicaRepairs {
     const nextOffset = Math.max(log.segments.at(-1)!.baseOffset, damaged.at(-1)!.nextOffset)
     const ranges = isWhole ? [{ offset: log.logStartOffset, nextOffset }] : damaged
     const rebuild = (source: BatchSource): Promise<boolean> => {
-      const run = (isUnpurged: () => Promise<boolean>) => rebuildLog(copies, { ...repair, source, ranges, isUnpurged })
+      const run = async (isUnpurged: () => Promise<boolean>) => {
+        const purgedOffset = isWhole || !log.integrity.mayHaveGaps ? 0 : await this.#purgedOffset(repair, sourceId)
+        return await rebuildLog(copies, { ...repair, source, ranges, isUnpurged, purgedOffset })
+      }
       // Kafka grants no hold, so a copy from it has to end within delete.retention.ms, as a follower's must.
       return isMilena(broker) ? holds.during(sourceId, partition, run) : run(async () => true)
     }
     return (await log.integrity.exclusively(() => this.#from(sourceId, repair, rebuild))) === 'repaired'
+  }
+
+  async #purgedOffset({ partition: { topicId, index }, log }: Repair, sourceId: number): Promise<number> {
+    const other = await this.#options.calls.toBroker(sourceId, ReadLogEnd, {
+      topicId,
+      index,
+      lastEpoch: -1,
+      endOffset: -1,
+    })
+    return Math.max(log.purgedOffset, other?.errorCode === ErrorCode.NONE ? other.purgedOffset : log.logEndOffset)
   }
 
   /** Runs one way of repair with one source, and reports its success. */

@@ -25,6 +25,8 @@ export interface Replica {
   raiseHighWatermark(offset: number): void
 }
 
+export const nameOf = ({ topic, index }: Pick<Replica, 'topic' | 'index'>): string => `${topic}-${index}`
+
 /** A leader with a change of its ISR that the controller has yet to decide on. */
 export interface IsrProposer {
   readonly topic: string
@@ -67,8 +69,6 @@ export interface ReplicaContext {
   readonly earlierProducersAt: EarlierProducersAt
   readonly isUploaded: IsUploaded
   readonly describeLeader: DescribeLeader
-  /** The replicas in the ISR, the ELR and the last known ELR. */
-  eligibleReplicas(replica: Pick<Replica, 'topicId' | 'index'>): readonly number[]
   /** Durably keeps the log's records from `offset` on for the operator. Rejects with DiskError. */
   setAside(log: Log, offset: number): Promise<void>
   /** Sends the proposal to the controller until it is decided. */

@@ -52,8 +52,16 @@ async function drop(context: Context, topic: string, indexes: number[]): Promise
 }
 
 function* explain(topic: string, { ranges, absent }: ResultOfCall<typeof DropDamage>): Generator<string> {
-  for (const { offset, nextOffset, aborted } of ranges) {
-    yield `Would lose: offsets ${offset} to ${nextOffset - 1}.`
+  for (const { offset, nextOffset, sourceId, aborted, undecided } of ranges) {
+    const offsets = `offsets ${offset} to ${nextOffset - 1}`
+    if (sourceId < 0) yield `Would lose: ${offsets}.`
+    else {
+      yield `Would take: ${offsets} from broker ${sourceId}. Do this only if the repair keeps failing.`
+      yield 'Aborted records can then return, and a transaction can stay open.'
+    }
+    for (const first of undecided) {
+      yield `Undecided: the transaction at offset ${first} can stay open, or end as its producer's next one does.`
+    }
     for (const first of aborted) yield `Would abort: the transaction at offset ${first}, even if it was committed.`
   }
   yield 'Older values and deleted keys can return, and a transaction can lose a part of its records.'
@@ -61,7 +69,9 @@ function* explain(topic: string, { ranges, absent }: ResultOfCall<typeof DropDam
   for (const id of absent) yield `Broker ${id} is down. If it returns with these records, the replicas will differ.`
   if (topic === TRANSACTION_TOPIC) {
     yield 'A transaction in progress can get the outcome of an earlier one, or be committed only in part.'
-    yield 'Afterwards end those that stay open, with find-hanging and abort of kafka-transactions.'
+  }
+  if (topic === TRANSACTION_TOPIC || ranges.some(({ sourceId, undecided }) => sourceId >= 0 || undecided.length > 0)) {
+    yield 'Afterwards end the transactions that stay open, with milena topics abort-transaction.'
   }
   if (topic !== CATALOG_TOPIC) return
   yield 'Running nodes may still hold lost keys in memory, so first save the encrypted topics with milena consume.'

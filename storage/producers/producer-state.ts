@@ -64,6 +64,7 @@ export interface OpenTransaction {
   readonly producerId: bigint
   readonly firstOffset: number
   readonly lastOffset: number
+  readonly lastTimestamp: number
 }
 
 /** What compaction must leave of a producer: the batch with its last sequence, or the marker with its epoch. */
@@ -339,9 +340,9 @@ export class ProducerState {
   /** In the order of their first offsets. */
   openTransactions(): OpenTransaction[] {
     return Array.from(this.#ongoing, ([firstOffset, key]) => {
-      const { batches } = this.#entries.get(key)!
+      const { batches, lastTimestamp } = this.#entries.get(key)!
       const lastOffset = batches[batches.length - STRIDE + 1] ?? Number.POSITIVE_INFINITY
-      return { producerId: BigInt(key), firstOffset, lastOffset }
+      return { producerId: BigInt(key), firstOffset, lastOffset, lastTimestamp }
     })
   }
 

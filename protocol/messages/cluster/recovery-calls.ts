@@ -120,8 +120,15 @@ export const DropDamage = call(
   'DropDamage',
   { ...partition, acceptedPlan: string({ nullable: true }) },
   {
-    /** `aborted` has the first offset of each transaction whose marker may be lost in the range. */
-    ranges: array({ offset: float64(), nextOffset: float64(), aborted: array(float64()) }),
+    ranges: array({
+      offset: float64(),
+      nextOffset: float64(),
+      /** The replica from which the records are taken, or -1 if they are lost. */
+      sourceId: int32(),
+      /** These two have the first offset of each transaction whose marker may be lost in the range. */
+      aborted: array(float64()),
+      undecided: array(float64()),
+    }),
     /** The replicas that are down, and may have the records. */
     absent: array(int32()),
     plan: string(),

@@ -99,7 +99,7 @@ for (const policy of ['compact', 'delete']) {
     await damage([0, 3, 4, 8, 10], [1, 2])
     await nodes.start(3, PROPERTIES)
     await nodes.simulation.run(5000)
-    t.strictSame((await drop()).ranges, [
+    t.has((await drop()).ranges, [
       { offset: 0, nextOffset: 1, aborted: [] },
       { offset: 3, nextOffset: 5, aborted: [2] },
       { offset: 8, nextOffset: 9, aborted: [7] },
@@ -143,7 +143,7 @@ await t.test('missing and unreadable segments are dropped while the log grows', 
   t.strictSame(await read(), [2, 6, ...Array.from({ length: logEndOffset - 10 }, (_, index) => 10 + index)])
 })
 
-await t.test('nothing is dropped that a running replica has, that was not shown, or that is unsafe', async (t) => {
+await t.test('nothing is dropped that a running replica has, or that was not shown', async (t) => {
   const { nodes, run, write, damage, call } = await started(2)
   await write('ppppptuAp')
   await damage([1])
@@ -153,8 +153,41 @@ await t.test('nothing is dropped that a running replica has, that was not shown,
   await nodes.stop(2)
   t.strictSame((await run(call())).absent, [2])
   await t.rejects(run(call(plan)), /nothing was dropped/)
-  await damage([7], [1])
-  await t.rejects(run(call()), /too few to abort the 2 transactions/)
+})
+
+await t.test('transactions that outnumber the damaged offsets are named, and stay open', async (t) => {
+  const { write, damage, drop, logAt } = await started(1)
+  await write('ptuAp')
+  await damage([3])
+  t.has((await drop()).ranges, [{ aborted: [], undecided: [1, 2] }])
+  t.strictSame([logAt(1).damage, logAt(1).lastStableOffset], [[], 1])
+})
+
+await t.test('a new marker has the time of its transaction', async (t) => {
+  const { write, damage, drop, logAt } = await started(1, 't', 'delete')
+  await write('tAp')
+  const { maxTimestamp } = logAt(1).segments[0]!
+  await damage([1])
+  await drop()
+  t.equal(logAt(1).segments[0]!.maxTimestamp, maxTimestamp)
+})
+
+await t.test('records that a repair restores just before the swap are not dropped', async (t) => {
+  const { nodes, run, write, damage, call, read } = await started(2, 't', 'delete')
+  await write('ppp')
+  await nodes.stop(2)
+  await damage([1], [1])
+  const { copies } = nodes.services(1).replicas
+  const swap = copies.swap.bind(copies)
+  const repaired = Promise.withResolvers<void>()
+  copies.swap = (...args) => repaired.promise.then(() => swap(...args))
+  const dropping = call((await run(call())).plan)
+  await nodes.simulation.run(1000)
+  await nodes.start(2, PROPERTIES)
+  await nodes.simulation.run(17_000)
+  repaired.resolve()
+  await t.rejects(run(dropping), /nothing was dropped/)
+  t.strictSame(await read(), [0, 1, 2])
 })
 
 await t.test('a coordinator serves again, with the older offset', async (t) => {

@@ -2,6 +2,10 @@
 // 2 leads at first.
 
 import t from 'tap'
+import { loadRecoveryCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { recoveryCall } from '../../../client/admin/recovery-call.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
+import { DropDamage } from '../../../protocol/messages/cluster/recovery-calls.ts'
 import { checkpointText } from '../../../storage/checkpoint.ts'
 import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
@@ -125,9 +129,9 @@ await t.test('a power failure before each rename of a swap leaves the old log or
 })
 
 /** The leader removes a tombstone that node 3 has missed, so that node cannot keep its segments. */
-async function purge(cluster: Replicated) {
+async function purge(cluster: Replicated, key = 'deleted') {
   await cluster.reassign([2])
-  await put(cluster, 'deleted', null)
+  await put(cluster, key, null)
   await compact(cluster)
   await cluster.reassign([2, 3])
 }
@@ -167,16 +171,53 @@ await t.test('a copy from the start waits for disk space', async (t) => {
   t.strictSame((await settled(cluster))[1], [...KEYS, 'filler'])
 })
 
-await t.test('a copy takes from the old log what its leader cannot read, and then repairs the leader', async (t) => {
+/** Resolves to the replica from which each damaged range of the leader was taken. */
+async function dropDamage(cluster: Replicated) {
+  await loadRecoveryCalls()
+  const { leaderId } = await cluster.state()
+  const client = new WireClient(cluster.clientHost, { bootstrap: [{ host: 'node1', port: 9092 }] })
+  const call = (acceptedPlan: string | null) =>
+    cluster.simulation.complete(recoveryCall(client, leaderId, DropDamage, { topic: 't', partition: 0, acceptedPlan }))
+  return (await call((await call(null)).plan)).ranges.map(({ sourceId }) => sourceId)
+}
+
+await t.test('a follower that has missed a tombstone brings no key back to its damaged leader', async (t) => {
   const cluster = await withCompactedLeader('early')
-  await purge(cluster)
+  await purge(cluster, 'c')
   await stop(cluster, 2)
   damage(cluster, 2, 'early')
   await cluster.startAll([2])
   await cluster.startAll()
   await cluster.simulation.run(5000)
-  for (const live of await settled(cluster)) t.strictSame(live, [...KEYS, 'filler'])
-  t.equal(countLines(cluster, 'put together from two replicas'), 1)
+  t.strictSame((await cluster.state()).isr, [2])
+  t.strictSame(await dropDamage(cluster), [3])
+  for (const live of await settled(cluster)) t.strictSame(live, ['a', 'b', 'filler'])
+})
+
+await t.test('two damaged replicas are not put together if one has removed a tombstone', async (t) => {
+  const cluster = await start(CONFIGS, { 'milena.scrub.period.ms': '1000' }, 'early')
+  const configs = [{ name: 'log.cleaner.backoff.ms', configOperation: 0, value: '3600000' }]
+  const resources = [{ resourceType: 4, resourceName: '3', configs }]
+  await (await cluster.connect(3)).request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
+  await cluster.simulation.run(1000)
+  await put(cluster, 'c', null)
+  await compact(cluster)
+  t.strictSame(
+    [(await read(cluster, 2)).stored.includes('c'), (await read(cluster, 3)).stored.includes('c')],
+    [false, true],
+  )
+  for (const id of [3, 2]) await stop(cluster, id)
+  // Node 3 loses the tombstone. Node 2 cannot be patched, because its disk takes no write to that file.
+  cluster.node(3).disk.unlink('/data/t-0/00000000000000000003.log')
+  damage(cluster, 2, 'early')
+  cluster.node(2).disk.fault = (operation, path) =>
+    operation === 'write' && /t-0.0+\.log$/.test(path) ? 'failed' : null
+  await cluster.startAll()
+  await cluster.simulation.run(15_000)
+  t.ok(hasLogged(cluster, 3, 'could bring deleted keys back'))
+  cluster.node(2).disk.fault = null
+  await cluster.simulation.run(35_000)
+  for (const live of await settled(cluster)) t.strictSame(live, ['a', 'b', 'filler'])
 })
 
 await t.test('a follower rejoins although it has the same damage as its leader', async (t) => {

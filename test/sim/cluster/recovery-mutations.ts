@@ -53,6 +53,14 @@ export const RECOVERY_MUTATIONS = {
     broken: 'false',
     ...IN_RECOVERY_CAMPAIGN,
   },
+  'two replicas are put together only if no deleted key can return': {
+    file: 'broker/replication/log-rebuild.ts',
+    original: 'copy.gaplessEndOffset = purgedOffset',
+    broken: '',
+    workloads: [],
+    faults: [],
+    test: 'test/broker/replication/recovery-rule.test.ts',
+  },
   'a replicated log checks its leader epochs when it is opened': {
     file: 'storage/log/recovery.ts',
     original: 'if (leaderEpoch === undefined) return null',

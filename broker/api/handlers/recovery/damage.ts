@@ -5,8 +5,10 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isReservedTopic } from '../../../../protocol/internal-topics.ts'
 import { DropDamage } from '../../../../protocol/messages/cluster/recovery-calls.ts'
 import { CleaningAborted } from '../../../../storage/cleaner/pace.ts'
-import { dropDamage, findLosses, type Loss } from '../../../replication/drop-damage.ts'
-import type { Partition } from '../../../replication/partition.ts'
+import type { Log } from '../../../../storage/log/log.ts'
+import { endOfBatches } from '../../../../storage/log/segment-patch.ts'
+import { dropDamage, findLosses, NO_SOURCE, type Offsets } from '../../../replication/drop-damage.ts'
+import type { FollowerProgress } from '../../../replication/isr.ts'
 import { ReplicaUnavailable, readReplica } from '../../../replication/read-replica.ts'
 import type { Services } from '../../services.ts'
 import { Refusal, requireOnCluster, served } from './call.ts'
@@ -16,7 +18,8 @@ const MAX_FILLED_OFFSETS = 10_000_000
 const CHANGED = 'nothing was dropped, because the partition has changed or is being copied; run the command again'
 
 const refused = (message: string) => new Refusal(ErrorCode.OPERATION_NOT_ATTEMPTED, message)
-const offsetsOf = ({ offset, nextOffset }: Loss) => `offsets ${offset} to ${nextOffset - 1}`
+const startOf = ({ firstOffset }: { readonly firstOffset: number }) => firstOffset
+const offsetsOf = ({ offset, nextOffset }: Offsets) => `offsets ${offset} to ${nextOffset - 1}`
 
 export const serveDropDamage = served(DropDamage, async ({ services, access, audited }, request) => {
   const { topic, partition: index, acceptedPlan } = request
@@ -38,23 +41,24 @@ export const serveDropDamage = served(DropDamage, async ({ services, access, aud
   const isSameDamage = () =>
     known.length === log.damage.length && known.every((one) => one.segment.damage.includes(one.damage))
   const isCurrent = () => partition.leader === leader && isSameDamage()
-  const losses = await findLosses(log)
-  if (losses === null || leader === null) throw refused(CHANGED)
-  const others = leader.isr.followers.map(({ brokerId }) => brokerId)
-  const absent = others.filter((id) => services.metadata.image.brokers.get(id)?.fenced !== false)
+  if (leader === null) throw refused(CHANGED)
+  const { followers } = leader.isr
+  const absent = followers
+    .map(({ brokerId }) => brokerId)
+    .filter((id) => services.metadata.image.brokers.get(id)?.fenced !== false)
+  const running = followers.filter(({ brokerId }) => !absent.includes(brokerId))
+  const losses = await findLosses(log, (lost) => findSource(services, log, running, lost))
+  if (losses === null) throw refused(CHANGED)
   for (const loss of losses) {
-    for (const id of others) if (!absent.includes(id)) await requireLacking(services, partition, id, loss)
     if (!log.integrity.mayHaveGaps && loss.nextOffset - loss.offset > MAX_FILLED_OFFSETS) {
       throw refused(`${offsetsOf(loss)} are more than ${MAX_FILLED_OFFSETS}; trim the topic, or restore a backup`)
     }
-    if (loss.aborted.length > loss.nextOffset - loss.offset) {
-      const count = loss.aborted.length
-      throw refused(
-        `${offsetsOf(loss)} are too few to abort the ${count} transactions that may end there; restore a backup`,
-      )
-    }
   }
-  const ranges = losses.map((loss) => ({ ...loss, aborted: loss.aborted.map(({ firstOffset }) => firstOffset) }))
+  const ranges = losses.map((loss) => ({
+    ...loss,
+    aborted: loss.aborted.map(startOf),
+    undecided: loss.undecided.map(startOf),
+  }))
   const result = { ranges, absent, plan: JSON.stringify([partition.topicId, ranges, absent]) }
   if (acceptedPlan === null || losses.length === 0) return result
   if (acceptedPlan !== result.plan) throw refused(CHANGED)
@@ -62,8 +66,12 @@ export const serveDropDamage = served(DropDamage, async ({ services, access, aud
   const lost = losses.map(offsetsOf).join(', ')
   await audited([{ topic, partition: index, lost }], async () => {
     const maxBytesPerSecond = () => config.get('milena.repair.max.bytes.per.second')
-    const drop = { partition, log, losses, maxBytesPerSecond, isCurrent }
+    const read = (id: number, offsets: Offsets) => readFrom(services, log, id, offsets)
+    const drop = { partition, log, losses, read, maxBytesPerSecond, isCurrent }
     const isDropped = await dropDamage(host, replicas, drop).catch((error: unknown) => {
+      if (error instanceof ReplicaUnavailable) {
+        throw refused(`the other replica cannot supply the records (${error.message}); try again, or stop it`)
+      }
       // The copy reads the whole log, and fails if it finds more damage.
       if (error instanceof CleaningAborted || (error instanceof DiskError && !isCurrent())) return false
       throw error
@@ -74,24 +82,38 @@ export const serveDropDamage = served(DropDamage, async ({ services, access, aud
   return result
 })
 
-/** Asks a running replica for the first and the last offset, as a repair does. */
-async function requireLacking({ router }: Services, { topicId, index, leader }: Partition, id: number, loss: Loss) {
-  const client = router.newClient(id, 'drop-damage')
-  const unknown = (why: string) => refused(`broker ${id} may have ${offsetsOf(loss)} (${why}); try again, or stop it`)
-  if (client === undefined) throw unknown('it has no inter-broker listener')
-  try {
-    for (const fromOffset of new Set([loss.offset, loss.nextOffset - 1])) {
+/** Asks the running replicas for the first and the last offset, as a repair does. */
+async function findSource(services: Services, log: Log, running: readonly FollowerProgress[], lost: Offsets) {
+  let objection: string | null = null
+  for (const { brokerId: id, endOffset } of running) {
+    let foundCount = 0
+    for (const offset of [lost.offset, lost.nextOffset - 1]) {
       try {
-        await readReplica(client, { topicId, index, fromOffset, toOffset: fromOffset + 1 }).next()
+        for await (const _batches of readFrom(services, log, id, { offset, nextOffset: offset + 1 }));
+        foundCount++
+        objection ??= `broker ${id} can still read offset ${offset}; wait for the repair, or stop it to do without it`
       } catch (error) {
         if (!(error instanceof ReplicaUnavailable)) throw error
-        const endOffset = leader?.isr.followers.find(({ brokerId }) => brokerId === id)?.endOffset ?? -1
-        if (error.isLacking || (endOffset >= 0 && endOffset <= fromOffset)) continue
-        throw unknown(error.message)
+        if (error.isLacking || (endOffset >= 0 && endOffset <= offset)) continue
+        objection ??= `broker ${id} may have ${offsetsOf(lost)} (${error.message}); try again, or stop it`
       }
-      throw refused(
-        `broker ${id} can still read offset ${fromOffset}; wait for the repair, or stop it to do without it`,
-      )
+    }
+    if (foundCount === 2 && log.integrity.mayHaveGaps) return id
+  }
+  if (objection !== null) throw refused(objection)
+  return NO_SOURCE
+}
+
+/** Throws ReplicaUnavailable, also for a replica that has diverged and holds other records at these offsets. */
+async function* readFrom({ router }: Services, log: Log, id: number, { offset, nextOffset }: Offsets) {
+  const client = router.newClient(id, 'drop-damage')
+  if (client === undefined) throw new ReplicaUnavailable('it has no inter-broker listener')
+  const range = { topicId: log.topicId!, index: log.partition, fromOffset: offset, toOffset: nextOffset }
+  try {
+    for await (const batches of readReplica(client, range)) {
+      if (endOfBatches(batches, 0, log.integrity.epochs, true) === null)
+        throw new ReplicaUnavailable('its batches differ')
+      yield batches
     }
   } finally {
     client.close()
