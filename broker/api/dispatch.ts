@@ -19,12 +19,12 @@ import { MalformedRequest } from '../../protocol/errors.ts'
 import { RequestHeader } from '../../protocol/messages/headers.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
+import { ANONYMOUS } from '../network/clients/client.ts'
 import type { Peer, RequestDispatcher, ResponseSlot } from '../network/dispatcher.ts'
 import { type HandlerRow, servedVersions } from './handlers/handler.ts'
 import { type ConnectionSession, type CountedApi, encodeResponse, ServedCall } from './served-call.ts'
 import type { ControlServices, Services } from './services.ts'
 
-const ANONYMOUS = 'User:ANONYMOUS'
 /** Responses are encoded back to back into buffers of this size. A buffer is freed when its last response is sent. */
 const RESPONSE_MEMORY_SIZE = 16 * 1024
 
@@ -82,25 +82,25 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
       this.#dispatch(frame, peer, slot)
     } catch (error) {
       if (!(error instanceof MalformedRequest)) throw error
-      slot.reply({ close: `malformed request: ${error.message}` })
+      slot.reply({ close: `malformed request: ${error.message}`, kind: 'malformed' })
     }
   }
 
   #dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void {
-    const session = this.#session(peer)
+    const session = this.#session(peer, frame)
     if (session.authenticator !== null && !session.authenticator.admits(frame, slot)) return
     if (frame.length < 8) throw new MalformedRequest(`a frame of ${frame.length} bytes holds no request header`)
     const apiKey = (frame[0]! << 8) | frame[1]!
     const apiVersion = ((frame[2]! << 24) >> 16) | frame[3]!
     const route = this.#routes[apiKey]
     if (route === undefined) {
-      slot.reply({ close: `unsupported API ${apiByKey(apiKey)?.name ?? apiKey}` })
+      slot.reply({ close: `unsupported API ${apiByKey(apiKey)?.name ?? apiKey}`, kind: 'unsupported' })
       return
     }
     const { api } = route
     if (apiVersion < route.minVersion || apiVersion > route.maxVersion) {
       if (api.name === 'ApiVersions') this.#refuseApiVersions(frame, route, slot)
-      else slot.reply({ close: `unsupported version ${apiVersion} of ${api.name}` })
+      else slot.reply({ close: `unsupported version ${apiVersion} of ${api.name}`, kind: 'unsupported' })
       return
     }
     const isForClients = api.name !== 'ApiVersions' && !route.row.isExemptFromQuotas
@@ -114,7 +114,11 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     const header = RequestHeader.decode(reader, api.requestHeaderVersion(apiVersion))
     const request = api.request.decode(reader, apiVersion)
     session.onDisconnect = null
-    if (api.name === 'ApiVersions') noteSoftware(session, request)
+    if (api.name === 'ApiVersions') {
+      noteSoftware(session, request)
+      this.#services.clientList.onSoftware(peer, session)
+    }
+    if (apiVersion < api.minVersion) this.#services.clientList.onOldVersion(peer, api.name, apiVersion)
     const call = new ServedCall(this.#services, this.#writer, route, header, peer, session, slot, frame.length)
     if (route.row.isExemptFromQuotas) call.exemptFromQuotas()
     this.#handle(route.row, request, call)
@@ -150,7 +154,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     call.close()
   }
 
-  #session(peer: Peer): ConnectionSession {
+  #session(peer: Peer, frame: Uint8Array): ConnectionSession {
     let session = this.#sessions.get(peer.connectionId)
     if (session === undefined) {
       session = {
@@ -165,6 +169,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
       }
       session.authenticator = this.#services.sasl?.authenticator(peer, session) ?? null
       this.#sessions.set(peer.connectionId, session)
+      this.#services.clientList.onFirstRequest(peer, frame)
     }
     return session
   }

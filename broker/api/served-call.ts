@@ -13,12 +13,14 @@ import { type Api, apis } from '../../protocol/apis.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 import { UnencodableValue } from '../../protocol/errors.ts'
 import { type RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
+import { REFUSING_ERRORS } from '../../protocol/refusal-kinds.ts'
 import type { Writer } from '../../protocol/writer.ts'
 import { ErrorCounts } from '../metrics/error-counts.ts'
 import type { ApiMetrics } from '../metrics/request-metrics.ts'
 import type { HeadWaiter, Peer, ResponseSlot } from '../network/dispatcher.ts'
 import { LARGE_REQUEST_SIZE } from '../network/large-requests.ts'
 import { type QuotaClient, quotaClient } from '../network/quotas/client-quota.ts'
+import type { Denial } from '../security/audit/audit.ts'
 import type { Authenticator } from '../security/sasl/authenticator.ts'
 import { NOT_THROTTLED, type RequestContext } from './handlers/handler.ts'
 import type { ControlServices } from './services.ts'
@@ -134,6 +136,11 @@ export class ServedCall implements RequestContext {
     this.#session.onDisconnect = run
   }
 
+  onDenied({ api, operation, resourceType: type, resourceName: name }: Denial): void {
+    const reason = `${api}: may not ${operation} the ${type}`
+    this.#services.clientList.onRefusal(this.#peer, { kind: 'denied', reason, resource: { type, name } })
+  }
+
   get quotaClient(): QuotaClient {
     return quotaClient(this.#session.principal, this.#header.clientId)
   }
@@ -144,7 +151,7 @@ export class ServedCall implements RequestContext {
   }
 
   #reply(response: object): void {
-    this.#metrics.countErrors(this.apiVersion, response)
+    this.#countErrors(response)
     const { api, apiVersion, requestSize } = this
     const expectedSize = expectedResponseSize(api, requestSize)
     let chunks: Chunk[]
@@ -163,6 +170,15 @@ export class ServedCall implements RequestContext {
     }
     this.#count(chunks, response)
     this.#slot.reply(chunks)
+  }
+
+  #countErrors(response: object): void {
+    const { errors } = this.#metrics
+    errors.refusal = 0
+    this.#metrics.countErrors(this.apiVersion, response)
+    if (errors.refusal === 0) return
+    const reason = `${this.api.name} v${this.apiVersion}: ${errorName(errors.refusal)}`
+    this.#services.clientList.onRefusal(this.#peer, { kind: REFUSING_ERRORS.get(errors.refusal)!, reason })
   }
 
   #count(chunks: readonly Chunk[], response: object | null): void {

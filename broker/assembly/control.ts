@@ -8,6 +8,7 @@ import type { NodeEndpoints } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { RequestMetrics } from '../metrics/request-metrics.ts'
 import { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
+import { ClientList } from '../network/clients/client-list.ts'
 import type { OpenListener, PlannedListener } from '../network/listeners.ts'
 import { Quotas } from '../network/quotas/quotas.ts'
 import { Server } from '../network/server.ts'
@@ -20,6 +21,7 @@ import type { LogStorage } from './storage.ts'
 export interface BoundPorts extends NodeEndpoints {
   readonly quotas: Quotas
   readonly clients: Server
+  readonly clientList: ClientList
   readonly listeners: readonly OpenListener[]
   /** null on a node without a controller listener. */
   readonly controller: Server | null
@@ -32,7 +34,9 @@ export async function takePorts(node: NodeSetup): Promise<BoundPorts> {
   const { network, clock, timers, slabs, logger } = hostOf('network')
   const protectedListener = plan.clients.length > 1 ? plan.interBroker : null
   const limits = serverLimits(config, { clock, network, logger }, protectedListener)
-  const options = { network, clock, timers, slabs, logger, descriptors: host.descriptors }
+  const clientList = new ClientList(clock)
+  logins.subscribe((login) => clientList.onLogin(login))
+  const options = { network, clock, timers, slabs, logger, clientList, descriptors: host.descriptors }
   const createServer = (isController = false) => {
     const server = new Server({ ...options, ...budgets, isController, limits, admission: quotas.connections })
     shutdownHooks.push(() => server.close())
@@ -55,7 +59,7 @@ export async function takePorts(node: NodeSetup): Promise<BoundPorts> {
   const controllerListener = plan.controller && controller && (await open(controller, plan.controller)).advertised
   const advertised = listeners.flatMap((one) => one.advertised ?? [])
   config.setAdvertisedPorts((name) => [...advertised, controllerListener].find((one) => one?.name === name)?.port)
-  return { quotas, clients, listeners, advertised, controller, controllerListener }
+  return { quotas, clients, clientList, listeners, advertised, controller, controllerListener }
 }
 
 /** What the controller's listener needs, and the settings that follow the image. */
@@ -109,6 +113,7 @@ export function createControlServices(
     quotas,
     telemetry,
     requestMetrics: new RequestMetrics(),
+    clientList: ports.clientList,
     controllerListener,
     servedApis: servedApis(controllerHandlers),
   }

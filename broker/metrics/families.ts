@@ -3,6 +3,7 @@
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { balanceFamilies } from './balance-families.ts'
+import { clientListFamilies } from './client-list-families.ts'
 import { clockFamilies } from './clock-families.ts'
 import { delayFamilies } from './delay-families.ts'
 import { reasonsNotReady } from './endpoints/readiness.ts'
@@ -37,6 +38,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     certificateFamily(sources),
     ...requestFamilies(sources),
     ...loginFamilies(sources),
+    ...clientListFamilies(sources),
     single(
       'milena_audit_dropped_records_total',
       'counter',

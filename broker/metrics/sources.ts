@@ -11,6 +11,7 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { DelayReport } from '../delivery/delay/movers.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
+import type { ClientList } from '../network/clients/client-list.ts'
 import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { Server } from '../network/server.ts'
@@ -28,6 +29,7 @@ export interface MetricSources {
   readonly clusterId: string
   readonly nodeId: number
   readonly requestMetrics: RequestMetrics
+  readonly clientList: ClientList
   readonly logins: ListenerLogins
   readonly audit: Pick<Audit, 'droppedTotal'>
   readonly certificates: CertificateExpiries

@@ -17,6 +17,7 @@ import type { Timer } from '../../host/host.ts'
 import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
 import { isTlsRecord } from '../../host/tls.ts'
+import type { RefusalKind } from '../../protocol/refusal-kinds.ts'
 import type { Peer, RequestDispatcher } from './dispatcher.ts'
 import { FrameAssembler, type FrameSink } from './frame-assembler.ts'
 import { LARGE_REQUEST_SIZE, type LargeRequests } from './large-requests.ts'
@@ -83,6 +84,8 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   #mutedUntil = 0
   /** When bytes were last received or sent, in monotonic milliseconds. */
   lastActive: number
+  /** The kind of the reason that `onClose` reports. */
+  closeKind: RefusalKind = 'closed'
 
   constructor(connection: Connection, peer: Peer, options: ConnectionOptions, login: LoginBounds | null = null) {
     this.#login = login
@@ -178,8 +181,9 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     if (problem !== null) {
       const isLogin = problem.limit === this.#login?.maxFrameSize
       const property = isLogin ? 'sasl.server.max.receive.size' : 'socket.request.max.bytes'
-      if (isTlsRecord(problem.size)) this.close('the client uses TLS, but this listener does not')
-      else this.close(`a frame of ${problem.size} bytes was announced, the limit is ${problem.limit} (${property})`)
+      const reason = `a frame of ${problem.size} bytes was announced, the limit is ${problem.limit} (${property})`
+      if (isTlsRecord(problem.size)) this.close('the client uses TLS, but this listener does not', 'malformed')
+      else this.close(reason, problem.size > problem.limit ? 'too-large' : 'malformed')
       return
     }
     this.#chargePartial()
@@ -280,7 +284,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
       chunks = this.#collect(chunks)
     }
     if (chunks !== null) this.#write(chunks)
-    if (this.#mustClose) this.close(this.#closeReason)
+    if (this.#mustClose) this.close(this.#closeReason, this.closeKind)
     else this.#closeIfDrained()
   }
 
@@ -312,6 +316,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
       if (!Array.isArray(response)) {
         this.#mustClose = true
         this.#closeReason = response.close
+        this.closeKind = response.kind ?? 'closed'
         if (response.response !== undefined) collected = [...(collected ?? []), ...response.response]
       } else if (collected === null) collected = response
       else for (let index = 0; index < response.length; index++) collected.push(response[index]!)
@@ -383,9 +388,10 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   // Closing
 
   /** Stops reading, and closes once the output is sent or the grace period ends. A non-null `reason` is logged. */
-  close(reason: string | null): void {
+  close(reason: string | null, kind: RefusalKind = 'closed'): void {
     if (this.#closed) return
     this.#closeReason = reason
+    this.closeKind = kind
     this.#finish()
     // The peer may keep its half of the connection open forever.
     this.#grace = this.#options.after(CLOSE_GRACE_MS, () => this.#connection.destroy())

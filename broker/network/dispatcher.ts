@@ -1,6 +1,7 @@
 // The interfaces between a connection and the code that handles its requests (broker/api/dispatch.ts).
 
 import type { Chunk } from '../../host/file-part.ts'
+import type { RefusalKind } from '../../protocol/refusal-kinds.ts'
 import type { SecurityProtocol } from './security-protocol.ts'
 
 /**
@@ -12,6 +13,8 @@ export type Reply = Chunk[] | null | CloseReply
 export interface CloseReply {
   /** The reason to log; null when closing is how the protocol reports the outcome and nothing needs logging. */
   readonly close: string | null
+  /** How the list of clients files the reason; `closed` by default. */
+  readonly kind?: RefusalKind
   /** Sent before the connection is closed. */
   readonly response?: Chunk[]
 }

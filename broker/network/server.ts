@@ -6,6 +6,7 @@ import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import type { SlabPool } from '../../host/memory/slab.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
 import { HANDSHAKE_FAILED, type TlsServerOptions } from '../../host/tls.ts'
+import type { ClientList } from './clients/client-list.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
 import type { Peer, RequestDispatcher } from './dispatcher.ts'
 import { LargeRequests } from './large-requests.ts'
@@ -69,6 +70,7 @@ export interface ServerOptions {
   readonly responses: MemoryBudget
   readonly limits: ServerLimits
   readonly admission: ConnectionAdmission
+  readonly clientList: ClientList
 }
 
 export interface TlsSecurity {
@@ -240,6 +242,7 @@ export class Server {
       fromHost: this.#countByHost.get(host) ?? 0,
     }
     this.#log.write('warn', 'connection refused', limit, { from: `${host}:${port}`, listener, limit, ...counts })
+    this.#options.clientList.onRefusedConnection(host, listener, limit)
     connection.destroy()
   }
 
@@ -287,6 +290,7 @@ export class Server {
     const login = maxFrameSize === undefined ? null : { pending: this.#pendingLogins, maxFrameSize }
     const client = new ClientConnection(connection, peer, connectionOptions, login)
     this.#connections.add(client)
+    this.#options.clientList.onOpen(peer)
     const { tls } = security
     if (tls !== undefined) {
       connection.onHandshake = () => {
@@ -298,7 +302,10 @@ export class Server {
 
   #onClose(client: ClientConnection, reason: string | null, error: NetworkError | null): void {
     const { host, port, listener } = client.peer
+    const { clientList } = this.#options
     this.#connections.delete(client)
+    clientList.onClose(client.peer)
+    if (reason !== null && reason !== IDLE) clientList.onRefusal(client.peer, { kind: client.closeKind, reason })
     count(this.#countByListener, listener, -1)
     if (count(this.#countByHost, host, -1) === 0) this.#countByHost.delete(host)
     const from = `${host}:${port}`
@@ -358,7 +365,7 @@ export class Server {
     const idlestFirst = Array.from(this.#connections)
       .filter(({ peer }) => peer.listener !== protectedListener)
       .sort((a, b) => a.lastActive - b.lastActive)
-    for (const connection of idlestFirst.slice(0, excess)) connection.close('max.connections is exceeded')
+    for (const connection of idlestFirst.slice(0, excess)) connection.close('max.connections is exceeded', 'limit')
   }
 }
 

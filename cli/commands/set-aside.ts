@@ -19,7 +19,7 @@ import { ExitCode } from '../failure.ts'
 import { destructive, examples } from '../options.ts'
 import { escapeControlsInLines } from '../output/escape.ts'
 import { snakeCase } from '../output/json.ts'
-import { countOf, sizeText } from '../output/units.ts'
+import { countOf, sizeText, timeText } from '../output/units.ts'
 import { forEachName, reportErrors } from './partial-failure.ts'
 
 export function register(setAside: Command, context: Context): void {
@@ -48,8 +48,6 @@ export function register(setAside: Command, context: Context): void {
     .argument('<ids...>', 'From milena set-aside list')
     .action((ids: string[]) => remove(context, ids))
 }
-
-const timeText = (ms: number): string => new Date(ms < 0 ? Number.NaN : ms).toJSON()?.replace(/\.\d+Z$/, 'Z') ?? 'never'
 
 const offsetsText = ({ fromOffset, endOffset }: SetAsideEntry): string =>
   `${fromOffset}-${endOffset > fromOffset ? endOffset - 1 : '?'}`

@@ -42,6 +42,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'acls', summary: 'Allow and deny operations', load: () => import('./acls.ts') },
   { name: 'users', summary: 'Manage SCRAM users', load: () => import('./users.ts') },
   { name: 'quotas', summary: 'Limit the rates of clients', load: () => import('./quotas.ts') },
+  { name: 'clients', summary: 'Show who is connected, and who was refused', load: () => import('./clients.ts') },
   { name: 'cluster', summary: 'Describe brokers, and move replicas between them', load: () => import('./cluster.ts') },
   { name: 'mirrors', summary: 'Copy another cluster with the same offsets', load: () => import('./mirrors.ts') },
   { name: 'set-aside', summary: 'List and export records that recovery has cut', load: () => import('./set-aside.ts') },

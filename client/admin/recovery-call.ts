@@ -28,7 +28,7 @@ export async function recoveryCall<Request extends Fields, Result extends Fields
   if (response instanceof ClientError) {
     if (response.kind !== 'closed') throw response
     // This fails if the connection has ended because the broker has.
-    await client.toBroker(brokerId, 'Metadata', { topics: [], allowAutoTopicCreation: false })
+    await client.toBroker(brokerId, 'Metadata', { topics: [], allowAutoTopicCreation: false }, options)
     throw unsupported("closes the connection at Milena's own requests, as Apache Kafka does")
   }
   if (response.errorCode !== ErrorCode.NONE) throw unsupported('runs an earlier release of Milena')

@@ -52,7 +52,7 @@ async function scrape(): Promise<string> {
   }
 }
 
-/** Produces, fetches, commits an offset and registers a transactional id. */
+/** Produces, fetches, uses an old version, commits an offset and registers a transactional id. */
 async function runWorkload(client: WireClient): Promise<void> {
   const configs = [{ name: 'remote.storage.enable', value: 'true' }]
   const topic = { name: NAME, numPartitions: 1, replicationFactor: 1, assignments: [], configs }
@@ -72,6 +72,7 @@ async function runWorkload(client: WireClient): Promise<void> {
     const response = await client.send('Fetch', 4, { maxWaitMs: TIMEOUT_MS, minBytes: 1, isolationLevel: 0, topics })
     return response?.responses[0]?.partitions[0]?.errorCode
   })
+  await client.send('ListOffsets', 0, { replicaId: -1, topics: [] })
   await untilAccepted('OffsetCommit', async () => {
     await client.send('FindCoordinator', 4, { keyType: GROUP_KEY, coordinatorKeys: [NAME] })
     const topics = [{ name: NAME, partitions: [{ partitionIndex: 0, committedOffset: 1n, committedMetadata: null }] }]

@@ -33,6 +33,7 @@ import { keyErrors } from './kms/errors.ts'
 import { keyRoutes } from './kms/key-routes.ts'
 import { auditRoutes } from './milena/audit/routes.ts'
 import { brokerRoutes } from './milena/cluster/brokers.ts'
+import { clientRoutes } from './milena/cluster/clients.ts'
 import { planRoutes } from './milena/cluster/plans.ts'
 import { reassignmentRoutes } from './milena/cluster/reassignments.ts'
 import type { AdminContext } from './milena/context.ts'
@@ -89,6 +90,7 @@ export function createDispatcher({
     ...auditRoutes(admin),
     ...ctsRoutes(queues),
     ...brokerRoutes(admin),
+    ...clientRoutes(admin),
     ...planRoutes(admin),
     ...reassignmentRoutes(admin),
     ...aclRoutes(admin),

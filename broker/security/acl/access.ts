@@ -61,6 +61,11 @@ export class Access {
     return this.#services.authorizer.restricts(this.#caller.principal)
   }
 
+  /** Whether the rules of tenants.ts apply to the caller. */
+  get isTenant(): boolean {
+    return this.#services.authorizer.isTenant(this.#caller.principal)
+  }
+
   /** The decision with its reason, and the deciding ACL if there is one. */
   decide(operation: Operation, type: ResourceType, name: string): AccessDecision {
     if (type === 'topic' && isReservedOperation(operation, name)) return RESERVED
@@ -120,8 +125,7 @@ export class Access {
   }
 
   #isOperatorOnly(operation: Operation, type: ResourceType, name: string): boolean {
-    const isTenant = this.#services.authorizer.isTenant(this.#caller.principal)
-    return isTenant && isOperatorOnly(this.#api, operation, type, name)
+    return this.isTenant && isOperatorOnly(this.#api, operation, type, name)
   }
 
   /**
@@ -148,7 +152,9 @@ export class Access {
   #enforce(decision: AccessDecision, operation: Operation, resourceType: ResourceType, resourceName: string): boolean {
     if (decision.isAllowed) return true
     const { reason, acl } = decision
-    this.#services.audit.denied(this.#caller, { api: this.#api, operation, resourceType, resourceName, reason, acl })
+    const denial = { api: this.#api, operation, resourceType, resourceName, reason, acl }
+    this.#services.audit.denied(this.#caller, denial)
+    this.#caller.onDenied?.(denial)
     return false
   }
 }

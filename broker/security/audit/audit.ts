@@ -14,6 +14,8 @@ export interface Requester {
   readonly isForwarded?: true
   /** Set for a REST call under a project's path. The members of that project can read the call's records. */
   readonly auditProjectId?: string | undefined
+  /** Set for a request on a Kafka connection, whose denials appear in the list of clients. */
+  onDenied?(denial: Denial): void
 }
 
 export interface Denial {

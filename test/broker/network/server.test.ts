@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { ClientList } from '../../../broker/network/clients/client-list.ts'
 import type { Reply, RequestDispatcher } from '../../../broker/network/dispatcher.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
 import { type ConnectionAdmission, Server, type ServerLimits } from '../../../broker/network/server.ts'
@@ -68,6 +69,7 @@ async function world(
     responses: new MemoryBudget(10_000),
     limits: current,
     admission,
+    clientList: new ClientList(clock),
   })
   const address = await simulation.complete(server.listen('PLAINTEXT', { host: 'broker', port: 9092 }))
   server.serve(dispatcher)

@@ -82,6 +82,11 @@ export const suite: CliSuite = async (cli, report) => {
     assert.deepEqual([usage['storage_bytes']!.limit, usage['bytes_out_per_second']!.limit], [2 * 2 ** 30, 5 * 2 ** 20])
   })
 
+  await report.check("a tenant sees its own clients, and not the service's connections that measure it", async () => {
+    const { clients } = await cli.json<{ clients: { listener: string }[] }>('--profile shop clients --all')
+    assert.deepEqual([...new Set(clients.map(({ listener }) => listener))], ['CLIENT'])
+  })
+
   await report.check('a restart keeps the records, and a second profile reads them', async () => {
     await instances('restart shop')
     assert.equal((await json<{ status: string }>('describe shop')).status, 'RUNNING')

@@ -24,6 +24,7 @@ const suites: Readonly<Record<string, 'both' | 'milena'>> = {
   admin: 'both',
   security: 'both',
   cluster: 'milena',
+  clients: 'milena',
   recovery: 'milena',
   audit: 'milena',
 }

@@ -34,6 +34,7 @@ const RECOVERY_CALLS = [
   'ReadSetAside',
   'DeleteSetAside',
   'DropDamage',
+  'DescribeClients',
 ]
 const CLIENT_CALLS: ReadonlySet<string> = new Set([CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES, ...RECOVERY_CALLS])
 

@@ -8,6 +8,7 @@ import { refusal } from '../../../network/peers/private-calls.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { Outcome } from '../../../security/audit/audit.ts'
 import type { Services } from '../../services.ts'
+import { describeClients } from '../cluster/describe-clients.ts'
 import { mirrorCalls } from '../cluster/mirrors.ts'
 import type { HandlerResponse, RequestContext } from '../handler.ts'
 import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
@@ -24,6 +25,7 @@ const CALLS = [
   deleteSetAside,
   serveDropDamage,
   ...mirrorCalls,
+  describeClients,
 ]
 
 export async function serveRecoveryCall(

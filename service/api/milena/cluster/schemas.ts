@@ -1,4 +1,4 @@
-// What the routes of brokers and reassignments return.
+// What the routes of brokers, clients and reassignments return.
 
 import { type Static, Type } from 'typebox'
 import { QueueLabels } from '../topics/schemas.ts'
@@ -94,3 +94,29 @@ export const Plan = Type.Object({
   ),
 })
 export type Plan = Static<typeof Plan>
+
+const tally = { count: Type.Integer(), last_at_ms: Type.Number() }
+
+const Client = Type.Object({
+  client_id: nullable(Type.String()),
+  software_name: nullable(Type.String()),
+  software_version: nullable(Type.String()),
+  user: nullable(Type.String({ description: 'A principal; null before the login' })),
+  address: Type.String(),
+  listener: Type.String(),
+  connections: Type.Integer({ description: 'Those that are open now' }),
+  brokers: Type.Array(Type.Integer()),
+  old_versions: Type.Array(Type.Object({ api: Type.String(), version: Type.Integer(), ...tally })),
+  refusals: Type.Array(Type.Object({ kind: Type.String(), reason: Type.String(), ...tally })),
+})
+export type Client = Static<typeof Client>
+
+export const ClientPage = Type.Object({
+  total: Type.Integer({ description: 'The matches on all pages' }),
+  clients: Type.Array(Client),
+  unavailable_brokers: Type.Array(Type.Object({ id: Type.Integer(), reason: Type.String() }), {
+    description: 'Their clients are missing',
+  }),
+  truncated_brokers: Type.Array(Type.Integer(), { description: 'A limit has left out some of their clients' }),
+})
+export type ClientPage = Static<typeof ClientPage>

@@ -1,0 +1,112 @@
+// The clients of one broker: those that are connected, and those that have used old versions or were refused.
+// Only a connection's first requests, old versions and refusals are reported here, so other requests cost nothing.
+// Requests made inside a broker have no connection that was opened, and are ignored.
+
+import type { Clock } from '../../../host/host.ts'
+import { REFUSAL_KINDS } from '../../../protocol/refusal-kinds.ts'
+import type { Peer } from '../dispatcher.ts'
+import { SECURITY_PROTOCOLS } from '../security-protocol.ts'
+import { ANONYMOUS, Client, type ClientRefusal } from './client.ts'
+import { ClientHistory } from './client-history.ts'
+
+/** In every version of the request header, the client id begins here, behind its two-byte length. */
+const CLIENT_ID_POSITION = 10
+/** Clients choose the name of their software. Beyond so many series, the metric counts it as `other`. */
+export const MAX_SOFTWARE_SERIES = 200
+const LABEL = /^[\w.-]{1,64}$/
+
+interface LoginOutcome {
+  readonly peer: Peer
+  readonly principal: string | null
+  readonly user: string | null
+  readonly reason: string | null
+}
+
+export class ClientList {
+  readonly connected = new Set<Client>()
+  /** Two histories, so that those who have not logged in cannot displace those who have. */
+  readonly ofUsers = new ClientHistory('user')
+  readonly ofStrangers = new ClientHistory('address')
+  readonly refusalCounts = new Map(REFUSAL_KINDS.map((kind) => [kind, 0]))
+  /** A key is the API, its version, the software and its version, separated by spaces. */
+  readonly oldVersionCounts = new Map<string, number>()
+  readonly #clock: Clock
+  /** An entry outlives its connection, because a login or a request can fail after the client has gone. */
+  readonly #byPeer = new WeakMap<Peer, Client>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  onOpen(peer: Peer): void {
+    const client = new Client(peer.host, peer.listener)
+    this.#byPeer.set(peer, client)
+    this.connected.add(client)
+  }
+
+  onClose(peer: Peer): void {
+    this.connected.delete(this.#byPeer.get(peer)!)
+  }
+
+  /**
+   * The frame need not decode. The client ids of later requests must not be listed: after its ApiVersions request, a
+   * core sends its node's secret key as the client id (peers/remote-channel.ts).
+   */
+  onFirstRequest(peer: Peer, frame: Uint8Array): void {
+    const client = this.#byPeer.get(peer)
+    if (client === undefined) return
+    client.hasSentRequest = true
+    client.set('clientId', clientIdOf(frame))
+    if (!SECURITY_PROTOCOLS[peer.securityProtocol].usesSasl) client.set('user', peer.certificatePrincipal ?? ANONYMOUS)
+  }
+
+  onSoftware(peer: Peer, software: { clientSoftwareName: string; clientSoftwareVersion: string }): void {
+    const client = this.#byPeer.get(peer)
+    client?.set('softwareName', software.clientSoftwareName)
+    client?.set('softwareVersion', software.clientSoftwareVersion)
+  }
+
+  /** The name in a failed login is unverified, so it is part of the reason and never the client's user. */
+  onLogin({ peer, principal, user, reason }: LoginOutcome): void {
+    if (principal !== null) this.#byPeer.get(peer)?.set('user', principal)
+    else this.onRefusal(peer, { kind: 'login', reason: `${reason}${user === null ? '' : ` (as ${user})`}` })
+  }
+
+  onOldVersion(peer: Peer, api: string, version: number): void {
+    const client = this.#byPeer.get(peer)
+    if (client === undefined) return
+    this.#historyOf(client).addOldVersion(client, api, version, this.#clock.now())
+    const counts = this.oldVersionCounts
+    const own = `${api} ${version} ${labelOf(client.identity.softwareName)} ${labelOf(client.identity.softwareVersion)}`
+    const series = counts.size < MAX_SOFTWARE_SERIES || counts.has(own) ? own : `${api} ${version} other other`
+    counts.set(series, (counts.get(series) ?? 0) + 1)
+  }
+
+  onRefusal(peer: Peer, refusal: ClientRefusal): void {
+    const client = this.#byPeer.get(peer)
+    if (client !== undefined) this.#addRefusal(client, refusal)
+  }
+
+  onRefusedConnection(address: string, listener: string, limit: string): void {
+    const reason = `a connection was refused at the limit: ${limit}`
+    this.#addRefusal(new Client(address, listener), { kind: 'limit', reason })
+  }
+
+  #addRefusal(client: Client, refusal: ClientRefusal): void {
+    this.refusalCounts.set(refusal.kind, this.refusalCounts.get(refusal.kind)! + 1)
+    this.#historyOf(client).addRefusal(client, refusal, this.#clock.now())
+  }
+
+  #historyOf(client: Client): ClientHistory {
+    return client.isLoggedIn ? this.ofUsers : this.ofStrangers
+  }
+}
+
+const labelOf = (text: string | null): string => (text === null ? 'unknown' : LABEL.test(text) ? text : 'other')
+
+function clientIdOf(frame: Uint8Array): string | null {
+  if (frame.length < CLIENT_ID_POSITION) return null
+  const bytes = Buffer.from(frame.buffer, frame.byteOffset, frame.length)
+  const end = CLIENT_ID_POSITION + bytes.readInt16BE(CLIENT_ID_POSITION - 2)
+  return end < CLIENT_ID_POSITION || end > frame.length ? null : bytes.toString('utf8', CLIENT_ID_POSITION, end)
+}

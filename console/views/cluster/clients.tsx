@@ -1,0 +1,123 @@
+// The Kafka clients of all brokers, with their old versions and their refusals.
+
+import type { Client, ClientPage } from '../../../service/api/milena/cluster/schemas.ts'
+import { api } from '../../core/api.ts'
+import { formatNumber, NONE } from '../../core/format.ts'
+import { useList } from '../../core/list.ts'
+import { queryParam } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
+import { Badge, Facts, Time } from '../../ui/display.tsx'
+import { SearchBox, SelectField } from '../../ui/fields.tsx'
+import { Page, Row, Toolbar } from '../../ui/layout.tsx'
+import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+
+const POLL_MS = 10_000
+const FILTERS = [
+  { value: '', label: 'Applications' },
+  { value: 'old', label: 'With old versions' },
+  { value: 'refused', label: 'With refusals' },
+  { value: 'all', label: 'All connections' },
+]
+
+const softwareOf = ({ software_name: name, software_version: version }: Client): string =>
+  name === null ? NONE : `${name} ${version ?? ''}`
+
+const keyOf = (one: Client): string =>
+  JSON.stringify([one.client_id, one.user, one.address, one.listener, one.software_name, one.software_version])
+
+const COLUMNS: readonly Column<Client>[] = [
+  { title: 'Client id', sort: 'client_id', kind: 'fill', cell: ({ client_id }) => client_id ?? NONE },
+  { title: 'Software', sort: 'software_name', cell: (client) => <span class="truncate">{softwareOf(client)}</span> },
+  { title: 'User', sort: 'user', cell: ({ user }) => user ?? <span class="muted">Not logged in</span> },
+  { title: 'Address', sort: 'address', cell: ({ address }) => <span class="mono nowrap">{address}</span> },
+  { title: 'Connections', sort: 'connections', kind: 'number', cell: ({ connections }) => formatNumber(connections) },
+  { title: 'Findings', cell: (client) => <Findings {...client} /> },
+]
+
+export function Clients() {
+  const list = useList({ sort: 'client_id' })
+  const show = queryParam('show')
+  const query = { ...list.query, old: show === 'old', refused: show === 'refused', all: show === 'all' }
+  const load = (signal: AbortSignal) => api<ClientPage>('GET', '/milena/v1/clients', { query, signal })
+  const resource = useResource(load, [list.key, show], { pollMs: POLL_MS })
+  return (
+    <Page title="Clients" description="Who is connected, and who has used old versions or was refused in the last day">
+      <Toolbar>
+        <SearchBox label="Search clients" value={list.search} onChange={list.setSearch} />
+        <SelectField
+          label="Show"
+          hideLabel
+          options={FILTERS}
+          value={show}
+          onChange={(show) => list.setFilter({ show })}
+        />
+      </Toolbar>
+      <Loaded resource={resource}>
+        {({ clients, total, unavailable_brokers, truncated_brokers }) => (
+          <>
+            {unavailable_brokers.map(({ id, reason }) => (
+              <Notice key={id} tone="warning">
+                The clients of broker {id} are missing: {reason}.
+              </Notice>
+            ))}
+            {truncated_brokers.length > 0 && (
+              <Notice>These brokers have had more clients than they can list: {truncated_brokers.join(', ')}.</Notice>
+            )}
+            <Table
+              label="Clients"
+              rows={clients}
+              rowKey={keyOf}
+              columns={COLUMNS}
+              details={(client) => <Details {...client} />}
+              empty={<EmptyState icon="plug" title={show === '' ? 'No client is connected' : 'No such clients'} />}
+              {...{ list, total }}
+            />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}
+
+function Findings({ old_versions, refusals }: Client) {
+  const refusedCount = refusals.reduce((sum, { count }) => sum + count, 0)
+  if (old_versions.length + refusedCount === 0) return <span class="muted">{NONE}</span>
+  return (
+    <Row>
+      {old_versions.length > 0 && <Badge tone="warning">Old versions</Badge>}
+      {refusedCount > 0 && <Badge tone="danger">{formatNumber(refusedCount)} refused</Badge>}
+    </Row>
+  )
+}
+
+function Details({ client_id, listener, brokers, old_versions, refusals }: Client) {
+  const findings = [
+    ...refusals.map((refusal) => ({ ...refusal, title: `Refused: ${refusal.kind}` })),
+    ...old_versions.map((use) => ({ ...use, title: 'Old version', reason: `${use.api} v${use.version}` })),
+  ]
+  return (
+    <>
+      <Facts
+        facts={[
+          ['Client id', client_id],
+          ['Listener', listener],
+          ['Brokers', brokers.join(', ')],
+        ]}
+      />
+      {findings.length > 0 && (
+        <Table
+          label="Findings"
+          rows={findings}
+          rowKey={({ reason }) => reason}
+          columns={[
+            { title: 'Finding', cell: ({ title }) => <span class="nowrap">{title}</span> },
+            { title: 'Detail', cell: ({ reason }) => reason },
+            { title: 'Count', kind: 'number', cell: ({ count }) => formatNumber(count) },
+            { title: 'Last', cell: ({ last_at_ms }) => <Time relative value={Math.floor(last_at_ms)} /> },
+          ]}
+        />
+      )}
+    </>
+  )
+}
