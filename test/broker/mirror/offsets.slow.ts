@@ -80,7 +80,7 @@ for (const policy of ['compact', 'delete']) {
     const expected = ['6:p', '30:q', '5000000000:r']
     t.same(await shown(target), expected)
     t.same(await onEachReplica(world, () => shown(target)), [expected, expected, expected])
-    t.match(await statusOf(world), { problem: null, lag: 0, warnings: [] })
+    t.match(await statusOf(world), { problem: null, lag: 0, warnings: { length: 0 } })
   })
 }
 

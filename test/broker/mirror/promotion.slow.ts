@@ -49,7 +49,10 @@ t.test('open transactions: a planned promotion waits for them, and tells produce
   t.equal((await target.produce('b', ['0'], { ...producer, baseSequence: 0 })).errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
   await transaction.end(true)
   await world.until(({ state }) => state === 'promoted')
-  t.match(await target.fetch('a', 0, { isolationLevel: 1 }), { lastStableOffset: 2n, abortedTransactions: [] })
+  t.match(await target.fetch('a', 0, { isolationLevel: 1 }), {
+    lastStableOffset: 2n,
+    abortedTransactions: { length: 0 },
+  })
   const overtaking = await target.produce('b', ['1'], { ...producer, baseSequence: 1 })
   t.equal(overtaking.errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'the refused batch has to come first')
   t.equal((await target.produce('b', ['0'], { ...producer, baseSequence: 0 })).baseOffset, 0n)
