@@ -1,6 +1,6 @@
 // The requests about mirrors between the brokers of this cluster.
 
-import { array, bool, bytes, float64, int32, string, uuid, versions } from '../../protocol/schema.ts'
+import { array, bool, bytes, float64, int16, int32, int64, string, uuid, versions } from '../../protocol/schema.ts'
 import { type Body, privateCall } from '../network/peers/private-calls.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
@@ -35,3 +35,29 @@ export const ReadMirrorStatus = privateCall(
   { mirror: string() },
   { status: bytes({ nullable: true }) },
 )
+
+const GROUP = {
+  groupId: string(),
+  isShare: bool(),
+  topics: array({
+    name: string(),
+    topicId: uuid(),
+    /** With any other version of the link at the coordinator, the result is FENCED_STATE_EPOCH. */
+    linkVersion: int32(),
+    partitions: array({ partition: int32(), offset: int64(), metadata: string() }),
+  }),
+}
+
+const COPY_RESULT = {
+  errorCode: int16(),
+  /** The group reads one of the topics in this cluster, and keeps its own offsets of that topic. */
+  hasMoved: bool(),
+  /** One of those offsets is below the source's. */
+  isBehind: bool(),
+}
+
+export type CopiedGroup = Body<typeof GROUP>
+export type CopyResult = Body<typeof COPY_RESULT>
+
+/** For the coordinator of the groups. The results are in the order of the request. */
+export const CopyOffsets = privateCall('CopyOffsets', V0, { groups: array(GROUP) }, { results: array(COPY_RESULT) })

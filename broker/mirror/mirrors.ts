@@ -1,7 +1,8 @@
 // A mirror copies topics from another cluster with the same offsets, until an operator promotes them.
 //
 //   operations.ts   on any broker            writes what the operator wants to the catalog
-//   control/        at the catalog's leader  follows the source's topics, configs and groups, and promotes
+//   control/        at the catalog's leader  follows the source's topics, configs and ACLs, and promotes
+//   groups/         there, and coordinators  reads the offsets of the source's groups, and stores them
 //   copy/           at partitions' leaders   reads the source as a consumer does, and appends
 //
 // docs/internals/decisions/mirrors.md has the reasons for this design.
@@ -9,6 +10,7 @@
 import type { MirrorContext } from './context.ts'
 import { Supervisors } from './control/supervisors.ts'
 import { Copiers } from './copy/copiers.ts'
+import { serveOffsetCopies } from './groups/writer.ts'
 import { MirrorOperations } from './operations.ts'
 
 export class Mirrors {
@@ -17,6 +19,7 @@ export class Mirrors {
   readonly supervisors: Supervisors
 
   constructor(context: MirrorContext) {
+    serveOffsetCopies(context)
     this.copiers = new Copiers(context)
     this.supervisors = new Supervisors(context)
     this.operations = new MirrorOperations(context)

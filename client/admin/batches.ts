@@ -4,9 +4,9 @@
 const BATCH_SIZE = 1000
 const MAX_IN_FLIGHT = 8
 
-export function batchesOf<T>(items: readonly T[]): T[][] {
-  const count = Math.ceil(items.length / BATCH_SIZE)
-  return Array.from({ length: count }, (_, index) => items.slice(index * BATCH_SIZE, (index + 1) * BATCH_SIZE))
+export function batchesOf<T>(items: readonly T[], size = BATCH_SIZE): T[][] {
+  const count = Math.ceil(items.length / size)
+  return Array.from({ length: count }, (_, index) => items.slice(index * size, (index + 1) * size))
 }
 
 /** As `Promise.all(items.map(work))`, with a few at a time. */

@@ -27,8 +27,14 @@ const STILL_WRITTEN = 'the source still receives records: stop its producers'
 export const FORCED = 'forced'
 const ALL = 'all'
 
-/** Copies what belongs to these topics besides their records, one last time. Rejects if that is incomplete. */
-export type FinalCopy = (topics: readonly LinkedTopic[], isWholeMirror: boolean) => Promise<void>
+/**
+ * Copies what belongs to these topics besides their records, one last time. The result ends that copy once the topics
+ * have stopped. Both reject if the copy is incomplete.
+ */
+export type FinalCopy = (
+  topics: readonly LinkedTopic[],
+  isWholeMirror: boolean,
+) => Promise<(stopped: readonly LinkedTopic[]) => Promise<void>>
 
 /** The promotion that a topic belongs to, or null. */
 export function requestOf({ catalog }: MirrorContext, { name, promotion }: Definition, topic: string): string | null {
@@ -92,8 +98,9 @@ export class Promotion {
       now(topic, index)?.endOffset === before.reportOf(topic, index)?.endOffset ? null : STILL_WRITTEN
     const grown = firstReason(draining, hasGrown(await readReports(this.#context, this.#source.definition.name)))
     if (grown !== null) return grown
-    await this.#copyRest(draining, id === ALL)
+    const endCopy = await this.#copyRest(draining, id === ALL)
     const stopped = await this.#enter('stopped', draining)
+    await endCopy(stopped)
     const after = await this.#survey(stopped)
     const reason = after.reason ?? firstReason(stopped, hasGrown(after.reportOf))
     if (reason !== null) return reason

@@ -10,6 +10,7 @@ import { MirrorError, type MirrorFinding, type MirrorStatus } from '../../../pro
 import { ANY_REVISION, check, put, remove } from '../../coordinator/catalog/entries.ts'
 import type { MirrorContext } from '../context.ts'
 import { type Definition, MIRRORS, OWNED_KINDS } from '../entries.ts'
+import { GroupFollower } from '../groups/follower.ts'
 import { currentImage, isUnpromoted, type LinkedTopic, linkedTopics } from '../links.ts'
 import { problemOf } from '../problems.ts'
 import { Source } from '../source.ts'
@@ -19,6 +20,7 @@ import { type RangeOf, readReports, readSourceRanges } from './survey.ts'
 import { followTopics } from './topics.ts'
 
 const TOPICS_MS = 2000
+const GROUPS_MS = 1000
 const STATUS_MS = 5000
 const PROMOTION_MS = 100
 /** An earlier supervisor may still change a topic's state, so promotions are also looked at without a request. */
@@ -37,6 +39,7 @@ export class Supervisor {
   lastStatus: MirrorStatus | null = null
   readonly #context: MirrorContext
   readonly #promotion: Promotion
+  readonly #groups: GroupFollower
   readonly #tasks: Task[] = []
   /** By job. A failure stands beside the findings of the job's last complete run. */
   readonly #findings = new Map<string, readonly MirrorFinding[]>()
@@ -49,8 +52,13 @@ export class Supervisor {
   constructor(context: MirrorContext, definition: Definition) {
     this.#context = context
     this.source = new Source(context, definition)
-    this.#promotion = new Promotion(context, this.source, (topics, isWhole) => this.#copyRest(topics, isWhole))
+    this.#groups = new GroupFollower(context, this.source)
+    this.#promotion = new Promotion(context, this.source, async (topics, isWhole) => {
+      await this.#copyRest(topics, isWhole)
+      return await this.#groups.copyLast(topics)
+    })
     this.#repeat('topics', TOPICS_MS, async () => this.#isFollowing && (await this.#followTopics()))
+    this.#repeat('groups', GROUPS_MS, async () => this.#isFollowing && (await this.#groups.follow()))
     this.#repeat('status', STATUS_MS, () => this.status())
     this.#add('promotion', () => this.#promote('planned'))
     this.#add('forced promotion', () => this.#promote('forced'))
@@ -68,7 +76,7 @@ export class Supervisor {
   async status(): Promise<MirrorStatus> {
     await Promise.race([this.#readRanges(), sleep(this.#context.host.timers, SOURCE_WAIT_MS)])
     const reportOf = await readReports(this.#context, this.source.definition.name)
-    const findings = [...this.#failures.values(), ...[...this.#findings.values()].flat()]
+    const findings = [...this.#failures.values(), ...[...this.#findings.values()].flat(), ...this.#groups.findings]
     const { definition } = this.source
     const observed = { definition, reportOf, rangeOf: this.#rangeOf, waitingFor: this.#promotion.waitingFor, findings }
     this.lastStatus = statusOf(this.#context, observed, this.#trend)

@@ -1,0 +1,120 @@
+// Reads the offsets of all groups of a mirror's source. A broker or a group that fails does not hold up the others.
+
+import { batchesOf, mapConcurrently } from '../../../client/admin/batches.ts'
+import { fromBrokers } from '../../../client/admin/cluster.ts'
+import { type GroupRef, groupOffsets } from '../../../client/admin/group-offsets.ts'
+import { listGroups } from '../../../client/admin/groups.ts'
+import { flatten, type PartitionOffset } from '../../../client/admin/offsets.ts'
+import { asClientError, ClientError, hasCode, nullIfUnsupported, responseError } from '../../../client/errors.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+
+export const GROUPS_PER_REQUEST = 100
+/** A pending first commit shows only if its partition is named. Beyond this many in all groups, none is named. */
+const MAX_NAMED_PARTITIONS = 200_000
+/** Earlier versions of OffsetFetch take one group, and later ones name topics by id. */
+const BATCHED = { minVersion: 8, maxVersion: 9 }
+const SINGLE = { maxVersion: 7 }
+
+type Offsets = readonly (PartitionOffset & { readonly metadata: string })[]
+type Listed = GroupRef & { readonly hasMembers: boolean }
+type Result = readonly [Listed, Offsets | ClientError]
+
+export type SourceGroup = Listed & { readonly offsets: Offsets }
+
+export interface GroupQuery {
+  /** The partition count of each topic whose offsets are wanted. */
+  readonly topics: ReadonlyMap<string, number>
+  /** A commit in an open transaction counts as a gap. Kafka tells of those since 2.5. */
+  readonly requireStable: boolean
+  /** These are read even if they are not listed, because no broker lists a group while its coordinator moves. */
+  readonly known: readonly GroupRef[]
+}
+
+export interface SourceGroups {
+  /** The groups that have offsets in the topics. */
+  readonly groups: SourceGroup[]
+  /** The ids of the groups whose offsets the source does not show to this login. */
+  readonly refused: string[]
+  /** Why other groups may be missing. */
+  readonly gaps: string[]
+}
+
+export async function readGroups(client: KafkaClient, query: GroupQuery): Promise<SourceGroups> {
+  const listing = await listGroups(client)
+  const listed = listing.groups.map((group) => ({ ...group, hasMembers: !/^(Empty|Dead|Unknown)$/.test(group.state) }))
+  const byBroker = Map.groupBy(listed, ({ coordinator }) => coordinator)
+  const readOne = async (group: Listed): Promise<Result> => [group, await groupOffsets(client, group).catch(ifLasting)]
+  const { results, failures } = await fromBrokers([...byBroker.keys()], async (brokerId) => {
+    const { share = [], other = [] } = Object.groupBy(byBroker.get(brokerId)!, ({ type }) =>
+      type === 'share' ? type : 'other',
+    )
+    const read = await mapConcurrently(share, readOne)
+    for (const batch of batchesOf(other, GROUPS_PER_REQUEST)) {
+      read.push(...(await readCommits(client, brokerId, batch, query, listed.length)))
+    }
+    return read
+  })
+  const gaps = [...listing.failures, ...failures].map(
+    ({ brokerId, error }) => `broker ${brokerId} of the source does not show its groups: ${error.message}`,
+  )
+  const ids = new Set(listed.map(({ id }) => id))
+  for (const group of query.known.filter(({ id }) => !ids.has(id))) {
+    if (gaps.length > 0) break
+    const result = await readOne({ ...group, hasMembers: false }).catch(asClientError)
+    if (result instanceof ClientError) gaps.push(result.message)
+    else results.push(result)
+  }
+  const found: SourceGroups = { groups: [], refused: [], gaps }
+  for (const [group, result] of results) {
+    if (!(result instanceof ClientError)) {
+      const offsets = result.filter(({ topic, offset }) => offset >= 0n && query.topics.has(topic))
+      if (offsets.length > 0) found.groups.push({ ...group, offsets })
+    } else if (REFUSALS.includes(result.errorCode)) found.refused.push(group.id)
+    else if (result.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) gaps.push(result.message)
+  }
+  return found
+}
+
+const REFUSALS: readonly number[] = [ErrorCode.GROUP_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION]
+
+/** Any other error ends the reading at that broker, because each further group would wait for it again. */
+function ifLasting(error: unknown): ClientError {
+  if (hasCode(error, ...REFUSALS, ErrorCode.GROUP_ID_NOT_FOUND)) return error
+  throw error
+}
+
+async function readCommits(
+  client: KafkaClient,
+  brokerId: number,
+  batch: readonly Listed[],
+  { topics: wanted, requireStable }: GroupQuery,
+  groupCount: number,
+): Promise<Result[]> {
+  const partitionCount = [...wanted.values()].reduce((sum, count) => sum + count, 0)
+  const topics =
+    requireStable && groupCount * partitionCount <= MAX_NAMED_PARTITIONS
+      ? Array.from(wanted, ([name, count]) => ({ name, partitionIndexes: [...Array(count).keys()] }))
+      : null
+  const groups = batch.map(({ id: groupId }) => ({ groupId, topics }))
+  const singly = async (group: (typeof groups)[number]) => {
+    const ask = (isStable: boolean) =>
+      client.toBroker(brokerId, 'OffsetFetch', { ...group, requireStable: isStable }, SINGLE)
+    return { ...((await ask(requireStable).catch(nullIfUnsupported)) ?? (await ask(false))), groupId: group.groupId }
+  }
+  const all = await client
+    .toBroker(brokerId, 'OffsetFetch', { groups, requireStable }, BATCHED)
+    .catch(nullIfUnsupported)
+  const responses = new Map((all?.groups ?? (await mapConcurrently(groups, singly))).map((one) => [one.groupId, one]))
+  return batch.map((group) => {
+    const response = responses.get(group.id) ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, topics: [] }
+    const commits = flatten(response.topics).filter(({ topic }) => wanted.has(topic))
+    const errorCode = [response, ...commits].find((one) => one.errorCode !== ErrorCode.NONE)?.errorCode
+    if (errorCode === undefined) {
+      return [group, commits.map((one) => ({ ...one, offset: one.committedOffset, metadata: one.metadata ?? '' }))]
+    }
+    const errorMessage =
+      errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT ? 'an open transaction commits its offsets' : null
+    return [group, responseError({ errorCode, errorMessage }, `group ${group.id} of the source`)]
+  })
+}
