@@ -87,6 +87,8 @@ const explanations: Partial<Record<ErrorName, string>> = {
   GROUP_AUTHORIZATION_FAILED: 'not authorized for the group',
   CLUSTER_AUTHORIZATION_FAILED: 'not authorized for this operation on the cluster',
   SECURITY_DISABLED: 'the broker has no authorizer; set authorizer.class.name',
+  UNSUPPORTED_FOR_MESSAGE_FORMAT:
+    'the message.format.version is too old; writing needs 0.11, and a search by time 0.10',
   POLICY_VIOLATION: 'a policy of the broker or the topic forbids this',
 }
 

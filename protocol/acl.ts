@@ -126,3 +126,6 @@ export function describeAcl(acl: Described) {
     resourceName: acl.resourceName,
   }
 }
+
+/** From 4.4-IV1 on the host of an ACL may be a CIDR block. */
+export const CIDR_METADATA_VERSION = 32

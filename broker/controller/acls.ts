@@ -4,6 +4,7 @@
 import { parseCidr } from '../../host/ip-address.ts'
 import {
   type AclBinding,
+  CIDR_METADATA_VERSION,
   CLUSTER_NAME,
   isValidFilter,
   nameOfCode,
@@ -16,7 +17,6 @@ import { type ApiError, apiError, invalidRequest } from '../../protocol/api-erro
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
-import { CIDR_METADATA_VERSION } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'

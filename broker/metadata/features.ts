@@ -31,9 +31,6 @@ const ELR_METADATA_VERSION = 23
 /** From 4.3-IV0 on records of brokers have room for cordoned log directories. */
 export const CORDONED_METADATA_VERSION = 30
 
-/** From 4.4-IV1 on the host of an ACL may be a CIDR block. */
-export const CIDR_METADATA_VERSION = 32
-
 export const FEATURES: readonly Feature[] = [
   {
     name: 'eligible.leader.replicas.version',

@@ -2,7 +2,14 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { aclMistake, appliesTo } from '../../client/admin/acl-mistakes.ts'
-import { type AclEntry, type AclQuery, createAcls, deleteAcls, listAcls } from '../../client/admin/acls.ts'
+import {
+  type AclEntry,
+  type AclQuery,
+  createAcls,
+  deleteAcls,
+  knowsCidrHosts,
+  listAcls,
+} from '../../client/admin/acls.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { CLUSTER_NAME, OPERATION, WILDCARD } from '../../protocol/acl.ts'
 import { UsageError } from '../arguments.ts'
@@ -219,6 +226,10 @@ async function create(context: Context, options: AclOptions): Promise<void> {
     return { principal, permission, operation, resourceType, resourceName, patternType, host }
   })
   checkEffect(output, entries, options.force === true)
+  const hasBlock = entries.some(({ host }) => host.includes('/'))
+  if (hasBlock && !options.force && !(await knowsCidrHosts(await context.kafka()))) {
+    throw new CommandFailure('a CIDR block as the host needs Kafka 4.4 or later; here it would match no client')
+  }
   if (!isDryRun) await createAcls(await context.kafka(), entries)
   output.result({ acls: jsonOf(entries), dry_run: isDryRun }, () => {
     output.table(entries, COLUMNS)

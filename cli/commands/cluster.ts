@@ -126,7 +126,10 @@ async function unregister(context: Context, id: number): Promise<void> {
   if (count > 0)
     throw new CommandFailure(`broker ${id} holds ${countOf(count, 'replica')}; run milena cluster drain ${id}`)
   const brokers = (await describeCluster(client)).brokers.filter((one) => isNamed(one.id))
-  if (brokers.length === 0) throw new CommandFailure(`the cluster lists no broker ${id}`, ExitCode.NOT_FOUND)
+  if (brokers.length === 0) {
+    const hint = 'On Apache Kafka this needs 4.0 or later, because earlier releases do not list stopped brokers.'
+    throw new CommandFailure(`the cluster lists no broker ${id}`, ExitCode.NOT_FOUND, hint)
+  }
   if (brokers.some(({ isFenced }) => !isFenced)) throw new CommandFailure(`broker ${id} is running; stop it first`)
   await context.confirm(`Remove broker ${id} from the cluster?`)
   if (!isDryRun) for (const broker of brokers) await unregisterBroker(client, broker.id)

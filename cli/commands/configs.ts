@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import { nameMistake } from '../../client/admin/acl-mistakes.ts'
 import { type ConfigChanges, type ConfigResource, describeConfigs, subjectOf } from '../../client/admin/configs.ts'
+import { nullIfUnsupported } from '../../client/errors.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -108,7 +109,8 @@ async function change(context: Context, options: ResourceOptions, wanted: Config
 
 /** A broker stores any name, because a plug-in might read it, so a typing error would otherwise pass unnoticed. */
 async function warnOfUnknown(context: Context, resource: ConfigResource, wanted: ConfigChanges): Promise<void> {
-  const entries = await describeConfigs(await context.kafka(), resource, { keys: Object.keys(wanted) })
+  const options = { keys: Object.keys(wanted), needsTypes: true }
+  const entries = (await describeConfigs(await context.kafka(), resource, options).catch(nullIfUnsupported)) ?? []
   for (const { name } of entries.filter(({ type, isOverride }) => type === 'unknown' && isOverride)) {
     context.output.warn(`${name} is stored, but the broker does not know a config of that name`)
   }

@@ -16,6 +16,7 @@ import {
 import { hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ZERO_UUID } from '../../protocol/wire.ts'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
@@ -68,9 +69,12 @@ const sizeCell = (bytes: number | null | undefined) => (bytes == null ? null : s
 
 const lagCell = (ms: number | null | undefined) => (ms == null ? null : durationText(ms - (ms % 1000)))
 
+/** Topics have no ids before Kafka 2.8. */
+const shownId = (id: string) => (id === ZERO_UUID ? null : id)
+
 const summaryOf = ({ name, id, isInternal, replicationFactor, partitions }: TopicDescription) => ({
   name,
-  id,
+  id: shownId(id),
   internal: isInternal,
   partitions: partitions.length,
   replicationFactor,
@@ -192,7 +196,7 @@ async function describe(context: Context, name: string): Promise<void> {
     output.fields([
       ['Topic', name],
       ...names.fields(name),
-      ['Id', topic.id],
+      ['Id', shownId(topic.id)],
       ['Partitions', summary.partitions],
       ['Replicas', summary.replicationFactor],
       ['Records', totals.records],

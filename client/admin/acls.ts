@@ -1,7 +1,17 @@
 // Lists, creates and deletes access control entries, with names in place of the protocol's codes.
 
-import { type AclBinding, ANY, MATCH, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
+import {
+  type AclBinding,
+  ANY,
+  CIDR_METADATA_VERSION,
+  MATCH,
+  OPERATION,
+  PATTERN_TYPE,
+  PERMISSION,
+  RESOURCE_TYPE,
+} from '../../protocol/acl.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { SOFTWARE } from '../connection/peer-client.ts'
 import { ClientError, checked } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText } from '../partitions.ts'
@@ -47,6 +57,14 @@ export async function deleteAcls(client: KafkaClient, queries: readonly AclQuery
   const { filterResults } = await client.send('DeleteAcls', { filters: queries.map(filterOf) }, versionsFor(queries))
   const deleted = filterResults.flatMap((result) => checked(result, 'ACLs').matchingAcls)
   return sorted(deleted.map((acl) => entryOf(checked(acl, `the ACL for ${acl.principal}`))))
+}
+
+/** Kafka before 4.4 stores a CIDR block as an ACL's host, but no client ever matches it. */
+export async function knowsCidrHosts(client: KafkaClient): Promise<boolean> {
+  const { supportedFeatures } = checked(await client.send('ApiVersions', SOFTWARE), "the broker's features")
+  return supportedFeatures.some(
+    ({ name, maxVersion }) => name === 'metadata.version' && maxVersion >= CIDR_METADATA_VERSION,
+  )
 }
 
 /** A broker closes the connection at a resource type that it does not know. */

@@ -7,6 +7,7 @@ import {
 } from '../../protocol/messages/cluster/confirm-clock.ts'
 import { checked } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
+import { milenaCall } from './recovery-call.ts'
 
 export async function confirmClock(
   client: KafkaClient,
@@ -14,7 +15,6 @@ export async function confirmClock(
   { validateOnly = false } = {},
 ): Promise<ConfirmClockResponse> {
   const body = ConfirmClockRequest.encodeBytes({ timeMs: client.host.clock.now(), validateOnly }, 0)
-  const request = { brokerProof: null, callName: CONFIRM_CLOCK, callVersion: 0, body }
-  const response = await client.toBroker(brokerId, 'MilenaCall', request)
+  const response = await milenaCall(client, brokerId, CONFIRM_CLOCK, body)
   return ConfirmClockResponse.decode(checked(response, `the clock of broker ${brokerId}`).body, 0)
 }

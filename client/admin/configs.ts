@@ -2,12 +2,22 @@
 
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type ClientError, type Coded, checked, invalidArgument, responseError } from '../errors.ts'
+import { ClientError, type Coded, checked, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText } from '../partitions.ts'
 import { batchesOf } from './batches.ts'
 
 const RESOURCE_CODES = { topic: 2, broker: 4, 'broker-logger': 8, 'client-metrics': 16, group: 32 } as const
+
+/** The releases of Kafka that introduced the later types of resource. */
+const RELEASES: Partial<Record<ConfigResourceType, string>> = {
+  'broker-logger': '2.4',
+  'client-metrics': '3.7',
+  group: '4.0',
+}
+
+/** Kafka 2.8 gives only the standard text of INVALID_REQUEST. */
+const UNKNOWN_TYPE = /^(Unexpected|Unknown|Unsupported) resource type|sent to an incompatible broker/
 
 /** Indexed by the protocol's codes. */
 const SOURCES = [
@@ -54,6 +64,8 @@ export interface DescribeConfigsOptions {
   /** Absent: all. */
   readonly keys?: readonly string[] | undefined
   readonly includeDocumentation?: boolean | undefined
+  /** Fails as unsupported before Kafka 2.6, where every type would be `unknown`. */
+  readonly needsTypes?: boolean | undefined
 }
 
 export interface ChangeOptions {
@@ -73,9 +85,9 @@ export async function describeConfigs(
   const request = describeRequest([resource], options)
   const brokerId = brokerOf(resource)
   const response = await (brokerId === null
-    ? client.send('DescribeConfigs', request)
-    : client.toBroker(brokerId, 'DescribeConfigs', request))
-  return entriesOf(resource, checked(response.results[0], subjectOf(resource)))
+    ? client.send('DescribeConfigs', request, versionsFor(options))
+    : client.toBroker(brokerId, 'DescribeConfigs', request, versionsFor(options)))
+  return entriesOf(resource, checkedFor(resource, response.results[0]))
 }
 
 /** By topic name, in few requests. Leaves out the topics that do not exist or that the caller may not see. */
@@ -87,7 +99,8 @@ export async function describeTopicConfigs(
   const absent: number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
   const found = new Map<string, ConfigEntry[]>()
   for (const batch of batchesOf(names)) {
-    const { results } = await client.send('DescribeConfigs', describeRequest(batch.map(topicResource), options))
+    const request = describeRequest(batch.map(topicResource), options)
+    const { results } = await client.send('DescribeConfigs', request, versionsFor(options))
     for (const result of results.filter(({ errorCode }) => !absent.includes(errorCode))) {
       const resource = topicResource(result.resourceName)
       found.set(resource.name, entriesOf(resource, checked(result, subjectOf(resource))))
@@ -108,7 +121,7 @@ export async function alterConfigs(
   const response = await (brokerId === null
     ? client.send('IncrementalAlterConfigs', request)
     : client.toBroker(brokerId, 'IncrementalAlterConfigs', request))
-  checked(response.responses[0], subjectOf(resource))
+  checkedFor(resource, response.responses[0])
 }
 
 /** Changes many topics in few requests. Resolves to the errors of those that failed. */
@@ -137,6 +150,18 @@ function brokerOf(resource: ConfigResource): number | null {
   if (!resource.type.startsWith('broker') || isClusterWide(resource)) return null
   if (!/^\d{1,10}$/.test(resource.name)) throw invalidArgument(`'${resource.name}' is not a broker id`)
   return Number(resource.name)
+}
+
+const versionsFor = ({ needsTypes }: DescribeConfigsOptions) => ({ minVersion: needsTypes ? 3 : 0 })
+
+/** New types of resource came without new versions of the requests, so only the refusal shows that one is unknown. */
+function checkedFor<T extends Coded>(resource: ConfigResource, result: T | undefined): T {
+  const release = RELEASES[resource.type]
+  if (release !== undefined && UNKNOWN_TYPE.test(result?.errorMessage ?? '')) {
+    const message = `this needs Kafka ${release} or later: the broker has no ${resource.type} configs`
+    throw new ClientError(ErrorCode.UNSUPPORTED_VERSION, message, { kind: 'unsupported' })
+  }
+  return checked(result, subjectOf(resource))
 }
 
 function describeRequest(resources: readonly ConfigResource[], options: DescribeConfigsOptions) {

@@ -15,22 +15,28 @@ export async function recoveryCall<Request extends Fields, Result extends Fields
   request: Infer<Message<Request>>,
   options?: RequestOptions,
 ): Promise<Infer<Message<Result>>> {
-  const unsupported = (why: string) =>
-    new ClientError(ErrorCode.UNSUPPORTED_VERSION, `broker ${brokerId} ${why}`, { kind: 'unsupported' })
   // The compiler cannot relate a message's input type to its decoded type while the fields are generic.
-  const sent = {
-    brokerProof: null,
-    callName: call.name,
-    callVersion: 0,
-    body: call.request.encodeBytes(request as never, 0),
-  }
-  const response = await client.toBroker(brokerId, 'MilenaCall', sent, options).catch(asClientError)
-  if (response instanceof ClientError) {
-    if (response.kind !== 'closed') throw response
-    // This fails if the connection has ended because the broker has.
-    await client.toBroker(brokerId, 'Metadata', { topics: [], allowAutoTopicCreation: false }, options)
-    throw unsupported("closes the connection at Milena's own requests, as Apache Kafka does")
-  }
-  if (response.errorCode !== ErrorCode.NONE) throw unsupported('runs an earlier release of Milena')
+  const response = await milenaCall(client, brokerId, call.name, call.request.encodeBytes(request as never, 0), options)
+  if (response.errorCode !== ErrorCode.NONE) throw unsupported(brokerId, 'runs an earlier release of Milena')
   return call.result.decode(checked(RecoveryReply.decode(response.body, 0), `broker ${brokerId}`).result, 0)
 }
+
+/** Rejects with a ClientError of the kind `unsupported` if the broker is Apache Kafka. */
+export async function milenaCall(
+  client: KafkaClient,
+  brokerId: number,
+  callName: string,
+  body: Uint8Array,
+  options?: RequestOptions,
+) {
+  const request = { brokerProof: null, callName, callVersion: 0, body }
+  const response = await client.toBroker(brokerId, 'MilenaCall', request, options).catch(asClientError)
+  if (!(response instanceof ClientError)) return response
+  if (response.kind !== 'closed') throw response
+  // This fails if the connection has ended because the broker has.
+  await client.toBroker(brokerId, 'Metadata', { topics: [], allowAutoTopicCreation: false }, options)
+  throw unsupported(brokerId, "closes the connection at Milena's own requests, as Apache Kafka does")
+}
+
+const unsupported = (brokerId: number, why: string) =>
+  new ClientError(ErrorCode.UNSUPPORTED_VERSION, `broker ${brokerId} ${why}`, { kind: 'unsupported' })

@@ -30,11 +30,14 @@ const RELEASES: Partial<Record<ApiName, Readonly<Record<number, string>>>> = {
   DeleteShareGroupOffsets: { 0: '4.1' },
   DescribeAcls: { 3: '3.3' },
   DescribeClientQuotas: { 0: '2.6' },
+  // Kafka 2.8 has this, but not ListTransactions, which the same command needs.
+  DescribeProducers: { 0: '3.0' },
   DescribeShareGroupOffsets: { 0: '4.1' },
   DescribeUserScramCredentials: { 0: '2.7' },
   ElectLeaders: { 1: '2.4' },
   ListOffsets: { 7: '3.0' },
   ListPartitionReassignments: { 0: '2.4' },
+  ListTransactions: { 0: '3.0' },
   OffsetDelete: { 0: '2.4' },
 }
 const KRAFT_ONLY: readonly ApiName[] = ['DescribeQuorum', 'UnregisterBroker']

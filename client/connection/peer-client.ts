@@ -25,7 +25,7 @@ const MAX_BACKOFF_MS = 200
 const SESSION_USE = 0.8
 /** Every Kafka since 2.4 serves this version of ApiVersions. An older one is asked again in version 0. */
 const API_VERSIONS_VERSION = 3
-const SOFTWARE = { clientSoftwareName: 'milena', clientSoftwareVersion: '1' }
+export const SOFTWARE = { clientSoftwareName: 'milena', clientSoftwareVersion: '1' }
 
 export type PeerHost = Pick<Host, 'network' | 'clock' | 'timers' | 'slabs'>
 

@@ -278,7 +278,8 @@ function newProducerId(client: KafkaClient, topic: string): Promise<ProducerId> 
     const response = await client.send('InitProducerId', { transactionalId: null, transactionTimeoutMs: -1 })
     // The broker gives an id to whoever may write to any topic.
     const isDenied = response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-    const outcome = isDenied ? { ...response, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED } : response
+    const errorMessage = 'not authorized for the topic or, before Kafka 2.8, for IdempotentWrite on the cluster'
+    const outcome = isDenied ? { ...response, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage } : response
     const { producerId, producerEpoch } = checked(outcome, `writing to topic ${topic}`)
     return { producerId, producerEpoch }
   })

@@ -68,6 +68,9 @@ async function reviewMetadata(client: KafkaClient, configured: readonly Configur
   // The finding about the number of brokers covers a single node.
   if (brokerCount === 1) return []
   if (configured.length === 0) return [unknown(subject, 'no broker tells where it is kept', AS_ADMINISTRATOR)]
+  if (configured.some((broker) => listOf(broker, 'zookeeper.connect').length > 0)) {
+    return [unknown(subject, 'it is kept in ZooKeeper', 'Check that the ensemble has three or more servers.')]
+  }
   const memberCount = Math.min(...configured.map((broker) => listOf(broker, 'milena.etcd.endpoints').length))
   if (memberCount >= SAFE_VOTERS) return [ok(subject, `the brokers know ${memberCount} members of etcd`)]
   if (memberCount > 0) {

@@ -54,9 +54,11 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
     )
   }
   const replicas = Math.min(SAFE_REPLICAS, brokerCount)
+  // Kafka before 4.0 has no share coordinator.
+  const factors = FACTORS.filter((name) => !name.startsWith('share.') || broker.configs.has(name))
   const findings = [
-    given('new topics', [...FACTORS, 'min.insync.replicas'], (subject) => {
-      const low = FACTORS.filter((name) => Number(text(name)) < replicas)
+    given('new topics', [...factors, 'min.insync.replicas'], (subject) => {
+      const low = factors.filter((name) => Number(text(name)) < replicas)
       if (low.length > 0) {
         const cure = `Set ${low.map((name) => `${name}=${replicas}`).join(' ')}, and restart the brokers one by one.`
         return problem(subject, 'low-replication', `they get fewer than ${replicas} replicas`, cure)

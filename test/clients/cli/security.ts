@@ -33,6 +33,7 @@ export const suite: CliSuite = async (cli, report) => {
     assert.match(await refused('acls create --principal sec-eve -o write --group g'), /operation write on a group/)
     assert.match((await cli.run(`acls create ${entry} --force`)).stderr, /warning: the principal.*\nCreated 2 ACLs/)
     await prints(cli, 'acls list --principal system:sec:eve', /10\.0\.0\.1\n.*10\.0\.0\.2\n$/)
+    await prints(cli, 'acls create --principal sec-bo -o read -t sec.one --host 10.0.0.0/8 --dry-run', /0\/8/)
     const { stderr } = await cli.run(`acls delete ${entry} --principal sec-typo`)
     assert.match(stderr, /no ACL matches 'User:sec-typo'\nDeleted 2 ACLs/)
     assert.match(await refused('quotas set --user User:sec-eve producer_byte_rate=1MB'), /leave that out/)

@@ -13,11 +13,13 @@ import { freePorts } from '../brokers.ts'
 import { Child, sleep, until } from '../harness.ts'
 import { jarsOfPomText } from './kafka.ts'
 
+/** A broker describes its loggers through this, and Kafka's pom leaves it out. */
+const LOG4J = 'ch.qos.reload4j:reload4j:1.2.25'
 const ARTIFACTS = {
   // The ZooKeeper client that comes with 2.3 fails on Java 17.
   '2.3.1': ['org.apache.kafka:kafka_2.12:2.3.1', 'org.apache.zookeeper:zookeeper:3.5.9'],
-  '2.8.2': ['org.apache.kafka:kafka_2.13:2.8.2'],
-  '3.9.1': ['org.apache.kafka:kafka_2.13:3.9.1'],
+  '2.8.2': ['org.apache.kafka:kafka_2.13:2.8.2', LOG4J],
+  '3.9.1': ['org.apache.kafka:kafka_2.13:3.9.1', LOG4J],
 }
 const JVM = ['-Xmx512M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 const START_LIMIT_MS = 120_000
