@@ -40,9 +40,11 @@ async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search)
   const { runRecovery } = await import('../recovery/campaign.ts')
   const runOther = mutation.isTiered ? runTiered : mutation.isRecovery ? runRecovery : null
   const names = [...mutation.workloads, ...mutation.faults, ...(mutation.isBalanced ? ['balanced'] : [])]
+  // A broker's assertion may fail in a promise that nobody awaits.
+  const crash = new Promise((_resolve, reject) => process.on('unhandledRejection', reject))
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
-      await (runOther?.(seed, names) ?? runCampaign(seed, onlyRows(names)))
+      await Promise.race([crash, runOther?.(seed, names) ?? runCampaign(seed, onlyRows(names))])
     } catch (error) {
       return { seed, message: String(error).split('\n')[0]! }
     }
@@ -52,9 +54,9 @@ async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search)
 
 /** Each search needs its own copy of all modules. */
 function inWorker(search: Search): Promise<Failure> {
-  return new Promise((resolve, reject) => {
-    new Worker(new URL(import.meta.url), { workerData: search }).once('message', resolve).once('error', reject)
-  })
+  const worker = new Worker(new URL(import.meta.url), { workerData: search })
+  const failure = new Promise<Failure>((resolve, reject) => worker.once('message', resolve).once('error', reject))
+  return failure.finally(() => worker.terminate())
 }
 
 async function verdictOn(mutation: Mutation, lastSeed: number): Promise<{ isCaught: boolean; text: string }> {

@@ -1,6 +1,7 @@
 // The broken rules of recovery after a crash. mutations.ts lists them with the others.
 
 const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: [], isRecovery: true } as const
+const AFTER_ROLLBACK = { ...IN_RECOVERY_CAMPAIGN, faults: ['rollback', 'oneEtcd'] } as const
 
 export const RECOVERY_MUTATIONS = {
   'a restarted replica copies what it lacks before it leads': {
@@ -27,7 +28,7 @@ export const RECOVERY_MUTATIONS = {
     file: 'broker/replication/follower.ts',
     original: 'if (sharedEndOffset < original.logEndOffset) await',
     broken: 'if (false) await',
-    ...IN_RECOVERY_CAMPAIGN,
+    ...AFTER_ROLLBACK,
   },
   'a partial copy does not replace a log': {
     file: 'broker/replication/follower.ts',
@@ -39,13 +40,13 @@ export const RECOVERY_MUTATIONS = {
     file: 'broker/replication/follower.ts',
     original: 'if (mayBeCommitted && mayBeCompacted &&',
     broken: 'if (false &&',
-    ...IN_RECOVERY_CAMPAIGN,
+    ...AFTER_ROLLBACK,
   },
   'the end of a wait is reported as an unclean election': {
     file: 'broker/replication/election.ts',
     original: "const mayLose = first.action === 'wait' ||",
     broken: 'const mayLose =',
-    ...IN_RECOVERY_CAMPAIGN,
+    ...AFTER_ROLLBACK,
   },
   'nobody waits once every replica has responded': {
     file: 'broker/controller/survivor-elections.ts',

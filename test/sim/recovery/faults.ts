@@ -27,6 +27,7 @@ export const FAULTS: Choices<(run: Run) => unknown> = {
   outage: [1, (run) => lasting(run, outage(run))],
   restart: [3, restart],
   allDown: [4, allDown],
+  rollback: [2, rollback],
   partition: [1, (run) => lasting(run, partition(run))],
 }
 
@@ -57,13 +58,33 @@ export async function start({ cluster }: Run, id: number): Promise<void> {
 
 /** A replica falls behind, while the others write and compact. */
 async function absence(run: Run): Promise<void> {
-  const { cluster, random, pace } = run
+  const { cluster, random } = run
   const { replicas } = random.pick(cluster.audits).topic
   await takeDown(run, random.pick(cluster.replaceableNodeIds.filter((id) => replicas.includes(id))))
+  await writeAndCompact(run)
+}
+
+async function writeAndCompact({ cluster, random, pace }: Run): Promise<void> {
   for (let left = random.between(2, 4); left > 0; left--) {
     await cluster.simulation.run(random.between(500, 1200))
     await pace.burst(random.between(40, 120))
   }
+}
+
+/** A partition's replicas stop, and the last one returns alone from a snapshot. The others have compacted beyond it. */
+async function rollback(run: Run): Promise<void> {
+  const { cluster, random } = run
+  const { replicas } = random.pick(cluster.audits).topic
+  const ids = shuffled(replicas, random).filter((id) => cluster.replaceableNodeIds.includes(id))
+  const id = ids.pop()!
+  if (!claimDestruction(run, id)) return
+  await writeAndCompact(run)
+  for (const other of ids) await takeDown(run, other)
+  await cluster.simulation.run(random.pick([0, 1500]))
+  cluster.takeDown(id, 'crash')
+  restore(run, id)
+  await start(run, id)
+  await writeAndCompact(run)
 }
 
 async function restart(run: Run): Promise<void> {
