@@ -225,9 +225,9 @@ async function abortsTransaction(cli: Cli): Promise<void> {
   try {
     await node.start()
     await milena(CREATE)
-    await hang(node.address, 'orders', 'hanging')
     await producer.connect()
     const transaction = await producer.transaction()
+    await hang(node.address, 'orders', 'hanging')
     await transaction.send({ topic: 'orders', messages: [{ value: 'committed' }] })
     expect((await milena(`${command} --idle 7d`, 1)).stderr, /has recent records/)
     expect((await milena(`${command} --dry-run`)).stdout, /Would abort: .* at offset 0 /)
