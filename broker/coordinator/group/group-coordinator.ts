@@ -36,7 +36,7 @@ import { GroupStateMachine } from './group-state-machine.ts'
 import { listGroups } from './list.ts'
 import type { GroupConfig } from './model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from './model/group-machine.ts'
-import { type GroupRecord, groupRecordFormat } from './model/group-records.ts'
+import { type GroupRecord, groupRecordFormat, oldReadersFormat } from './model/group-records.ts'
 import type { GroupShards } from './model/group-shards.ts'
 import { clientOf, type GroupRequestContext } from './model/request-context.ts'
 import type { TopicLookup } from './model/topic-lookup.ts'
@@ -72,7 +72,7 @@ export class GroupCoordinator implements GroupShards {
     this.#runtime = new CoordinatorRuntime({
       host,
       topic: GROUP_TOPIC,
-      format: groupRecordFormat,
+      format: config.servesOldClients ? oldReadersFormat : groupRecordFormat,
       createMachine: (timers) => new GroupStateMachine(host, config, topics, timers),
       partitionCount: () => topics.partitionCount(GROUP_TOPIC),
       commitTimeoutMs: () => config.offsetsCommitTimeoutMs,

@@ -20,6 +20,8 @@ export interface GroupConfig {
   readonly offsetsCommitTimeoutMs: number
   /** offsets.topic.compression.codec; the number is that of the record batch format. */
   readonly offsetsTopicCompression: Codec
+  /** milena.old.api.versions.enable */
+  readonly servesOldClients: boolean
 }
 
 export function groupConfigOf(config: BrokerConfig, ownValues: GroupConfig['ownValues']): GroupConfig {
@@ -52,6 +54,7 @@ export function groupConfigOf(config: BrokerConfig, ownValues: GroupConfig['ownV
     get offsetsCommitTimeoutMs() {
       return config.get('offsets.commit.timeout.ms')
     },
+    servesOldClients: config.get('milena.old.api.versions.enable'),
     get offsetsTopicCompression() {
       return CODECS[config.get('offsets.topic.compression.codec')] ?? 'none'
     },

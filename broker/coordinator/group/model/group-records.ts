@@ -1,7 +1,7 @@
 // The records of `__consumer_offsets` as the state machine sees them, and their bytes: a key that begins with the type
 // (int16), a value that begins with its version. Written at the versions that Kafka 4.4 writes: GroupMetadataValue 3,
 // OffsetCommitValue 4 (1 where the client gave a retention, which later versions have no field for, 3 where the topic
-// has no id).
+// has no id). While old clients are served, `oldReadersFormat` replaces version 4.
 //
 //   type  0, 1  an offset of a group          3 … 8, 16   consumer groups (KIP-848)
 //         2     a classic group              10 … 15      share groups (KIP-932)
@@ -17,6 +17,7 @@ import {
   OffsetCommitKey,
   OffsetCommitValue,
 } from '../../../../protocol/messages/group-state/offsets.ts'
+import { Reader } from '../../../../protocol/reader.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { RecordFormat } from '../../runtime/state-machine.ts'
 
@@ -84,7 +85,7 @@ export const groupRecordFormat: RecordFormat<GroupRecord> = {
     }
     if (type === OffsetCommitKey.apiKey) {
       const { group, topic, partition } = OffsetCommitKey.decode(key.subarray(PREFIX_SIZE), 0)
-      const offset = value === null ? null : decodeValue(OffsetCommitValue, value)
+      const offset = value === null ? null : decodeOffset(value)
       return { kind: 'offset', groupId: group, topic, partition, value: offset }
     }
     if (type === LegacyOffsetCommitKey.apiKey) return decodeLegacyOffset(key, value)
@@ -94,6 +95,34 @@ export const groupRecordFormat: RecordFormat<GroupRecord> = {
   describe(key): LogFields {
     return { type: key.length < PREFIX_SIZE ? 'none' : prefixOf(key) }
   },
+}
+
+const TRAILER_VERSION = 0
+const TRAILER_SIZE = 17
+
+/**
+ * Lag monitors of Kafka 2 and 3, such as Burrow, skip offsets of version 4. This format writes version 3, followed by a
+ * trailer with the topic id. Other readers ignore the bytes after a value.
+ */
+export const oldReadersFormat: RecordFormat<GroupRecord> = {
+  ...groupRecordFormat,
+
+  encode(record) {
+    if (record.kind !== 'offset' || record.value === null || offsetCommitVersion(record.value) < 4) {
+      return groupRecordFormat.encode(record)
+    }
+    const { key, value } = groupRecordFormat.encode({ ...record, value: { ...record.value, topicId: ZERO_UUID } })
+    const topicId = Buffer.from(record.value.topicId, 'base64url')
+    return { key, value: Buffer.concat([value!, Uint8Array.of(TRAILER_VERSION), topicId]) }
+  },
+}
+
+function decodeOffset(value: Uint8Array): OffsetCommitValue {
+  if (prefixOf(value) !== 3) return decodeValue(OffsetCommitValue, value)
+  const reader = new Reader(value.subarray(PREFIX_SIZE))
+  const offset = OffsetCommitValue.decode(reader, 3)
+  const hasTrailer = reader.remaining === TRAILER_SIZE && reader.int8() === TRAILER_VERSION
+  return hasTrailer ? { ...offset, topicId: reader.uuid() } : offset
 }
 
 export function groupTombstone(groupId: string): GroupMetadataRecord {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
-import { groupRecordFormat } from '../../../../../broker/coordinator/group/model/group-records.ts'
+import { groupRecordFormat, type OffsetRecord } from '../../../../../broker/coordinator/group/model/group-records.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { buildBatch, type RecordInput } from '../../../../../protocol/records/builder.ts'
 import { buildEndTransactionBatch } from '../../../../../protocol/records/control.ts'
@@ -223,10 +223,10 @@ t.test('an expiry that the client chose (v2 to v4) holds instead of the retentio
   t.equal(await world.fetch('g', 'orders', 1), 2n)
 })
 
-t.test(
-  'the records are those that Kafka 4.4 writes: GroupMetadataValue 3, OffsetCommitValue 4, or 1 with an expiry',
-  async (t) => {
-    const world = await start()
+t.test("an offset keeps its topic id in version 3 for old readers, or in Kafka 4.4's version 4", async (t) => {
+  for (const version of [3, 4]) {
+    const world = new GroupFixture({ config: { servesOldClients: version === 3 } })
+    await world.ready()
     const member = world.member('g')
     await form(world, member)
     await member.commit(5n)
@@ -237,16 +237,13 @@ t.test(
     world.log.readSync(0, 1_000_000, world.log.logEndOffset, true, (_error, slices) => {
       bytes = Buffer.concat(slices)
     })
-    const records = readRecords(bytes).map(({ key, value }) => [key![1], value![1]])
-    t.same(records, [
-      [2, 3],
-      [2, 3],
-      [1, 4],
-      [2, 3],
-      [1, 1],
-    ])
-  },
-)
+    const records = readRecords(bytes)
+    const versions = records.map(({ key, value }) => `${key![1]}:${value![1]}`)
+    t.same(versions, ['2:3', '2:3', `1:${version}`, '2:3', '1:1'], 'a group has version 3, and an expiry needs 1')
+    const { topic, value } = groupRecordFormat.decode(records[2]!.key!, records[2]!.value) as OffsetRecord
+    t.same([value!.offset, value!.topicId], [5n, world.topics.idOf(topic)])
+  }
+})
 
 /** Those that offsets are of. */
 function topicsIn(log: Uint8Array): { name: string; id: string }[] {
