@@ -19,6 +19,7 @@ import type { TransactionVerifier } from '../coordinator/transaction/verifier.ts
 import type { FetchMemory } from '../data/fetch/delayed-fetch.ts'
 import type { FetchService } from '../data/fetch/fetch-service.ts'
 import type { FetchSessions } from '../data/fetch/fetch-sessions.ts'
+import type { OldFormats } from '../data/old-formats/old-formats.ts'
 import type { BrokerProducer } from '../data/produce/broker-producer.ts'
 import type { TopicQuota } from '../data/produce/produce.ts'
 import type { StorageLimit } from '../data/produce/storage-limit.ts'
@@ -100,6 +101,7 @@ export interface Services extends ControlServices {
   readonly fetchSessions: FetchSessions
   /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */
   readonly responseMemory: FetchMemory
+  readonly oldFormats: OldFormats
   /** The budget for requests. Producers are not read from while it is exhausted. */
   readonly requestMemory: UnwrittenMemory
   readonly transactions: TransactionCoordinator

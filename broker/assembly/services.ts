@@ -8,6 +8,7 @@ import type { ControlServices, Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { FetchService } from '../data/fetch/fetch-service.ts'
 import { FetchSessions } from '../data/fetch/fetch-sessions.ts'
+import { OldFormats } from '../data/old-formats/old-formats.ts'
 import { BrokerProducer } from '../data/produce/broker-producer.ts'
 import { StorageLimit } from '../data/produce/storage-limit.ts'
 import { ValidationQueue } from '../data/produce/validation-queue.ts'
@@ -73,11 +74,25 @@ export function createServices(
   shutdownHooks.push(() => delay.close())
   const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas, calls })
   shutdownHooks.push(() => storageLimit.stop())
+  const fetches = new FetchService({
+    clock: host.clock,
+    replicas,
+    metadata,
+    leadership,
+    consumerMemory,
+    followerMemory,
+  })
   const services: Services = {
     ...controlServices,
     ...producing,
     responseMemory: consumerMemory,
-    fetches: new FetchService({ clock: host.clock, replicas, metadata, leadership, consumerMemory, followerMemory }),
+    fetches,
+    oldFormats: new OldFormats({
+      host,
+      fetches,
+      responseMemory: consumerMemory,
+      counts: controlServices.requestMetrics,
+    }),
     fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
     ...coordinators,
     privateCalls: calls,

@@ -100,6 +100,18 @@ export function requestFamilies(sources: MetricSources): Family[] {
       () => requestMetrics.failedFetches,
     ),
     single(
+      'kafka_server_brokertopicmetrics_producemessageconversions_total',
+      'counter',
+      'Produced records that were converted from message format 0 or 1.',
+      () => requestMetrics.produceConversions,
+    ),
+    single(
+      'kafka_server_brokertopicmetrics_fetchmessageconversions_total',
+      'counter',
+      'Fetched records that were converted to message format 0 or 1.',
+      () => requestMetrics.fetchConversions,
+    ),
+    single(
       'milena_requests_in_flight',
       'gauge',
       'Requests awaiting a response, including long polls and rebalances.',

@@ -61,6 +61,9 @@ export class RequestMetrics {
   inFlight = 0
   failedProduces = 0
   failedFetches = 0
+  /** Records that were converted from and to message formats 0 and 1. */
+  produceConversions = 0
+  fetchConversions = 0
 
   /** The same for all listeners. */
   of(api: Pick<Api, 'name' | 'response'>, minVersion: number, maxVersion: number): ApiMetrics {

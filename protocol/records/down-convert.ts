@@ -15,7 +15,6 @@ import { CodecUnavailable, CorruptBatch } from './errors.ts'
 import { setInt64 } from './int64.ts'
 import * as at from './layout.ts'
 import type { VisitedRecord } from './log-record.ts'
-import { breakLz4Header } from './lz4.ts'
 
 /** Messages are encoded, and wrapped, in groups of about this size before compression. */
 const GROUP_SIZE = 128 * 1024
@@ -94,8 +93,10 @@ class MessageSet {
   async addBatch(cursor: BatchCursor): Promise<boolean> {
     if (this.#isFull) return false
     const conversion = this.#conversion
-    const { codec, appendTime, records } = await conversion.open(cursor, at.MAX_DECOMPRESSED_SIZE)
+    const { codec: stored, appendTime, records } = await conversion.open(cursor, at.MAX_DECOMPRESSED_SIZE)
     const magic = Math.min(cursor.magic, this.#limits.magic)
+    // No lz4 frame suits all readers of magic 0: Java needs a wrong header checksum (KAFKA-3160), Sarama a right one.
+    const codec = magic === 0 && stored === 'lz4' ? 'none' : stored
     const format = { magic, codec, isAppendTime: magic === 1 && appendTime !== null }
     let group: VisitedRecord[] = []
     let groupSize = 0
@@ -140,7 +141,6 @@ class MessageSet {
     const { magic, codec } = format
     const inner = encode(records, { ...format, codec: 'none' }, magic === 1 ? records[0]!.offset : 0)
     const value = await this.#conversion.compress(codec, inner)
-    if (magic === 0 && codec === 'lz4') breakLz4Header(value)
     const timestamp = records.reduce((max, record) => Math.max(max, record.timestamp), at.NO_TIMESTAMP)
     return encode([{ offset: records.at(-1)!.offset, timestamp, key: null, value }], format)
   }

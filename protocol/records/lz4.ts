@@ -200,12 +200,6 @@ export function repairLz4Header(frame: Uint8Array): Uint8Array {
   return repaired
 }
 
-/** Gives a frame the wrong header checksum that readers of magic 0 expect. */
-export function breakLz4Header(frame: Uint8Array): void {
-  const position = headerSizeOf(frame) - 1
-  frame[position] = (xxHash32(frame, 0, position) >>> 8) & 0xff
-}
-
 const PRIME_1 = 0x9e3779b1
 const PRIME_2 = 0x85ebca77
 const PRIME_3 = 0xc2b2ae3d

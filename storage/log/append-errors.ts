@@ -23,7 +23,7 @@ export function batchFaultError(fault: BatchFault): AppendResult {
   if (kind === 'corrupt') return appendError(ErrorCode.CORRUPT_MESSAGE, text)
   if (kind === 'codec') return appendError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, text)
   if (kind === 'epoch') return appendError(ErrorCode.INVALID_PRODUCER_EPOCH, text)
-  // Kafka returns this error for magic 0 and 1 too: no remaining version of Produce allows them.
+  // Kafka returns this error for magic 0 and 1 too: Produce allows them only before v3.
   return appendError(ErrorCode.INVALID_RECORD, text)
 }
 

@@ -49,6 +49,8 @@ export interface FetchLimits {
   readonly remoteWaitMs?: number
   /** Sealed batches are not opened, as for a follower. */
   readonly readsStored?: boolean
+  /** The batches are read into memory. Each partition's first may exceed its limit, since a part of it may fit. */
+  readonly converts?: boolean
 }
 
 const NONE: FetchTarget[] = []
@@ -145,10 +147,10 @@ export class DelayedFetch extends Deadline {
   }
 
   #read(targets: readonly FetchTarget[]): void {
-    const { maxSize } = this.#limits
+    const { maxSize, converts } = this.#limits
     let wanted = 0
     for (const target of this.#targets) wanted += Math.max(0, target.maxSize)
-    const size = Math.min(wanted, maxSize)
+    const size = converts ? maxSize : Math.min(wanted, maxSize)
     this.#granted = this.#memory.grant(size)
     this.#isStarved = this.#granted === 0 && size > 0
     this.#maxSize = Math.min(this.#granted, maxSize)
@@ -230,7 +232,7 @@ export class DelayedFetch extends Deadline {
   }
 
   #readOn(): void {
-    const { reader, readCommitted } = this.#limits
+    const { reader, readCommitted, converts } = this.#limits
     const readsStored = this.#readsStored
     while (this.#index < this.#reading.length) {
       const target = this.#reading[this.#index]!
@@ -255,6 +257,7 @@ export class DelayedFetch extends Deadline {
       this.#isReading = true
       this.#isAsync = false
       if (readsStored) partition.log.readStoredToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
+      else if (converts) partition.log.read(this.#nextOffset, maxSize, end, target.recordsSize === 0, this.#onRead)
       else partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead, this.#limits.readCommitted)
       this.#isAsync = this.#isReading
       if (this.#isAsync) {

@@ -23,7 +23,7 @@ import {
   type TransactionalProduceContext,
   transactionGuard,
 } from './produce-in-transaction.ts'
-import { isCompressed, producedBatch, requestError } from './produced-records.ts'
+import { isCompressed, isMessageSet, producedBatch, requestError } from './produced-records.ts'
 import type { StorageLimit } from './storage-limit.ts'
 import type { ValidationQueue } from './validation-queue.ts'
 
@@ -83,6 +83,11 @@ export abstract class Produce extends DelayedProduce {
     return null
   }
 
+  /** Converts messages of formats 0 and 1, which only clients send. */
+  protected upConvert(_messages: Uint8Array, _config: LogConfig): Promise<Acceptance> {
+    throw new Error('assertion: the broker has produced messages of an old format')
+  }
+
   /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
   protected abstract onBug(): void
 
@@ -120,20 +125,18 @@ export abstract class Produce extends DelayedProduce {
   }
 
   #receive(partition: Partition, records: Uint8Array | null, produced: ProducedPartition): void {
+    if (records !== null && isMessageSet(records, this.#apiVersion)) {
+      // Kafka 3.9 takes an empty set for a success without an offset.
+      if (records.length > 0) this.#convertAndAppend(partition, records, produced)
+      return
+    }
     const batch = records === null ? ErrorCode.INVALID_RECORD : producedBatch(records, this.#apiVersion)
     if (typeof batch === 'number') {
       produced.errorCode = batch
       return
     }
-    const { storageLimit, queueStorage } = this.#context
-    const overLimit = queueStorage?.admit(partition.topic, batch.length) ?? storageLimit?.admit(batch.length) ?? null
-    // An error for a batch that is stored would tell its producer that it is not.
-    if (overLimit !== null && !partition.log.isRetry(batch)) {
-      produced.errorCode = ErrorCode.POLICY_VIOLATION
-      produced.errorMessage = overLimit
-      return
-    }
-    const pause = this.acks === 1 ? (partition.leader?.pause ?? null) : null
+    if (!this.#admit(partition, batch, produced)) return
+    const pause = this.#pauseOf(partition)
     const mayWait = pause !== null || this.#context.validations.mayConcern(partition)
     const isValidatedFirst = mayWait || isCompressed(batch) || this.rulesOf(partition) !== null
     // A mirrored log has to refuse the batch now, because its transaction has not been verified.
@@ -142,6 +145,36 @@ export abstract class Produce extends DelayedProduce {
     } else {
       this.#append(partition, batch, 'client', this.#transactionError(partition), produced)
     }
+  }
+
+  /** Charges the batch to the limits on storage. False if one of them refuses it. */
+  #admit(partition: Partition, batch: Uint8Array, produced: ProducedPartition): boolean {
+    const { storageLimit, queueStorage } = this.#context
+    const overLimit = queueStorage?.admit(partition.topic, batch.length) ?? storageLimit?.admit(batch.length) ?? null
+    // An error for a batch that is stored would tell its producer that it is not.
+    if (overLimit === null || partition.log.isRetry(batch)) return true
+    produced.errorCode = ErrorCode.POLICY_VIOLATION
+    produced.errorMessage = overLimit
+    return false
+  }
+
+  #pauseOf(partition: Partition): Promise<void> | null {
+    return this.acks === 1 ? (partition.leader?.pause ?? null) : null
+  }
+
+  #convertAndAppend(partition: Partition, messages: Uint8Array, produced: ProducedPartition): void {
+    const convert = async (): Promise<Acceptance> => {
+      const converted = await this.upConvert(messages, partition.log.config)
+      await this.#pauseOf(partition)
+      return converted
+    }
+    this.postpone(produced)
+    this.#context.validations.acceptConverted(partition, messages, convert, (acceptance) => {
+      this.resume(produced, () => {
+        if (acceptance instanceof Uint8Array && !this.#admit(partition, acceptance, produced)) return
+        this.#append(partition, acceptance, 'validated-client', null, produced)
+      })
+    })
   }
 
   #validateAndAppend(

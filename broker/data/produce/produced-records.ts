@@ -12,6 +12,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
 import * as at from '../../../protocol/records/layout.ts'
 
+export const BATCHES_SINCE = 3
 const ZSTD_SINCE = 7
 const ZSTD = at.CODECS.indexOf('zstd')
 /** All the attribute bits read here are in the lower byte. */
@@ -35,6 +36,10 @@ function sizeAt(bytes: Uint8Array, position: number): number {
   const length = (bytes[start]! << 24) | (bytes[start + 1]! << 16) | (bytes[start + 2]! << 8) | bytes[start + 3]!
   return length + at.LOG_OVERHEAD
 }
+
+/** Whether the records are to be converted. As in Kafka 3.9, the old versions may carry a batch of magic 2 as well. */
+export const isMessageSet = (records: Uint8Array, apiVersion: number): boolean =>
+  apiVersion < BATCHES_SINCE && records[at.MAGIC] !== 2
 
 /** `batch` must have magic 2. */
 export function isTransactional(batch: Uint8Array): boolean {

@@ -69,11 +69,36 @@ export class ValidationQueue {
       const small = isOverdue ? await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), config, now)) : known
       return small ?? (await this.#inPool(batch, config, now))
     }
-    const pending = this.#inOrder(before, batch, validate, append).then(() => {
+    this.#enqueue(partition, batch, validate, append)
+    return null
+  }
+
+  /** As `accept`, for messages of an old format, of which `convert` makes the batch. `append` is called later. */
+  acceptConverted(
+    partition: Partition,
+    messages: Uint8Array,
+    convert: () => Promise<Acceptance>,
+    append: Append,
+  ): void {
+    const { log } = partition
+    const now = this.#host.clock.now()
+    const before = this.#last.get(partition)
+    const validate = async (): Promise<Acceptance> => {
+      // A partition has one converted batch at a time, because only the messages are charged to the memory budget.
+      await before
+      if (log.cipher?.isLoading) await whenKeysLoaded(log)
+      const batch = await convert()
+      if (!(batch instanceof Uint8Array)) return batch
+      return acceptIfSmall(batch, viewOf(batch), log.config, now) ?? (await this.#inPool(batch, log.config, now))
+    }
+    this.#enqueue(partition, messages, validate, append)
+  }
+
+  #enqueue(partition: Partition, batch: Uint8Array, validate: () => Promise<Acceptance>, append: Append): void {
+    const pending = this.#inOrder(this.#last.get(partition), batch, validate, append).then(() => {
       if (this.#last.get(partition) === pending) this.#last.delete(partition)
     })
     this.#last.set(partition, pending)
-    return null
   }
 
   async #inOrder(

@@ -45,9 +45,8 @@ t.test("Kafka's message sets keep their records, codec and timestamp type, up an
     const same = (start: number, end: number) =>
       t.equal(hex(messages.subarray(start, end)), hex(bytes.subarray(start, end)))
     if (codec === 'none') same(0, bytes.length)
+    else if (codec === 'lz4' && magic === 0) t.equal(messages[17], 0, 'magic 0 gets no lz4')
     else same(16, valueAt - 4)
-    // The header of the frame, with the wrong checksum in magic 0.
-    if (codec === 'lz4') same(valueAt, valueAt + 7)
   }
 })
 

@@ -1,9 +1,9 @@
-// Fetch (1), v4–18. KIP-74 (size limits), KIP-98 (read committed), KIP-227 (sessions), KIP-320 (leader epochs), KIP-392
+// Fetch (1), v0–18. KIP-74 (size limits), KIP-98 (read committed), KIP-227 (sessions), KIP-320 (leader epochs), KIP-392
 // (nearest replica, v11), KIP-516 (topic ids, v13), KIP-951 (current leader, v16).
 //
 // This handler resolves the request's session; fetch/fetch-service.ts reads and waits. The targets that it fills are
 // the partitions of the response, and carry the log's own slices. Records are never null, which librdkafka cannot
-// parse, and batches are always whole.
+// parse, and batches are always whole. Consumers get older message formats before v4 (old-clients.ts).
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { FetchRequest } from '../../../../protocol/messages/data/fetch.ts'
@@ -18,8 +18,10 @@ import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
 import { dropRevoked, fetchAccess } from './fetch-access.ts'
+import { fetchOldFormat } from './old-clients.ts'
 import { USUAL_FETCH_ERRORS } from './usual-errors.ts'
 
+const BATCHES_SINCE = 4
 const TOPIC_IDS_SINCE = 13
 const STORAGE_ERROR_SINCE = 6
 const LEADERS_SINCE = 16
@@ -80,6 +82,10 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
       nodeEndpoints: call.apiVersion >= LEADERS_SINCE ? nameLeaders(included, services, call) : NOTHING,
     })
     context.end()
+  }
+  if (call.apiVersion < BATCHES_SINCE && !isBroker) {
+    void fetchOldFormat(services, call, { apiVersion: call.apiVersion, targets, limits, mayRead }, respond)
+    return
   }
   const delayed = services.fetches.prepare(targets, limits, follower, respond, mayRead)
   const rack = request.rackId

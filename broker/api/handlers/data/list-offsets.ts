@@ -1,4 +1,4 @@
-// ListOffsets (2), v1–11. KIP-79 (by timestamp), KIP-98 (isolation, v2), KIP-320 (leader epochs, v4), KIP-734 (max
+// ListOffsets (2), v0–11. KIP-79 (by timestamp), KIP-98 (isolation, v2), KIP-320 (leader epochs, v4), KIP-734 (max
 // timestamp, v7), KIP-405 (local and tiered ends, v8 and v9), KIP-1023 (earliest pending upload, v11).
 //
 // To a follower the earliest offset is that of the local log, because a new replica copies only that.
@@ -9,6 +9,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { KeyUnavailable } from '../../../../storage/log-cipher.ts'
 import type { Partition } from '../../../replication/partition.ts'
 import { handler } from '../handler.ts'
+import { knownToOldClients } from './old-clients.ts'
 
 const LATEST = -1
 const EARLIEST = -2
@@ -36,6 +37,7 @@ interface Found {
 }
 
 const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 }
+const NO_OFFSET = { errorCode: ErrorCode.NONE, oldStyleOffsets: [], timestamp: -1n, offset: -1n, leaderEpoch: -1 }
 
 export const listOffsets = handler('ListOffsets', async (services, request, { apiVersion }) => {
   const readCommitted = request.isolationLevel === READ_COMMITTED
@@ -48,9 +50,9 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       seen.add(key)
     }
   }
-  const response = async (name: string, index: number, epoch: number, timestamp: number) => {
-    const blank = { partitionIndex: index, errorCode: ErrorCode.NONE, timestamp: -1n, offset: -1n, leaderEpoch: -1 }
-    if (duplicates.has(`${name}-${index}`)) return { ...blank, errorCode: ErrorCode.INVALID_REQUEST }
+  const response = async (name: string, index: number, epoch: number, timestamp: number, maxCount: number) => {
+    const blank = { partitionIndex: index, ...NO_OFFSET }
+    if (apiVersion > 0 && duplicates.has(`${name}-${index}`)) return { ...blank, errorCode: ErrorCode.INVALID_REQUEST }
     if ((SINCE[timestamp] ?? 0) > apiVersion || timestamp < EARLIEST_PENDING_UPLOAD) {
       return { ...blank, errorCode: ErrorCode.UNSUPPORTED_VERSION }
     }
@@ -61,13 +63,20 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
     const isConsumer = request.replicaId === CONSUMER
     const { remote } = partition
     const found = await findOrFail(partition, localIf(request.replicaId >= 0, timestamp), readCommitted, isConsumer)
-    if (found === null) return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
+    if (found === null) {
+      const errorCode = ErrorCode.KAFKA_STORAGE_ERROR
+      return { ...blank, errorCode: apiVersion === 0 ? knownToOldClients(errorCode) : errorCode }
+    }
     // A replica that has ceased to lead meanwhile has seen only its local tier.
     if (partition.remote !== remote) return { ...blank, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
     if (isConsumer && mayGoBack(partition, timestamp, found)) {
       const errorCode =
         apiVersion >= NOT_AVAILABLE_SINCE ? ErrorCode.OFFSET_NOT_AVAILABLE : ErrorCode.LEADER_NOT_AVAILABLE
       return { ...blank, errorCode }
+    }
+    if (apiVersion === 0) {
+      const offsets = oldStyleOffsets(partition, timestamp, found, services.host.clock.now())
+      return { ...blank, oldStyleOffsets: offsets.slice(0, Math.max(0, maxCount)).map(BigInt) }
     }
     return {
       ...blank,
@@ -83,15 +92,38 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
   for (const { name, partitions } of request.topics) {
     const ofTopic = rows.get(name) ?? new Map<number, Row>()
     rows.set(name, ofTopic)
-    for (const { partitionIndex, currentLeaderEpoch, timestamp } of partitions) {
+    for (const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } of partitions) {
       // One row per partition, even if it was requested twice.
       if (ofTopic.has(partitionIndex)) continue
       if (slices.isOver) await slices.next()
-      ofTopic.set(partitionIndex, await response(name, partitionIndex, currentLeaderEpoch, Number(timestamp)))
+      ofTopic.set(
+        partitionIndex,
+        await response(name, partitionIndex, currentLeaderEpoch, Number(timestamp), maxNumOffsets),
+      )
     }
   }
   return { topics: Array.from(rows, ([name, ofTopic]) => ({ name, partitions: [...ofTopic.values()] })) }
 })
+
+/**
+ * Version 0 lists offsets from which a consumer misses nothing since the timestamp, in descending order: the end of
+ * the log, and the starts of segments. Kafka goes by the times of the files, and lists only segments that ended before
+ * the timestamp. Here the records decide, so a segment counts if it began before.
+ */
+function oldStyleOffsets({ log }: Partition, timestamp: number, found: Found, now: number): number[] {
+  const { earliestOffset, highWatermark, segments } = log
+  if (timestamp === EARLIEST) return [found.offset]
+  const end = found === NOT_FOUND ? highWatermark : found.offset
+  const includesEnd = timestamp === LATEST || timestamp >= now
+  const starts = earliestOffset < end ? [earliestOffset] : []
+  for (const segment of segments) {
+    if (segment.baseOffset > end) break
+    if (segment.baseOffset > earliestOffset) starts.push(segment.baseOffset)
+    // Records of format 0 have no timestamp, so the search has passed over them.
+    if (!includesEnd && segment.untimedMs >= timestamp && segment.maxTimestamp < 0) break
+  }
+  return [...new Set(includesEnd ? [...starts, end] : starts)].reverse()
+}
 
 const localIf = (isFollower: boolean, timestamp: number): number =>
   isFollower && timestamp === EARLIEST ? EARLIEST_LOCAL : timestamp

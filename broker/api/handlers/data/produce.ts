@@ -1,5 +1,5 @@
-// Produce (0), v3–13. KIP-98 (idempotence), KIP-467 (record errors, v8), KIP-951 (current leader, v10), KIP-516 (topic
-// ids, v13).
+// Produce (0), v0–13. KIP-98 (idempotence), KIP-467 (record errors, v8), KIP-951 (current leader, v10), KIP-516 (topic
+// ids, v13). Before v3 a request may carry messages of formats 0 and 1, which are converted.
 //
 // produce/produce.ts appends and waits; this handler adds quotas and leader hints. acks=0 gets no response: on an error
 // its connection is closed, so that the client notices.
@@ -7,12 +7,16 @@
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isReservedTopic } from '../../../../protocol/internal-topics.ts'
 import type { ProduceRequest } from '../../../../protocol/messages/data/produce.ts'
+import type { Acceptance } from '../../../../storage/log/append-validator.ts'
+import type { LogConfig } from '../../../../storage/log/log-config.ts'
 import type { ProducedTopic } from '../../../data/produce/delayed-produce.ts'
 import { Produce } from '../../../data/produce/produce.ts'
+import { BATCHES_SINCE } from '../../../data/produce/produced-records.ts'
 import { isBrokerProof } from '../../../metadata/broker-proof.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
+import { chargeConversion, knownToOldClients } from './old-clients.ts'
 import { deniedTopics } from './produce-access.ts'
 import { USUAL_PRODUCE_ERRORS } from './usual-errors.ts'
 
@@ -40,6 +44,11 @@ class ProduceCall extends Produce {
     return this.#call.clientId === ADMIN_CLIENT_ID
   }
 
+  protected override async upConvert(messages: Uint8Array, config: LogConfig): Promise<Acceptance> {
+    const converter = await this.#services.oldFormats.converter()
+    return await converter.produced(messages, config, (ms) => chargeConversion(this.#services, this.#call, ms))
+  }
+
   protected override awaitHead(): void {
     this.#call.whenHead(this)
   }
@@ -52,11 +61,15 @@ class ProduceCall extends Produce {
     const { responses } = this
     const isFine = isGood(responses)
     if (!isFine && hasFailed(responses)) this.#services.requestMetrics.failedProduces++
+    const isOld = this.#call.apiVersion < BATCHES_SINCE
+    if (isOld && !isFine) replaceUnknownErrors(responses)
     const { produce: quota } = this.#services.quotas
     const size = this.isOverBandwidth ? 0 : this.#call.requestSize
     const throttleTimeMs = quota === null ? NOT_THROTTLED : quota.record(this.#call.quotaClient, size)
     if (this.acks === 0) {
-      if (throttleTimeMs > 0) this.#call.mute(throttleTimeMs)
+      // As in Kafka, acks=0 is exempt from the request quota. The time of a conversion is not.
+      const muteMs = isOld ? Math.max(throttleTimeMs, this.#call.requestThrottleMs()) : throttleTimeMs
+      if (muteMs > 0) this.#call.mute(muteMs)
       if (isFine) this.#call.respondWithNothing()
       else this.#call.close()
     } else {
@@ -85,6 +98,12 @@ function nameLeaders(responses: readonly ProducedTopic[], services: Services, { 
     }
   }
   return leaderEndpoints(services, listener, leaderIds)
+}
+
+function replaceUnknownErrors(responses: readonly ProducedTopic[]): void {
+  for (const { partitionResponses } of responses) {
+    for (const response of partitionResponses) response.errorCode = knownToOldClients(response.errorCode)
+  }
 }
 
 function hasFailed(responses: readonly ProducedTopic[]): boolean {
