@@ -55,6 +55,9 @@ install_clients() {
   command -v promtool >/dev/null || # unpacked, because installing the package would start a Prometheus server
     step 'promtool' sh -c 'cd "$0" && apt-get -qq update && apt-get -qq download prometheus &&
       dpkg-deb -x prometheus_*.deb prometheus && install prometheus/usr/bin/promtool /usr/local/bin' "$results"
+  command -v Burrow >/dev/null || # unpacked for the same reason
+    step 'Burrow' sh -c 'cd "$0" && apt-get -qq update && apt-get -qq download burrow &&
+      dpkg-deb -x burrow_*.deb burrow && install burrow/usr/bin/Burrow /usr/local/bin' "$results"
   command -v buildah >/dev/null ||
     step 'buildah package' sh -c 'apt-get -qq update && apt-get -qq install -y buildah >/dev/null'
   command -v systemd-analyze >/dev/null ||

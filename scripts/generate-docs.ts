@@ -3,6 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { clientSections } from './doc-generators/clients.ts'
 import { commandSections } from './doc-generators/commands.ts'
 import { comparisonSections } from './doc-generators/comparison.ts'
 import { figureSections } from './doc-generators/figures.ts'
@@ -23,6 +24,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
     'docs/reference/performance.md': { ...figureSections(), comparison },
     'docs/reference/properties.md': propertySections(),
     'docs/reference/kafka-apis.md': protocolSections(),
+    'docs/reference/clients.md': clientSections(),
     'docs/reference/rest-routes.md': await restRouteSections(),
     'docs/reference/commands.md': await commandSections(),
   }

@@ -136,7 +136,7 @@ export async function reservePorts(count: number): Promise<number> {
   throw new Error('no free ports')
 }
 
-function accepts(port: number): Promise<boolean> {
+export function accepts(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1')
     socket.on('connect', () => {

@@ -11,11 +11,12 @@ import { suite as mirror } from './java/mirror.ts'
 import { suite as streams } from './java/streams/suite.ts'
 import { suite as java } from './java/suite.ts'
 import { suite as kcat } from './kcat/suite.ts'
+import { suite as old } from './old/suite.ts'
 import { suite as packaged } from './package/suite.ts'
 import { suite as python } from './python/suite.ts'
 
 const suites: Readonly<Record<string, Suite>> = {
-  ...{ package: packaged, kcat, python, go: franz, sarama },
+  ...{ package: packaged, kcat, python, go: franz, sarama, old },
   ...{ java, streams, connect, mirror },
 }
 

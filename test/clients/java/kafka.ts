@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { cacheDir } from '../cache.ts'
 import { Child, type RunOptions, run } from '../harness.ts'
 
-export const JAR_SETS = ['tools', 'broker', 'streams', 'connect', 'openstack4j'] as const
+export const JAR_SETS = ['tools', 'broker', 'streams', 'connect', 'openstack4j', 'old'] as const
 
 export const jars = (set: (typeof JAR_SETS)[number]): Promise<string> =>
   jarsOfPom(join(import.meta.dirname, `${set}.xml`), `kafka-${set}`)
