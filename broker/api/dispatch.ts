@@ -148,7 +148,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     const stack = error instanceof Error ? (error.stack ?? error.message) : String(error)
     this.#logger.error('a handler failed; its connection is closed', {
       api: `${call.api.name} v${call.apiVersion}`,
-      client: call.clientId,
+      client: call.loggedClientId,
       error: stack,
     })
     call.close()

@@ -15,6 +15,7 @@ import { UnencodableValue } from '../../protocol/errors.ts'
 import { type RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
 import { REFUSING_ERRORS } from '../../protocol/refusal-kinds.ts'
 import type { Writer } from '../../protocol/writer.ts'
+import { isSameSecret } from '../metadata/broker-proof.ts'
 import { ErrorCounts } from '../metrics/error-counts.ts'
 import type { ApiMetrics } from '../metrics/request-metrics.ts'
 import type { HeadWaiter, Peer, ResponseSlot } from '../network/dispatcher.ts'
@@ -96,6 +97,12 @@ export class ServedCall implements RequestContext {
     return this.#header.requestApiVersion
   }
 
+  /** A node's further cores send its key as their client id (handlers/controller/shared-listener.ts). */
+  get loggedClientId(): string | null {
+    const key = this.#services.config.get('milena.core.listener.key')
+    return key !== null && isSameSecret(key, this.clientId ?? '') ? 'core' : this.clientId
+  }
+
   get clientId(): string | null {
     return this.#header.clientId
   }
@@ -162,7 +169,7 @@ export class ServedCall implements RequestContext {
       if (!(error instanceof UnencodableValue)) throw error
       this.#services.host.logger.error('a response cannot be encoded; its connection is closed', {
         api: `${api.name} v${apiVersion}`,
-        client: this.clientId,
+        client: this.loggedClientId,
         error: error.message,
       })
       this.close()
@@ -200,7 +207,7 @@ export class ServedCall implements RequestContext {
    * The response size is 0 for acks=0 and for a call that closes its connection.
    */
   #log(response: object | null, totalTimeMs: number, responseSize: number): void {
-    const { api, apiVersion, clientId, clientHost, clientPort, listener, principal, requestSize } = this
+    const { api, apiVersion, loggedClientId: clientId, clientHost, clientPort, listener, principal, requestSize } = this
     const { clientSoftwareName, clientSoftwareVersion } = this.#session
     this.#services.requestLogger.debug('request', {
       api: api.name,

@@ -180,7 +180,13 @@ t.test('a listener for clients takes requests to the controller only from the co
   const refused = [ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.NOT_CONTROLLER]
   t.strictSame(await answersTo(`broker-${core.nodeId}`), refused)
   const key = properties['milena.core.listener.key']!
+  const configs = [{ name: 'kafka.request.logger', value: 'DEBUG', configOperation: 0 }]
+  const logger = { resourceType: RESOURCE.brokerLogger, resourceName: '1', configs }
+  await (await nodes.connect(1)).request('IncrementalAlterConfigs', 1, { resources: [logger], validateOnly: false })
   t.strictSame(await answersTo(key), [ErrorCode.NONE, ErrorCode.STALE_BROKER_EPOCH])
+  const log = nodes.node(1).logger.lines().join('\n')
+  t.match(log, 'AllocateProducerIds')
+  t.notMatch(log, key)
   const resources = [{ resourceType: 4, resourceName: '1', configurationKeys: null }]
   const { results } = await (await nodes.connect(1)).request('DescribeConfigs', 4, { resources, includeSynonyms: true })
   t.ok(results[0]!.configs.length > 0)
