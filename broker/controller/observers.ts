@@ -16,8 +16,8 @@ interface Observer {
 }
 
 export class Observers {
-  /** Sees each fetch of another node before it is validated. */
-  onRequest: ((request: RequestOf<'Fetch'>) => void) | null = null
+  /** Sees each fetch of another node before it is validated. `isVerified`: ACLs have admitted the caller's login. */
+  onRequest: ((request: RequestOf<'Fetch'>, isVerified: boolean) => void) | null = null
   /** By node id, in the order of their last fetches. */
   readonly #observers = new Map<number, Observer>()
 

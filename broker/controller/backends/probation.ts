@@ -8,11 +8,12 @@
 // log that has been in use yields only to its own registered brokers, and only if none of them follows during the hold.
 // A new log yields to a broker of any cluster, until its node has run for NEW_LOG_MS.
 //
-// A new log knows no broker, so without ACLs it cannot tell its former brokers from strangers, and the operator
-// decides. That is final: a log that has yielded is no longer new, so no stranger stops it a second time.
+// A new log knows no broker, so only a login and ACLs can tell its former brokers from strangers. An objection without
+// that proof counts only during the hold. A log that has yielded is no longer new, so the operator's decision is final.
 
 import { type Disk, DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import type { Address } from '../../../host/network.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
@@ -67,6 +68,7 @@ export class Probation {
   readonly #timers: Timer[] = []
   /** The other nodes' brokers that the log had at the start. A later one cannot know more than the log. */
   readonly #formerIds: readonly number[]
+  readonly #errors: LogRateLimiter
   #isNew: boolean
   #isHeld = true
   #hasFailed = false
@@ -75,12 +77,13 @@ export class Probation {
   constructor(options: ProbationOptions) {
     const { host, controller, directory, listener } = options
     this.#options = options
+    this.#errors = new LogRateLimiter(host.clock)
     this.held = this.#hold.promise
     this.failure = this.#failure.promise
     // A start that has failed for another reason does not wait for the hold. `failure` has the same error.
     this.held.catch(() => {})
     this.#isNew = host.disk.exists(`${directory}/${NEW_FILE}`)
-    controller.observers.onRequest = (request) => this.#onFetch(request)
+    controller.observers.onRequest = (request, isVerified) => this.#onFetch(request, isVerified)
     if (this.#isNew) this.#timers.push(host.timers.after(NEW_LOG_MS, () => this.#endNewLog()))
     // Single nodes with Kafka's sample configuration have a controller listener on loopback.
     const isFirstStart = this.#isNew && controller.image.brokers.size === 0 && !LOOPBACK.test(listener.host)
@@ -101,7 +104,7 @@ export class Probation {
     for (const timer of this.#timers) timer.cancel()
   }
 
-  #onFetch({ clusterId, replicaId, replicaState, topics }: RequestOf<'Fetch'>): void {
+  #onFetch({ clusterId, replicaId, replicaState, topics }: RequestOf<'Fetch'>, isVerified: boolean): void {
     const { quorum } = this.#options.controller
     const brokerId = Math.max(replicaId, replicaState.replicaId)
     const position = topics[0]?.partitions[0]
@@ -109,18 +112,28 @@ export class Probation {
     // This node's other cores share its disk, so their following proves nothing about the log.
     if (nodeOf(brokerId) === quorum.nodeId) return
     const offset = Number(position.fetchOffset)
+    const caller = `broker ${brokerId} of cluster ${clusterId.slice(0, MAX_ID_LENGTH)}`
     if (clusterId !== this.#options.clusterId) {
       // Only a broker that has followed a controller at this address fetches from the middle of a log.
-      if (this.#isNew && offset > 0) this.#fail(`broker ${brokerId} of cluster ${clusterId.slice(0, MAX_ID_LENGTH)}`)
+      if (this.#isNew && offset > 0) this.#objectToNewLog(caller, isVerified)
     } else if (offset === OBJECTION.endOffset) {
-      if (this.#isNew || this.#formerIds.includes(brokerId)) this.#objectorId = brokerId
-      if (this.#isNew || !this.#isHeld) this.#release()
+      if (this.#isNew) this.#objectToNewLog(caller, isVerified)
+      else if (this.#formerIds.includes(brokerId)) this.#objectorId = brokerId
+      if (!this.#isHeld) this.#release()
     } else if (offset === quorum.highWatermark && position.lastFetchedEpoch === quorum.leaderEpoch) {
       // A broker names no high watermark while it is still comparing this log with the one that it knows.
       if (position.highWatermark < 0n) return
       this.#end()
       this.#endNewLog()
       this.#hold.resolve()
+    }
+  }
+
+  #objectToNewLog(caller: string, isVerified: boolean): void {
+    if (isVerified || this.#isHeld) this.#fail(caller)
+    else if (this.#errors.take()) {
+      const advice = `if the caller is right, stop this node and ${RESTORE}`
+      this.#options.host.logger.error('a caller says that this controller has lost its metadata', { caller, advice })
     }
   }
 

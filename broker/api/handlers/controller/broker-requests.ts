@@ -40,9 +40,15 @@ export const assignReplicasToDirs = decided('AssignReplicasToDirs', { ...NOT_CON
 const isForeign = (services: ControlServices, { clusterId }: { readonly clusterId: string | null }): boolean =>
   clusterId !== null && clusterId !== services.clusterId
 
-export const fetchMetadataLog = controlHandler('Fetch', (services, request) => {
+/** Whether it proves anything that this caller has ClusterAction. */
+const isVerified = ({ config }: ControlServices, principal: string): boolean =>
+  principal !== 'User:ANONYMOUS' &&
+  Boolean(config.get('authorizer.class.name')) &&
+  !config.get('allow.everyone.if.no.acl.found')
+
+export const fetchMetadataLog = controlHandler('Fetch', (services, request, { principal }) => {
   const controller = services.activeController()
-  controller?.observers.onRequest?.(request)
+  controller?.observers.onRequest?.(request, isVerified(services, principal))
   if (isForeign(services, request)) return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, responses: [] }
   if (controller === null) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, responses: [] }
   return log.serveFetch(services.host, controller, request)

@@ -8,14 +8,29 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 import { createReplicated } from '../../../harness/nodes.ts'
+import { PLAIN_MODULE } from '../../../harness/sasl-client.ts'
 
 const LOST = /lacks the metadata that .* has had from this controller/
 const COPY = 'milena-metadata-copy'
 const EMPTY = { 'log.dirs': '/empty' }
 
+/** The controller can verify its brokers. */
+const WITH_ACLS = {
+  'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+  'sasl.enabled.mechanisms': 'PLAIN',
+  'sasl.mechanism.controller.protocol': 'PLAIN',
+  'sasl.jaas.config': `${PLAIN_MODULE} username=node password=secret user_node=secret;`,
+  'authorizer.class.name': STANDARD_AUTHORIZER,
+  'super.users': 'User:node;User:ANONYMOUS',
+}
+
 /** Three nodes, and the topic `t` with one record. */
-async function startCluster(): Promise<SimulatedCluster> {
-  const cluster = new SimulatedCluster({ 'milena.http.listeners': 'http://0.0.0.0:9644', 'milena.journal.size': '0' })
+async function startCluster(properties = {}): Promise<SimulatedCluster> {
+  const cluster = new SimulatedCluster({
+    'milena.http.listeners': 'http://0.0.0.0:9644',
+    'milena.journal.size': '0',
+    ...properties,
+  })
   for (const id of [1, 2, 3]) await cluster.start(id)
   const client = await cluster.connect(2)
   await createReplicated(client, 't', [2, 1, 3])
@@ -119,8 +134,8 @@ await t.test('a lost metadata log beside intact partitions stops the start, and 
   t.strictSame(await isrOf(cluster, 't'), [1, 2, 3])
 })
 
-await t.test('a wiped controller that serves already stops when one of its brokers starts', async (t) => {
-  const cluster = await startCluster()
+await t.test('a wiped controller that serves already stops when one of its brokers logs in', async (t) => {
+  const cluster = await startCluster(WITH_ACLS)
   await cluster.stop(2)
   await cluster.stop(3)
   await cluster.start(1, EMPTY)
@@ -168,7 +183,7 @@ await t.test('a stranger cannot stop a cluster, even while its controller restar
   t.strictSame(await isrOf(cluster, 't'), [1, 2, 3])
 })
 
-await t.test('no caller stops a new controller again once the operator has confirmed its log', async (t) => {
+await t.test('without ACLs, a caller can neither stop nor delay a new controller that serves', async (t) => {
   const cluster = new SimulatedCluster({ 'milena.http.listeners': 'http://0.0.0.0:9644' })
   const broker = await cluster.start(1)
   const object = async (clusterId: string) => {
@@ -176,16 +191,21 @@ await t.test('no caller stops a new controller again once the operator has confi
     await (await cluster.connect(1, 'stranger', 9093)).request('Fetch', 18, request)
   }
   await (await cluster.connect(1)).createTopic('t')
-  await object('another')
-  t.match((await cluster.simulation.complete(broker.failure)).message, /delete milena-superseded/)
-  await cluster.simulation.run(60_000)
-  await t.rejects(cluster.start(1), LOST)
-  cluster.node(1).restart().disk.remove('/data/__cluster_metadata-0/milena-superseded')
-  await cluster.start(1)
+  void broker.failure.then((error) => t.error(error))
   for (const clusterId of ['another', broker.clusterId]) await object(clusterId)
+  t.match(cluster.logLines(1).join('\n'), /a caller says that this controller has lost its metadata/)
   t.ok(await (await cluster.connect(1)).createTopic('u'))
   await cluster.start(1)
   t.strictSame(await isrOf(cluster, 't'), [1])
+})
+
+await t.test('no objection counts once the operator has confirmed a new log', async (t) => {
+  const cluster = await startCluster()
+  await t.rejects(cluster.start(1, EMPTY), /delete milena-superseded/)
+  cluster.node(1).restart().disk.remove('/empty/__cluster_metadata-0/milena-superseded')
+  await cluster.start(1, EMPTY)
+  await cluster.simulation.run(10_000)
+  t.ok(await (await cluster.connect(1)).createTopic('u'))
 })
 
 await t.test('a caller without ClusterAction cannot stop a new controller', async (t) => {
