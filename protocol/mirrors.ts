@@ -58,6 +58,7 @@ export interface MirroredPartitionStatus {
   readonly lateCount: number
   /** The offsets that the source deleted before they were copied. */
   readonly lostCount: number
+  readonly mayLackTombstones: boolean
   readonly isFailed: boolean
   /** Why nothing is copied at present. */
   readonly problem: string | null
@@ -77,6 +78,8 @@ export interface MirroredTopicStatus {
 export interface MirrorStatus {
   readonly name: string
   readonly state: MirrorState | 'deleting'
+  /** A mirror can be paused while its state is `failed` or `promoting`. */
+  readonly isPaused: boolean
   readonly settings: MirrorSettings
   /** How the brokers log in to the source, without any secret. */
   readonly login: string

@@ -10,6 +10,7 @@ import { reasonsNotReady } from './endpoints/readiness.ts'
 import { groupFamilies } from './group-families.ts'
 import { logFamilies } from './log-families.ts'
 import { loginFamilies } from './login-families.ts'
+import { mirrorFamilies } from './mirror-families.ts'
 import { recoveryFamilies } from './recovery-families.ts'
 import { replicationFamilies } from './replication-families.ts'
 import { requestFamilies } from './request-families.ts'
@@ -48,6 +49,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ...logFamilies(sources),
     ...scrubFamilies(sources),
     ...tieringFamilies(sources.tiering),
+    ...mirrorFamilies(sources.mirrors.loaded),
     ...replicationFamilies(sources),
     ...recoveryFamilies(sources),
     ...clockFamilies(sources.clockWatch),

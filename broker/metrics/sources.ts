@@ -11,6 +11,7 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { DelayReport } from '../delivery/delay/movers.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
+import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import type { ClientList } from '../network/clients/client-list.ts'
 import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
@@ -42,6 +43,7 @@ export interface MetricSources {
   readonly scrubber: Scrubber
   /** null without tiered storage. */
   readonly tiering: TieringStatus | null
+  readonly mirrors: Pick<MirrorsOnDemand, 'loaded'>
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly activeController: () => { readonly upkeep: { readonly unplacedCount: number } } | null
   readonly metadata: MetadataLoader

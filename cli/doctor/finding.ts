@@ -31,6 +31,7 @@ export const CAUSES = {
   'damaged-log': ExitCode.FAILED,
   'set-aside-records': ExitCode.FAILED,
   'unconfirmed-clock': ExitCode.FAILED,
+  mirror: ExitCode.FAILED,
   unexplained: ExitCode.FAILED,
   // Those of --bucket.
   'bucket-keys': ExitCode.DENIED,

@@ -1,4 +1,5 @@
-// Examines what the metadata does not show: elected replicas that wait, damage, set-aside records, a lagging clock.
+// Examines what the metadata does not show: elected replicas that wait, damage, set-aside records, a lagging clock,
+// and mirrors.
 
 import { confirmClock } from '../../client/admin/clock.ts'
 import { describeConfigs } from '../../client/admin/configs.ts'
@@ -9,6 +10,7 @@ import { partitionKey, type TopicPartition } from '../../client/partitions.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import { DescribeWaits } from '../../protocol/messages/cluster/recovery-calls.ts'
 import type { Finding } from './finding.ts'
+import { examineMirrors } from './mirrors.ts'
 import { attempt, ok, onEach, problem, someOf, warning } from './review/verdicts.ts'
 
 export const END_WAIT_CURE =
@@ -20,10 +22,13 @@ const MARK = 'milena.set.aside.retention.ms'
 
 /** Outside a review the user may be any client, so faults are warnings, and checks that cannot be made are left out. */
 export async function examineRecovery(client: KafkaClient, brokerIds: readonly number[], isReview: boolean) {
+  const fault = isReview ? problem : warning
   const findings = await onEach(
     brokerIds.map((id) => ({ id })),
-    ({ id }) => attempt('recovery', () => examineBroker(client, id, isReview ? problem : warning)),
+    ({ id }) => attempt('recovery', () => examineBroker(client, id, fault)),
   )
+  const [first] = brokerIds
+  if (first !== undefined) findings.push(...(await attempt('mirrors', () => examineMirrors(client, first, fault))))
   return findings.filter(({ status }) => isReview || status !== 'unknown')
 }
 

@@ -10,9 +10,6 @@ const LATE = 'the source has records beyond the cut, which are not copied: move 
 export const lagOf = ({ partitions }: MirroredTopicStatus): number | null =>
   partitions.reduce<number | null>((sum, { lag }) => (sum === null || lag === null ? null : sum + lag), 0)
 
-export const lateCountOf = ({ partitions }: MirroredTopicStatus): number =>
-  partitions.reduce((sum, { lateCount }) => sum + lateCount, 0)
-
 /** The findings of the mirror and those of its partitions, grouped. */
 export function problemsOf({ findings, topics }: Pick<MirrorStatus, 'findings' | 'topics'>): MirrorFinding[] {
   const all = [...findings]

@@ -32,6 +32,7 @@ import { clusterArea } from './cluster/area.ts'
 import { groupsArea } from './groups/area.ts'
 import { instancesArea } from './instances/area.ts'
 import { keysArea } from './keys/area.ts'
+import { mirrorsArea } from './mirrors/area.ts'
 import { overviewArea } from './overview/area.ts'
 import { queuesArea } from './queues/area.ts'
 import { schemasArea } from './schemas/area.ts'
@@ -52,6 +53,7 @@ export const AREAS: readonly Area[] = [
 
   // Cluster and security.
   clusterArea,
+  mirrorsArea,
   securityArea,
   keysArea,
   auditArea,

@@ -288,3 +288,61 @@ groups:
         annotations:
           summary: "The queue {{ $labels.queue }} of {{ $labels.project }} has {{ $value }} dead letters."
           runbook_url: docs/guides/alerts.md#dead-letters-wait
+
+  - name: milena-mirrors
+    rules:
+      - alert: MilenaMirrorFailed
+        expr: sum by (namespace, job, mirror) (milena_mirror_failed_partitions{job=~".*milena.*"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} has {{ $value }} failed partitions."
+          runbook_url: docs/guides/alerts.md#a-mirror-does-not-copy
+
+      - alert: MilenaMirrorStalled
+        expr: sum by (namespace, job, mirror) (milena_mirror_stalled_partitions{job=~".*milena.*"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} copies nothing in {{ $value }} partitions."
+          runbook_url: docs/guides/alerts.md#a-mirror-does-not-copy
+
+      - alert: MilenaMirrorSourceUnreachable
+        expr: sum by (namespace, job, mirror) (milena_mirror_source_unreachable{job=~".*milena.*"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} cannot read its source."
+          runbook_url: docs/guides/alerts.md#a-mirror-does-not-copy
+
+      - alert: MilenaMirrorIncomplete
+        expr: sum by (namespace, job, mirror) (milena_mirror_errors{job=~".*milena.*"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} leaves out topics, groups or ACLs."
+          runbook_url: docs/guides/alerts.md#a-mirror-does-not-copy
+
+      - alert: MilenaMirrorRecordsLost
+        expr: |
+          sum by (namespace, job, mirror) (milena_mirror_lost_offsets{job=~".*milena.*"}) > 0
+            unless sum by (namespace, job, mirror) (milena_mirror_lost_offsets{job=~".*milena.*"})
+              <= sum by (namespace, job, mirror) (milena_mirror_lost_offsets{job=~".*milena.*"} offset 1h)
+        labels: { severity: warning }
+        annotations:
+          summary: "The source of the mirror {{ $labels.mirror }} has deleted records before they were copied."
+          runbook_url: docs/guides/alerts.md#a-mirror-has-missed-records
+
+      - alert: MilenaMirrorTombstonesMissed
+        expr: sum by (namespace, job, mirror) (milena_mirror_missed_tombstones_partitions{job=~".*milena.*"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The copy of the mirror {{ $labels.mirror }} may hold keys that its source has deleted."
+          runbook_url: docs/guides/alerts.md#a-mirror-has-missed-records
+
+      - alert: MilenaMirrorLateRecords
+        expr: sum by (namespace, job, mirror) (milena_mirror_late_offsets{job=~".*milena.*"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The source of the mirror {{ $labels.mirror }} has records that its promoted topics lack."
+          runbook_url: docs/guides/alerts.md#a-producer-still-writes-to-the-source

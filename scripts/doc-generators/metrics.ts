@@ -9,6 +9,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { Broker } from '../../broker/assembly/broker.ts'
+import { callMirrors } from '../../client/admin/mirrors.ts'
+import { createTopic } from '../../client/admin/topics.ts'
+import { connectWith } from '../../client/connection/stored-login.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
@@ -20,6 +23,7 @@ const HOST = '127.0.0.1'
 const NAME = 'docs'
 const TIMEOUT_MS = 30_000
 const RETRY_MS = 20
+const LATE_METRICS = ['milena_remote_snapshot_age_seconds', 'milena_mirror_lag_offsets', 'milena_mirror_fetched']
 const GROUP_KEY = 0
 const TRANSACTION_KEY = 1
 
@@ -34,22 +38,35 @@ async function scrape(): Promise<string> {
   const bucket = mkdtempSync(join(tmpdir(), 'milena-docs-'))
   const tiering = { 'remote.log.storage.system.enable': true, 'milena.remote.url': pathToFileURL(bucket).href }
   const broker = await Broker.start({ properties: { 'milena.http.listeners': url, listeners, ...tls, ...tiering } })
+  const source = await Broker.start()
   try {
     const port = broker.listeners[0]!.address.port
     const client = new WireClient(await realHost().network.connect({ host: HOST, port }), NAME)
+    await createMirror(source.bootstrap, `${HOST}:${port}`)
     await runWorkload(client)
     let text = ''
-    await untilAccepted('the first snapshot', async () => {
+    await untilAccepted('the first snapshot, or the mirror', async () => {
       const response = await fetch(`${url}/metrics`, { headers: { connection: 'close' } })
       if (!response.ok) throw new Error(`/metrics returned ${response.status}`)
       text = await response.text()
-      return text.includes('milena_remote_snapshot_age_seconds') ? ErrorCode.NONE : undefined
+      return LATE_METRICS.every((name) => text.includes(name)) ? ErrorCode.NONE : undefined
     })
     return text
   } finally {
     await broker.stop()
+    await source.stop()
     rmSync(bucket, { recursive: true })
   }
+}
+
+async function createMirror(source: string, target: string): Promise<void> {
+  const [from, to] = [await connectWith(realHost(), [source], {}), await connectWith(realHost(), [target], {})]
+  await createTopic(from, { name: 'mirrored' })
+  await callMirrors(to, 'create', { name: NAME, settings: { source: [source] } })
+  // This renews the status that the metrics come from.
+  await callMirrors(to, 'describe', { name: NAME })
+  from.close()
+  to.close()
 }
 
 /** Produces, fetches, uses an old version, commits an offset and registers a transactional id. */

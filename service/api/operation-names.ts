@@ -259,6 +259,18 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     deleteClusterGroup: `DELETE ${CLUSTER}/groups/{group}`,
     resetClusterGroup: `POST ${CLUSTER}/groups/{group}/reset`,
   },
+  Mirrors: {
+    checkMirror: `POST ${CLUSTER}/mirror-checks`,
+    createMirror: `POST ${CLUSTER}/mirrors`,
+    listMirrors: `GET ${CLUSTER}/mirrors`,
+    getMirror: `GET ${CLUSTER}/mirrors/{name}`,
+    updateMirror: `PATCH ${CLUSTER}/mirrors/{name}`,
+    deleteMirror: `DELETE ${CLUSTER}/mirrors/{name}`,
+    pauseMirror: `POST ${CLUSTER}/mirrors/{name}/pause`,
+    resumeMirror: `POST ${CLUSTER}/mirrors/{name}/resume`,
+    promoteMirror: `POST ${CLUSTER}/mirrors/{name}/promotion`,
+    cancelMirrorPromotion: `DELETE ${CLUSTER}/mirrors/{name}/promotion`,
+  },
   'Cluster security': {
     createAcls: `POST ${CLUSTER}/acls`,
     listAcls: `GET ${CLUSTER}/acls`,
@@ -350,6 +362,11 @@ export const SHAPES: Readonly<Record<string, string>> = {
   ClusterGroup: 'getClusterGroup.response',
   ClusterGroupSummary: 'listClusterGroups.response.groups',
   Acl: 'listAcls.response.acls',
+  Mirror: 'getMirror.response',
+  MirrorSummary: 'listMirrors.response.mirrors',
+  MirrorSettings: 'getMirror.response.settings',
+  MirrorFinding: 'getMirror.response.findings',
+  MirrorCheck: 'checkMirror.response',
 }
 
 const SUBJECT_TOKEN = 'X-Subject-Token'

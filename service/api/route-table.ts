@@ -39,6 +39,7 @@ import { reassignmentRoutes } from './milena/cluster/reassignments.ts'
 import type { AdminContext } from './milena/context.ts'
 import { groupRoutes } from './milena/groups/routes.ts'
 import { messageRoutes } from './milena/messages/routes.ts'
+import { mirrorRoutes } from './milena/mirrors/routes.ts'
 import { overviewRoutes } from './milena/overview/routes.ts'
 import { aclRoutes } from './milena/security/acls.ts'
 import { quotaRoutes } from './milena/security/quotas.ts'
@@ -93,6 +94,7 @@ export function createDispatcher({
     ...clientRoutes(admin),
     ...planRoutes(admin),
     ...reassignmentRoutes(admin),
+    ...mirrorRoutes(admin),
     ...aclRoutes(admin),
     ...scramUserRoutes(admin),
     ...quotaRoutes(admin),

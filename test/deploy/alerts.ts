@@ -77,6 +77,12 @@ const logins = one(`kafka_server_socket_server_metrics_failed_authentication_tot
 const snapshotAge = one(`milena_remote_snapshot_age_seconds{${NODE}}`)
 const election = one(`milena_last_unclean_election_timestamp_seconds{${NODE}}`)
 const busy = one(`milena_event_loop_busy_seconds_total{${NODE}}`)
+const MIRROR = 'mirror="move"'
+const lost = one(`milena_mirror_lost_offsets{${NODE},${MIRROR}}`)
+const ofMirror = (metric: string, minutes: number): Case => ({
+  ...lasting(metric, minutes, { labels: `,${MIRROR}` }),
+  labels: `${CLUSTER},${MIRROR}`,
+})
 
 const CASES: Readonly<Record<string, Case>> = {
   MilenaNodeDown: { ...lasting('up', 2, { good: 1, bad: 0 }), isQuiet: { 'up{job="other"}': '0x5' } },
@@ -117,6 +123,13 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaMemoryBudgetExhausted: between(11, memory, '95x20', '50x20'),
   MilenaConsumerGroupStalled: { ...between(35, committed, '7x40', '7+1x40'), labels: `${CLUSTER},${GROUP}` },
   MilenaConsumerLagGrowing: { ...between(35, lag, '20000+9x40', '20000-9x40'), labels: `${CLUSTER},${GROUP}` },
+  MilenaMirrorFailed: ofMirror('milena_mirror_failed_partitions', 1),
+  MilenaMirrorStalled: ofMirror('milena_mirror_stalled_partitions', 10),
+  MilenaMirrorSourceUnreachable: ofMirror('milena_mirror_source_unreachable', 5),
+  MilenaMirrorIncomplete: ofMirror('milena_mirror_errors', 10),
+  MilenaMirrorRecordsLost: { ...between(70, lost, '_x60 5x10', '5x70'), labels: `${CLUSTER},${MIRROR}` },
+  MilenaMirrorTombstonesMissed: ofMirror('milena_mirror_missed_tombstones_partitions', 0),
+  MilenaMirrorLateRecords: ofMirror('milena_mirror_late_offsets', 0),
   MilenaDeadLettersWaiting: lasting('milena_queue_available_dead_letters', 60, { labels: ',project="p",queue="q"' }),
 }
 

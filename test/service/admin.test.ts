@@ -43,7 +43,10 @@ t.test('every cluster-wide route refuses no token, no scope, a project user and 
     const needed = /^(admin$|domain:)/.test(access) ? ROLES.indexOf(access.replace('domain:', '')) : -1
     if (needed < 0) faults.push(`${method} ${path} has the access ${access}`)
     if (needed === 0 && method !== 'get') faults.push(`${method} ${path} is open to read-only users`)
-    if (needed < 3 && /^\/milena\/v1\/(acls|scram-users|quotas|audit|reassignments|leader-elections)/.test(path)) {
+    if (
+      needed < 3 &&
+      /^\/milena\/v1\/(acls|scram-users|quotas|audit|reassignments|leader-elections|mirror)/.test(path)
+    ) {
       faults.push(`${method} ${path} is not for administrators only`)
     }
     for (const client of [new RestClient(nodes), unscoped, stranger, ...users.slice(0, Math.max(0, needed))]) {

@@ -58,7 +58,9 @@ export function statusOf(context: MirrorContext, observed: Observed, trend: LagT
   const progress = lag === null ? null : 1 - lag / Math.max(1, total)
   const state = stateOf(definition, topics)
   const timeLeftMs = trend.timeLeftMs(state === 'paused' ? null : lag, context.host.clock.monotonic())
-  return { name, state, settings, login, sourceClusterId, createdAtMs, lag, progress, timeLeftMs, findings, topics }
+  const isPaused = definition.isPaused && !definition.isPromoted
+  const figures = { lag, progress, timeLeftMs }
+  return { name, state, isPaused, settings, login, sourceClusterId, createdAtMs, ...figures, findings, topics }
 }
 
 function stateOf(definition: Definition, topics: readonly MirroredTopicStatus[]): MirrorStatus['state'] {
@@ -109,6 +111,7 @@ function partitionStatus(
     sourceEndOffset: range?.endOffset ?? null,
     cutOffset,
     lostCount: notes.lost?.totalCount ?? 0,
+    mayLackTombstones: notes.purgedOffset !== undefined,
     warnings: warningsOf(notes),
   }
   if (!isUnpromoted(topic)) {

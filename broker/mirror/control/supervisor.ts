@@ -44,6 +44,7 @@ export class Supervisor {
   /** By job. A failure stands beside the findings of the job's last complete run. */
   readonly #findings = new Map<string, readonly MirrorFinding[]>()
   readonly #failures = new Map<string, MirrorFinding>()
+  readonly #lateTopics = new Set<string>()
   readonly #trend = new LagTrend()
   readonly #topicRounds = new Semaphore(1)
   readonly #readRanges = sharedRuns(() => this.#readRangesNow())
@@ -80,7 +81,16 @@ export class Supervisor {
     const { definition } = this.source
     const observed = { definition, reportOf, rangeOf: this.#rangeOf, waitingFor: this.#promotion.waitingFor, findings }
     this.lastStatus = statusOf(this.#context, observed, this.#trend)
+    this.#logLateRecords(this.lastStatus)
     return this.lastStatus
+  }
+
+  #logLateRecords({ name: mirror, topics }: MirrorStatus): void {
+    for (const { name: topic, partitions } of topics) {
+      if (this.#lateTopics.has(topic) || partitions.every(({ lateCount }) => lateCount === 0)) continue
+      this.#lateTopics.add(topic)
+      this.#context.host.logger.warn('the source has records beyond the cut of a promoted topic', { mirror, topic })
+    }
   }
 
   get #isFollowing(): boolean {

@@ -47,7 +47,7 @@ export function printStatus(output: Output, status: MirrorStatus, showsAllPartit
   output.result(snakeCase(status), () => {
     output.fields([
       ['Mirror', status.name],
-      ['State', status.state],
+      ['State', status.isPaused && status.state !== 'paused' ? `${status.state} and paused` : status.state],
       ['Source', `${settings.source} (cluster ${status.sourceClusterId})`],
       ['Login', status.login],
       [

@@ -15,6 +15,7 @@ import { Page, Tabs } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { GroupTable } from '../groups/list.tsx'
+import { mirrorHref } from '../mirrors/mirror.tsx'
 import { QueueLink, TopicBadges } from './badges.tsx'
 import { TopicConfigs } from './configs.tsx'
 import { TopicMessages, useWriting, type Writing } from './messages.tsx'
@@ -66,6 +67,12 @@ function Content(props: { topic: TopicDetails; tab: string; writing: Writing; on
   return (
     <>
       <Purpose topic={topic} />
+      {topic.mirror && (
+        <Notice>
+          The mirror <a href={mirrorHref(topic.mirror)}>{topic.mirror}</a> fills this topic, which takes no writes until
+          it is promoted.
+        </Notice>
+      )}
       {tier?.error && (
         <Notice tone="warning" title="Uploads to the bucket fail">
           {tier.error}

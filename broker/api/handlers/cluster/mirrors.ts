@@ -1,13 +1,21 @@
 // The calls of protocol/messages/cluster/mirror-calls.ts. All but the two that read a status need Alter on the cluster
 // and are audited. That includes a check, because it makes the broker connect to an address of the caller's choice.
 
+import { parseBootstrap } from '../../../../client/connection/bootstrap.ts'
+import { LoginError } from '../../../../client/connection/login-error.ts'
+import { describeLogin, parseStoredLogin } from '../../../../client/connection/stored-login.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { MIRROR_CALLS, MIRROR_ERROR_CODES } from '../../../../protocol/messages/cluster/mirror-calls.ts'
 import { MirrorError, type MirrorRequest } from '../../../../protocol/mirrors.ts'
+import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
+import { MIRRORS } from '../../../mirror/entries.ts'
 import type { MirrorOperations } from '../../../mirror/operations.ts'
+import type { AuditedResource } from '../../../security/audit/audit.ts'
 import { Refusal, requireOnCluster, served } from '../recovery/call.ts'
 
 const MAX_REQUEST_SIZE = 1024 * 1024
+/** The operations refuse longer lists. */
+const MAX_AUDITED_NAMES = 1000
 const DEFAULTS = { name: '', settings: {}, login: undefined, topics: null, force: false }
 
 type Operation = (operations: MirrorOperations, request: Required<MirrorRequest>) => Promise<unknown>
@@ -19,12 +27,18 @@ function serve(kind: keyof typeof MIRROR_CALLS, operation: Operation) {
     const request = parse(json)
     const run = async () => {
       try {
+        if (kind === 'list') {
+          // The doctor and the console ask every cluster, which must not load the code for mirrors.
+          await services.catalog.sync()
+          if (services.catalog.list(MIRRORS).length === 0) return []
+        }
         return await operation((await services.mirrors.load()).operations, request)
       } catch (error) {
+        if (error instanceof CatalogUnavailable) throw new Refusal(MIRROR_ERROR_CODES.unavailable, error.message)
         throw error instanceof MirrorError ? new Refusal(MIRROR_ERROR_CODES[error.reason], error.message) : error
       }
     }
-    const result = await (isRead ? run() : audited([{ type: 'mirror', name: request.name }], run))
+    const result = await (isRead ? run() : audited(resourcesOf(kind, request), run))
     return { json: Buffer.from(JSON.stringify(result ?? null)) }
   })
 }
@@ -39,6 +53,39 @@ function parse(json: Uint8Array): Required<MirrorRequest> {
     return request
   } catch (error) {
     throw error instanceof SyntaxError ? invalid : error
+  }
+}
+
+/** The request is not validated yet. Text that is no address is left out, because it may be a URL with a password. */
+function resourcesOf(kind: keyof typeof MIRROR_CALLS, request: Required<MirrorRequest>): AuditedResource[] {
+  const { name, settings, login, force } = request
+  const { source, topics, exclude, copiesAcls, throttle } = settings ?? {}
+  const named = (type: string, names: unknown) =>
+    (Array.isArray(names) ? names.slice(0, MAX_AUDITED_NAMES) : []).flatMap((name) =>
+      typeof name === 'string' ? { type, name } : [],
+    )
+  if (kind === 'promote')
+    return [{ type: 'mirror', name, force: force === true }, ...named('topic', request.topics ?? ['*'])]
+  const details = {
+    ...(login !== undefined && { login: loginText(login) }),
+    ...(typeof copiesAcls === 'boolean' && { copiesAcls }),
+    ...((typeof throttle === 'number' || throttle === null) && { throttle }),
+  }
+  const selectsAll = topics === undefined ? kind === 'check' || kind === 'create' : topics?.length === 0
+  return [
+    { type: 'mirror', name, ...details },
+    ...named('source', source).filter((address) => parseBootstrap(address.name) !== null),
+    ...named('topic', selectsAll ? ['*'] : topics),
+    ...named('excluded-topic', exclude),
+  ]
+}
+
+function loginText(login: unknown): string {
+  try {
+    return describeLogin(parseStoredLogin(login ?? {}))
+  } catch (error) {
+    if (error instanceof LoginError) return 'invalid'
+    throw error
   }
 }
 

@@ -89,6 +89,7 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
   const { services, localClient } = context
   const kafka = localClient.as(caller)
   const topic = await describeTopic(kafka, name)
+  const { mirror } = services.config.logConfigFor(name)
   const [sizes, tiers, ranges] = await Promise.all([
     sizesOf(context, caller, topic.partitions),
     tiersOf(context, caller, [topic], true),
@@ -100,6 +101,7 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
     ...ownership.labelsOf([name]),
     ...tiers.ofTopic(topic),
     delay_enabled: isDelayEnabled(services, name),
+    ...(mirror && mirror.state !== 'promoted' && { mirror: mirror.name }),
     partitions: topic.partitions.map((one) => ({
       partition: one.partition,
       leader: one.leader,

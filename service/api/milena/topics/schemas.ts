@@ -72,6 +72,7 @@ export type ListedTopic = Static<typeof ListedTopic>
 export const TopicDetails = Type.Object({
   ...common,
   queue_labels: QueueLabels,
+  mirror: Type.Optional(Type.String({ description: 'The mirror that fills the topic, until it is promoted' })),
   delay_enabled: Type.Boolean(),
   partitions: Type.Array(
     Type.Object({
