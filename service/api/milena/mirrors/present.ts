@@ -5,7 +5,7 @@ import type { MirrorCheck, MirroredTopicStatus, MirrorStatus } from '../../../..
 
 export const checkResult = (check: MirrorCheck, loginWarnings: readonly string[]) => ({
   source_cluster_id: check.sourceClusterId,
-  topics: check.topics,
+  topics: check.topics.toSorted(),
   partition_count: check.partitionCount,
   size: check.size,
   findings: grouped([
