@@ -54,7 +54,8 @@ export type Event =
   | { kind: 'DELETE_SUBJECT'; subject: string; version: number }
   | { kind: 'HIGHEST_ID'; id: number }
   | { kind: 'OTHER_FORMAT'; subject: string; version: number; id: number }
-  | { kind: 'OTHER' | 'OTHER_CONTEXT' | 'MALFORMED' }
+  | { kind: 'OTHER_CONTEXT'; subject: string }
+  | { kind: 'OTHER' | 'MALFORMED' }
 
 const record = (key: Members, value: Members | null): TopicRecord => ({
   key: JSON.stringify(key),
@@ -118,7 +119,7 @@ export function eventOf({ key: keyText, value }: TopicRecord): Event {
   if ((value !== null && members === null) || (subject !== null && typeof subject !== 'string')) {
     return { kind: 'MALFORMED' }
   }
-  if (subject !== null && isInOtherContext(subject)) return { kind: 'OTHER_CONTEXT' }
+  if (subject !== null && isInOtherContext(subject)) return { kind: 'OTHER_CONTEXT', subject }
   if (kind === 'CONFIG' || kind === 'MODE') return { kind, subject, members }
   if (subject === null) return { kind: 'MALFORMED' }
   if (kind === 'DELETE_SUBJECT') {

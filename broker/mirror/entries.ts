@@ -1,5 +1,6 @@
 // What the catalog holds about mirrors. It has no record of progress: a partition goes on from the end of its log.
 
+import type { AclEntry } from '../../client/admin/acls.ts'
 import type { AbortedAtPromotion, MirrorSettings } from '../../protocol/mirrors.ts'
 import { catalogKind } from '../coordinator/catalog/entries.ts'
 
@@ -45,9 +46,11 @@ export interface PartitionNotes {
 export const MIRRORS = catalogKind<Definition>('mirror')
 export const PROMOTIONS = catalogKind<TopicPromotion>('mirror-promotion')
 export const PARTITION_NOTES = catalogKind<PartitionNotes>('mirror-partition')
+/** The ACLs that a mirror has created. They stay when it is deleted. */
+export const COPIED_ACLS = catalogKind<AclEntry>('mirror-acl')
 
 /** The keys of these kinds begin with a mirror's name and a slash. Their entries are removed with the mirror. */
-export const OWNED_KINDS = [PROMOTIONS, PARTITION_NOTES]
+export const OWNED_KINDS = [PROMOTIONS, PARTITION_NOTES, COPIED_ACLS]
 
 export const promotionKey = (mirror: string, topic: string): string => `${mirror}/${topic}`
 export const notesKey = (mirror: string, topicId: string, index: number): string => `${mirror}/${topicId}/${index}`

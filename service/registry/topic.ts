@@ -1,7 +1,7 @@
 // The first partition of the registry's topic, wherever it is led. Only Kafka's own requests are used, so the leader
 // may be a node without a registry, or a Kafka broker.
 
-import { BROKER, isMilena, type LocalClient, type ServicePort } from '../../broker/api/service-port.ts'
+import { BROKER, isMilena, type LocalClient, mirrorOf, type ServicePort } from '../../broker/api/service-port.ts'
 import { alterTopicConfigs } from '../../client/admin/configs.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
@@ -140,8 +140,14 @@ export class SchemasTopic {
 
   /** Before a write: creates the topic, or stops retention in one that a client has created with the defaults. */
   async prepare(): Promise<void> {
+    const term = await this.term()
+    const mirror = mirrorOf(this.#services.metadata.image.configs, this.name)
+    if (mirror !== null) {
+      const advice = `change schemas at its source until ${this.name} is promoted`
+      throw notPermitted(`The registry is read-only while the mirror ${mirror} fills it; ${advice}.`)
+    }
     try {
-      if ((await this.term()) === null) await this.#create()
+      if (term === null) await this.#create()
       else if (this.losesRecords) await this.#stopRetention()
     } catch (error) {
       if (!(error instanceof ClientError)) throw error

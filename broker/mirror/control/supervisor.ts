@@ -2,12 +2,14 @@
 // respond cannot delay a forced promotion.
 
 import { batchesOf } from '../../../client/admin/batches.ts'
+import { ClientError } from '../../../client/errors.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { Task } from '../../../host/scheduling/task.ts'
 import { MirrorError, type MirrorFinding, type MirrorStatus } from '../../../protocol/mirrors.ts'
 import { ANY_REVISION, check, put, remove } from '../../coordinator/catalog/entries.ts'
+import { followAcls } from '../acls/follower.ts'
 import type { MirrorContext } from '../context.ts'
 import { type Definition, MIRRORS, OWNED_KINDS } from '../entries.ts'
 import { GroupFollower } from '../groups/follower.ts'
@@ -18,9 +20,12 @@ import { Promotion } from './promotion.ts'
 import { LagTrend, statusOf } from './status.ts'
 import { type RangeOf, readReports, readSourceRanges } from './survey.ts'
 import { followTopics } from './topics.ts'
+import { missingUsers, readUsers, type SourceUsers } from './users.ts'
 
 const TOPICS_MS = 2000
 const GROUPS_MS = 1000
+const ACLS_MS = 2000
+const USERS_MS = 10_000
 const STATUS_MS = 5000
 const PROMOTION_MS = 100
 /** An earlier supervisor may still change a topic's state, so promotions are also looked at without a request. */
@@ -47,8 +52,10 @@ export class Supervisor {
   readonly #lateTopics = new Set<string>()
   readonly #trend = new LagTrend()
   readonly #topicRounds = new Semaphore(1)
+  readonly #aclRounds = new Semaphore(1)
   readonly #readRanges = sharedRuns(() => this.#readRangesNow())
   #rangeOf = NO_RANGES
+  #users: SourceUsers = []
 
   constructor(context: MirrorContext, definition: Definition) {
     this.#context = context
@@ -56,10 +63,14 @@ export class Supervisor {
     this.#groups = new GroupFollower(context, this.source)
     this.#promotion = new Promotion(context, this.source, async (topics, isWhole) => {
       await this.#copyRest(topics, isWhole)
-      return await this.#groups.copyLast(topics)
+      const endCopy = await this.#groups.copyLast(topics)
+      await this.#followAcls()
+      return endCopy
     })
     this.#repeat('topics', TOPICS_MS, async () => this.#isFollowing && (await this.#followTopics()))
     this.#repeat('groups', GROUPS_MS, async () => this.#isFollowing && (await this.#groups.follow()))
+    this.#repeat('ACLs', ACLS_MS, async () => this.#isFollowing && (await this.#followAcls()))
+    this.#repeat('SCRAM users', USERS_MS, () => this.#compareUsers())
     this.#repeat('status', STATUS_MS, () => this.status())
     this.#add('promotion', () => this.#promote('planned'))
     this.#add('forced promotion', () => this.#promote('forced'))
@@ -144,6 +155,21 @@ export class Supervisor {
       this.#findings.set('topics', [...failures, ...findings])
       return failures
     })
+  }
+
+  #followAcls(): Promise<void> {
+    return this.#aclRounds.run(async () => {
+      this.#findings.set('ACLs', await followAcls(this.#context, this.source, this.#groups.ids))
+    })
+  }
+
+  /** The last list outlasts the source, because a standby needs it most when that is lost. */
+  async #compareUsers(): Promise<void> {
+    if (!this.source.definition.isPromoted) {
+      const users = await readUsers(await this.source.client())
+      if (!(users instanceof ClientError && users.isConnectionLoss)) this.#users = users
+    }
+    this.#findings.set('SCRAM users', await missingUsers(this.#context.local, this.#users))
   }
 
   async #copyRest(topics: readonly LinkedTopic[], isWholeMirror: boolean): Promise<void> {

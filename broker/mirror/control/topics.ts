@@ -24,8 +24,11 @@ const MAX_FIRST_EPOCH = 2 ** 31 - 100 * EPOCH_GAP
 /** The controller takes 10,000 records at a time, and each partition and each config is one. */
 const PARTITIONS_PER_REQUEST = 5000
 const TOPICS_PER_REQUEST = 100
+const OWN_SCHEMAS =
+  "the name is taken by this cluster's registry, where the ids in copied records would mean other schemas: " +
+  'delete the topic here, or exclude it and keep the registry of the source'
 
-type Mirror = Pick<Definition, 'name' | 'sourceClusterId' | 'settings'>
+export type Mirror = Pick<Definition, 'name' | 'sourceClusterId' | 'settings'>
 
 export interface PlannedTopic {
   readonly source: SourceTopic
@@ -63,6 +66,7 @@ export async function planTopics(
     const other = mirrorLinks(image.configs).get(taken)
     const isCopied = other?.sourceClusterId === mirror.sourceClusterId && other.state !== 'promoted'
     if (isCopied) findings.push({ ...errorOf(name, `the mirror ${other.mirror} copies it already`), level: 'note' })
+    else if (name === config.get('milena.registry.topic')) findings.push(errorOf(name, OWN_SCHEMAS))
     else
       findings.push(
         errorOf(name, `the name is taken, because ${taken} exists here: delete that topic, or exclude this one`),

@@ -23,8 +23,8 @@ const PAUSE_MS_PER_PARTITION = 0.1
 const SMALL_RESPONSE_SIZE = 256 * 1024
 const PARTITION_SIZE = 1024 * 1024
 /** The versions before this one do not tell the log start offset. */
-const MIN_VERSION = 5
-const LAST_VERSION_BY_NAME = 12
+export const MIN_VERSION = 5
+export const LAST_VERSION_BY_NAME = 12
 const MAX_QUOTA_WAIT_MS = 30_000
 
 export interface FetcherOptions {

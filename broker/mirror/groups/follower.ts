@@ -55,6 +55,12 @@ export class GroupFollower {
     return [...this.#findings, ...findingAbout('warning', 'groups', message, [...this.#leftBehind.values()].flat())]
   }
 
+  /** The source's groups that have offsets in unpromoted topics. */
+  get ids(): string[] {
+    return [...this.#known.keys()]
+  }
+
+  /** A reading waits at least for the next round, so the leaders have fetched again and have seen any divergence. */
   async follow(): Promise<void> {
     if (!(await this.#applyHeld())) return
     const { metadata, host } = this.#context
@@ -63,8 +69,6 @@ export class GroupFollower {
     )
     if (topics.length === 0) return
     const read = await this.#read(topics, false)
-    if (read.gaps.length === 0) this.#known.clear()
-    for (const { id, type } of read.groups) this.#known.set(id, { id, type })
     if (read.groups.length === 0) {
       this.#findings = findingsOf(read, [])
       return
@@ -75,7 +79,6 @@ export class GroupFollower {
       rangeOf: await readSourceRanges(this.#source, topics),
       atMs: host.clock.monotonic(),
     }
-    await this.#applyHeld()
   }
 
   /**
@@ -83,7 +86,7 @@ export class GroupFollower {
    * topics have stopped, when no earlier reading can overwrite them any more.
    */
   async copyLast(topics: readonly LinkedTopic[]): Promise<(stopped: readonly LinkedTopic[]) => Promise<void>> {
-    // A source from before Kafka 2.8 would create this topic if it was asked for by name.
+    // An old Kafka would create this topic if it was asked for by name.
     const shards = (await this.#source.topics(null)).get(GROUP_TOPIC)?.partitions ?? []
     if (shards.some(({ leaderId }) => leaderId < 0)) throw incomplete("some of the source's groups have no coordinator")
     const read = await this.#read(topics, true)
@@ -110,9 +113,14 @@ export class GroupFollower {
     }
   }
 
-  async #read(linked: readonly LinkedTopic[], requireStable: boolean): Promise<SourceGroups> {
+  async #read(linked: readonly LinkedTopic[], isLast: boolean): Promise<SourceGroups> {
     const topics = new Map(linked.map(({ name, partitions }) => [name, partitions.length]))
-    return await readGroups(await this.#source.client(), { topics, requireStable, known: [...this.#known.values()] })
+    const known = [...this.#known.values()]
+    const read = await readGroups(await this.#source.client(), { topics, requireStable: isLast, known })
+    // A last copy may be of only some of the topics.
+    if (!isLast && read.gaps.length === 0) for (const { id } of known) this.#known.delete(id)
+    for (const { id, type } of read.groups) this.#known.set(id, { id, type })
+    return read
   }
 
   /** Resolves to false if the reading has to wait. */

@@ -69,12 +69,17 @@ export async function readGroups(client: KafkaClient, query: GroupQuery): Promis
   for (const [group, result] of results) {
     if (!(result instanceof ClientError)) {
       const offsets = result.filter(({ topic, offset }) => offset >= 0n && query.topics.has(topic))
-      if (offsets.length > 0) found.groups.push({ ...group, offsets })
+      if (offsets.length === 0) continue
+      if (fits(group.id) && offsets.every(({ metadata }) => fits(metadata))) found.groups.push({ ...group, offsets })
+      else gaps.push(`the id or the metadata is too long in group ${group.id}`)
     } else if (REFUSALS.includes(result.errorCode)) found.refused.push(group.id)
     else if (result.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) gaps.push(result.message)
   }
   return found
 }
+
+/** Invalid UTF-8 grows when it is decoded, and a record that cannot be encoded makes its coordinator reload. */
+const fits = (text: string): boolean => Buffer.byteLength(text) <= 0x7fff
 
 const REFUSALS: readonly number[] = [ErrorCode.GROUP_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION]
 

@@ -37,6 +37,7 @@ export class ScriptedSource {
   configs = {}
   clusterId = 'scripted'
   leaderEpoch = 0
+  versions = { ...VERSIONS }
 
   /** `world.mirror()` then copies this source. */
   static async with(options?) {
@@ -70,7 +71,7 @@ export class ScriptedSource {
   }
 
   ApiVersions() {
-    const apiKeys = Object.entries(VERSIONS).map(([name, maxVersion]) => ({
+    const apiKeys = Object.entries(this.versions).map(([name, maxVersion]) => ({
       apiKey: apis[name].key,
       minVersion: 0,
       maxVersion,

@@ -1,0 +1,71 @@
+// Keeps the ACLs that a mirror has created in line with its source. The catalog lists such an ACL from before its
+// creation until after its deletion, and no other ACL is ever deleted.
+
+import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../client/admin/acls.ts'
+import { batchesOf } from '../../../client/admin/batches.ts'
+import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { MirrorError, type MirrorFinding } from '../../../protocol/mirrors.ts'
+import { ANY_REVISION, type Change, check, put, remove } from '../../coordinator/catalog/entries.ts'
+import type { MirrorContext } from '../context.ts'
+import { COPIED_ACLS, MIRRORS } from '../entries.ts'
+import { currentImage, isUnpromoted, linkedTopics } from '../links.ts'
+import type { Source } from '../source.ts'
+import { aclKey, isDenial, NO_AUTHORIZER, planAcls, readAcls } from './plan.ts'
+
+/** A write to the catalog holds 1 MiB. */
+const ENTRIES_PER_WRITE = 200
+
+/** `groups` are as in Brought. Rejects if the copy is incomplete. */
+export async function followAcls(
+  context: MirrorContext,
+  source: Source,
+  groups: readonly string[],
+): Promise<MirrorFinding[]> {
+  const { catalog, config, host, local } = context
+  const { name, settings } = source.definition
+  if (!settings.copiesAcls) return []
+  const atSource = await readAcls(await source.client())
+  // This rejects if the ACLs have come from another cluster.
+  await source.topics([])
+  if (atSource === null) return [{ level: 'note', subject: 'ACLs', message: 'the source has no authorizer' }]
+  if (config.get('authorizer.class.name') === '') throw new MirrorError('refused', NO_AUTHORIZER)
+  await catalog.sync()
+  const linked = linkedTopics(await currentImage(context), source.definition)
+  if (!source.isDefined || source.definition.isPromoted) return []
+  const unchanged = check(MIRRORS, name, catalog.get(MIRRORS, name)!.revision)
+  const record = async (changes: readonly Change[]): Promise<void> => {
+    for (const batch of batchesOf(changes, ENTRIES_PER_WRITE)) {
+      if (!(await catalog.write([unchanged, ...batch]))) throw new MirrorError('unavailable', 'the mirror has changed')
+    }
+  }
+  const entries = catalog.list(COPIED_ACLS, `${name}/`)
+  const entryKeys = new Map(entries.map(({ key, value }) => [value, key]))
+  const owned = entries.map(({ value }) => value)
+  const { wanted, findings, gap } = await planAcls(context, atSource, {
+    topics: linked.map((one) => one.name),
+    groups,
+    owned,
+  })
+  // The ACLs of a promoted topic are this cluster's own, and outlast a clean-up at the source.
+  const promoted = new Set(linked.flatMap((topic) => (isUnpromoted(topic) ? [] : topic.name)))
+  const follows = (acl: AclEntry) => acl.resourceType !== 'topic' || !promoted.has(acl.resourceName)
+  const listed = new Set(owned.map(aclKey))
+  const present = new Set((await listAcls(local)).map(aclKey))
+  const added = [...wanted].flatMap(([key, acl]) => (follows(acl) && !present.has(key) ? acl : []))
+  const revoked = owned.filter((acl) => follows(acl) && !wanted.has(aclKey(acl)))
+  const create = async (acls: readonly AclEntry[]): Promise<void> => {
+    const unlisted = acls.filter((acl) => !listed.has(aclKey(acl)))
+    await record(unlisted.map((acl) => put(COPIED_ACLS, `${name}/${randomUuid(host.random)}`, acl, ANY_REVISION)))
+    for (const batch of batchesOf(acls)) await createAcls(local, batch)
+  }
+  const revoke = async (acls: readonly AclEntry[]): Promise<void> => {
+    for (const batch of batchesOf(acls)) await deleteAcls(local, batch)
+    await record(acls.map((acl) => remove(COPIED_ACLS, entryKeys.get(acl)!, ANY_REVISION)))
+  }
+  // Whatever takes rights away comes before whatever gives some.
+  await create(added.filter(isDenial)).finally(() => revoke(revoked.filter((acl) => !isDenial(acl))))
+  await create(added.filter((acl) => !isDenial(acl)))
+  if (gap !== null) throw new MirrorError('refused', `the ACLs are incomplete: ${gap}`)
+  await revoke(revoked.filter(isDenial))
+  return findings
+}
