@@ -7,6 +7,7 @@ import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { Task } from '../../../host/scheduling/task.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { MirrorError } from '../../../protocol/mirrors.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { MirrorContext } from '../context.ts'
 import type { Definition } from '../entries.ts'
@@ -24,6 +25,8 @@ const FETCH_MEMORY = 8 * 1024 * 1024
 const FETCH_SIZE = { min: 512 * 1024, max: 4 * 1024 * 1024 }
 /** Every change of leader causes a few errors, which are not worth a line in the log. */
 const LOGGED_FAILURE = 7
+/** A source that has listed no topic for this long has none. */
+const SOURCE_START_MS = 30_000
 const DELETED = 'the topic or partition has been deleted at the source'
 
 export class Copier {
@@ -39,6 +42,7 @@ export class Copier {
   readonly #fetchers = new Map<number, Fetcher>()
   #client: WireClient | null = null
   #refreshAtMs = 0
+  #emptySinceMs: number | null = null
   /** The brokers of this cluster that share the throttle. */
   #brokerCount = 1
   /** The partitions whose notes may be missing from this broker's view of the catalog. */
@@ -122,7 +126,7 @@ export class Copier {
     if (copies.some((copy) => this.#unsynced.has(copy))) await this.#context.catalog.sync()
     for (const copy of copies) this.#unsynced.delete(copy)
     const byTopic = Map.groupBy(copies, ({ partition }) => partition.topic)
-    const topics = await this.source.topics([...byTopic.keys()])
+    const topics = await this.#sourceTopics([...byTopic.keys()])
     const client = await this.source.client()
     if (client !== this.#client) this.#fetchers.clear()
     this.#client = client
@@ -134,6 +138,20 @@ export class Copier {
           this.#assign(client, copy, topic, partitions.get(copy.partition.index))
       }
     }
+  }
+
+  /** With ZooKeeper, a broker learns of the other brokers before it learns of any topic. That is no deletion. */
+  async #sourceTopics(names: readonly string[]): Promise<ReadonlyMap<string, SourceTopic>> {
+    const emptySinceMs = this.#emptySinceMs ?? this.#context.host.clock.monotonic()
+    this.#emptySinceMs = null
+    const named = await this.source.topics(names)
+    if ([...named.values()].some(({ partitions }) => partitions.length > 0)) return named
+    const all = await this.source.topics(null)
+    if (all.size > 0) return new Map([...named, ...all])
+    this.#emptySinceMs = emptySinceMs
+    const isAbsent = [...named.values()].some(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    if (!isAbsent || this.#context.host.clock.monotonic() - emptySinceMs >= SOURCE_START_MS) return named
+    throw new MirrorError('unavailable', 'the source lists no topics, and may be starting')
   }
 
   #assign(

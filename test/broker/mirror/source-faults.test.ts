@@ -106,6 +106,22 @@ t.test('deleted or re-created topics: the copy outlasts its retention, and a new
   t.same(await valuesOf(target, 'a'), ['same'])
 })
 
+t.test('deleted or re-created topics: a starting source lists no topics, and has deleted none', async (t) => {
+  const { world, source, target } = await ScriptedSource.with()
+  const log = source.create('a').add(['deleted'])
+  log.startOffset = 1
+  await world.mirror()
+  await world.caughtUp()
+  source.logs.clear()
+  await world.simulation.run(3000)
+  t.match(firstOf(await world.operate('describe')), { isFailed: false, problem: /may be starting/ })
+  // After a crash, Kafka may have forgotten a recent DeleteRecords.
+  log.startOffset = 0
+  source.logs.set('a', log.add(['new']))
+  await world.caughtUp()
+  t.same(await valuesOf(target, 'a'), ['new'])
+})
+
 t.test('deleted or re-created topics: an existing topic is never mirrored into', async (t) => {
   const { world, source, target } = await ScriptedSource.with()
   for (const name of ['a', 'b']) source.create(name).add(['theirs'])
