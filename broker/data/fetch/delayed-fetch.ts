@@ -19,7 +19,7 @@ import { type Chunk, dropChunks } from '../../../host/file-part.ts'
 import { queueMicrotask } from '../../../host/scheduling/microtask.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { STALE_READ } from '../../../storage/log/log-reader.ts'
-import { isMirrored } from '../../../storage/log/mirrored-log.ts'
+import { areEmptyBatches, isMirrored } from '../../../storage/log/mirrored-log.ts'
 import { Deadline, type Deadlines } from '../../replication/deadlines.ts'
 import type { Partition, ReadableLog } from '../../replication/partition.ts'
 import { type FetchTarget, isUnknownOrDenied, NO_RECORDS } from './fetch-target.ts'
@@ -373,6 +373,11 @@ export class DelayedFetch extends Deadline {
       this.#nextTarget()
       return
     }
+    if (size > 0 && this.#isGap(target, records, nextOffset)) {
+      dropChunks(records)
+      this.#nextOffset = nextOffset
+      return
+    }
     target.records = target.recordsSize === 0 ? records : [...target.records, ...records]
     target.recordsSize += size
     this.#totalSize += size
@@ -388,6 +393,13 @@ export class DelayedFetch extends Deadline {
     } else {
       this.#nextTarget()
     }
+  }
+
+  /** A mirror fills gaps with empty batches. KafkaJS repeats a fetch for ever if the response has nothing else. */
+  #isGap(target: FetchTarget, records: readonly Chunk[], nextOffset: number): boolean {
+    if (!target.partition?.log.config.mirror || this.#readsStored) return false
+    const visibleEnd = this.#limits.readCommitted ? target.lastStableOffset : target.highWatermark
+    return nextOffset < visibleEnd && records.every(areEmptyBatches)
   }
 
   #takeNothing(target: FetchTarget, nextOffset: number): void {

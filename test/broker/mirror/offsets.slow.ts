@@ -2,10 +2,12 @@ import t from 'tap'
 import { describeTopic } from '../../../client/admin/topics.ts'
 import { batchLeaderEpoch, viewOf } from '../../../protocol/records/batch.ts'
 import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
+import { readRecords } from '../../../protocol/records/record.ts'
 import { WITH_KEY } from '../../harness/nodes.ts'
 import { message, messageSet, OLD_CODECS } from '../../protocol/records/old-messages.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import { EAGER, TIERING } from '../tiering/harness.ts'
+import { Side } from './mirrored.ts'
 import { ScriptedSource } from './scripted-source.ts'
 
 const shown = async (side, topic = 'a') => (await side.records(topic)).map(({ offset, value }) => `${offset}:${value}`)
@@ -83,6 +85,20 @@ for (const policy of ['compact', 'delete']) {
     t.match(await statusOf(world), { problem: null, lag: 0, warnings: { length: 0 } })
   })
 }
+
+t.test('compaction gaps: no response holds only empty batches while records follow, for KafkaJS', async (t) => {
+  const { world, source } = await ScriptedSource.with()
+  // Such a gap takes segments of its own, and a read ends with its segment.
+  source.create('a').add(['far'], { baseOffset: 5e9 }).add([null])
+  await world.mirror()
+  await world.promote()
+  world.takeDown(1, 'crash')
+  await world.startAll()
+  await world.simulation.run(3000)
+  const target = new Side(world, world.bootstrap)
+  t.match(readRecords((await target.fetch('a', 0)).records), [{ offset: 5e9 }])
+  t.ok((await target.fetch('a', 5e9 + 1)).records.length > 0, 'an empty batch at the end lets a consumer reach that')
+})
 
 t.test('compaction gaps: a mirror that may have missed tombstones or markers says so', async (t) => {
   const { world, source } = await ScriptedSource.with()
