@@ -20,6 +20,7 @@ npm run bench -- starved …           false fencings of both clusters beside bu
 npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
 npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
+npm run bench -- mirror …            a mirror beside MirrorMaker 2, and with 1,000 partitions: --rounds N --scale X
 npm run bench -- registry            look-ups by id beside a bare node:http server, and the load of 10,000 schemas
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
@@ -110,6 +111,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'compare') await (await import('./compare/run.ts')).compare(args)
   else if (command === 'detail') await detail(args)
   else if (command === 'tiering') await (await import('./tiering/run.ts')).tiering(args)
+  else if (command === 'mirror') await (await import('./mirror/run.ts')).mirror(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)
