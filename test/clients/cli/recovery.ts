@@ -217,6 +217,8 @@ async function abortsTransaction(cli: Cli): Promise<void> {
   const node = nodeAt(cli, 6, await reservePorts(2), {
     'default.replication.factor': 1,
     'min.insync.replicas': 1,
+    'transaction.state.log.replication.factor': 1,
+    'transaction.state.log.min.isr': 1,
     'transaction.partition.verification.enable': 'false',
   })
   const milena = (words: string, exitCode = 0) => cli.run(`${words} -b ${node.address}`, { exitCode })

@@ -17,12 +17,13 @@ import { claimDestruction, DESTRUCTIONS, FAULTS, type Run, start, takeSnapshot }
 import { createTopic, describe, type Topic, Writer } from './topics.ts'
 
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
+export const RECOVERY_ROWS = { ...BACKENDS, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
 /** The faults explain errors about disks and lost records, which the checks judge. They explain no bug. */
 const EXPLAINED = /^(?!.*(assertion|TypeError|RangeError|ReferenceError|while it is open|after its close))/is
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
 export function runRecovery(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
-  const unknown = only.filter((name) => !Object.hasOwn({ ...BACKENDS, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }, name))
+  const unknown = only.filter((name) => !Object.hasOwn(RECOVERY_ROWS, name))
   if (unknown.length > 0) throw new Error(`the recovery campaign has no backend or fault named ${unknown}`)
   const random = new SeededRandom(-seed)
   const [backend, etcdMembers] = draw(narrowed(BACKENDS, only) ?? BACKENDS, random)
