@@ -65,6 +65,28 @@ try {
     await using broker = await start('trusting', { ...joining, 'node.id': '3', 'authorizer.class.name': '' })
     assert.deepEqual(await createAsAlice(broker), [NONE, DENIED])
   })
+  await report.check("an old version and a removed config get through Kafka's controller", async () => {
+    await using broker = await start('old', { ...joining, 'node.id': '4' })
+    const configsOf = (value: string) => [
+      { name: 'message.format.version', value: '2.3-IV1', configOperation: 0 },
+      { name: 'message.timestamp.difference.max.ms', value, configOperation: 0 },
+    ]
+    const topic = { resourceType: 2, resourceName: 'alice-old' }
+    const limit = async () => {
+      const resources = [{ ...topic, configurationKeys: ['message.timestamp.before.max.ms'] }]
+      return (await ask(broker, 'alice', 'DescribeConfigs', 0, { resources })).results[0]?.configs[0]?.value
+    }
+    const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: configsOf('1') }
+    await ask(broker, 'alice', 'CreateTopics', 0, { topics: [{ name: topic.resourceName, ...shape }] })
+    assert.equal(await limit(), '1')
+    for (const [api, value] of [
+      ['AlterConfigs', '2'],
+      ['IncrementalAlterConfigs', '3'],
+    ] as const) {
+      await ask(broker, 'alice', api, 0, { resources: [{ ...topic, configs: configsOf(value) }], validateOnly: false })
+      assert.equal(await limit(), value)
+    }
+  })
 } finally {
   await kafka.dispose(false)
   rmSync(directory, { recursive: true, force: true })

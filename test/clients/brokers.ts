@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { milenaCommand } from './built.ts'
 import { Child, sleep, type Target, until } from './harness.ts'
-import { startKafka } from './java/kafka.ts'
+import { startKafka, toolJvm } from './java/kafka.ts'
 
 export interface Broker extends Target {
   /** Of the broker's process; undefined when it is not ours. */
@@ -39,6 +39,11 @@ export function startBroker(kind: 'milena' | 'kafka', settings: readonly string[
   return kind === 'kafka' ? kafka(all) : milena(all)
 }
 
+/** Another release of Kafka, in KRaft mode, for a short run. */
+export function startKafkaFrom(jarDir: string, settings: readonly string[]): Promise<Broker> {
+  return kafka([...distributed, ...settings], [...toolJvm, '-Xmx512M'], jarDir)
+}
+
 /** MILENA_BOOTSTRAP=HOST:PORT, with MILENA_DATA=DIR where its log directory can be read. */
 export function runningBroker(bootstrap: string): Broker {
   const dataDir = process.env['MILENA_DATA']
@@ -63,10 +68,10 @@ async function milena(settings: readonly string[]): Promise<Broker> {
   return owned(child, dir, dataDir, `127.0.0.1:${port}`, controller)
 }
 
-async function kafka(settings: readonly string[]): Promise<Broker> {
+async function kafka(settings: readonly string[], jvm?: readonly string[], jarDir?: string): Promise<Broker> {
   const dir = mkdtempSync(join(tmpdir(), 'milena-kafka-'))
   const [port, controllerPort] = await freePorts(2)
-  const child = await startKafka(dir, port!, controllerPort!, settings)
+  const child = await startKafka(dir, port!, controllerPort!, settings, jvm, jarDir)
   let open = false
   void (async () => {
     while (child.running && !open) {

@@ -65,7 +65,7 @@ t.test('only what a row names is accepted, and a row that is not needed is told'
 t.test('of every API and version there are requests that are right, and others that are not', async (t) => {
   let count = 0
   for (const api of Object.values<Api>(apis))
-    for (let version = api.minVersion; version <= api.maxVersion; version++) {
+    for (let version = api.oldestVersion; version <= api.maxVersion; version++) {
       const cases = casesOf(api.request, version, () => () => undefined, /^$/)
       count += cases.length
       const labels = cases.map(({ label }) => label)

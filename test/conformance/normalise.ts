@@ -21,8 +21,9 @@ import {
   verifyCrc,
   viewOf,
 } from '../../protocol/records/batch.ts'
-import { RECORDS } from '../../protocol/records/layout.ts'
+import { MAGIC, RECORDS } from '../../protocol/records/layout.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
+import { messagesOf } from './old/message-sets.ts'
 
 export type Plain = string | number | boolean | null | readonly Plain[] | { readonly [key: string]: Plain }
 
@@ -32,6 +33,7 @@ const idKinds: Readonly<Record<string, string>> = {
   memberId: 'memberId',
   leader: 'memberId',
   producerId: 'producerId',
+  tokenId: 'tokenId',
   sessionId: 'sessionId',
   replicaDirectoryId: 'directoryId',
   clientInstanceId: 'clientInstanceId',
@@ -85,6 +87,7 @@ export class Normaliser {
   /** `key` is the name of the field that holds the value. */
   plain(value: unknown, key = ''): Plain {
     if (key in idKinds && !absentIds.has(value)) return this.#id(idKinds[key]!, value)
+    if (key === 'hmac' && value instanceof Uint8Array) return `<${value.length} bytes>`
     if (key === 'records')
       return value === null ? null : value instanceof Uint8Array ? this.#batches(value) : String(value)
     if (prose.has(key)) return value === null || value === '' ? value : '<prose>'
@@ -189,6 +192,8 @@ export class Normaliser {
   /** Batches by header, their records as they are; a cut one at the end by its size. */
   #batches(bytes: Uint8Array): Plain {
     const view = viewOf(bytes)
+    const messages = bytes.length > MAGIC && batchMagic(view, 0) < 2 ? messagesOf(bytes) : []
+    if (messages.length > 0) return messages.map((message) => this.#struct(message))
     const batches: Plain[] = []
     let position = 0
     while (bytes.length - position >= RECORDS && bytes.length - position >= batchSize(view, position)) {

@@ -31,7 +31,7 @@ export class Peer {
   #correlationId = 0
   #wake: () => void = () => {}
 
-  /** With a `user`, `request` logs in by SASL/PLAIN on each new connection. */
+  /** With a `user`, a request logs in by SASL/PLAIN on each new connection. */
   constructor(bootstrap: string, user?: string) {
     this.#user = user
     const [host, port] = bootstrap.split(':')
@@ -46,7 +46,6 @@ export class Peer {
 
   async request<N extends ApiName>(name: N, version: number, body: RequestInputOf<N>): Promise<Answer<ResponseOf<N>>> {
     const api: Api = apis[name]
-    if (this.#user !== undefined && this.#socket === undefined) await this.#logIn(this.#user)
     return this.requestSpelt(name, version, api.request.encodeBytes(body, version))
   }
 
@@ -66,6 +65,7 @@ export class Peer {
     waitMs = silenceMs,
   ): Promise<Answer<ResponseOf<N>>> {
     const api: Api = apis[name]
+    if (this.#user !== undefined && this.#socket === undefined) await this.#logIn(this.#user)
     const frame = await this.exchange(this.encode(api, version, body), undefined, waitMs)
     if (frame.kind !== 'body') return frame
     try {

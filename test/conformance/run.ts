@@ -1,17 +1,21 @@
 // The same requests to Apache Kafka 4.4.0 and to Milena, every answer compared field by field:
 //   node test/conformance/run.ts [SCENARIO …] [--verbose]     a name may end in *: 'every*' is all APIs and versions,
-//                                                             'controller*' what the controllers are asked
+//                                                             'controller*' what the controllers are asked,
+//                                                             'old*' the old versions, against Kafka 3.9.1
 //   node test/conformance/run.ts --sample                     what CI runs: see sample.ts
 // KAFKA=HOST:PORT and MILENA_BOOTSTRAP=HOST:PORT take brokers that run already (fresh ones: names are the same in every
 // run); --on kafka compares Kafka with itself, which tells what in an answer is chance. One answer is one check.
 // Accepted differences are rows of test/conformance/accepted.md.
 
+import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { type Broker, runningBroker, startBroker } from '../clients/brokers.ts'
+import { runningBroker, startBroker } from '../clients/brokers.ts'
 import { Accepted } from './accepted.ts'
 import { ADMIN, securedSettings } from './acls/principals.ts'
 import { aclScenarios } from './acls/scenarios.ts'
 import { differences } from './normalise.ts'
+import { startWithKRaft, startWithZooKeeper } from './old/kafka.ts'
+import { OLD, oldScenarios, zooKeeperScenarios } from './old/scenarios.ts'
 import { Peer } from './peer.ts'
 import { WALK, walkScenarios } from './random/scenarios.ts'
 import { isInSample } from './sample.ts'
@@ -88,7 +92,7 @@ const ofBrokers: Readonly<Record<string, Scenario>> = {
 const walks = new Set(Object.values(walkScenarios))
 
 /** Names are the same for broker and controller: each round has brokers of its own. */
-const rounds = [ofBrokers, controllerScenarios, aclScenarios, walkScenarios]
+const rounds = [ofBrokers, controllerScenarios, aclScenarios, walkScenarios, oldScenarios, zooKeeperScenarios]
 
 // On both. Fewer partitions than by default, so that the internal topic is there soon; sessions may be short, so that
 // one can be seen to end.
@@ -114,7 +118,6 @@ const runBlocking = ['consumer', 'share'].flatMap((kind) => [
 
 /** Of Milena: as Kafka is told where to listen. */
 const listening = [
-  'milena.old.api.versions.enable=false',
   'listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
   'advertised.listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
   'inter.broker.listener.name=PLAINTEXT',
@@ -132,6 +135,7 @@ const { values, positionals } = parseArgs({
 })
 const write = (line: string) => process.stdout.write(`${line}\n`)
 const accepted = new Accepted()
+const acceptedOld = new Accepted(readFileSync(new URL('old/accepted.md', import.meta.url), 'utf8'))
 let passed = 0
 let failed = 0
 
@@ -142,8 +146,8 @@ for (const scenarios of rounds) {
   if (names.length > 0) await runRound(scenarios, names)
 }
 if (positionals.length === 0 && !values.sample && values.on !== 'kafka')
-  for (const pattern of accepted.unused())
-    fail({ label: 'test/conformance/accepted.md', reasons: [`no response needs the row ${pattern}`] })
+  for (const pattern of [...accepted.unused(), ...acceptedOld.unused()])
+    fail({ label: 'accepted.md', reasons: [`no response needs the row ${pattern}`] })
 write(`conformance: ${passed} passed, ${failed} failed`)
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1
 
@@ -199,27 +203,31 @@ async function withBroker(
   bootstrap: string | undefined,
   use: (endpoints: Endpoints) => Promise<void>,
 ): Promise<void> {
-  const isSecured = scenarios === aclScenarios
+  const isOld = scenarios === oldScenarios || scenarios === zooKeeperScenarios
+  const isSecured = scenarios === aclScenarios || isOld
   const more = isSecured ? securedSettings : scenarios === walkScenarios ? runBlocking : []
-  const broker = bootstrap
-    ? runningBroker(bootstrap)
-    : await startBroker(kind, [...settings, ...(kind === 'kafka' ? [] : listening), ...more])
+  const own = kind === 'kafka' ? [] : [...listening, `milena.old.api.versions.enable=${isOld}`]
+  const startOldKafka = scenarios === oldScenarios ? startWithKRaft : startWithZooKeeper
+  const start = (all: string[]) => (isOld && kind === 'kafka' ? startOldKafka(all) : startBroker(kind, all))
+  const broker = bootstrap ? runningBroker(bootstrap) : await start([...settings, ...own, ...more])
   try {
-    await use(await endpointsOf(broker, isSecured ? ADMIN : undefined))
+    const user = isSecured ? ADMIN : undefined
+    const controller = isOld ? broker.bootstrap : await controllerOf(broker.bootstrap, user)
+    await use({ bootstrap: broker.bootstrap, dataDir: broker.dataDir, controller, user, isOld })
   } finally {
     await broker.dispose(false)
   }
 }
 
 /** Where its controller is, a broker knows. */
-async function endpointsOf({ bootstrap, dataDir }: Broker, user: string | undefined): Promise<Endpoints> {
+async function controllerOf(bootstrap: string, user: string | undefined): Promise<string> {
   const peer = new Peer(bootstrap, user)
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
   const response = await peer.request('DescribeQuorum', 2, { topics })
   peer.close()
   const listener = response.kind === 'body' ? response.body.nodes[0]?.listeners[0] : undefined
   if (listener === undefined) throw new Error(`${bootstrap} has no listener for its controller`)
-  return { bootstrap, controller: `${listener.host}:${listener.port}`, dataDir, user }
+  return `${listener.host}:${listener.port}`
 }
 
 async function play(scenario: Scenario, on: Endpoints): Promise<Run> {
@@ -262,9 +270,10 @@ function compare(scenario: string, expected: Entry, actual: Entry | undefined): 
   if (actual === undefined) return ['not asked: a response before it was not as expected']
   // A row may be for the controller alone.
   const labels = scenario.startsWith(CONTROLLER) ? [expected.label, `${CONTROLLER}${expected.label}`] : [expected.label]
+  const lists = scenario.startsWith(OLD) ? [accepted, acceptedOld] : [accepted]
   const shown = (value: unknown) => JSON.stringify(value)?.slice(0, 200) ?? 'nothing'
   return differences(expected.response, actual.response)
-    .filter(({ path }) => !labels.some((one) => accepted.has(`${expected.api}${path}`, one)))
+    .filter(({ path }) => !labels.some((one) => lists.some((list) => list.has(`${expected.api}${path}`, one))))
     .map(({ path, kafka: theirs, ours: own }) => `${expected.api}${path}: ${shown(own)}, Kafka: ${shown(theirs)}`)
 }
 

@@ -17,6 +17,8 @@ export interface Endpoints {
   readonly dataDir: string | undefined
   /** Who logs in, if the listeners use SASL. */
   readonly user: string | undefined
+  /** Whether the round compares the versions that Kafka 4 has dropped. */
+  readonly isOld: boolean
 }
 
 export interface Entry {
@@ -47,6 +49,13 @@ export class Session {
 
   close(): void {
     for (const peer of [this.#broker, this.#controller, ...this.#others]) peer.close()
+  }
+
+  /** The versions of an API that this round compares, or those in a range. */
+  versionsOf(name: ApiName, first = 0, last = Number.POSITIVE_INFINITY): number[] {
+    if (!this.#endpoints.isOld) return versionsOf(name, first, last)
+    const { oldestVersion, minVersion } = apis[name]
+    return range(Math.max(first, oldestVersion), Math.min(last, minVersion - 1))
   }
 
   /** From here on these go to the controller, and so do connections of their own. */
@@ -197,8 +206,9 @@ export class Session {
 export function versionsOf(name: ApiName, first = 0, last = Number.POSITIVE_INFINITY): number[] {
   const api: Api = apis[name]
   const max = Math.min(last, api.latestVersionUnstable ? api.maxVersion - 1 : api.maxVersion)
-  const min = Math.max(first, api.minVersion)
-  return Array.from({ length: max - min + 1 }, (_, i) => min + i)
+  return range(Math.max(first, api.minVersion), max)
 }
+
+const range = (min: number, max: number): number[] => Array.from({ length: max - min + 1 }, (_, i) => min + i)
 
 export { ZERO_UUID }

@@ -5,3 +5,4 @@ import { oldKafkaJars } from './old-kafka.ts'
 
 for (const set of JAR_SETS) await jars(set)
 await oldKafkaJars('2.3.1')
+await oldKafkaJars('3.9.1')

@@ -133,8 +133,9 @@ export async function startKafka(
   controllerPort: number,
   overrides: readonly string[] = [],
   jvm: readonly string[] = ['-Xms512M', '-Xmx1G'],
+  jarDir?: string,
 ): Promise<Child> {
-  const classPath = `${await jars('broker')}/*`
+  const classPath = `${jarDir ?? (await jars('broker'))}/*`
   const config = writeProperties(dir, port, controllerPort, overrides)
   if (!existsSync(join(dir, 'data', 'meta.properties'))) {
     const format = ['format', '--standalone', '--cluster-id', 'MilenaPeerKafkaBrokerA', '--config', config]

@@ -57,7 +57,7 @@ export const adminCases: readonly Case[] = [
     'Metadata',
     'to be created',
     ({ user, version }) => ({ topics: byName(BOTH.map((name) => `${name}-${user}-${version}`)) }),
-    { since: 12 },
+    { since: 12, onlyDenials },
   ),
   ask('DescribeTopicPartitions', 'by name', () => ({ topics: byName(NAMES) })),
   ask('CreateTopics', 'validated', () => ({ topics: newTopics(NAMES), validateOnly: true })),
@@ -82,8 +82,11 @@ export const adminCases: readonly Case[] = [
     },
     { since: 6 },
   ),
-  ask('DescribeConfigs', 'each type', () => ({
-    resources: configResources.map(({ name, ...resource }) => ({ ...resource, configurationKeys: [name] })),
+  ask('DescribeConfigs', 'each type', ({ version }) => ({
+    // Version 0 is compared with Kafka 3.9, which has no defaults for client metrics and groups.
+    resources: configResources
+      .filter(({ resourceType }) => version > 0 || resourceType < 16)
+      .map(({ name, ...resource }) => ({ ...resource, configurationKeys: [name] })),
     includeSynonyms: false,
   })),
   ask('AlterConfigs', 'each type', () => ({ resources: altered, validateOnly: true })),

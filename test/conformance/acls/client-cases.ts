@@ -2,6 +2,7 @@
 // a request that is allowed fails afterwards and leaves no state.
 
 import { ZERO_UUID } from '../../../protocol/wire.ts'
+import { oldRecords } from '../old/records.ts'
 import { batch } from '../scenarios/data.ts'
 import { ask, askBoth, BOTH, type Case, CLOSED, NAMES, OPEN, type Scene, SHARE_KEY, topicsOf } from './case.ts'
 
@@ -44,14 +45,18 @@ const dataCases: readonly Case[] = [
     }),
     { onlyDenials, until: 12 },
   ),
-  ask('Produce', 'plain', (scene) => ({ acks: -1, timeoutMs: 120_000, topicData: produced(scene, batch(1)) })),
+  ask('Produce', 'plain', (scene) => ({
+    acks: -1,
+    timeoutMs: 120_000,
+    topicData: produced(scene, scene.version < 3 ? oldRecords(scene.version) : batch(1)),
+  })),
   ...askBoth(
     'Produce',
     (transactionalId, scene) => {
       const records = batch(1, { ...PRODUCER, baseSequence: 0, transactional: true })
       return { transactionalId, acks: -1, timeoutMs: 120_000, topicData: produced(scene, records) }
     },
-    { onlyDenials },
+    { onlyDenials, since: 3 },
   ),
   ask('ListOffsets', 'the start', () => ({ replicaId: -1, topics: firstPartitions({ timestamp: -2n }) })),
   ask('OffsetForLeaderEpoch', 'the first', () => ({

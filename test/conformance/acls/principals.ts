@@ -67,6 +67,8 @@ export const securedSettings: readonly string[] = [
   `listener.name.plaintext.plain.sasl.jaas.config=${jaas}`,
   `listener.name.controller.plain.sasl.jaas.config=${jaas}`,
   'delegation.token.secret.key=conformance',
+  // Only times within a day are taken to be the broker's own.
+  'delegation.token.max.lifetime.ms=7200000',
   // The members of the described groups send no heartbeats.
   ...['consumer', 'share', 'streams'].flatMap((kind) => [
     `group.${kind}.max.session.timeout.ms=3600000`,

@@ -2,7 +2,7 @@
 
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import { type Session, versionsOf } from '../session.ts'
+import type { Session } from '../session.ts'
 import { ALL, acl, type Creation, DENY, OPERATIONS, PREFIXED, TYPE } from './principals.ts'
 
 const { read, write, describe, alterConfigs } = OPERATIONS
@@ -102,7 +102,7 @@ export async function rules(s: Session): Promise<void> {
   await revokeInSession(s)
 }
 
-async function manage(s: Session): Promise<void> {
+export async function manage(s: Session): Promise<void> {
   const valid = [onTopic(read, 'm-a'), onTopic(write, 'm-a', denied), onTopic(read, 'm-', prefixed), onTopic(read, '*')]
   const invalid = [
     onTopic(read, ''),
@@ -125,8 +125,10 @@ async function manage(s: Session): Promise<void> {
     'of an operation and a host': { ...ALICE, operation: read, hostFilter: '*' },
     'of groups': { ...ALICE, resourceTypeFilter: TYPE.group },
   }
-  for (const version of versionsOf('CreateAcls')) {
-    await s.ask('valid, twice and invalid', 'CreateAcls', version, { creations: [...valid, valid[0]!, ...invalid] })
+  for (const version of s.versionsOf('CreateAcls')) {
+    // Version 0 is compared with Kafka 3.9, which does not check hosts.
+    const refused = invalid.filter(({ host }) => version > 0 || host === '*')
+    await s.ask('valid, twice and invalid', 'CreateAcls', version, { creations: [...valid, valid[0]!, ...refused] })
     await s.ask('again', 'CreateAcls', version, { creations: valid })
     await awaitAll(s)
     for (const [label, filter] of Object.entries(filters)) await s.ask(label, 'DescribeAcls', version, filter)

@@ -1,12 +1,12 @@
 // Authorization. `authorizer: matrix` sends every API as principals with no, partial and full rights, and as one
 // principal for each single operation. `authorizer: rules` covers the ACL APIs and how ACLs combine.
 
-import { apiByKey, type ResponseOf } from '../../../protocol/apis.ts'
+import { type ApiName, apiByKey, type ResponseOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import type { Peer } from '../peer.ts'
 import { batch } from '../scenarios/data.ts'
-import { type Scenario, type Session, versionsOf } from '../session.ts'
+import type { Scenario, Session } from '../session.ts'
 import { adminCases, controllerCases, listingCases } from './admin-cases.ts'
 import { BOTH, type Case, OPEN, SHARE_KEY, UNKNOWN_ID } from './case.ts'
 import { clientCases, topologyOf } from './client-cases.ts'
@@ -21,10 +21,23 @@ const NAMING_FIELDS = ['name', 'topic', 'topicId', 'groupId', 'authorizedOperati
 async function matrix(s: Session): Promise<void> {
   await checkCoverage(s)
   const ids = await setUp(s)
+  await awaitCoordinators(s, ids.get(OPEN)!)
+  for (const topic of BOTH) await joinGroups(s, topic)
+  await sendAll(s, CASES, ids)
+}
+
+/** Controllers serve no old versions, and Kafka 3.9 lacks the newer kinds of groups. */
+export async function oldMatrix(s: Session, names: readonly ApiName[]): Promise<void> {
+  const cases = CASES.filter(({ api, toController }) => names.includes(api) && !toController)
+  await sendAll(s, cases, await setUp(s))
+}
+
+async function sendAll(s: Session, cases: readonly Case[], ids: ReadonlyMap<string, string>): Promise<void> {
+  await grant(s, MATRIX_ACLS)
   const idOf = (topic: string) => ids.get(topic) ?? UNKNOWN_ID
   const peers = new Map(MATRIX_USERS.map((user) => [user, s.connectionsOf(user)]))
-  for (const one of CASES) {
-    const versions = versionsOf(one.api, one.since, one.until)
+  for (const one of cases) {
+    const versions = s.versionsOf(one.api, one.since, one.until)
     for (const [user, { broker, controller }] of peers) {
       for (const version of MAIN_USERS.includes(user) ? versions : versions.slice(-1)) {
         const body = one.body({ idOf, user, version })
@@ -77,9 +90,6 @@ async function setUp(s: Session): Promise<Map<string, string>> {
     await s.get('FindCoordinator', 4, { keyType: 1, coordinatorKeys: [name] })
     await s.settled(`of ${name}`, 'InitProducerId', 4, { transactionalId: name, transactionTimeoutMs: 10_000 }, isFine)
   }
-  await awaitCoordinators(s, ids.get(OPEN)!)
-  for (const topic of BOTH) await joinGroups(s, topic)
-  await grant(s, MATRIX_ACLS)
   return ids
 }
 

@@ -129,7 +129,7 @@ async function coordinators(s: Session): Promise<void> {
 
 async function logDirs(s: Session): Promise<void> {
   await s.topic('log-dirs', 2)
-  for (const version of versionsOf('DescribeLogDirs')) {
+  for (const version of s.versionsOf('DescribeLogDirs')) {
     const ask = (label: string, topics: { topic: string; partitions: number[] }[]) =>
       s.ask(label, 'DescribeLogDirs', version, { topics })
     await ask('two partitions', [{ topic: 'log-dirs', partitions: [0, 1] }])

@@ -226,7 +226,7 @@ async function fetch(s: Session): Promise<void> {
   const topic = await Topic.create(s, 'fetch', 2)
   await topic.fill(batch(3), batch(2, { value: 'second' }), batch(5, { value: 'third', compression: 'gzip' }))
   const absent = new Topic(s, 'fetch-absent', UNKNOWN_ID)
-  for (const version of versionsOf('Fetch')) {
+  for (const version of s.versionsOf('Fetch')) {
     const ask = (label: string, row: FetchRow = {}, extra: FetchExtra = {}, of = topic) =>
       s.ask(label, 'Fetch', version, fetchBody(of, row, extra))
     await ask('from the start')
@@ -314,7 +314,7 @@ async function listOffsets(s: Session): Promise<void> {
     'after the last': TIME + 9999,
     'at time zero': 0,
   }
-  for (const version of versionsOf('ListOffsets')) {
+  for (const version of s.versionsOf('ListOffsets')) {
     type Row = RequestInputOf<'ListOffsets'>['topics'][number]['partitions'][number]
     const ask = (label: string, rows: Row[], extra: Partial<RequestInputOf<'ListOffsets'>> = {}, name = topic.name) =>
       s.ask(label, 'ListOffsets', version, {
@@ -343,7 +343,7 @@ async function listOffsets(s: Session): Promise<void> {
 async function leaderEpochs(s: Session): Promise<void> {
   const topic = await Topic.create(s, 'epochs', 2)
   await topic.fill(batch(4))
-  for (const version of versionsOf('OffsetForLeaderEpoch')) {
+  for (const version of s.versionsOf('OffsetForLeaderEpoch')) {
     const ask = (label: string, leaderEpoch: number, currentLeaderEpoch = -1, partition = 0, name = topic.name) =>
       s.ask(label, 'OffsetForLeaderEpoch', version, {
         replicaId: -1,

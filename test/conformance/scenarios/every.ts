@@ -5,7 +5,8 @@ import { type Api, type ApiName, apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { casesOf, type Example } from '../generated/cases.ts'
 import type { Value } from '../generated/spelling.ts'
-import { type Scenario, type Session, versionsOf } from '../session.ts'
+import { oldRecords } from '../old/records.ts'
+import type { Scenario, Session } from '../session.ts'
 import { batch } from './data.ts'
 
 /** What a request would wait by. */
@@ -53,10 +54,10 @@ export async function every(s: Session, name: ApiName, prefix = 'every'): Promis
   if (name.includes('Share')) await new Promise((resolve) => setTimeout(resolve, 500))
   const skip = s.asksController && name.endsWith('AlterConfigs') ? HARMFUL : (skipped[name] ?? NEVER)
   let asked = 0
-  const example = (): Example => {
+  const example = (version: number): Example => {
     const own = `${start}-${asked++}`
     return (field, path) => {
-      if (field === 'records') return batch(2)
+      if (field === 'records') return version < api.minVersion ? oldRecords(version) : batch(2)
       if (name === 'Produce' && field === 'timeoutMs') return 120_000 // a disk may stand still
       if (field === 'topicId') return topicId
       if (name === 'CreateTopics' && path === 'topics.name') return own
@@ -66,12 +67,12 @@ export async function every(s: Session, name: ApiName, prefix = 'every'): Promis
       return anywhere[field]
     }
   }
-  for (const version of versionsOf(name)) {
+  for (const version of s.versionsOf(name)) {
     if (name === 'Produce') {
       topic = `${start}-v${version}` // what one version leaves must not be seen by the next
       topicId = await s.topic(topic)
     }
-    for (const { label, body } of casesOf(api.request, version, example, skip))
+    for (const { label, body } of casesOf(api.request, version, () => example(version), skip))
       await s.spelt(label, name, version, body)
   }
 }

@@ -13,6 +13,9 @@ const UNKNOWN_ID = 'unknown-unknown-unknow'
 
 type Join = Partial<RequestInputOf<'JoinGroup'>>
 
+/** Kafka 3.9 does not complete the join of a consumer whose subscription it cannot parse. */
+export const NO_CONSUMER: Join = { protocolType: 'other' }
+
 export function joinBody(groupId: string, extra: Join = {}): RequestInputOf<'JoinGroup'> {
   return {
     ...{ groupId, memberId: '', protocolType: 'consumer', sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 },
@@ -237,9 +240,9 @@ async function leaveGroup(s: Session): Promise<void> {
 async function offsets(s: Session): Promise<void> {
   const id = await s.topic('commit', 3)
   await s.coordinator('commit')
-  for (const version of versionsOf('OffsetCommit')) {
+  for (const version of s.versionsOf('OffsetCommit', 1)) {
     const groupId = `commit-v${version}`
-    const { memberId, generationId } = await groupOfOne(s, groupId)
+    const { memberId, generationId } = await groupOfOne(s, groupId, version === 1 ? NO_CONSUMER : {})
     type Commit = Partial<RequestInputOf<'OffsetCommit'>>
     const row = (committedOffset: bigint, partitionIndex = 0, committedMetadata: string | null = 'note') => ({
       partitionIndex,
@@ -328,7 +331,7 @@ async function offsetFetch(s: Session): Promise<void> {
     await ask('an empty group id', [{ name: 'fetched', partitionIndexes: [0] }], '')
     if (version >= 7) await ask('stable ones', [{ name: 'fetched', partitionIndexes: [0] }], groupId, true)
   }
-  for (const version of versionsOf('OffsetFetch', 8)) {
+  for (const version of s.versionsOf('OffsetFetch', 8)) {
     type Group = NonNullable<RequestInputOf<'OffsetFetch'>['groups']>[number]
     const ask = (label: string, ...groups: Group[]) =>
       s.ask(label, 'OffsetFetch', version, { groups, requireStable: false })

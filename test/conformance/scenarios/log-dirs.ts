@@ -4,7 +4,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
-import { type Scenario, type Session, versionsOf } from '../session.ts'
+import type { Scenario, Session } from '../session.ts'
 
 const TIME = Date.now() - 60_000
 const encoder = new TextEncoder()
@@ -22,7 +22,7 @@ async function moves(s: Session): Promise<void> {
   await s.topic('moved', 2)
   const { results } = await s.get('DescribeLogDirs', 4, { topics: null })
   const path = results[0]!.logDir
-  for (const version of versionsOf('AlterReplicaLogDirs')) {
+  for (const version of s.versionsOf('AlterReplicaLogDirs')) {
     const ask = (label: string, dir: string, name: string, partitions: number[]) =>
       s.ask(label, 'AlterReplicaLogDirs', version, { dirs: [{ path: dir, topics: [{ name, partitions }] }] })
     await s.ask('nothing', 'AlterReplicaLogDirs', version, { dirs: [] })

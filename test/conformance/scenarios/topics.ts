@@ -77,7 +77,7 @@ const shapes: Readonly<Record<string, Partial<Creatable>>> = {
 }
 
 async function createTopics(s: Session): Promise<void> {
-  for (const version of versionsOf('CreateTopics')) {
+  for (const version of s.versionsOf('CreateTopics')) {
     const create = (label: string, topics: Creatable[], validateOnly = false) =>
       s.ask(label, 'CreateTopics', version, { topics, validateOnly, timeoutMs: 10_000 })
     const name = (of: string) => `create-v${version}-${of}`
@@ -216,7 +216,7 @@ async function createPartitions(s: Session): Promise<void> {
 }
 
 async function deleteTopics(s: Session): Promise<void> {
-  for (const version of versionsOf('DeleteTopics')) {
+  for (const version of s.versionsOf('DeleteTopics')) {
     const names = ['one', 'two', 'three', 'four'].map((word) => `delete-v${version}-${word}`)
     const ids: string[] = []
     for (const name of names) ids.push(await s.topic(name))
