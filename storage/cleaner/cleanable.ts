@@ -10,6 +10,7 @@
 
 import type { Log } from '../log/log.ts'
 import { UNLIMITED } from '../log/log-config.ts'
+import { lastTime } from '../log/retention.ts'
 import type { Segment } from '../segment/segment.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
 
@@ -58,7 +59,7 @@ function upperIndex({ segments, config }: Log, firstDirtyOffset: number, bound: 
   const lag = config.minCompactionLagMs
   if (lag <= 0) return end
   for (let index = segmentIndexFor(segments, firstDirtyOffset); index < end; index++) {
-    if (segments[index]!.maxTimestamp > now - lag) return index
+    if (segments[index]!.size > 0 && lastTime(segments[index]!) > now - lag) return index
   }
   return end
 }

@@ -101,6 +101,7 @@ function isOver(segments: readonly Segment[], index: number, highWatermark: numb
   return (next?.baseOffset ?? logEndOffset) <= highWatermark
 }
 
-function lastTime(segment: Segment): number {
+/** The time by which a segment ages. Records that were produced in message format 0 have no timestamp. */
+export function lastTime(segment: Segment): number {
   return segment.maxTimestamp >= 0 ? segment.maxTimestamp : segment.untimedMs
 }

@@ -41,6 +41,8 @@ t.test("Kafka's message sets keep their records, codec and timestamp type, up an
     t.same([batchCodec(view, 0), isLogAppendTime(view, 0)], [codec, stated[0].timestampType === 'LogAppendTime'])
     const { messages } = await down(batches, { magic })
     t.same(read(messages), read(bytes))
+    const untimed = read(bytes).map((record) => ({ ...record, timestamp: -1 }))
+    t.same(read((await down([bytes], { magic: 0 })).messages), untimed, 'also from a log of that format')
     const valueAt = magic === 0 ? 26 : 34
     const same = (start: number, end: number) =>
       t.equal(hex(messages.subarray(start, end)), hex(bytes.subarray(start, end)))
@@ -102,6 +104,12 @@ t.test('stored messages are joined only where one batch can hold them', async (t
   const offsets = batches.map((batch) => read(batch).map(({ offset }) => offset))
   t.same(offsets, [[10], [11, 13], [14], [15], [16], [2 ** 32], [2 ** 33]])
   await t.rejects(upConvertStored(Buffer.concat([message(0, 'a'), message(0, 'b')]), offload), /after offset 0/)
+})
+
+t.test('an empty batch gives no message, but the offset behind it', async (t) => {
+  const empty = buildBatch({ records: [], lastOffset: 4, compression: 'zstd' })
+  const { count, nextOffset, obstacle } = await down([empty])
+  t.same([count, nextOffset, obstacle], [0, 5, null])
 })
 
 t.test('a bare snappy block is read', async (t) => {

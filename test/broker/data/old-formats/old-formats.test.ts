@@ -2,6 +2,7 @@
 
 import t, { type Test } from 'tap'
 import { loadConverter } from '../../../../broker/data/old-formats/old-formats.ts'
+import { loadMovers } from '../../../../broker/delivery/delay/delay.ts'
 import type { Host } from '../../../../host/host.ts'
 import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -14,6 +15,7 @@ import { message, messageSet, OLD_CODECS } from '../../../protocol/records/old-m
 import * as tiering from '../../tiering/harness.ts'
 
 await loadConverter()
+await loadMovers()
 
 const { TOPIC } = transactions
 const NOW = 1_767_225_600_000
@@ -189,6 +191,31 @@ t.test('ACLs apply, also to a fetch that is waiting when its right ends', async 
   t.same([partition.errorCode, values(partition)], [denied.errorCode, []])
   t.match(await client.fetch(TOPIC, 0, OLD), { ...denied, read: { length: 0 } })
   t.match(await client.produce(TOPIC, message(1, 'b'), OLD), denied)
+})
+
+t.test('a view is read but not written, and an inlet refuses messages, which lack its header', async (t) => {
+  const { world, client } = await ready(t, { 'milena.delay.enable': 'true' })
+  await client.createTopic('view', 2, { 'milena.view.source': TOPIC })
+  await client.produce(TOPIC, message(0, 'a'), OLD)
+  await world.simulation.run(2000)
+  for (const topic of ['view', `${TOPIC}.delayed`]) {
+    const { errorCode } = await client.produce(topic, message(0, 'b'), OLD)
+    t.not(errorCode, ErrorCode.NONE)
+    t.equal(errorCode, (await client.produce(topic, batchOf(['b']))).errorCode)
+  }
+  t.same(values(await client.fetch('view', 0, OLD)), ['a'])
+})
+
+t.test('min.compaction.lag.ms protects messages without a timestamp', async (t) => {
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.compaction.lag.ms': '120000' }
+  const { world, client } = await ready(t, configs)
+  await client.produce(TOPIC, Buffer.concat(['a', 'b'].map((value) => message(0, value, { key: 'k' }))), OLD)
+  await world.simulation.run(2000)
+  await client.produce(TOPIC, message(0, 'c', { key: 'other' }), OLD)
+  for (const first of ['a', 'b']) {
+    await world.simulation.run(100_000)
+    t.equal(values(await client.fetch(TOPIC, 0, OLD))[0], first)
+  }
 })
 
 t.test('an encrypted topic takes and returns messages', async (t) => {
