@@ -71,10 +71,14 @@ export function replaceFile(disk: Disk, directory: string, name: string, content
   disk.syncDirectory(directory)
 }
 
+/** The reason of the StorageFault for a file without any byte. */
+export const EMPTY_CHECKPOINT = 'is empty'
+
 /** Lines of a checkpoint, null when there is no file. Throws StorageFault where the file is not one. */
 export function readCheckpoint(disk: Disk, path: string): string[] | null {
   const text = readTextFile(disk, path)
   if (text === null) return null
+  if (text === '') throw new StorageFault(path, EMPTY_CHECKPOINT)
   const lines = text.split('\n')
   // A number that has lost its last digits would still parse.
   if (lines.pop() !== '') throw new StorageFault(path, 'ends in the middle of a line')

@@ -14,7 +14,15 @@
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { checkpointText, checksumOf, readCheckpoint, readTextFile, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
+import {
+  checkpointText,
+  checksumOf,
+  EMPTY_CHECKPOINT,
+  readCheckpoint,
+  readTextFile,
+  TMP_SUFFIX,
+  writeFile,
+} from '../checkpoint.ts'
 import { syncOfDirectory, syncOfPath } from '../durability/sync-files.ts'
 import { join, LEADER_EPOCH_CHECKPOINT } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
@@ -229,7 +237,9 @@ export class LeaderEpochCache {
     } catch (error) {
       if (!(error instanceof StorageFault)) throw error
       // Without the epochs, followers truncate a little more than necessary. That is better than not serving the log.
-      this.#logger.warn('a damaged leader epoch checkpoint is ignored', { path, reason: error.reason })
+      // Kafka leaves the file empty in a follower that has no records yet.
+      const level = error.reason === EMPTY_CHECKPOINT ? 'debug' : 'warn'
+      this.#logger[level]('a damaged leader epoch checkpoint is ignored', { path, reason: error.reason })
       this.#entries = []
       this.#isIntact = false
     }

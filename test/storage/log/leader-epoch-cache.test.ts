@@ -46,3 +46,10 @@ t.test('unreadable leader epochs are ignored with a warning', async (t) => {
   t.same(new LeaderEpochCache(node.host, '/data').entries, [])
   t.match(node.logger.events, [{ level: 'warn', message: 'a damaged leader epoch checkpoint is ignored' }])
 })
+
+t.test("the empty file of Kafka's follower causes no warning", async (t) => {
+  const node = simulate(1).node('a')
+  writeFile(node.host.disk, '/data/leader-epoch-checkpoint', '')
+  t.same(new LeaderEpochCache(node.host, '/data').entries, [])
+  t.notOk(node.logger.events.some(({ level }) => level === 'warn'))
+})
