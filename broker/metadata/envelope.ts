@@ -20,9 +20,25 @@ const PRINCIPAL_VERSION = 0
 /** Controllers serve no old versions. The first one that they serve has the same meaning, with fields added. */
 const forwardedVersion = (api: Api, clientVersion: number): number => Math.max(clientVersion, api.minVersion)
 
-export function encodeEnvelope(api: Api, request: unknown, client: ForwardedClient): RequestOf<'Envelope'> {
+/**
+ * Lowers the client's version to the highest that the controller serves, which may be Kafka 3.9. Returns null if the
+ * request sets a field that this version lacks.
+ */
+export function versionForController(api: Api, request: unknown, version: number, maxVersion = version): number | null {
+  if (version <= maxVersion) return version
+  const encode = (value: unknown, at: number) => api.request.encodeBytes(value as never, at)
+  const lowered = api.request.decode(encode(request, maxVersion), maxVersion)
+  return Buffer.compare(encode(lowered, version), encode(request, version)) === 0 ? maxVersion : null
+}
+
+export function encodeEnvelope(
+  api: Api,
+  request: unknown,
+  client: ForwardedClient,
+  version = client.apiVersion,
+): RequestOf<'Envelope'> {
   const { clientId } = client
-  const apiVersion = forwardedVersion(api, client.apiVersion)
+  const apiVersion = forwardedVersion(api, version)
   const writer = new Writer()
   const header = { requestApiKey: api.key, requestApiVersion: apiVersion, correlationId: 0, clientId }
   RequestHeader.encodeTo(writer, header, api.requestHeaderVersion(apiVersion))

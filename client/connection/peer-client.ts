@@ -82,6 +82,11 @@ export class PeerClient {
     return this.#versions?.has(apis[name].key) === true
   }
 
+  /** Undefined unless the peer `serves` the API. */
+  maxVersionOf({ key }: Api): number | undefined {
+    return this.#versions?.get(key)?.maxVersion
+  }
+
   /** Rejects with PeerError. */
   async send<Name extends ApiName>(
     name: Name,

@@ -34,7 +34,7 @@ import {
   OtherLog,
   type SnapshotPart,
 } from '../../metadata/controller-channel.ts'
-import { decodeEnvelopedResponse, encodeEnvelope } from '../../metadata/envelope.ts'
+import { decodeEnvelopedResponse, encodeEnvelope, versionForController } from '../../metadata/envelope.ts'
 import {
   type Fetcher,
   fetchedOf,
@@ -236,12 +236,14 @@ export class RemoteChannel implements ControllerChannel {
 
   /** null: NOT_CONTROLLER, after which Kafka's brokers and clients send an admin request again, too. */
   async #forward(api: Api, request: unknown, client: ForwardedClient, timeoutMs: number): Promise<unknown> {
-    const envelope = encodeEnvelope(api, request, client)
+    const version = versionForController(api, request, client.apiVersion, this.#client.maxVersionOf(api))
+    if (version === null) throw new EnvelopeRefused(ErrorCode.UNSUPPORTED_VERSION)
+    const envelope = encodeEnvelope(api, request, client, version)
     const { errorCode, responseData } = await this.#client.send('Envelope', envelope, { timeoutMs })
     if (errorCode === ErrorCode.NOT_CONTROLLER) return null
     if (errorCode !== ErrorCode.NONE) throw new EnvelopeRefused(errorCode)
     try {
-      return decodeEnvelopedResponse(api, client.apiVersion, responseData ?? new Uint8Array(0))
+      return decodeEnvelopedResponse(api, version, responseData ?? new Uint8Array(0))
     } catch (error) {
       if (!(error instanceof MalformedRequest)) throw error
       throw new ControllerUnavailable(`the controller's response to ${api.name} is malformed: ${error.message}`)
