@@ -20,6 +20,8 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
   const records: MetadataRecord[] = []
   // If a feature is named twice, the last update counts.
   const updates = new Map(request.featureUpdates.map((update) => [update.feature, update]))
+  // An upgrade to a release names all features, and must not fail for the one that has no meaning in etcd.
+  if (state.quorum.isExternal && updates.has(METADATA_VERSION)) updates.delete(KRAFT_VERSION)
   /** The level after all updates: `kafka-features upgrade --release-version` sends interdependent ones together. */
   const levelOf = (name: string): number => updates.get(name)?.maxVersionLevel ?? state.image.features.get(name)
   for (const { feature, maxVersionLevel, upgradeType } of updates.values()) {
