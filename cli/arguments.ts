@@ -84,7 +84,7 @@ function parseCluster({ nodes, metadata, data, ...values }: Values, rest: readon
   }
 }
 
-function parseServe(values: Values, rest: readonly string[]): ServeCommand {
+export function parseServe(values: Values, rest: readonly string[]): ServeCommand {
   const files = [...(values.config ?? []), ...rest.filter((word) => !isProperty(word))]
   if (files.length > 1) throw new UsageError(`${files.join(' and ')}: only one properties file can be read; name one`)
   const pairs = [...rest.filter(isProperty), ...(values.override ?? [])]

@@ -29,6 +29,7 @@ import { usesEtcd } from './etcd.ts'
 import { limitedLogConfig } from './limited-log-config.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
+import { logDirPath, logDirPaths } from './log-dir-path.ts'
 import { mirroredLogConfig } from './mirrored-log-config.ts'
 import type { Properties } from './properties.ts'
 import type { ReplicationRateName } from './replication-quotas.ts'
@@ -166,6 +167,11 @@ export class BrokerConfig {
   /** Whether the log directory takes no new replicas. */
   isCordoned(path: string): boolean {
     return isCordoned(this.get('cordoned.log.dirs') ?? [], path)
+  }
+
+  /** The directory that holds the metadata log, if the node has one. */
+  get metadataDirPath(): string {
+    return logDirPath(this.get('metadata.log.dir') || logDirPaths(this.get('log.dirs'))[0] || '')
   }
 
   onLogConfigChange(listener: LogConfigListener): void {

@@ -46,7 +46,9 @@ export function* roleErrors(properties: Texts, nodeId: number): Iterable<string>
     yield `Invalid value ${roles.join(',')} for configuration ${ROLES}: use broker,controller or broker`
   }
   // A voter that led its metadata log alone would fork the cluster.
-  const advice = "Milena's own quorum has one voter; to join other controllers, set process.roles=broker"
+  const advice =
+    "Milena's own quorum has one voter; to join other controllers, set process.roles=broker; " +
+    'to replace them, see "From KRaft to etcd" in docs/guides/migrate.md'
   const others = entries(properties, VOTERS).filter((voter) => Number(voter.split('@')[0]) !== nodeId)
   if (others.length > 0) yield `${VOTERS} names ${others.join(',')} beside node ${nodeId}: ${advice}`
   const { length } = entries(properties, SERVERS)

@@ -10,7 +10,7 @@
 // fsync. Source: KafkaRaftClient, KafkaMetadataLog, FileQuorumStateStore.
 
 import { dirname } from 'node:path'
-import { DiskError } from '../../host/disk.ts'
+import { type Disk, DiskError } from '../../host/disk.ts'
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../protocol/internal-topics.ts'
@@ -139,7 +139,7 @@ export class LocalQuorum implements Quorum {
     this.bootstrapSnapshot = statesMetadataVersion(firstSnapshot) ? firstSnapshot : olderBootstrap
     this.#voters = readVoters(firstSnapshot === null ? [] : [firstSnapshot])
     if (!isNew) this.#findVoters()
-    const state = this.#readState()
+    const state = readQuorumState(disk, directory)
     this.#refuseOtherVoters(state.voterIds)
     this.#syncRecovered()
     this.leaderEpoch = this.#beginEpoch(state.leaderEpoch)
@@ -354,12 +354,6 @@ export class LocalQuorum implements Quorum {
     for (const segment of segments) syncFile(this.#environment.host.disk, segment.path(LOG_SUFFIX))
   }
 
-  #readState(): QuorumState {
-    const path = `${this.#directory}/${QUORUM_STATE}`
-    const text = readTextFile(this.#environment.host.disk, path)
-    return text === null ? { leaderEpoch: 0, voterIds: [] } : parseState(path, text)
-  }
-
   /** Starts an epoch above all earlier ones, and makes it durable before any record is written in it. */
   #beginEpoch(latestEpoch: number): number {
     const { disk, logger } = this.#environment.host
@@ -406,7 +400,7 @@ export class LocalQuorum implements Quorum {
       this.#voters === null
         ? `if the others are gone for good, remove ${QUORUM_STATE} there`
         : 'remove the others there with kafka-metadata-quorum first'
-    throw new StorageFault(this.#directory, `${found}; ${advice}`)
+    throw new StorageFault(this.#directory, `${found}; run milena cluster move-to-etcd on every node, or ${advice}`)
   }
 }
 
@@ -434,7 +428,10 @@ interface QuorumState {
   readonly voterIds: readonly number[]
 }
 
-function parseState(path: string, text: string): QuorumState {
+export function readQuorumState(disk: Disk, directory: string): QuorumState {
+  const path = `${directory}/${QUORUM_STATE}`
+  const text = readTextFile(disk, path)
+  if (text === null) return { leaderEpoch: 0, voterIds: [] }
   let state: { leaderEpoch?: unknown; currentVoters?: unknown } | null
   try {
     state = JSON.parse(text)

@@ -93,7 +93,8 @@ function refuseDamage(disk: Disk, segments: readonly SegmentFile[], fault: Fault
   throw new StorageFault(path, `is damaged: it ${found}; restore the file from a copy, or ${what}`)
 }
 
-function segmentFiles(disk: Disk, directory: string, logStartOffset: number): SegmentFile[] {
+/** In order, from the one that holds `logStartOffset`. */
+export function segmentFiles(disk: Disk, directory: string, logStartOffset: number): SegmentFile[] {
   const all = disk
     .list(directory)
     .map(({ name }) => ({ path: `${directory}/${name}`, baseOffset: offsetOfFileName(name, LOG_SUFFIX) }))

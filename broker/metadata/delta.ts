@@ -20,7 +20,7 @@ import {
   type TopicImage,
   TopicsImage,
 } from './image.ts'
-import { controllerKey, quotaKey, scramKey, tokenKey } from './keyed-records.ts'
+import { controllerKey, quotaKey, scramKey, tokenKey, ZOOKEEPER_MIGRATION_KEY } from './keyed-records.ts'
 import type { MapEdit } from './persistent-map.ts'
 import type { KnownRecord, MetadataRecord, UnknownRecord } from './records.ts'
 
@@ -384,6 +384,8 @@ function identityOf(record: KnownRecord): { key: string | null; remove: boolean 
       return { key: tokenKey(record.value.tokenId), remove: false }
     case 'RemoveDelegationTokenRecord':
       return { key: tokenKey(record.value.tokenId), remove: true }
+    case 'ZkMigrationStateRecord':
+      return { key: ZOOKEEPER_MIGRATION_KEY, remove: false }
     default:
       return { key: null, remove: false }
   }

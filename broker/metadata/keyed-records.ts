@@ -31,6 +31,9 @@ export function controllerKey(controllerId: number): string {
   return `controller/${controllerId}`
 }
 
+/** Snapshots leave this record out, as Kafka 4 does: only a cluster whose migration has ended is served. */
+export const ZOOKEEPER_MIGRATION_KEY = 'zookeeper/migration'
+
 export function quotaValue(image: MetadataImage, entity: QuotaEntity, key: string): number | undefined {
   const record = image.keyedRecords.get(quotaKey(entity, key))
   return record?.type === 'ClientQuotaRecord' ? record.value.value : undefined

@@ -3,13 +3,19 @@
 
 import { FEATURES } from './features.ts'
 import type { MetadataImage } from './image.ts'
+import { ZOOKEEPER_MIGRATION_KEY } from './keyed-records.ts'
 
 const TIERED = 'remote.storage.enable'
 /** Kafka lists its remote segments in this topic. Their layout is that of its plug-in. */
 const KAFKAS_TIER_TOPIC = '__remote_log_metadata'
+/** NONE and POST_MIGRATION. In the other states ZooKeeper may become the metadata's home again (KIP-866). */
+const STATES_WITHOUT_ZOOKEEPER = [0, 3]
 
 /** The reason, with advice; null if everything can be served. */
-export function unsupportedFeature({ features, configs, topics }: MetadataImage, hasTiering: boolean): string | null {
+export function unsupportedFeature(image: MetadataImage, hasTiering: boolean): string | null {
+  const { features, configs, topics } = image
+  const migration = unfinishedMigration(image)
+  if (migration !== null) return migration
   for (const [name, level] of features) {
     const feature = FEATURES.find((one) => one.name === name)
     const range = feature === undefined ? 'does not know it' : `has ${feature.min} to ${feature.max}`
@@ -22,6 +28,15 @@ export function unsupportedFeature({ features, configs, topics }: MetadataImage,
   const ifKafkas = `set ${TIERED}=false with Kafka first`
   if (topics.byName(KAFKAS_TIER_TOPIC) !== undefined) return `${found}, which only Kafka can read: ${ifKafkas}`
   return hasTiering ? null : `${found}: set remote.log.storage.system.enable=true, or if Kafka wrote them, ${ifKafkas}`
+}
+
+/** The reason, with advice; null if the cluster has left ZooKeeper for good, or never used it. */
+export function unfinishedMigration({ keyedRecords }: MetadataImage): string | null {
+  const record = keyedRecords.get(ZOOKEEPER_MIGRATION_KEY)
+  if (record?.type !== 'ZkMigrationStateRecord') return null
+  if (STATES_WITHOUT_ZOOKEEPER.includes(record.value.zkMigrationState)) return null
+  const advice = 'run every broker in KRaft mode, then restart the controllers without'
+  return `has not finished its migration from ZooKeeper: with Kafka 3.9, ${advice} zookeeper.metadata.migration.enable`
 }
 
 /** null if no topic is tiered. */

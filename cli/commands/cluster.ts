@@ -16,6 +16,7 @@ import { countOf, sizeText } from '../output/units.ts'
 import { registerCanStop } from './cluster-can-stop.ts'
 import { registerConfirmClock } from './cluster-confirm-clock.ts'
 import { registerElect } from './cluster-elect.ts'
+import { registerMove } from './cluster-move.ts'
 import { registerPlans } from './cluster-plans.ts'
 import { registerReassignments } from './cluster-reassignments.ts'
 import { reportErrors } from './partial-failure.ts'
@@ -37,6 +38,7 @@ export function register(cluster: Command, context: Context): void {
   registerReassignments(cluster, context)
   registerCanStop(cluster, context)
   registerElect(cluster, context)
+  registerMove(cluster, context)
 
   examples(destructive(cluster.command('unregister')), 'milena cluster unregister 4')
     .description('Remove a broker that is drained and stopped from the metadata')

@@ -1,5 +1,5 @@
-// meta.properties of a log directory: which cluster, node and directory it is. Source: MetaProperties (version 1),
-// KIP-858.
+// meta.properties of a log directory: which cluster, node and directory it is. Source: MetaProperties, KIP-858.
+// A broker that began with ZooKeeper keeps version 0, which has broker.id for node.id, also after its move to KRaft.
 //
 //   #
 //   #Mon Nov 23 02:14:36 UTC 2026
@@ -25,6 +25,16 @@ export interface MetaProperties {
 /** Kafka before 3.7 wrote no directory.id. */
 export type StoredProperties = Omit<MetaProperties, 'directoryId'> & { readonly directoryId: string | null }
 
+export const NOT_MIGRATED =
+  'was written by a Kafka that keeps its metadata in ZooKeeper: ' +
+  'migrate the cluster to KRaft with Kafka 3.9 first, or copy its topics to a new directory over the network'
+
+/** Whether a broker with ZooKeeper has formatted the directory. It may have been migrated since. */
+export function isFromZooKeeper(disk: Disk, directory: string): boolean {
+  const path = join(directory, META_PROPERTIES)
+  return parse(path, readTextFile(disk, path) ?? '')['version']?.trim() === '0'
+}
+
 /** null: the directory has not been formatted. */
 export function readMetaProperties(disk: Disk, directory: string): StoredProperties | null {
   const path = join(directory, META_PROPERTIES)
@@ -37,14 +47,13 @@ export function readMetaProperties(disk: Disk, directory: string): StoredPropert
     return value
   }
   const version = need('version')
-  if (version === '0') {
-    const advice =
-      'migrate the cluster to KRaft with Kafka 3.9 first, or copy its topics to a new directory over the network'
-    throw new StorageFault(path, `was written by a Kafka that keeps its metadata in ZooKeeper: ${advice}`)
-  }
-  if (version !== '1') throw new StorageFault(path, `is of version ${version}; only 1 is known`)
-  const nodeId = Number(need('node.id'))
-  if (!Number.isInteger(nodeId) || nodeId < 0) throw new StorageFault(path, `has the node.id ${values['node.id']}`)
+  if (version !== '0' && version !== '1')
+    throw new StorageFault(path, `is of version ${version}; only 0 and 1 are known`)
+  // Every Kafka that can migrate has added the cluster's id.
+  if (version === '0' && values['cluster.id'] === undefined) throw new StorageFault(path, NOT_MIGRATED)
+  const idName = version === '0' ? 'broker.id' : 'node.id'
+  const nodeId = Number(need(idName))
+  if (!Number.isInteger(nodeId) || nodeId < 0) throw new StorageFault(path, `has the ${idName} ${values[idName]}`)
   const directoryId = values['directory.id'] === undefined ? null : need('directory.id')
   return { clusterId: need('cluster.id'), nodeId, directoryId }
 }

@@ -49,8 +49,11 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
   ],
   cli: [
     'assembly/broker.ts',
+    'assembly/move-to-etcd.ts',
     'assembly/options.ts',
     'config',
+    // The command and a waiting broker name the missing nodes in the same words.
+    'controller/backends/move/move-record.ts',
     // The command reads a broker's listeners, credentials and audit log as the broker does.
     'network/listeners.ts',
     'security/audit/verify.ts',

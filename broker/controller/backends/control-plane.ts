@@ -18,11 +18,13 @@ import type { Controller } from '../controller.ts'
 import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
 import { localBackend } from './local-backend.ts'
 import { remoteBackend } from './remote-backend.ts'
+import { refuseUnmigrated } from './zookeeper.ts'
 
 /** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
 const HAND_OVER_MS = 500
 
 export async function chooseBackend(node: NodeContext): Promise<MetadataBackend> {
+  await refuseUnmigrated(node.host.disk, node.config)
   if (usesEtcd(node.properties)) return (await import('./etcd-backend.ts')).etcdBackend(node)
   return isBrokerOnly(node.properties) ? remoteBackend(node) : localBackend(node)
 }

@@ -19,6 +19,7 @@ import { LogStore } from './etcd/store.ts'
 import { announceSurvivor, survivorIds } from './etcd/survivors.ts'
 import { EtcdJoin, hasOwnMetadata, lossIn, restoreAdvice } from './etcd-join.ts'
 import { CopyWriter } from './metadata-copy.ts'
+import { MoveStore } from './move/move-store.ts'
 
 interface Connected {
   readonly client: EtcdClient
@@ -27,14 +28,10 @@ interface Connected {
 }
 
 export async function etcdBackend(node: NodeContext): Promise<MetadataBackend> {
-  const { host, config, shutdownHooks } = node
-  const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
-  const tls = endpoints.some(({ isTls }) => isTls) ? await node.openEtcdTls() : undefined
+  const { host, config } = node
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
-  const client = new EtcdClient(host, endpoints, { tls, login: loginOf(node) }, () => slowdown.factor)
-  shutdownHooks.push(() => client.close())
-  const store = new LogStore(client, config.get('milena.cluster.name'))
-  const join = new EtcdJoin(node, store, () => survivorIds(client, store.keys))
+  const { client, store, moves } = await connectEtcd(node, () => slowdown.factor)
+  const join = new EtcdJoin(node, store, moves, () => survivorIds(client, store.keys))
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     asksOthersForClusterId: true,
@@ -43,9 +40,18 @@ export async function etcdBackend(node: NodeContext): Promise<MetadataBackend> {
   }
 }
 
-function loginOf({ config }: NodeContext) {
+export async function connectEtcd(
+  { host, config, shutdownHooks, openEtcdTls }: Pick<NodeContext, 'host' | 'config' | 'shutdownHooks' | 'openEtcdTls'>,
+  slowdown?: () => number,
+) {
+  const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
+  const tls = endpoints.some(({ isTls }) => isTls) ? await openEtcdTls() : undefined
   const [name, password] = [config.get('milena.etcd.user'), config.get('milena.etcd.password')]
-  return name === null || password === null ? undefined : { name, password }
+  const login = name === null || password === null ? undefined : { name, password }
+  const client = new EtcdClient(host, endpoints, { tls, login }, slowdown)
+  shutdownHooks.push(() => client.close())
+  const store = new LogStore(client, config.get('milena.cluster.name'))
+  return { client, store, moves: new MoveStore(client, store) }
 }
 
 function open(

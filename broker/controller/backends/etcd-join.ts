@@ -5,6 +5,7 @@
 //   a single node's      import its metadata log      refuse: two histories           refuse
 //   a member's           refuse, or restore           join; if etcd is behind,        refuse
 //                                                     refuse, or restore
+//   sealed for a move    wait for that move           join, if it is that move's      refuse
 //
 // An import marks the directories, writes etcd, and renames the metadata log, in this order. From the mark on the
 // directory cannot start as a single node, and a start after a crash finishes the import. Another node may
@@ -16,7 +17,6 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { logDirPath, logDirPaths } from '../../config/log-dir-path.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { LogPosition } from '../../metadata/controller-channel.ts'
 import { MetadataImage } from '../../metadata/image.ts'
@@ -32,19 +32,23 @@ import type { ClusterState, LogStore, Snapshot } from './etcd/store.ts'
 import { openLocalQuorum } from './local-backend.ts'
 import { findMarker, mark, unmark } from './marker.ts'
 import { readCopy } from './metadata-copy.ts'
+import { chooseLog, type MoveRecord, missingText, otherMoveText } from './move/move-record.ts'
+import type { MoveStore } from './move/move-store.ts'
+import { IMPORTED_SUFFIX, Seal } from './move/seal.ts'
 
 const RETRY_MS = 250
 const ANNOUNCED_WITHIN_MS = 1500
-const IMPORTED_SUFFIX = '.imported'
 const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and start this node before any other'
 const CONTROLLER_FIRST = "this node was a broker of one controller, so start that controller's node first"
+const MOVE_FIRST = "to leave Kafka's controllers, run milena cluster move-to-etcd on every node first"
 const RESTORE = 'milena.etcd.restore.offset'
 
 /** Whether the directories are opened as a single node's: they were never a member's, or an import is unfinished. */
 export function hasOwnMetadata(disk: Disk, config: BrokerConfig): boolean {
-  if (findMarker(disk, config) === null) return true
-  const path = logDirPath(config.get('metadata.log.dir') || logDirPaths(config.get('log.dirs'))[0]!)
-  return findMarker(disk, config, ['etcd']) !== null && hasMetadataLog(disk, `${path}/${METADATA_LOG}`)
+  const seal = new Seal(disk, config)
+  // A broker's directory may still have the copy of the log that Kafka kept there.
+  if (seal.exists || findMarker(disk, config, ['brokerOnly']) !== null) return false
+  return findMarker(disk, config) === null || hasMetadataLog(disk, seal.logPath)
 }
 
 /** How etcd has lost what this node has seen committed; null if it has not, as far as its head shows. */
@@ -68,18 +72,26 @@ export function restoreAdvice({ endOffset }: LogPosition): string {
   return `this node's copy of the metadata ends at offset ${endOffset}; to write it back, ${advice}`
 }
 
+function unfinished(move: MoveRecord): EtcdError {
+  const { log, missingIds } = chooseLog(move, [])
+  const where = log === null ? `on ${missingText(missingIds)}` : 'again on any node'
+  return new EtcdError('unavailable', `the metadata has not moved yet: run milena cluster move-to-etcd ${where}`)
+}
+
 export class EtcdJoin {
   readonly #node: NodeContext
   readonly #store: LogStore
+  readonly #moves: MoveStore
   readonly #survivorIds: () => Promise<string[]>
   #isStopped = false
   /** When a step last failed, on the monotonic clock. */
   #outageMs = Number.NEGATIVE_INFINITY
 
-  constructor(node: NodeContext, store: LogStore, survivorIds: () => Promise<string[]>) {
+  constructor(node: NodeContext, store: LogStore, moves: MoveStore, survivorIds: () => Promise<string[]>) {
     this.#survivorIds = survivorIds
     this.#node = node
     this.#store = store
+    this.#moves = moves
     node.shutdownHooks.push(() => {
       this.#isStopped = true
     })
@@ -109,6 +121,7 @@ export class EtcdJoin {
     const store = this.#store
     const paths = directories.map(({ path }) => path)
     const copy = readCopy(this.#node.hostOf('metadata'), paths)
+    await this.#finishMove(storage)
     const applied = copy?.mark ?? { endOffset: 0, epoch: 0 }
     const ownLog = metadata === null ? null : `${metadata.path}/${METADATA_LOG}`
     const isImport = ownLog !== null && hasMetadataLog(host.disk, ownLog)
@@ -116,6 +129,8 @@ export class EtcdJoin {
       for (const path of paths) mark(host.disk, path, 'etcd')
     }
     const wasMarked = findMarker(host.disk, config, ['etcd']) !== null
+    // A further core follows its node's first broker, which has passed this check.
+    const isFromKraft = !wasMarked && (isImport || metadata === null) && config.get('milena.core.role') === null
     const ownId = isImport ? metadata!.directoryId : undefined
     let imported: Snapshot | undefined
     await this.#untilSettled(async (state) => {
@@ -126,6 +141,10 @@ export class EtcdJoin {
         const importedFrom = ownId ?? cluster?.importedFrom
         await store.create(clusterId, randomUuid(host.random), snapshot, head, { importedFrom, isTiered })
         return null
+      }
+      if (isFromKraft && cluster?.clusterId === clusterId && (await this.#hasMoved())) {
+        const found = `has taken no part in the move to ${store.keys.prefix} in etcd`
+        throw new StorageFault(first.path, `${found}: run milena cluster move-to-etcd on this node first`)
       }
       // A write of this import that is still in flight cannot succeed any more.
       const isOvertaken = isImport && cluster !== null && cluster.importedFrom !== ownId
@@ -145,7 +164,8 @@ export class EtcdJoin {
       const loss = lossIn(state, store, clusterId, applied)
       if (loss === null) return { result: null }
       if (copy === null || config.get(RESTORE) !== applied.endOffset) {
-        const advice = copy?.mark.controllers === undefined ? restoreAdvice(applied) : CONTROLLER_FIRST
+        const otherwise = isFromKraft && copy === null ? MOVE_FIRST : restoreAdvice(applied)
+        const advice = copy?.mark.controllers === undefined ? otherwise : CONTROLLER_FIRST
         throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${advice}`)
       }
       host.logger.warn("writing this node's copy of the metadata to etcd", { endOffset: applied.endOffset })
@@ -160,6 +180,25 @@ export class EtcdJoin {
     return copy?.mark ?? null
   }
 
+  /** A node that is sealed joins only the cluster that its own move has created. */
+  async #finishMove({ first }: NodeStorage): Promise<void> {
+    const seal = new Seal(this.#node.host.disk, this.#node.config)
+    if (!seal.isPending) return
+    const moveId = seal.readMoveId()
+    await this.#untilSettled(async () => {
+      const { cluster, move } = await this.#moves.read()
+      if (cluster?.importedFrom === moveId) return { result: null }
+      if (cluster === null && move?.id === moveId) throw unfinished(move)
+      throw new StorageFault(first.path, otherMoveText(this.#store.keys.prefix))
+    })
+    seal.setLogAside()
+  }
+
+  async #hasMoved(): Promise<boolean> {
+    const { cluster, move } = await this.#moves.read()
+    return move !== null && cluster?.importedFrom === move.id
+  }
+
   /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
   async #mayCreate(): Promise<boolean> {
     const { clock, timers } = this.#node.host
@@ -168,6 +207,8 @@ export class EtcdJoin {
       const found = `etcd has lost the cluster at ${this.#store.keys.prefix}, whose nodes ${ids.join(', ')} still run`
       throw new EtcdError('unavailable', `${found}: restore it as "Backup and restore" in docs/guides/etcd.md says`)
     }
+    const { cluster, move } = await this.#moves.read()
+    if (cluster === null && move !== null && move.reports.length > 0) throw unfinished(move)
     if (clock.monotonic() - this.#outageMs >= ANNOUNCED_WITHIN_MS) return true
     await sleep(timers, RETRY_MS)
     return false

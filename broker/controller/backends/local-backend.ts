@@ -4,7 +4,6 @@
 import { METADATA_COPY, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
-import { logDirPath, logDirPaths } from '../../config/log-dir-path.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { LocalChannel } from '../channel.ts'
 import { Controller } from '../controller.ts'
@@ -17,7 +16,7 @@ import { beforeFirstRecord, Probation, refuseSuperseded } from './probation.ts'
 export async function localBackend(node: NodeContext): Promise<MetadataBackend> {
   const { host, config } = node
   refuseMarkedDirectories(host.disk, config)
-  const path = logDirPath(config.get('metadata.log.dir') || logDirPaths(config.get('log.dirs'))[0] || '')
+  const path = config.metadataDirPath
   const hasCopy = exists(host.disk, `${path}/${METADATA_COPY}`)
   const restored = hasCopy ? await (await import('./broker-copy.ts')).restoreFromCopy(node, path) : null
   return {

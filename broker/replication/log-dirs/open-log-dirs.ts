@@ -14,7 +14,7 @@ import type { StorageEnvironment } from '../../../storage/environment.ts'
 import { METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { logDirPath, logDirPaths } from '../../config/log-dir-path.ts'
+import { logDirPaths } from '../../config/log-dir-path.ts'
 import type { MetadataDirectory } from '../../controller/backends/backend.ts'
 import { hasMetadataLog } from '../../controller/log-check.ts'
 
@@ -38,7 +38,7 @@ export function openLogDirs(
   onOpen: (directory: LogDirectory) => void,
 ): LogDirs {
   const paths = logDirPaths(config.get('log.dirs'))
-  const metadataPath = backend.isLocal ? logDirPath(config.get('metadata.log.dir') || paths[0] || '') : null
+  const metadataPath = backend.isLocal ? config.metadataDirPath : null
   const { disk } = environment.host
   if (!config.get('milena.auto.format.enable')) for (const path of paths) refuseUnformatted(disk, path)
   const online: LogDirectory[] = []

@@ -35,8 +35,10 @@ t.test('a directory of Kafka before 3.7 is given a directory.id, once', async (t
   t.strictSame(readMetaProperties(host.disk, '/data'), first)
 })
 
-t.test('a directory of a ZooKeeper cluster is refused with advice', async (t) => {
+t.test('version 0 names the node by broker.id, and is refused if it is too old to have a cluster id', async (t) => {
   const { disk } = simulate(1).node('a').host
   writeFile(disk, '/data/meta.properties', 'version=0\nbroker.id=0\ncluster.id=x\n')
+  t.match(readMetaProperties(disk, '/data'), { nodeId: 0, clusterId: 'x' })
+  writeFile(disk, '/data/meta.properties', 'version=0\nbroker.id=0\n')
   t.throws(() => readMetaProperties(disk, '/data'), /ZooKeeper: migrate the cluster to KRaft/)
 })

@@ -8,6 +8,7 @@
 //                 /log/<offset>/<epoch>/<part>   the KRaft batches of one append; numbers padded to 20 digits
 //                 /snapshot                      JSON: the newest complete snapshot, and where the log starts
 //                 /snapshot-parts/<id>/<part>    a KRaft snapshot
+//                 /move                          JSON: the nodes that have left a KRaft quorum (move/move-record.ts)
 
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { KeyValue } from './client.ts'
@@ -23,7 +24,7 @@ export const layoutOf = ({ isTiered }: Head): number => (isTiered ? 2 : 1)
 export interface ClusterRecord {
   readonly layout: number
   readonly clusterId: string
-  /** The id of the directory whose metadata log the cluster began with, if any. */
+  /** The id of the directory or the move whose metadata log the cluster began with, if any. */
   readonly importedFrom?: string | undefined
 }
 
@@ -70,6 +71,7 @@ export class Keys {
   readonly log: string
   readonly snapshot: string
   readonly snapshotParts: string
+  readonly move: string
 
   constructor(clusterName: string) {
     this.prefix = `/milena/${clusterName}/`
@@ -81,6 +83,7 @@ export class Keys {
     this.log = `${this.prefix}log/`
     this.snapshot = `${this.prefix}snapshot`
     this.snapshotParts = `${this.prefix}snapshot-parts/`
+    this.move = `${this.prefix}move`
   }
 
   /** Sorts before all keys of this offset and after those of lower ones. */

@@ -28,7 +28,7 @@ import { MemoryLog } from './memory-log.ts'
 export const PART_SIZE = 512 * 1024
 /** Most values of the log have a few hundred bytes; those of a snapshot are whole parts. */
 const LOG_PAGE = 256
-const SNAPSHOT_PAGE = 8
+export const SNAPSHOT_PAGE = 8
 
 export interface ClusterState {
   /** null: etcd has no cluster of this name. */
@@ -47,6 +47,10 @@ export interface StoredLog {
   readonly snapshot: Snapshot | null
   readonly snapshotRevision: string
   readonly log: MemoryLog
+}
+
+interface CreateOptions extends Pick<ClusterRecord, 'importedFrom'>, Pick<Head, 'isTiered'> {
+  readonly onlyIf?: Compare
 }
 
 /** Every method rejects with EtcdError. A result of false means that another node has written first. */
@@ -79,7 +83,7 @@ export class LogStore {
     writer: string,
     snapshot: Snapshot | null,
     replaced: Head | null,
-    { importedFrom, isTiered = false }: Pick<ClusterRecord, 'importedFrom'> & Pick<Head, 'isTiered'> = {},
+    { importedFrom, isTiered = false, onlyIf }: CreateOptions = {},
   ): Promise<void> {
     const { keys } = this
     const unchanged = replaced === null ? { key: keys.head, modRevision: ABSENT } : this.#headIs(replaced)
@@ -100,7 +104,7 @@ export class LogStore {
       }
       operations.push(...this.#snapshotSwitch(snapshot, writer, endOffset))
     }
-    await this.#client.txn([unchanged], operations)
+    await this.#client.txn(onlyIf === undefined ? [unchanged] : [unchanged, onlyIf], operations)
   }
 
   /** Announces that a node is about to take over, so that the others do not read the log in vain. */

@@ -1,0 +1,54 @@
+// Puts together what `milena cluster move-to-etcd` needs of a node: its settings, its directories and a client of etcd.
+
+import { DiskError } from '../../host/disk.ts'
+import type { Host } from '../../host/host.ts'
+import { KeyUnavailable } from '../../storage/log-cipher.ts'
+import { StorageFault } from '../../storage/storage-fault.ts'
+import { BrokerConfig } from '../config/broker-config.ts'
+import { usesEtcd } from '../config/etcd.ts'
+import type { Properties } from '../config/properties.ts'
+import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
+import { connectEtcd } from '../controller/backends/etcd-backend.ts'
+import { LeavingNode } from '../controller/backends/move/leaving-node.ts'
+import { Move, type MoveProgress } from '../controller/backends/move/move.ts'
+import { refuseUnmigrated } from '../controller/backends/zookeeper.ts'
+import { checkHosts, ListenerError } from '../network/listeners.ts'
+import { openEtcdTls } from '../security/tls/etcd-tls.ts'
+import { type ShutdownHook, shutDown } from './assembly.ts'
+import { ConfigError } from './options.ts'
+import { setUpNode } from './setup.ts'
+
+export type MoveResult = MoveProgress & Pick<LeavingNode, 'nodeId' | 'clusterId' | 'isBroker'>
+
+/**
+ * `properties` are those with which the node will run on etcd. The move does not wait for the nodes in `lostIds`.
+ * @throws {ConfigError} for a problem that the operator can correct.
+ */
+export async function moveToEtcd(
+  host: Host,
+  properties: Properties,
+  action: 'check' | 'run' | 'undo',
+  lostIds: readonly number[] = [],
+): Promise<MoveResult> {
+  if (!usesEtcd(properties)) throw new ConfigError('the settings name no etcd: set milena.etcd.endpoints')
+  const shutdownHooks: ShutdownHook[] = []
+  const config = new BrokerConfig(properties)
+  const context = { host, config, properties, shutdownHooks, hostOf: () => host }
+  try {
+    await refuseUnmigrated(host.disk, config)
+    const node = new LeavingNode(context)
+    const { nodeId, clusterId, isBroker } = node
+    // Listeners, keys and logins that would stop the broker's start have to fail while there is a way back.
+    if (isBroker && action !== 'undo') {
+      await checkHosts(host.network, (await setUpNode(host, properties, shutdownHooks, undefined)).listeners)
+    }
+    const { moves } = await connectEtcd({ ...context, openEtcdTls: () => openEtcdTls(context, new Map()) })
+    return { nodeId, clusterId, isBroker, ...(await new Move(host, node, moves)[action](lostIds)) }
+  } catch (error) {
+    if (error instanceof EtcdError) throw new ConfigError(`${error.message}; the command can be repeated`)
+    const isCorrectable = [DiskError, StorageFault, ListenerError, KeyUnavailable].some((one) => error instanceof one)
+    throw isCorrectable && error instanceof Error ? new ConfigError(error.message) : error
+  } finally {
+    await shutDown(host, shutdownHooks)
+  }
+}

@@ -1,0 +1,118 @@
+// The directories of a node that leaves its KRaft quorum: what they hold, whether the node is stopped, and their seal.
+
+import { NetworkError } from '../../../../host/network.ts'
+import { nodeOf } from '../../../../protocol/broker-ids.ts'
+import { readMetaProperties } from '../../../../storage/directory/meta-properties.ts'
+import { LOCK } from '../../../../storage/file-names.ts'
+import { StorageFault } from '../../../../storage/storage-fault.ts'
+import { logDirPaths } from '../../../config/log-dir-path.ts'
+import { unsupportedFeature } from '../../../metadata/unsupported-features.ts'
+import { ListenerError, parseListeners } from '../../../network/listeners.ts'
+import { partitionsOf } from '../../partition-change.ts'
+import { readStoredLog, type StoredMetadata } from '../../stored-log.ts'
+import type { NodeContext } from '../backend.ts'
+import { findMarker, mark, unmark } from '../marker.ts'
+import { Seal } from './seal.ts'
+
+type Context = Pick<NodeContext, 'host' | 'config' | 'shutdownHooks'>
+
+export class LeavingNode {
+  readonly nodeId: number
+  readonly clusterId: string
+  /** The directory that holds the metadata log, and its id. */
+  readonly path: string
+  readonly directoryId: string | null
+  /** False for a node that is only a controller, and so is not needed after the move. */
+  readonly isBroker: boolean
+  readonly seal: Seal
+  readonly #context: Context
+  readonly #paths: readonly string[]
+  #isLocked = false
+
+  /** @throws {StorageFault} unless all directories are this node's. */
+  constructor(context: Context) {
+    const { host, config } = context
+    this.#context = context
+    this.nodeId = config.nodeId
+    this.path = config.metadataDirPath
+    this.seal = new Seal(host.disk, config)
+    const controllerNames = (config.get('controller.listener.names') ?? []).map((name) => name.toUpperCase())
+    this.isBroker = this.#listeners.some(({ name }) => !controllerNames.includes(name))
+    this.#paths = [...new Set([this.path, ...(this.isBroker ? logDirPaths(config.get('log.dirs')) : [])])]
+    const own = readMetaProperties(host.disk, this.path)
+    for (const path of this.#paths) {
+      const found = readMetaProperties(host.disk, path)
+      if (found?.nodeId === this.nodeId && found.clusterId === own?.clusterId) continue
+      const what = found === null ? 'is not formatted' : `belongs to node ${found.nodeId} of cluster ${found.clusterId}`
+      throw new StorageFault(path, `${what}: set node.id, log.dirs and metadata.log.dir as the node has had them`)
+    }
+    this.clusterId = own!.clusterId
+    this.directoryId = own!.directoryId
+  }
+
+  /** Whether the node has started on etcd, after a move or without one. */
+  get isOnEtcd(): boolean {
+    const { host, config } = this.#context
+    return this.seal.exists ? !this.seal.isPending : findMarker(host.disk, config, ['etcd']) !== null
+  }
+
+  /** null on a Milena broker, which does not keep its log. @throws {StorageFault} if Milena cannot serve the log. */
+  readLog(): StoredMetadata | null {
+    const { host, config } = this.#context
+    if (findMarker(host.disk, config, ['brokerOnly']) !== null) return null
+    const stored = readStoredLog(host.disk, this.seal.logPath)
+    if (stored === null) {
+      const advice = 'correct metadata.log.dir, or let Kafka run on this node until it has caught up'
+      throw new StorageFault(this.seal.logPath, `holds no metadata: ${advice}`)
+    }
+    const reason = unsupportedFeature(stored.image, this.isBroker && config.get('remote.log.storage.system.enable'))
+    if (reason !== null) throw new StorageFault(this.path, reason)
+    return stored
+  }
+
+  /**
+   * Throws unless the node is stopped, and keeps it from starting until the shutdown hooks run. The locks alone would
+   * not do: a Kafka that is broker and controller votes before it takes them, and after it has released them.
+   */
+  async lock(): Promise<void> {
+    if (this.#isLocked) return
+    const { host, shutdownHooks } = this.#context
+    for (const path of this.#paths) {
+      const lock = host.disk.lock(`${path}/${LOCK}`)
+      shutdownHooks.push(() => lock.release())
+    }
+    for (const address of this.#listeners) {
+      try {
+        const listener = await host.network.listen(address, (connection) => connection.destroy())
+        shutdownHooks.push(() => listener.close())
+      } catch (error) {
+        if (!(error instanceof NetworkError)) throw error
+        throw new ListenerError(`${error.message}: run this on the node's machine, after its process has ended`)
+      }
+    }
+    this.#isLocked = true
+  }
+
+  /** The seal stops Kafka, and the markers stop every release of Milena that has the old settings. */
+  sealFor(moveId: string): void {
+    this.seal.write(moveId)
+    for (const path of this.#paths) mark(this.#context.host.disk, path, 'etcd')
+  }
+
+  unseal(): void {
+    for (const path of this.#paths) unmark(this.#context.host.disk, path, 'etcd')
+    this.seal.remove()
+  }
+
+  get #listeners() {
+    return parseListeners('listeners', this.#context.config.get('listeners'))
+  }
+}
+
+/** Leaves out brokers that were emptied and stopped but never unregistered. */
+export function nodeIdsOf({ image, voters }: StoredMetadata): number[] {
+  const ids = new Set(voters.map(({ nodeId }) => nodeId))
+  for (const { id, fenced } of image.brokers.values()) if (!fenced) ids.add(nodeOf(id))
+  for (const { partition } of partitionsOf(image)) for (const id of partition.replicas) ids.add(nodeOf(id))
+  return [...ids].sort((left, right) => left - right)
+}

@@ -1,0 +1,68 @@
+// milena cluster move-to-etcd: one node's part in replacing Kafka's controllers. It works on the node's directories,
+// and calls no broker.
+
+import { type Command, Option } from 'commander'
+import { missingText } from '../../broker/controller/backends/move/move-record.ts'
+import { parseServe } from '../arguments.ts'
+import type { Context } from '../context.ts'
+import { CommandFailure } from '../failure.ts'
+import { destructive, examples, integer, repeated } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+
+interface Options {
+  readonly undo?: boolean
+  readonly without?: readonly number[]
+}
+
+const WAY_BACK = 'You can go back with --undo until the command has run on the last node.'
+
+export function registerMove(cluster: Command, context: Context): void {
+  const undo = new Option('--undo', 'Let this node start with its old settings again, unless the metadata has moved')
+  examples(
+    destructive(cluster.command('move-to-etcd')),
+    'milena cluster move-to-etcd etcd.properties --dry-run',
+    'milena cluster move-to-etcd etcd.properties && milena serve etcd.properties',
+  )
+    .description("Move the metadata from Kafka's controllers to etcd; run it on every stopped broker and controller")
+    .argument('[settings...]', 'The properties file and key=value pairs with which this node will run on etcd')
+    .option('--without <node>', 'Do not wait for this node, which is down; may be repeated', repeated(integer(0)))
+    .addOption(undo.conflicts(['dryRun', 'without']))
+    .action((settings: string[], options: Options) => move(context, settings, options))
+}
+
+async function move(context: Context, settings: readonly string[], { undo, without = [] }: Options): Promise<void> {
+  const { output, isDryRun } = context
+  const [{ moveToEtcd }, { ConfigError }, { loadConfiguration }, secrets, host] = await Promise.all([
+    import('../../broker/assembly/move-to-etcd.ts'),
+    import('../../broker/assembly/options.ts'),
+    import('../configuration.ts'),
+    import('../secret-arguments.ts'),
+    context.host(),
+  ])
+  secrets.hideSecretArguments()
+  const { properties, warnings } = loadConfiguration(parseServe({}, settings), process.env)
+  for (const warning of warnings) output.warn(warning)
+  if (!undo) await context.confirm(`${WAY_BACK} Take this node away from Kafka's controllers?`)
+  const action = undo ? 'undo' : isDryRun ? 'check' : 'run'
+  const result = await moveToEtcd(host, properties, action, without).catch((error: unknown) => {
+    throw error instanceof ConfigError ? new CommandFailure(error.message) : error
+  })
+  const { nodeId, clusterId, isBroker, state, missingIds } = result
+  const missing = missingText(missingIds)
+  const lines = {
+    unchanged: undo
+      ? [`Node ${nodeId} can start with its old settings.`]
+      : [`Node ${nodeId} is ready. Stop the cluster, and run this without --dry-run on ${missing}.`, WAY_BACK],
+    sealed: [`Node ${nodeId} is sealed. The move waits for ${missing}.`, WAY_BACK],
+    moved: [
+      `The metadata of cluster ${clusterId} has moved to etcd. There is no way back to Kafka's controllers.`,
+      isBroker ? 'Start this node with milena serve and the same settings.' : 'This controller is no longer needed.',
+    ],
+  }[state]
+  if (!isDryRun && missingIds.some((id) => without.includes(id))) {
+    output.warn('a majority of the controllers must take part, whatever --without says')
+  }
+  output.result(snakeCase({ ...result, dryRun: isDryRun }), () => {
+    for (const line of lines) output.line(line)
+  })
+}
