@@ -249,6 +249,8 @@ t.test('DescribeQuorum shows the controller as the leader and the others as obse
   t.strictSame([leaderId, observers.map(({ replicaId }) => replicaId)], [cluster.controllerId, cluster.standbys])
   const featureUpdates = [{ feature: 'kraft.version', maxVersionLevel: 1, upgradeType: 1 }]
   t.match((await client.request('UpdateFeatures', 2, { timeoutMs: 1000, featureUpdates })).errorMessage, /in etcd/)
+  featureUpdates.push({ feature: 'metadata.version', maxVersionLevel: 33, upgradeType: 1 })
+  t.equal((await client.request('UpdateFeatures', 2, { timeoutMs: 1000, featureUpdates })).errorCode, ErrorCode.NONE)
 })
 
 await t.test('the lease grows only after repeated short tenures, and for two minutes', async (t) => {
