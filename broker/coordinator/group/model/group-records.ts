@@ -111,6 +111,8 @@ export const oldReadersFormat: RecordFormat<GroupRecord> = {
     if (record.kind !== 'offset' || record.value === null || offsetCommitVersion(record.value) < 4) {
       return groupRecordFormat.encode(record)
     }
+    // Version 3 has no place for the tagged field with which a mirror marks its copies.
+    if (record.value.unknownTaggedFields !== undefined) return groupRecordFormat.encode(record)
     const { key, value } = groupRecordFormat.encode({ ...record, value: { ...record.value, topicId: ZERO_UUID } })
     const topicId = Buffer.from(record.value.topicId, 'base64url')
     return { key, value: Buffer.concat([value!, Uint8Array.of(TRAILER_VERSION), topicId]) }
