@@ -2,9 +2,11 @@
 
 import { type Command, Option } from 'commander'
 import { callMirrors } from '../../client/admin/mirrors.ts'
+import { hasCode } from '../../client/errors.ts'
+import { MIRROR_ERROR_CODES } from '../../protocol/messages/cluster/mirror-calls.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
-import { ExitCode } from '../failure.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, duration, examples, integer, keyValue, repeated } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { byteRate } from './byte-rate.ts'
@@ -55,7 +57,7 @@ export function register(mirrors: Command, context: Context): void {
   withSettings(examples(mirrors.command('check'), `milena mirrors check ${SOURCE}`), true)
     .description('Say what a mirror would copy, and exit with 1 if something would not move')
     .action(async (options: SettingOptions) => {
-      const check = await callMirrors(await context.kafka(), 'check', await requestOf(context, options))
+      const check = await callMirrors(await context.kafka(), 'check', await requestOf(context, options)).catch(explain)
       output.result(snakeCase(check), () => printCheck(output, 'A mirror would copy', check))
       if (check.findings.some(({ level }) => level === 'error')) context.exitCode = ExitCode.FAILED
     })
@@ -63,7 +65,8 @@ export function register(mirrors: Command, context: Context): void {
   withSettings(named('create', `move ${SOURCE}`, "shop --source old:9092 --topics 'shop.*' --throttle 50MB"), true)
     .description("Begin to copy another cluster's topics and groups")
     .action(async (name: string, options: SettingOptions) => {
-      const check = await callMirrors(await context.kafka(), 'create', { name, ...(await requestOf(context, options)) })
+      const request = { name, ...(await requestOf(context, options)) }
+      const check = await callMirrors(await context.kafka(), 'create', request).catch(explain)
       output.result(snakeCase({ name, ...check }), () => printCheck(output, `Created ${name}, which copies`, check))
     })
 
@@ -105,7 +108,7 @@ export function register(mirrors: Command, context: Context): void {
     .action(async (name: string, options: SettingOptions) => {
       const { settings, login } = await requestOf(context, options)
       if (login === undefined && Object.keys(settings).length === 0) throw new UsageError('give a setting to change')
-      await callMirrors(await context.kafka(), 'update', { name, settings, login })
+      await callMirrors(await context.kafka(), 'update', { name, settings, login }).catch(explain)
       output.result({ name }, `Changed ${name}.`)
     })
 
@@ -113,6 +116,13 @@ export function register(mirrors: Command, context: Context): void {
     .description('Delete a mirror and keep its topics; those that it still copies are promoted by force')
     .option(...TIMEOUT)
     .action((name: string, options: WaitOptions) => remove(context, name, options))
+}
+
+/** A broker's failure to reach the source reads like this command's failure to reach the broker. */
+function explain(error: unknown): never {
+  if (!hasCode(error, MIRROR_ERROR_CODES.unavailable) || error.kind !== 'response') throw error
+  const hint = "To test the source, run on a broker's machine: milena doctor --bootstrap SOURCE --command-config FILE"
+  throw new CommandFailure(`the cluster reports: ${error.message}`, ExitCode.FAILED, hint)
 }
 
 async function requestOf(context: Context, options: SettingOptions) {

@@ -44,7 +44,7 @@ t.test('promote waits through a restart, names what is left behind, and succeeds
   await world.startAll()
   const result = await world.runUntilSettled(running)
   t.same(result.promoted, ['a', 'b'])
-  t.match(result.findings[0], { subject: 'topic taken' })
+  t.same(result.left_behind, ['taken'])
   t.equal((await world.target.produce('b', ['x'])).errorCode, 0)
   t.same(await run(world, promote), result)
   t.equal((await run(world, remove)).question, null)

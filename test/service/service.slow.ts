@@ -3,6 +3,9 @@
 import { createHash, createHmac } from 'node:crypto'
 import { setTimeout as realDelay } from 'node:timers/promises'
 import t from 'tap'
+import { loadRecoveryCalls } from '../../broker/api/handlers/cluster/milena-call.ts'
+import { loadMirrors } from '../../broker/mirror/on-demand.ts'
+import '../../broker/security/client-login/stored.ts'
 import { JsonSource } from '../../client/records/json-source.ts'
 import { parseTarget } from '../../host/http.ts'
 import type { SimulatedHttp } from '../../host/simulated/http.ts'
@@ -14,6 +17,9 @@ import { Nodes, WITH_KEY } from '../harness/nodes.ts'
 import { type Operation, RequestGenerator } from './generated-requests.ts'
 import { ADMIN_PASSWORD, loginBody, RestClient, type RestResponse, SERVICE } from './rest-client.ts'
 import { SIGNED_REQUESTS, SIGNING_SECRET } from './signed-requests.ts'
+
+// Generated requests reach these modules, and virtual time would race ahead during their import.
+await Promise.all([loadMirrors(), loadRecoveryCalls()])
 
 const TOKENS = '/v3/auth/tokens'
 const KEYS = '/v3.0/OS-CREDENTIAL/credentials'

@@ -62,13 +62,21 @@ export async function promote(context: Context, name: string, options: PromoteOp
   const promoted = topics.map((topic) => topic.name)
   const stillMirrored = status.topics.filter(isPending).map((topic) => topic.name)
   const findings = [...grouped(status.findings), ...problemsOf({ findings: [], topics })]
-  output.result(snakeCase({ name, promoted, stillMirrored, aborted: abortedOf(topics), findings }), () => {
+  const leftBehind = patterns === null ? leftOutOf(status) : []
+  output.result(snakeCase({ name, promoted, stillMirrored, leftBehind, aborted: abortedOf(topics), findings }), () => {
     output.line(`Promoted ${countOf(promoted.length, 'topic')} of ${name}. Producers can now write here.`)
     if (stillMirrored.length > 0) output.line(`Still mirrored: ${stillMirrored.join(', ')}`)
     if (force && abortedOf(topics).length === 0) output.line('No transaction had to be aborted.')
     printAborted(output, topics)
     printFindings(output, findings)
+    if (leftBehind.length > 0) output.line(`Left behind, for another mirror to copy: ${leftBehind.join(', ')}`)
   })
+}
+
+function leftOutOf({ findings, topics }: MirrorStatus): string[] {
+  const errors = findings.filter(({ level }) => level === 'error')
+  const names = new Set(errors.flatMap(({ subject }) => /^topic (.+)/.exec(subject)?.[1] ?? []))
+  return [...names].filter((name) => !topics.some((topic) => topic.name === name))
 }
 
 /** What keeps the promotion from ending without an operator. */

@@ -13,6 +13,7 @@ const Count = (description: string) => Type.Integer({ description })
 const Figure = (description: string) => nullable(Count(description))
 
 const Settings = Type.Object({
+  // The port is required, so that no arbitrary word is taken for a host to connect to.
   source: Type.Array(Type.String({ maxLength: 1024, pattern: ':\\d{1,5}$', description: 'HOST:PORT' }), {
     maxItems: 100,
   }),
