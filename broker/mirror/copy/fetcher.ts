@@ -18,9 +18,11 @@ import type { Fetched, PartitionCopy, Route } from './partition-copy.ts'
 const MAX_WAIT_MS = 500
 /** How often a partition that waits for this cluster is looked at. The delay grows while nothing is fetched. */
 const LOCAL_WAIT = { firstMs: 1, maxMs: 100 }
-/** Every request lists all partitions. After a small response, this pause keeps that from taking a whole core. */
+/** Each listed partition costs both sides CPU time. After a small response, this pause keeps that below a core. */
 const PAUSE_MS_PER_PARTITION = 0.1
 const SMALL_RESPONSE_SIZE = 256 * 1024
+/** A few partitions with a backlog fill a response. Only so many are listed, until the pause for all has passed. */
+const MAX_BEHIND = 32
 const PARTITION_SIZE = 1024 * 1024
 /** The versions before this one do not tell the log start offset. */
 export const MIN_VERSION = 5
@@ -44,11 +46,16 @@ interface Asked {
 
 const isCurrent = ({ copy, route }: Omit<Asked, 'offset'>): boolean => copy.route === route && copy.isLeading
 
+const pauseFor = ({ length }: readonly Asked[]): number => Math.min(length * PAUSE_MS_PER_PARTITION, MAX_WAIT_MS)
+
 export class Fetcher {
   readonly #options: FetcherOptions
   /** A partition that got records moves to the end, because the source fills a response in the order of its request. */
   readonly #routes = new Map<PartitionCopy, Route>()
   readonly #localWait = new Backoff(LOCAL_WAIT)
+  /** The source has more records of these than it has sent. */
+  readonly #behind = new Set<PartitionCopy>()
+  #allDueAtMs = 0
   #written: Promise<unknown> | null = null
   #isRunning = false
 
@@ -72,11 +79,13 @@ export class Fetcher {
     const { host, limits } = this.#options
     while (this.#routes.size > 0) {
       const { maxSize, delayMs } = limits()
-      const asked = this.#due()
-      const waitMs = asked.length < this.#routes.size ? this.#localWait.next() : MAX_WAIT_MS
+      const asksAll = this.#behind.size === 0 || host.clock.monotonic() >= this.#allDueAtMs
+      const asked = this.#due(asksAll)
+      const waitMs = asksAll && asked.length === this.#routes.size ? MAX_WAIT_MS : this.#localWait.next()
       try {
         const isIdle = asked.length === 0 || delayMs > 0
         const pauseMs = isIdle ? Math.min(delayMs || waitMs, MAX_WAIT_MS) : await this.#fetch(asked, maxSize, waitMs)
+        if (asksAll && !isIdle) this.#allDueAtMs = host.clock.monotonic() + pauseFor(asked)
         if (pauseMs > 0 && this.#routes.size > 0) await sleep(host.timers, pauseMs)
       } catch (error) {
         for (const { copy } of asked.filter(isCurrent)) copy.fail(error)
@@ -85,14 +94,17 @@ export class Fetcher {
     this.#isRunning = false
   }
 
-  #due(): Asked[] {
+  #due(asksAll: boolean): Asked[] {
     const nowMs = this.#options.host.clock.monotonic()
     const asked: Asked[] = []
     for (const [copy, route] of this.#routes) {
-      if (isCurrent({ copy, route })) {
+      if (!isCurrent({ copy, route })) {
+        this.#routes.delete(copy)
+        this.#behind.delete(copy)
+      } else if (asksAll || (asked.length < MAX_BEHIND && this.#behind.has(copy))) {
         const offset = copy.nextOffset(nowMs)
         if (offset !== null) asked.push({ copy, route, offset })
-      } else this.#routes.delete(copy)
+      }
     }
     return asked
   }
@@ -124,6 +136,8 @@ export class Fetcher {
           else if (fetched.errorCode !== ErrorCode.NONE) one.copy.takeError(fetched.errorCode)
           else if (!firstFilled && fetched.highWatermark > one.offset) one.copy.takeSilence()
           else await this.#take(one, fetched, fetched === firstFilled).catch((error) => one.copy.fail(error))
+          if (firstFilled && fetched.highWatermark > one.copy.partition.log.logEndOffset) this.#behind.add(one.copy)
+          else this.#behind.delete(one.copy)
         }
       }
     } finally {
@@ -131,8 +145,7 @@ export class Fetcher {
     }
     this.#written = whenWritten(asked)
     if (outOfRange.length > 0) this.#askRanges(outOfRange)
-    const pauseMs =
-      frame.length < SMALL_RESPONSE_SIZE ? Math.min(asked.length * PAUSE_MS_PER_PARTITION, MAX_WAIT_MS) : 0
+    const pauseMs = frame.length < SMALL_RESPONSE_SIZE ? pauseFor(asked) : 0
     return Math.ceil(Math.max(pauseMs, Math.min(response.throttleTimeMs, MAX_QUOTA_WAIT_MS)))
   }
 
