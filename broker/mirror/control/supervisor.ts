@@ -130,10 +130,15 @@ export class Supervisor {
 
   #repeat(job: string, intervalMs: number, run: () => Promise<unknown>): void {
     const { clock } = this.#context.host
+    let lastTookMs = 0
     this.#add(job, async () => {
       const startMs = clock.monotonic()
       await run()
-      return Math.ceil(Math.min(MAX_REST_MS, Math.max(intervalMs, REST_FACTOR * (clock.monotonic() - startMs))))
+      const tookMs = clock.monotonic() - startMs
+      // A single slow run has waited for something, such as a new leader, and says nothing about the load.
+      const restMs = REST_FACTOR * Math.min(tookMs, lastTookMs)
+      lastTookMs = tookMs
+      return Math.ceil(Math.min(MAX_REST_MS, Math.max(intervalMs, restMs)))
     })
   }
 

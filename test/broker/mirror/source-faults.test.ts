@@ -195,3 +195,17 @@ t.test('an absent source is shown, and the copy stays readable', async (t) => {
   await world.caughtUp()
   t.same(await valuesOf(world.target, 'a'), ['0', '1'])
 })
+
+t.test('a source that has stood still once is followed as closely as before', async (t) => {
+  const world = await Mirrored.with()
+  await world.source.create('a')
+  await world.mirror()
+  await world.caughtUp()
+  world.sourceNode.pause()
+  await world.simulation.run(6000)
+  world.sourceNode.resume()
+  await world.simulation.run(500)
+  await world.source.create('b')
+  await world.simulation.run(4000)
+  t.equal((await world.operate('describe')).topics.length, 2)
+})
