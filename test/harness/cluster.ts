@@ -22,11 +22,17 @@ export class SimulatedCluster {
   /** By node id, as last started. */
   readonly brokers = new Map<number, Broker>()
   readonly #properties: Properties
+  readonly #prefix: string
   readonly #started = new Set<number>()
 
-  /** `properties` apply to every node. */
-  constructor(properties: Properties = {}, simulationSeed = seed, { etcdMembers = 0 } = {}) {
-    this.simulation = simulate(simulationSeed)
+  /** `properties` apply to every node. A second cluster takes the first one's `simulation`, and its own `prefix`. */
+  constructor(
+    properties: Properties = {},
+    simulationSeed = seed,
+    { etcdMembers = 0, simulation = simulate(simulationSeed), prefix = 'node' } = {},
+  ) {
+    this.simulation = simulation
+    this.#prefix = prefix
     this.etcd = etcdMembers === 0 ? null : new EtcdModel(this.simulation, etcdMembers)
     this.#properties = properties
   }
@@ -44,21 +50,29 @@ export class SimulatedCluster {
     return leader === null || leader.epoch === 0 ? null : leader.nodeId
   }
 
+  machine(id: number): string {
+    return `${this.#prefix}${id}`
+  }
+
   node(id: number): SimulatedNode {
-    return this.simulation.node(`node${id}`)
+    return this.simulation.node(this.machine(id))
   }
 
   /** Begins a start without running the simulation. A machine that has run before is restarted with its disk. */
   launch(id: number, properties: Properties = {}, signal?: AbortSignal): Promise<Broker> {
     const host = this.#started.has(id) ? this.node(id).restart() : this.node(id).host
     this.#started.add(id)
-    const listeners = `PLAINTEXT://node${id}:9092`
+    const listeners = `PLAINTEXT://${this.machine(id)}:9092`
     const role =
       this.etcd !== null
         ? { listeners, 'milena.etcd.endpoints': this.etcd.endpoints }
         : id === CONTROLLER_ID
-          ? { listeners: `${listeners},CONTROLLER://node${id}:9093` }
-          : { listeners, 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': `node${CONTROLLER_ID}:9093` }
+          ? { listeners: `${listeners},CONTROLLER://${this.machine(id)}:9093` }
+          : {
+              listeners,
+              'process.roles': 'broker',
+              'controller.quorum.bootstrap.servers': `${this.machine(CONTROLLER_ID)}:9093`,
+            }
     const defaults = {
       'node.id': String(id),
       'log.dirs': '/data',
@@ -80,7 +94,7 @@ export class SimulatedCluster {
 
   async connect(id: number, clientId = 'test', port = 9092): Promise<Client> {
     const { network } = this.simulation.node('client').host
-    const connection = await this.simulation.complete(network.connect({ host: `node${id}`, port }))
+    const connection = await this.simulation.complete(network.connect({ host: this.machine(id), port }))
     return new Client(this.simulation, connection, clientId)
   }
 

@@ -57,7 +57,7 @@ export class FaultyCluster extends SimulatedCluster {
 
   /** The names of all machines but the clients'. */
   get machines(): string[] {
-    return [...this.nodeIds.map((id) => `node${id}`), ...(this.etcd?.members ?? [])]
+    return [...this.nodeIds.map((id) => this.machine(id)), ...(this.etcd?.members ?? [])]
   }
 
   get clientHost(): Host {
@@ -65,7 +65,7 @@ export class FaultyCluster extends SimulatedCluster {
   }
 
   get bootstrap(): Address[] {
-    return this.nodeIds.map((id) => ({ host: `node${id}`, port: 9092 }))
+    return this.nodeIds.map((id) => ({ host: this.machine(id), port: 9092 }))
   }
 
   stateOf(id: number) {
@@ -167,7 +167,7 @@ export class FaultyCluster extends SimulatedCluster {
 
   /** An error that the injected faults do not explain fails the run, and so does a loss of committed records. */
   #onLogged(id: number, event: LogEvent): void {
-    const entry = { source: `node${id}`, event: { ...event, timeMs: this.simulation.nowMs } }
+    const entry = { source: this.machine(id), event: { ...event, timeMs: this.simulation.nowMs } }
     this.#log.push(entry)
     if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
     const line = lineOf(entry)

@@ -130,7 +130,7 @@ class RoutingClient implements Requester {
     const metadata = await bootstrap.send('Metadata', 12, { topics: null, allowAutoTopicCreation: false })
     const topic = metadata?.topics.find(({ name, topicId }) => [name, topicId].includes(destination.topic))
     const partition = topic?.partitions.find(({ partitionIndex }) => partitionIndex === destination.partition)
-    if (partition !== undefined && this.#isOutdated(destination, partition.leaderEpoch)) return null
+    if (partition !== undefined && this.#isOutdated(destination, topic!.topicId, partition.leaderEpoch)) return null
     const broker = metadata?.brokers.find(({ nodeId }) => nodeId === partition?.leaderId)
     return broker === undefined ? null : this.#connect(broker)
   }
@@ -139,11 +139,11 @@ class RoutingClient implements Requester {
    * A consumer ignores metadata of an earlier leader epoch than it has seen (KIP-320): the log of a replaced leader may
    * end below its position. Writers keep using such metadata, which sends more requests to replaced leaders.
    */
-  #isOutdated(destination: Destination & { kind: 'leader' }, leaderEpoch: number): boolean {
+  #isOutdated(destination: Destination & { kind: 'leader' }, topicId: string, leaderEpoch: number): boolean {
     if (!destination.isRead) return false
     const epochs = seenLeaderEpochs.get(this.#host) ?? new Map<string, number>()
     seenLeaderEpochs.set(this.#host, epochs)
-    const key = `${destination.topic}-${destination.partition}`
+    const key = `${topicId}-${destination.partition}`
     if (leaderEpoch < (epochs.get(key) ?? 0)) return true
     epochs.set(key, leaderEpoch)
     return false

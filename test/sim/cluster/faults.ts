@@ -32,10 +32,10 @@ export const outage: Fault = ({ cluster, random }) => {
   cluster.takeDown(id, how)
   // A machine without power does not refuse connections either, so only a timeout reveals its failure.
   if (how !== 'crash' || random.chance(0.5)) return undefined
-  const others = cluster.machines.filter((name) => name !== `node${id}`)
+  const others = cluster.machines.filter((name) => name !== cluster.machine(id))
   return cutAll(
     cluster,
-    others.map((other) => [other, `node${id}`]),
+    others.map((other) => [other, cluster.machine(id)]),
   )
 }
 
@@ -57,7 +57,7 @@ export function pause({ cluster, random }: Target, id = random.pick(cluster.node
 
 /** Cuts a node off from some or all other machines, in one direction or both. Clients still reach it. */
 export const partition: Fault = ({ cluster, random }) => {
-  const one = `node${random.pick(cluster.nodeIds)}`
+  const one = cluster.machine(random.pick(cluster.nodeIds))
   const others = shuffled(cluster.machines, random).filter((name) => name !== one)
   const ways = random.pick(['both', 'both', 'in', 'out'])
   const links = others.slice(random.chance(0.5) ? 0 : random.below(others.length)).flatMap((other) => {

@@ -2,6 +2,7 @@
 
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
+import { MIRROR_MUTATIONS } from './mirror-mutations.ts'
 import { QUEUE_MUTATIONS } from './queue-mutations.ts'
 import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
 import { SCRUB_MUTATIONS } from './scrub-mutations.ts'
@@ -18,10 +19,8 @@ export interface Mutation {
   readonly faults: readonly string[]
   /** The break shows only in runs with automatic balancing. */
   readonly isBalanced?: true
-  /** The rows are those of the tiered campaign. */
-  readonly isTiered?: true
-  /** The rows are those of the recovery campaign. */
-  readonly isRecovery?: true
+  /** The campaign that has these rows, unless it is the cluster campaign. */
+  readonly campaign?: 'tiered' | 'recovery' | 'mirror'
   /** A test file that detects the break in place of the campaign. */
   readonly test?: string
 }
@@ -196,6 +195,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...RECOVERY_MUTATIONS,
   ...SCRUB_MUTATIONS,
   ...TIERING_MUTATIONS,
+  ...MIRROR_MUTATIONS,
   ...QUEUE_MUTATIONS,
   'the replicas of a node that stays down are rebuilt': {
     file: 'broker/controller/balance/balancer.ts',

@@ -1,6 +1,6 @@
 // The broken rules of recovery after a crash. mutations.ts lists them with the others.
 
-const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: [], isRecovery: true } as const
+const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: [], campaign: 'recovery' } as const
 const AFTER_ROLLBACK = { ...IN_RECOVERY_CAMPAIGN, faults: ['rollback', 'oneEtcd'] } as const
 
 export const RECOVERY_MUTATIONS = {

@@ -1,6 +1,6 @@
 // The safety rules of tiered storage, for mutations.ts.
 
-const tiered = (workloads: string[], faults: string[]) => ({ workloads, faults, isTiered: true as const })
+const tiered = (workloads: string[], faults: string[]) => ({ workloads, faults, campaign: 'tiered' as const })
 
 export const TIERING_MUTATIONS = {
   'tiering: an object stays while it has a record that is not deleted': {

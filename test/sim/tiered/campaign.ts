@@ -66,8 +66,8 @@ export const TIERED_ROWS = {
 }
 
 /** An unavailable bucket, catalog or coordinator explains the errors of tiering, but no damage and no bug. */
-const EXPLAINED = /tiered storage: \w+ has failed(?!.*(damaged|assertion|Cannot read|is not a function))/
-const NO_KEYS = /encryption: a topic cannot be served.*the catalog is unavailable/
+export const EXPLAINED = /tiered storage: \w+ has failed(?!.*(damaged|assertion|Cannot read|is not a function))/
+export const NO_KEYS = /encryption: a topic cannot be served.*the catalog is unavailable/
 /** An unclean election may truncate a log below its high watermark. */
 const UNCLEAN = /unclean/
 const QUICK_PACE_MS = 60
@@ -102,7 +102,7 @@ export function runTiered(seed: number, only: readonly string[] = [], onLog?: (l
   })
 }
 
-function tieringProperties(random: SeededRandom): Record<string, string> {
+export function tieringProperties(random: SeededRandom): Record<string, string> {
   return {
     'remote.log.storage.system.enable': 'true',
     'milena.remote.url': 'https://store/bucket',
