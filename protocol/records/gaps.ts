@@ -5,6 +5,8 @@ import { batchBaseOffset, batchLastOffsetDelta, batchRecordCount, viewOf } from 
 import { BatchCursor } from './cursor.ts'
 
 export const NO_GAP = -1
+/** A mirror gives a longer gap a batch of its own, which share groups pass over. */
+export const MAX_SHORT_GAP = 500
 
 const cursor = new BatchCursor()
 

@@ -166,7 +166,8 @@ export class InFlightRecords {
 
   /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
   deliveryCompleteCount(): number {
-    return this.counts.finishing + this.counts.completed
+    // A gap in the log counts too, and may exceed the 32 bits of the stored field.
+    return Math.min(this.counts.finishing + this.counts.completed, 2 ** 31 - 1)
   }
 
   // Acquiring

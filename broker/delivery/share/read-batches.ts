@@ -2,9 +2,17 @@
 // cutting off what nobody has acquired.
 
 import { release } from '../../../host/memory/slab.ts'
-import { batchProducerId, hasProducerId, isControl, isTransactional, viewOf } from '../../../protocol/records/batch.ts'
+import {
+  batchProducerId,
+  batchRecordCount,
+  hasProducerId,
+  isControl,
+  isTransactional,
+  viewOf,
+} from '../../../protocol/records/batch.ts'
 import { controlTypeOf } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { MAX_SHORT_GAP } from '../../../protocol/records/gaps.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
 import type { FetchedBatches } from './acquisition.ts'
 
@@ -14,6 +22,8 @@ export class ReadBatches implements FetchedBatches {
   readonly bases: number[] = []
   readonly lasts: number[] = []
   readonly slices: readonly Uint8Array[]
+  /** The index of the first batch that has no records and spans a long gap, or -1. */
+  readonly longGap: number = -1
   /** For each batch, the slice that holds it and its position there. */
   readonly #sliceOf: number[] = []
   readonly #positions: number[] = []
@@ -24,6 +34,9 @@ export class ReadBatches implements FetchedBatches {
     for (const [index, slice] of slices.entries()) {
       cursor.reset(slice, viewOf(slice), 0, slice.length)
       while (cursor.next()) {
+        const isLong = cursor.magic === 2 && cursor.lastOffset - cursor.baseOffset >= MAX_SHORT_GAP
+        if (isLong && this.longGap < 0 && batchRecordCount(cursor.view, cursor.position) === 0)
+          this.longGap = this.count
         this.bases.push(cursor.baseOffset)
         this.lasts.push(cursor.lastOffset)
         this.#sliceOf.push(index)

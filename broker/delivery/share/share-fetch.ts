@@ -329,7 +329,7 @@ export class ShareFetch extends Deadline {
       acquired =
         share.settings.isQueue || sessionless !== undefined
           ? this.#acquireSelected(share, records, ask, batches, aborted)
-          : records.acquire(ask, batches, aborted)
+          : acquireBatches(records, ask, batches, aborted)
     } catch (error) {
       // A selection decompresses, and nothing catches what the callback of a read throws.
       if (!(error instanceof CodecUnavailable)) throw error
@@ -441,4 +441,17 @@ export class ShareFetch extends Deadline {
       target.records = NO_RECORDS
     }
   }
+}
+
+/** Clients keep an entry for each offset that they have acquired, so no member gets a long gap. */
+function acquireBatches(
+  records: InFlightRecords,
+  ask: Acquisition,
+  batches: ReadBatches,
+  aborted: FetchedBatches | null,
+) {
+  const { longGap, bases, lasts } = batches
+  if (longGap !== 0) return records.acquire(ask, longGap < 0 ? batches : { count: longGap, bases, lasts }, aborted)
+  records.passOver({ lastOffset: lasts[0]!, skipped: { count: 1, bases: [ask.fetchOffset], lasts } })
+  return []
 }

@@ -1,7 +1,7 @@
 // Turns what the source has sent into batches that an ordinary leader could have written. The records stay as they are.
 //
-// - Every offset belongs to a batch, because replication and recovery take a gap at the end of a log for damage. A gap
-//   is added to the batch before it, as if compaction had removed that batch's last records, or gets an empty batch.
+// - Every offset belongs to a batch, because replication and recovery take a gap at the end of a log for damage. A
+//   short gap joins the batch before it, as if compaction had removed its last records. Others get empty batches.
 // - Producer ids move to a range that no cluster allocates. Both clusters count from 0, so a new producer's batch would
 //   otherwise be acknowledged as a duplicate of a copied one.
 //
@@ -13,6 +13,7 @@ import { BatchBuilder, buildBatch } from '../../../protocol/records/builder.ts'
 import { controlTypeOf, markerCoordinatorEpoch } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
+import { MAX_SHORT_GAP } from '../../../protocol/records/gaps.ts'
 import { CRC, LAST_OFFSET_DELTA, PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import { copyHeaders, readBatch, walkRecords } from '../../../protocol/records/record.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
@@ -23,8 +24,10 @@ const MAX_SPAN = 2 ** 31 - 1
 /** Crossing this gap takes 2,048 segments. A partition needs 500 days for it at 100,000 records per second. */
 const MAX_GAP = 2 ** 42
 const MAX_CONTROL_SIZE = 64 * 1024
+/** The highest ids of a source wrap around within the range, by which its open transactions are recognised. */
+const COPIED_ID_COUNT = 2n ** 63n - COPIED_PRODUCER_IDS
 
-export const sourceProducerId = (copiedId: bigint): bigint => BigInt.asUintN(63, copiedId - COPIED_PRODUCER_IDS)
+export const sourceProducerId = (copiedId: bigint): bigint => copiedId - COPIED_PRODUCER_IDS
 
 /** A checked batch of magic 2 in the bytes that were fetched. */
 export interface SourceBatch {
@@ -116,11 +119,12 @@ export function* appendsOf(
 
 /** Returns the batch's new end offset. */
 function adapt({ bytes, view, position, baseOffset, endOffset }: SourceBatch, nextOffset: number): number {
-  const takesGap = nextOffset > endOffset && nextOffset - baseOffset <= MAX_SPAN && !batch.isControl(view, position)
+  const isShortGap = nextOffset > endOffset && nextOffset - endOffset <= MAX_SHORT_GAP
+  const takesGap = isShortGap && nextOffset - baseOffset <= MAX_SPAN && !batch.isControl(view, position)
   const hasProducer = batch.hasProducerId(view, position)
   if (takesGap) view.setInt32(position + LAST_OFFSET_DELTA, nextOffset - 1 - baseOffset)
   if (hasProducer) {
-    const producerId = BigInt.asUintN(63, batch.batchProducerId(view, position) + COPIED_PRODUCER_IDS)
+    const producerId = COPIED_PRODUCER_IDS + (batch.batchProducerId(view, position) % COPIED_ID_COUNT)
     view.setBigInt64(position + PRODUCER_ID, producerId)
   }
   if (takesGap || hasProducer) view.setUint32(position + CRC, batch.computeCrc(bytes, view, position))

@@ -4,6 +4,7 @@ import { NOTES, notesText } from '../../../protocol/controller-notes.ts'
 import { recordMaker } from '../../controller/decision.ts'
 import { newPartition } from '../../controller/placement.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { isMirrorConfig } from '../../metadata/mirrored-topics.ts'
 import { decodeRecord, type MetadataRecord } from '../../metadata/records.ts'
 import type { SavedTopic, Snapshot } from './snapshot.ts'
 
@@ -25,7 +26,11 @@ export function* restoredRecords(snapshot: Snapshot, image: MetadataImage, nodeI
     if (image.topics.byId(id) === undefined) yield make('TopicRecord', { name, topicId: id })
   }
   for (const { type: resourceType, name: resourceName, values } of snapshot.configs) {
-    for (const [name, value] of values) yield make('ConfigRecord', { resourceType, resourceName, name, value })
+    // The saved schemas get other offsets than at a mirror's source, so their topic becomes an ordinary one.
+    const isUnlinked = resourceType === RESOURCE.topic && resourceName === snapshot.schemas?.topic
+    for (const [name, value] of values) {
+      if (!(isUnlinked && isMirrorConfig(name))) yield make('ConfigRecord', { resourceType, resourceName, name, value })
+    }
   }
   for (const topic of snapshot.topics) yield* partitionRecords(topic, image, nodeId)
   for (const [key, bytes] of snapshot.records) {
