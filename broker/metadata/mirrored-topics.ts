@@ -41,16 +41,45 @@ type Configs = ReadonlyMap<string, string | null>
 
 export const isMirrorConfig = (name: string): boolean => name === MIRROR_LINK || name.startsWith(CUTS)
 
-/** `values` are the configs of one topic. */
+/** Stands for a link that this release cannot read. No mirror has its name, so nobody writes to its topic. */
+const UNREADABLE: MirrorLink = {
+  format: 0,
+  mirror: '',
+  sourceClusterId: '',
+  sourceTopicId: null,
+  createdAtMs: 0,
+  firstEpoch: 0,
+  state: 'mirroring',
+  isForced: false,
+  version: 0,
+}
+
+/** Every broker reads all links while it applies the metadata, so an error here would stop the whole cluster. */
+function parsed(text: string) {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return null
+  }
+}
+
+/** `values` are the configs of one topic. The state `promoted` has to keep its meaning in all later formats. */
 export function linkIn(values: Configs): MirrorLink | null {
   const text = values.get(MIRROR_LINK)
-  return text ? JSON.parse(text) : null
+  if (!text) return null
+  const link = parsed(text)
+  if (link?.format === LINK_FORMAT) return { ...UNREADABLE, ...link }
+  return link?.state === 'promoted' ? { ...UNREADABLE, state: 'promoted' } : UNREADABLE
 }
 
 /** The end offset of each partition at the promotion. The list is empty before that. */
 export function cutsIn(values: Configs): number[] {
   const cuts: number[] = []
-  for (let part = 0; values.has(CUTS + part); part++) cuts.push(...JSON.parse(values.get(CUTS + part)!))
+  for (let part = 0; values.has(CUTS + part); part++) {
+    const offsets: unknown = parsed(values.get(CUTS + part)!)
+    if (!Array.isArray(offsets) || !offsets.every(Number.isSafeInteger)) break
+    cuts.push(...offsets)
+  }
   return cuts
 }
 

@@ -29,8 +29,9 @@ export class MirrorsOnDemand {
     this.#context = context
     catalog.subscribe(MIRRORS, () => this.#loadInBackground())
     // A topic outlives its mirror, and its next leader may have transactions to abort (copy/open-transactions.ts).
-    const hasForced = [...mirrorLinks(metadata.image.configs).values()].some(({ isForced }) => isForced)
-    if (hasForced || catalog.list(MIRRORS).length > 0) this.#loadInBackground()
+    const hasForced = () => [...mirrorLinks(metadata.image.configs).values()].some(({ isForced }) => isForced)
+    metadata.subscribe(() => this.#loaded === null && hasForced() && this.#loadInBackground())
+    if (hasForced() || catalog.list(MIRRORS).length > 0) this.#loadInBackground()
   }
 
   async load(): Promise<Mirrors> {

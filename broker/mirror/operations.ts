@@ -12,7 +12,7 @@ import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { type MirrorCheck, MirrorError, type MirrorSettings, type MirrorStatus } from '../../protocol/mirrors.ts'
 import { ABSENT, type Change, put, remove } from '../coordinator/catalog/entries.ts'
 import { hasMirrors } from '../metadata/features.ts'
-import { mirrorLinks } from '../metadata/mirrored-topics.ts'
+import { type MirrorLink, mirrorLinks } from '../metadata/mirrored-topics.ts'
 import { storeSecret } from '../security/encryption/stored-secrets.ts'
 import { ReadMirrorStatus } from './calls.ts'
 import type { MirrorContext } from './context.ts'
@@ -133,7 +133,7 @@ export class MirrorOperations {
     return this.#run(async () => {
       checkName(name)
       const status = await this.#status(name)
-      if (status === null) throw unknown(name)
+      if (status === null) throw this.#unknown(name)
       return status
     })
   }
@@ -169,7 +169,7 @@ export class MirrorOperations {
       checkName(name)
       do {
         const entry = catalog.get(MIRRORS, name)
-        if (entry === undefined) throw unknown(name)
+        if (entry === undefined) throw this.#unknown(name)
         const changes: Change[] = []
         const definition = { ...entry.value, ...(await edit(entry.value, changes)) }
         if (await catalog.write([put(MIRRORS, name, definition, entry.revision), ...changes])) return
@@ -212,13 +212,24 @@ export class MirrorOperations {
 
   /** Topics whose definition is lost would refuse writes for ever. They get one that has no source. */
   async #adoptOrphans(name: string): Promise<void> {
-    const { catalog, host, metadata } = this.#context
-    const links = [...mirrorLinks(metadata.image.configs).values()]
-    const link = links.find(({ mirror, state }) => mirror === name && state !== 'promoted')
+    const { catalog, host } = this.#context
+    checkName(name)
+    const link = this.#unpromotedLink(name)
     if (link === undefined || catalog.get(MIRRORS, name) !== undefined) return
     const identity = { name, sourceClusterId: link.sourceClusterId, createdAtMs: host.clock.now() }
     const definition = { ...NEW, ...identity, isPaused: true, settings: DEFAULT_SETTINGS, secret: '', login: 'none' }
     await catalog.write([put(MIRRORS, name, definition, ABSENT)])
+  }
+
+  #unpromotedLink(name: string): MirrorLink | undefined {
+    const links = [...mirrorLinks(this.#context.metadata.image.configs).values()]
+    return links.find(({ mirror, state }) => mirror === name && state !== 'promoted')
+  }
+
+  /** The creation of a topic may have reached the controller after the deletion of its mirror. */
+  #unknown(name: string): MirrorError {
+    const advice = this.#unpromotedLink(name) ? ', but it has left topics that take no writes: delete it once more' : ''
+    return new MirrorError('unknown', `there is no mirror ${name}${advice}`)
   }
 
   async #status(mirror: string): Promise<MirrorStatus | null> {
@@ -234,7 +245,6 @@ export class MirrorOperations {
 }
 
 const refused = (message: string) => new MirrorError('refused', message)
-const unknown = (name: string) => new MirrorError('unknown', `there is no mirror ${name}`)
 
 /** A mirror is created although some topics cannot move, unless the operator has named one of those, or none can. */
 function refuseUseless({ topics: patterns }: MirrorSettings, { topics, findings }: MirrorCheck): void {

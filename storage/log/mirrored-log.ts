@@ -27,7 +27,10 @@ export function mirrorError(topic: string, { mirror }: LogConfig, origin: Append
   if (mirror === null || mirror.state === 'promoted') return null
   // Every client retries after this error, and knows that its batch was not stored.
   if (mirror.state !== 'mirroring') return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `${topic} is being promoted`)
-  const advice = `it takes writes after \`milena mirrors promote ${mirror.name}\``
+  const advice =
+    mirror.name === ''
+      ? 'this release cannot read its state'
+      : `it takes writes after \`milena mirrors promote ${mirror.name}\``
   return appendError(ErrorCode.POLICY_VIOLATION, `${topic} is mirrored from another cluster; ${advice}`)
 }
 
