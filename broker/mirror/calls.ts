@@ -13,8 +13,8 @@ const REPORT = {
   linkVersion: int32(),
   endOffset: float64(),
   committedOffset: float64(),
-  /** Every in-sync replica ends where the leader does. */
-  isReplicated: bool(),
+  /** Why a later leader may have another end, or null. */
+  unsettled: string({ nullable: true }),
   /** The source is known to hold the log that was copied, and the copy begins where that log does. */
   isVerified: bool(),
   isFailed: bool(),

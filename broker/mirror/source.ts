@@ -1,5 +1,6 @@
 // The connection to a mirror's source. Only requests that read are ever sent there.
 
+import { mapConcurrently } from '../../client/admin/batches.ts'
 import { connectWith, type StoredLogin } from '../../client/connection/stored-login.ts'
 import type { WireClient } from '../../client/connection/wire-client.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
@@ -84,6 +85,24 @@ export class Source {
     // With ZooKeeper, a broker knows neither brokers nor topics until its controller has reached it.
     if (brokers.length === 0) throw new MirrorError('unavailable', 'the source is starting')
     return topics
+  }
+
+  /**
+   * Rejects if any broker of the source knows a later state of these topics than the one that `topics` asks. A broker
+   * that is cut off from its cluster goes on naming itself as a leader, and its logs lack what its successors took.
+   */
+  async checkCurrent(isRelevant: (topic: string) => boolean): Promise<void> {
+    const client = await this.client()
+    const { brokers, topics } = await readMetadata(client, null)
+    await mapConcurrently(brokers, async ({ nodeId }) => {
+      const other = await client.toBroker(nodeId, 'Metadata', { topics: null, allowAutoTopicCreation: false })
+      for (const { name, partitions } of other.topics) {
+        if (name === null || !isRelevant(name)) continue
+        const epochs = new Map(topics.get(name)?.partitions.map((one) => [one.partitionIndex, one.leaderEpoch]))
+        if (partitions.every((one) => one.leaderEpoch <= (epochs.get(one.partitionIndex) ?? -Infinity))) continue
+        throw new MirrorError('unavailable', `the source's brokers disagree about the leaders of ${name}`)
+      }
+    })
   }
 
   close(): void {

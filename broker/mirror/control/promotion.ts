@@ -190,7 +190,7 @@ function firstReason(topics: readonly LinkedTopic[], reasonOf: (topic: LinkedTop
 function unsettled({ link }: LinkedTopic, report: PartitionReport | undefined): string | null {
   if (report === undefined) return 'it has no leader that responds in this cluster'
   if (report.linkVersion !== link.version) return 'its leader has yet to learn of the promotion'
-  return report.isReplicated ? null : 'its replicas have yet to catch up'
+  return report.unsettled
 }
 
 function undrained(report: PartitionReport | undefined, range: SourceRange | undefined): string | null {

@@ -7,6 +7,7 @@ import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { Task } from '../../../host/scheduling/task.ts'
+import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { MirrorError, type MirrorFinding, type MirrorStatus } from '../../../protocol/mirrors.ts'
 import { ANY_REVISION, check, put, remove } from '../../coordinator/catalog/entries.ts'
 import { followAcls } from '../acls/follower.ts'
@@ -179,6 +180,7 @@ export class Supervisor {
 
   async #copyRest(topics: readonly LinkedTopic[], isWholeMirror: boolean): Promise<void> {
     const subjects = new Set(topics.map(({ name }) => `topic ${name}`))
+    await this.source.checkCurrent((name) => isWholeMirror || name === GROUP_TOPIC || subjects.has(`topic ${name}`))
     const failure = (await this.#followTopics()).find(({ subject }) => isWholeMirror || subjects.has(subject))
     if (failure !== undefined) throw new MirrorError('refused', `${failure.subject}: ${failure.message}`)
   }

@@ -92,10 +92,10 @@ export async function followTopics(context: MirrorContext, source: Source) {
   const atSource = await source.topics(null)
   const { topics, findings } = await planTopics(context, await source.client(), source.definition, atSource)
   const { definition } = source
-  const takesTopics = source.isDefined && !definition.isPromoted && definition.promotion !== 'forced'
-  const created = takesTopics ? topics.filter(({ local }) => local === undefined) : []
+  const isWanted = () => source.isDefined && !source.definition.isPromoted && source.definition.promotion !== 'forced'
+  const created = topics.filter(({ local }) => local === undefined)
   const failures = [
-    ...(await createTopics(context, definition, created)),
+    ...(await createTopics(context, definition, created, { isWanted })),
     ...(await updateTopics(context, definition, topics)),
   ]
   return { findings, failures }
@@ -116,10 +116,11 @@ export async function createTopics(
   context: MirrorContext,
   mirror: Mirror,
   planned: readonly PlannedTopic[],
-  { validateOnly = false } = {},
+  { validateOnly = false, isWanted = (): boolean => true } = {},
 ): Promise<MirrorFinding[]> {
   const failures: MirrorFinding[] = []
   for (const topics of inRequests(planned.map((topic) => creatable(context, mirror, topic)))) {
+    if (!isWanted()) break
     const response = await context.local.send('CreateTopics', {
       topics,
       validateOnly,

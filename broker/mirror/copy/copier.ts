@@ -179,6 +179,7 @@ export class Copier {
     for (const [id, { isRunning }] of this.#fetchers) if (!isRunning) this.#fetchers.delete(id)
     const options = {
       host,
+      source: this.source,
       client,
       brokerId,
       limits: () => this.#limits(),

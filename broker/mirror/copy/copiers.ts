@@ -17,6 +17,7 @@ import { abortMarker, openAtSource } from './open-transactions.ts'
 const ABORT_RETRY = { firstMs: 100, maxMs: 5000 }
 /** All open transactions are aborted and logged, but a report lists only the oldest of each partition. */
 const MAX_REPORTED_TRANSACTIONS = 100
+const TOO_FEW_REPLICAS = 'it has too few in-sync replicas in this cluster: start them, or lower min.insync.replicas'
 
 export class Copiers {
   readonly #context: MirrorContext
@@ -119,9 +120,8 @@ export class Copiers {
   #report(mirror: string, partition: Partition): PartitionReport {
     const { topicId, index, leaderEpoch, committedOffset, log } = partition
     const { logEndOffset: endOffset } = log
-    const { followers, members } = partition.leader!.isr
-    const isReplicated = followers.every((one) => one.endOffset === endOffset || !members.includes(one.brokerId))
     const { isVerified = false, isFailed = false, problem = null } = this.#copiers.get(mirror)?.copyOf(partition) ?? {}
+    const stall = partition.leader!.isBelowMinIsr ? TOO_FEW_REPLICAS : null
     const place = {
       topicId,
       index,
@@ -134,10 +134,18 @@ export class Copiers {
       const open = openAtSource(log)
         .slice(0, MAX_REPORTED_TRANSACTIONS)
         .map(({ producerId, firstOffset }) => ({ producerId: String(sourceProducerId(producerId)), firstOffset }))
-      return { ...place, isReplicated, isVerified, isFailed, problem, open }
+      return { ...place, unsettled: whyUnsettled(partition), isVerified, isFailed, problem: stall ?? problem, open }
     } catch (error) {
       const problem = problemOf(this.#context.host.logger, error)
-      return { ...place, isReplicated: false, isVerified: false, isFailed, problem, open: [] }
+      return { ...place, unsettled: problem, isVerified: false, isFailed, problem, open: [] }
     }
   }
+}
+
+/** The cut has to be the end of every replica that may lead next. Below the minimum, some are outside the ISR. */
+function whyUnsettled({ leader, committedOffset, log: { logEndOffset } }: Partition): string | null {
+  if (leader!.isBelowMinIsr) return TOO_FEW_REPLICAS
+  const { followers, members } = leader!.isr
+  const isReplicated = followers.every((one) => one.endOffset === logEndOffset || !members.includes(one.brokerId))
+  return isReplicated && committedOffset === logEndOffset ? null : 'its replicas have yet to store the last records'
 }

@@ -12,6 +12,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { upConvertStored } from '../../../protocol/records/up-convert.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
+import type { Source } from '../source.ts'
 import { checkedBatches, hasOldFormat } from './batches.ts'
 import type { Fetched, PartitionCopy, Route } from './partition-copy.ts'
 
@@ -31,6 +32,7 @@ const MAX_QUOTA_WAIT_MS = 30_000
 
 export interface FetcherOptions {
   readonly host: Host
+  readonly source: Source
   readonly client: WireClient
   readonly brokerId: number
   /** The size of the next response, and how long the mirror's throttle still delays it. */
@@ -143,6 +145,8 @@ export class Fetcher {
     } finally {
       release(frame)
     }
+    // Kafka leaves all partitions out of a response that exceeds a quota.
+    if (response.throttleTimeMs <= 0) for (const { copy } of [...byKey.values()].filter(isCurrent)) copy.takeSilence()
     this.#written = whenWritten(asked)
     if (outOfRange.length > 0) this.#askRanges(outOfRange)
     const pauseMs = frame.length < SMALL_RESPONSE_SIZE ? pauseFor(asked) : 0
@@ -158,11 +162,14 @@ export class Fetcher {
     const parts = hasOldFormat(records)
       ? await upConvertStored(records, host.offload, { fromOffset: offset })
       : [records]
-    const batches = parts.flatMap(checkedBatches)
+    // Kafka reads the high watermark before the records, so sound batches may lie beyond it. They are fetched again.
+    const batches = parts
+      .flatMap(checkedBatches)
+      .filter((one) => one.endOffset > offset && one.baseOffset < highWatermark)
     if (!isCurrent(asked)) return
-    if (isFirst && batches.length === 0) throw new CorruptBatch('a batch is shorter than its stated length')
-    const { baseOffset = -1 } = batches.at(-1) ?? {}
-    if (baseOffset >= highWatermark) throw new CorruptBatch(`offset ${baseOffset} lies beyond the source's end`)
+    if (isFirst && batches.length === 0 && offset < highWatermark) {
+      throw new CorruptBatch(`no whole batch lies between there and the source's end, ${highWatermark}`)
+    }
     // A comparison is not throttled, because the wait for the throttle could make the next one due.
     if (!copy.isComparing) onFetched(records.length)
     copy.take(offset, fetched, batches)
@@ -172,9 +179,23 @@ export class Fetcher {
     this.#routes.set(copy, route)
   }
 
-  #askRanges(asked: readonly Asked[]): void {
+  /** An end below the copy's is stored as a divergence, so it must not come from a leader that has been replaced. */
+  async #readRanges(asked: readonly Asked[]) {
+    const { client, source } = this.#options
     const partitions = asked.map(({ copy: { partition } }) => ({ topic: partition.topic, partition: partition.index }))
-    const ranges = offsetRanges(this.#options.client, partitions)
+    const ranges = await offsetRanges(client, partitions)
+    const shorter = ranges.filter(({ end }, index) => {
+      const { isFailed, partition } = asked[index]!.copy
+      return !isFailed && end !== null && end < partition.log.logEndOffset
+    })
+    if (shorter.length === 0) return ranges
+    const topics = new Set(shorter.map(({ topic }) => topic))
+    await source.checkCurrent((topic) => topics.has(topic))
+    return await offsetRanges(client, partitions)
+  }
+
+  #askRanges(asked: readonly Asked[]): void {
+    const ranges = this.#readRanges(asked)
     for (const [index, one] of asked.entries()) {
       const take = async (): Promise<void> => {
         const { start, end, error } = (await ranges)[index]!

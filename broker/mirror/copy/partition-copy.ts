@@ -126,23 +126,19 @@ export class PartitionCopy {
     return Math.max(this.partition.log.logEndOffset, this.#sourceStartOffset)
   }
 
-  /** Takes the response to a fetch from `offset`. The batches are valid only during the call. */
+  /** Takes the response to a fetch from `offset`. The batches end above it, and are valid only during the call. */
   take(offset: number, fetched: Fetched, batches: readonly SourceBatch[]): void {
     // A failed write has rolled the log back.
     if (offset !== this.#offset) return
     this.#respondedAtMs = this.#context.host.clock.monotonic()
     if (this.#comparison instanceof Comparison) this.whileBusy(this.#compare(this.#comparison, fetched, batches))
-    else
-      this.#copy(
-        offset,
-        fetched,
-        batches.filter(({ endOffset }) => endOffset > offset),
-      )
+    else this.#copy(offset, fetched, batches)
   }
 
-  /** The source has later records, and has sent none although it had room. It may be reading them from a bucket. */
+  /** The source has left the partition out, or sent none of its later records. It may be reading a bucket. */
   takeSilence(): void {
-    if (++this.#silenceCount > MAX_SILENCES) this.problem = `the source sends nothing from offset ${this.#offset} on`
+    if (++this.#silenceCount % MAX_SILENCES > 0) return
+    this.fail(new MirrorError('unavailable', `the source sends nothing from offset ${this.#offset} on`))
   }
 
   takeError(errorCode: number): void {
