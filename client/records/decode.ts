@@ -9,7 +9,6 @@ import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { listHeaders, memorySizeOf } from '../../protocol/records/headers.ts'
 import * as at from '../../protocol/records/layout.ts'
 import { readBatch, recordEnd } from '../../protocol/records/record.ts'
-import type { RecordReader } from '../../protocol/records/varint.ts'
 import type { TopicPartition } from '../partitions.ts'
 import { type ConsumedRecord, headerOf, type RecordHeader } from './record.ts'
 import { type RecordPiece, recordsIfSmall, recordsInPieces } from './record-pieces.ts'
@@ -135,7 +134,7 @@ function* recordsOf(
       continue
     }
     reader.position = timestampAt
-    const createTime = BigInt.asIntN(64, baseTimestamp + exactVarlong(reader))
+    const createTime = BigInt.asIntN(64, baseTimestamp + reader.exactVarlong())
     const offset = baseOffset + BigInt(reader.varint())
     const key = reader.nullableBytes()
     const value = reader.nullableBytes()
@@ -145,13 +144,4 @@ function* recordsOf(
     const record = { topic, partition, offset, timestamp: appendTime ?? createTime, key, value, headers }
     yield isComplete ? record : { ...record, encodedHeaders: reader.bytes.subarray(headersAt, end) }
   }
-}
-
-function exactVarlong(reader: RecordReader): bigint {
-  const start = reader.position
-  const rounded = reader.varlong()
-  if (Number.isSafeInteger(rounded)) return BigInt(rounded)
-  const groups = reader.bytes.subarray(start, reader.position)
-  const zigzag = groups.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n)
-  return (zigzag >> 1n) ^ -(zigzag & 1n)
 }

@@ -15,7 +15,6 @@ import { buildBatch } from './builder.ts'
 import { compress } from './compression.ts'
 import { crc32c } from './crc32c.ts'
 import { CorruptBatch } from './errors.ts'
-import { setInt64 } from './int64.ts'
 import * as at from './layout.ts'
 import { CODECS, MAX_DECOMPRESSED_SIZE } from './layout.ts'
 import { readLegacyRecords } from './legacy.ts'
@@ -48,6 +47,7 @@ export interface FilterOptions {
 /** `same`: the batch is unchanged. `nothing`: it is removed. Otherwise the new batch. */
 export type Filtered = 'same' | 'nothing' | Uint8Array
 
+const NO_TIMESTAMP = BigInt(at.NO_TIMESTAMP)
 const NO_BYTES = new Uint8Array(0)
 const walked: WalkedRecord = { bytes: NO_BYTES, offset: 0, keyStart: -1, keyEnd: -1, hasValue: false }
 
@@ -159,11 +159,12 @@ function rewritten(
   newHorizon: number | null,
 ): Uint8Array {
   const reader = new RecordReader(plain, 0, plain.length)
-  const oldBase = batch.batchBaseTimestamp(view, position)
-  const appendTime = batch.isLogAppendTime(view, position) ? batch.batchMaxTimestamp(view, position) : null
+  // Some producers send nanoseconds, which a number would round.
+  const oldBase = view.getBigInt64(position + at.BASE_TIMESTAMP)
+  const appendTime = batch.isLogAppendTime(view, position) ? view.getBigInt64(position + at.MAX_TIMESTAMP) : null
   const hasHorizon = batch.hasDeleteHorizon(view, position)
-  let base = newHorizon ?? (hasHorizon ? oldBase : null)
-  let maxTimestamp: number = at.NO_TIMESTAMP
+  let base = newHorizon !== null ? BigInt(Math.floor(newHorizon)) : hasHorizon ? oldBase : null
+  let maxTimestamp = NO_TIMESTAMP
   let keptSize = 0
   for (let index = 0; index < kept.length; index += 2) keptSize += kept[index + 1]! - kept[index]!
   let target = new Uint8Array(at.RECORDS + keptSize + 32)
@@ -173,10 +174,10 @@ function rewritten(
     reader.position = kept[index]!
     reader.varint()
     reader.position++
-    const createTime = oldBase + reader.varlong()
+    const createTime = BigInt.asIntN(64, oldBase + reader.exactVarlong())
     const timestamp = appendTime ?? createTime
     base ??= timestamp
-    maxTimestamp = Math.max(maxTimestamp, timestamp)
+    if (timestamp > maxTimestamp) maxTimestamp = timestamp
     const delta = timestamp - base
     const restSize = end - reader.position
     const size = 1 + varlongSize(delta) + restSize
@@ -194,7 +195,7 @@ function rewritten(
   const attributes = batch.batchAttributes(view, position) & at.KNOWN_ATTRIBUTES
   writeHeader(changed, bytes, position, {
     attributes: newHorizon === null ? attributes : attributes | at.DELETE_HORIZON_FLAG,
-    baseTimestamp: base ?? at.NO_TIMESTAMP,
+    baseTimestamp: base ?? NO_TIMESTAMP,
     maxTimestamp: appendTime ?? maxTimestamp,
     count: kept.length / 2,
   })
@@ -213,8 +214,8 @@ function emptied(bytes: Uint8Array, view: DataView, position: number): Uint8Arra
   const flags = at.LOG_APPEND_TIME_FLAG | at.TRANSACTIONAL_FLAG | at.CONTROL_FLAG
   writeHeader(changed, bytes, position, {
     attributes: batch.batchAttributes(view, position) & flags,
-    baseTimestamp: at.NO_TIMESTAMP,
-    maxTimestamp: batch.batchMaxTimestamp(view, position),
+    baseTimestamp: NO_TIMESTAMP,
+    maxTimestamp: view.getBigInt64(position + at.MAX_TIMESTAMP),
     count: 0,
   })
   return changed
@@ -224,14 +225,14 @@ function writeHeader(
   changed: Uint8Array,
   bytes: Uint8Array,
   position: number,
-  header: { attributes: number; baseTimestamp: number; maxTimestamp: number; count: number },
+  header: { attributes: number; baseTimestamp: bigint; maxTimestamp: bigint; count: number },
 ): void {
   changed.set(bytes.subarray(position, position + at.RECORDS))
   const view = batch.viewOf(changed)
   view.setInt32(at.BATCH_LENGTH, changed.length - at.LOG_OVERHEAD)
   view.setInt16(at.ATTRIBUTES, header.attributes)
-  setInt64(view, at.BASE_TIMESTAMP, header.baseTimestamp)
-  setInt64(view, at.MAX_TIMESTAMP, header.maxTimestamp)
+  view.setBigInt64(at.BASE_TIMESTAMP, header.baseTimestamp)
+  view.setBigInt64(at.MAX_TIMESTAMP, header.maxTimestamp)
   view.setInt32(at.RECORD_COUNT, header.count)
   view.setUint32(at.CRC, crc32c(changed, at.ATTRIBUTES))
 }

@@ -19,7 +19,7 @@ import { withRecords } from './recompress.ts'
 /** Uncompressed messages are joined into batches of up to this size by default, which is Kafka's `batch.size`. */
 const JOINED_SIZE = 16 * 1024
 const MAX_OFFSET_DELTA = 2 ** 31 - 1
-/** The zigzag encoding of a larger difference is not a safe integer. */
+/** A larger difference may be rounded. */
 const MAX_TIMESTAMP_DELTA = 2 ** 52 - 1
 
 /** One batch with offsets from 0. It has the codec of the last wrapper, if there is one. */

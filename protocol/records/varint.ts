@@ -58,6 +58,15 @@ export class RecordReader {
     return isShort ? this.varint() : this.#anyVarlong()
   }
 
+  exactVarlong(): bigint {
+    const start = this.position
+    const rounded = this.varlong()
+    if (Number.isSafeInteger(rounded)) return BigInt(rounded)
+    const groups = this.bytes.subarray(start, this.position)
+    const zigzag = groups.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n)
+    return (zigzag >> 1n) ^ -(zigzag & 1n)
+  }
+
   /** The sign is kept apart from the magnitude, which loses its lowest bits beyond 2^53. */
   #anyVarlong(): number {
     const { bytes, end } = this
@@ -120,8 +129,20 @@ export function varintSize(value: number): number {
   return size
 }
 
-export function varlongSize(value: number): number {
-  let raw = value < 0 ? -2 * value - 1 : 2 * value
+/** Beyond the safe integers the result lacks its lowest bit, which is the sign. */
+const zigzagOf = (value: number): number => (value < 0 ? -2 * value - 1 : 2 * value)
+
+function largeVarlong(value: number | bigint): number[] {
+  const signed = BigInt.asIntN(64, BigInt(value))
+  const groups: number[] = []
+  let raw = (signed << 1n) ^ (signed >> 63n)
+  for (; raw >= 0x80n; raw >>= 7n) groups.push(Number(raw & 0x7fn) | 0x80)
+  return [...groups, Number(raw)]
+}
+
+export function varlongSize(value: number | bigint): number {
+  let raw = zigzagOf(Number(value))
+  if (raw > Number.MAX_SAFE_INTEGER) return largeVarlong(value).length
   let size = 1
   while (raw >= 0x80) {
     raw = Math.floor(raw / 128)
@@ -141,8 +162,12 @@ export function putVarint(bytes: Uint8Array, position: number, value: number): n
   return position
 }
 
-export function putVarlong(bytes: Uint8Array, position: number, value: number): number {
-  let raw = value < 0 ? -2 * value - 1 : 2 * value
+export function putVarlong(bytes: Uint8Array, position: number, value: number | bigint): number {
+  let raw = zigzagOf(Number(value))
+  if (raw > Number.MAX_SAFE_INTEGER) {
+    for (const group of largeVarlong(value)) bytes[position++] = group
+    return position
+  }
   while (raw >= 0x80) {
     bytes[position++] = (raw % 128) | 0x80
     raw = Math.floor(raw / 128)

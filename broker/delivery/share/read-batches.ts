@@ -13,6 +13,7 @@ import {
 import { controlTypeOf } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { MAX_SHORT_GAP } from '../../../protocol/records/gaps.ts'
+import { MAGIC } from '../../../protocol/records/layout.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
 import type { FetchedBatches } from './acquisition.ts'
 
@@ -92,7 +93,7 @@ export function abortedBatches(
     while (next < aborted.length && aborted[next]!.firstOffset <= batches.lasts[batch]!) {
       open.add(aborted[next++]!.producerId)
     }
-    if (!hasProducerId(view, position)) return
+    if (bytes[position + MAGIC] !== 2 || !hasProducerId(view, position)) return
     const producerId = batchProducerId(view, position)
     if (isControl(view, position)) {
       const key = readBatch(bytes, view, position)[0]?.key ?? null
