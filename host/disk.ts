@@ -67,6 +67,8 @@ export interface DiskFile {
   readonly path: string
   /** The file had another hard link when it was opened, so a write also changes that copy. */
   readonly isLinked: boolean
+  /** The modification time when the file was opened. A disk in memory keeps none. */
+  readonly modifiedMs?: number | undefined
   /** Bytes, as last written or truncated through this handle (or as found at open). */
   size(): number
   /** Asks the file system, and so sees what other processes have done. null: the file has been removed. */

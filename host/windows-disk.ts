@@ -118,6 +118,7 @@ class CallQueue {
 class UnpooledFile implements DiskFile {
   readonly path: string
   readonly isLinked: boolean
+  readonly modifiedMs: number | undefined
   readonly #file: DiskFile
   readonly #queue: CallQueue
   #isClosed = false
@@ -125,6 +126,7 @@ class UnpooledFile implements DiskFile {
   constructor(file: DiskFile, queue: CallQueue) {
     this.path = file.path
     this.isLinked = file.isLinked
+    this.modifiedMs = file.modifiedMs
     this.#file = file
     this.#queue = queue
   }

@@ -93,7 +93,7 @@ export async function uploadSegment(
   const { head, blocks, baseOffset, endOffset, maxTimestamp, size, lastEpoch } = segment
   await payFor(size, uploadQuota, config.get('remote.log.manager.copy.max.bytes.per.second'), host)
   const put = (summary: Summary, parts: Parts) => putObject(context, writer.key, manifest, summary, parts)
-  const timeMs = maxTimestamp >= 0 ? maxTimestamp : host.clock.now()
+  const timeMs = maxTimestamp < 0 || segment.endsUntimed ? Math.max(maxTimestamp, host.clock.now()) : maxTimestamp
   const uploaded = await put({ level: 0, baseOffset, endOffset, maxTimestamp, timeMs, size }, [head, ...blocks])
   // A failed PUT may still be sending the blocks, so they are then left to the garbage collector.
   releaseAll(blocks)

@@ -279,6 +279,7 @@ function makeWithParents(path: string): void {
 class RealFile implements DiskFile {
   readonly path: string
   readonly isLinked: boolean
+  readonly modifiedMs: number
   /** Some network and user-space file systems report no links for any file. */
   readonly #hasLinkCount: boolean
   #descriptor: number
@@ -297,7 +298,8 @@ class RealFile implements DiskFile {
     this.path = path
     this.#descriptor = descriptor
     this.#failedCloses = failedCloses
-    const { size, nlink, ino, birthtimeMs } = fstatSync(descriptor)
+    const { size, nlink, ino, birthtimeMs, mtimeMs } = fstatSync(descriptor)
+    this.modifiedMs = Math.ceil(mtimeMs)
     this.#fileId = `${ino}@${birthtimeMs}`
     this.#size = size
     this.isLinked = nlink > 1

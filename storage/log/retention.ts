@@ -103,5 +103,6 @@ function isOver(segments: readonly Segment[], index: number, highWatermark: numb
 
 /** The time by which a segment ages. Records that were produced in message format 0 have no timestamp. */
 export function lastTime(segment: Segment): number {
-  return segment.maxTimestamp >= 0 ? segment.maxTimestamp : segment.untimedMs
+  const { maxTimestamp } = segment
+  return maxTimestamp < 0 || segment.endsUntimed ? Math.max(maxTimestamp, segment.untimedMs) : maxTimestamp
 }

@@ -6,6 +6,7 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { RECORDS } from '../../protocol/records/layout.ts'
 import type { Log } from '../log/log.ts'
 import { STALE_READ } from '../log/log-reader.ts'
 import { type Block, encodeHead, type Span } from './manifest.ts'
@@ -23,6 +24,8 @@ export interface BuiltSegment extends Span {
   readonly blocks: readonly Uint8Array[]
   readonly size: number
   readonly lastEpoch: number
+  /** The last records have no timestamp. */
+  readonly endsUntimed: boolean
 }
 
 /**
@@ -41,12 +44,15 @@ export async function buildSegment(
   const contents: Uint8Array[] = []
   let endOffset = baseOffset
   let size = 0
+  let endsUntimed = false
   for (let offset = baseOffset; offset < limitOffset && size < SEGMENT_SIZE; ) {
     const { bytes, nextOffset } = await read(log, slabs, offset, limitOffset)
     if (nextOffset <= offset) break
     offset = nextOffset
     if (bytes.length === 0) continue
-    const block = { ...spanOf(bytes, endOffset), position: size, size: bytes.length, crc: crc32c(bytes) }
+    const { isLastUntimed, ...span } = spanOf(bytes, endOffset)
+    endsUntimed = isLastUntimed ?? endsUntimed
+    const block = { ...span, position: size, size: bytes.length, crc: crc32c(bytes) }
     blocks.push(block)
     contents.push(bytes)
     endOffset = block.endOffset
@@ -65,6 +71,7 @@ export async function buildSegment(
     head: encodeHead({ blocks, aborted }),
     blocks: contents,
     size,
+    endsUntimed,
     lastEpoch: log.epochForOffset(endOffset - 1),
   }
 }
@@ -103,16 +110,18 @@ function ownCopy(slices: readonly Uint8Array[], size: number, slabs: SlabPool): 
   return copy
 }
 
-function spanOf(bytes: Uint8Array, baseOffset: number): Span {
+function spanOf(bytes: Uint8Array, baseOffset: number): Span & { readonly isLastUntimed: boolean | null } {
   const cursor = new BatchCursor()
   let endOffset = baseOffset
   let maxTimestamp = -1
+  let isLastUntimed: boolean | null = null
   cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
   while (cursor.next()) {
     if (cursor.lastOffset < endOffset) throw new Error(`the batch after offset ${endOffset - 1} is out of order`)
     endOffset = cursor.lastOffset + 1
     maxTimestamp = Math.max(maxTimestamp, cursor.maxTimestamp)
+    if (cursor.size !== RECORDS) isLastUntimed = cursor.maxTimestamp < 0
   }
   if (cursor.fault !== null) throw new Error(`assertion: a read has ended within the batch at offset ${endOffset}`)
-  return { baseOffset, endOffset, maxTimestamp }
+  return { baseOffset, endOffset, maxTimestamp, isLastUntimed }
 }

@@ -2,6 +2,7 @@
 // when something is about to depend on it. Each check returns what is wrong, or null, and throws DiskError.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { RECORDS } from '../../protocol/records/layout.ts'
 import { scanSound } from './batch-checks.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentScanner } from './segment-scanner.ts'
@@ -88,11 +89,14 @@ export function* checkMaxTimestamp(segment: Segment, isActive: boolean): Corouti
   const last: TimeEntry = { timestamp: time.lastTimestamp, offset: time.lastOffset }
   let tailTimestamp = -1
   let isLastSeen = false
-  const { reason } = yield* checkTail(segment, Number.POSITIVE_INFINITY, ({ lastOffset, maxTimestamp }) => {
+  let endsUntimed = false
+  const { reason } = yield* checkTail(segment, Number.POSITIVE_INFINITY, ({ lastOffset, maxTimestamp, size }) => {
+    if (size !== RECORDS) endsUntimed = maxTimestamp < 0
     tailTimestamp = Math.max(tailTimestamp, maxTimestamp)
     isLastSeen ||= lastOffset === last.offset && maxTimestamp === last.timestamp
     return true
   })
+  segment.endsUntimed ||= endsUntimed
   if (reason !== null) return reason
   // The entry for the maximum is added when a segment is rolled.
   if (!isActive && tailTimestamp > last.timestamp) return 'the time index ends before the latest timestamp'

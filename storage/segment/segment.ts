@@ -9,6 +9,7 @@
 
 import type { DiskFile } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
+import { RECORDS } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, segmentFileName } from '../file-names.ts'
 import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
@@ -36,8 +37,10 @@ export class Segment {
   readonly baseOffset: number
   readonly directory: string
   readonly createdMs: number
-  /** When the last batch without a timestamp was appended; createdMs until then. */
+  /** When the last batch without a timestamp was appended; until then, the file's modification time or createdMs. */
   untimedMs: number
+  /** The last records have no timestamp. For the records of an earlier run, checkMaxTimestamp finds that out. */
+  endsUntimed = false
   /** Damaged ranges found by recovery or a repair, in file order. */
   damage = NO_DAMAGE
   repairCount = 0
@@ -112,7 +115,9 @@ export class Segment {
   /** Bytes appended, written or not. */
   get size(): number {
     if (this.#size === UNKNOWN_SIZE) {
-      this.#size = this.file().size()
+      const file = this.file()
+      this.untimedMs = Math.min(this.untimedMs, file.modifiedMs ?? this.untimedMs)
+      this.#size = file.size()
       this.#inheritedSize = this.#size
     }
     return this.#size
@@ -146,6 +151,7 @@ export class Segment {
   /** Updates the indexes and timestamps for a batch that starts at `position`. */
   note(position: number, size: number, lastOffset: number, maxTimestamp: number, indexIntervalBytes: number): void {
     if (maxTimestamp < 0) this.untimedMs = this.#environment.host.clock.now()
+    if (size !== RECORDS) this.endsUntimed = maxTimestamp < 0
     this.#timestamps.noteBatch(position, lastOffset, maxTimestamp)
     if (this.#bytesSinceIndexEntry > indexIntervalBytes) {
       this.indexes.offset.append(lastOffset, position)

@@ -11,6 +11,7 @@ import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { int32, int64, uuid, versions } from '../../../protocol/schema.ts'
 import { segmentOverhead } from '../../../storage/limits/append-limit.ts'
 import type { Log } from '../../../storage/log/log.ts'
+import { lastTime } from '../../../storage/log/retention.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import { isMilena } from '../../metadata/features.ts'
@@ -194,7 +195,7 @@ function piecesOf(log: Log): Piece[] {
   return segments.flatMap((segment, index) => {
     const endOffset = segments[index + 1]?.baseOffset ?? log.logEndOffset
     if (endOffset <= log.logStartOffset) return []
-    timeMs = Math.max(timeMs, segment.maxTimestamp)
+    if (segment.size > 0) timeMs = Math.max(timeMs, lastTime(segment))
     return { log, endOffset, size: segment.size + (index < segments.length - 1 ? overhead : 0), timeMs }
   })
 }

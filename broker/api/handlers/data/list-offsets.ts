@@ -6,6 +6,7 @@
 import { DiskError } from '../../../../host/disk.ts'
 import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { lastTime } from '../../../../storage/log/retention.ts'
 import { KeyUnavailable } from '../../../../storage/log-cipher.ts'
 import type { Partition } from '../../../replication/partition.ts'
 import { handler } from '../handler.ts'
@@ -120,7 +121,7 @@ function oldStyleOffsets({ log }: Partition, timestamp: number, found: Found, no
     if (segment.baseOffset > end) break
     if (segment.baseOffset > earliestOffset) starts.push(segment.baseOffset)
     // Records of format 0 have no timestamp, so the search has passed over them.
-    if (!includesEnd && segment.untimedMs >= timestamp && segment.maxTimestamp < 0) break
+    if (!includesEnd && lastTime(segment) >= timestamp) break
   }
   return [...new Set(includesEnd ? [...starts, end] : starts)].reverse()
 }
