@@ -11,9 +11,9 @@ import { BACKLOG_PARTITIONS, mirrorMakerRate, mirrorRate, writeBacklog } from '.
 import { MB, type Node, RECORD_SIZE, withNode } from './node.ts'
 import { createWideTopic, fill, withMirror, withoutMirror } from './partitions.ts'
 
-const BACKLOG_SIZE = 500 * MB
+const BACKLOG_SIZE = 400 * MB
 /** Two sizes show whether the memory grows with the backlog. */
-const WIDE_SIZES = [200 * MB, 1000 * MB]
+const WIDE_SIZES = [100 * MB, 500 * MB]
 
 export async function mirror(args: readonly string[]): Promise<void> {
   const options = { rounds: { type: 'string', default: '3' }, scale: { type: 'string', default: '1' } } as const
