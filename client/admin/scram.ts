@@ -23,7 +23,8 @@ export interface ScramOptions {
 /** Sorted by name. With `names`, those of them that exist. */
 export async function listScramUsers(client: KafkaClient, names?: readonly string[]): Promise<ScramUser[]> {
   if (names?.length === 0) return []
-  const users = names === undefined ? null : [...new Set(names)].map((name) => ({ name }))
+  // An empty list asks for all users, as null does. Kafka 3.9 never responds if it has to refuse a request with null.
+  const users = [...new Set(names)].map((name) => ({ name }))
   const { results } = checked(await client.send('DescribeUserScramCredentials', { users }), 'SCRAM users')
   const found = results.filter(({ errorCode }) => errorCode !== ErrorCode.RESOURCE_NOT_FOUND)
   const described = found.map((result) => {

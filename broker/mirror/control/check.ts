@@ -5,7 +5,7 @@ import { clusterOperations, fromBrokers } from '../../../client/admin/cluster.ts
 import { asClientError, ClientError, nullIfUnsupported } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { OPERATION } from '../../../protocol/acl.ts'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { MirrorCheck, MirrorFinding, MirrorSettings } from '../../../protocol/mirrors.ts'
 import { NO_AUTHORIZER, planAcls, readAcls } from '../acls/plan.ts'
@@ -163,7 +163,9 @@ async function checkAcls(
   const acls = await readAcls(client).catch(asClientError)
   if (acls instanceof ClientError) {
     const message = 'they cannot be read, which needs the right Describe on the cluster'
-    return findingAbout(copiesAcls ? 'error' : 'note', 'ACLs', message, [acls.message])
+    // With a refusal, Kafka sends a dump of the whole request.
+    const reason = acls.kind === 'response' ? errorName(acls.errorCode) : acls.message
+    return findingAbout(copiesAcls ? 'error' : 'note', 'ACLs', message, [reason])
   }
   if (acls === null || (acls.length === 0 && !copiesAcls)) return []
   if (context.config.get('authorizer.class.name') === '')

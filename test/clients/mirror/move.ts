@@ -51,7 +51,7 @@ export async function move(run: Run, { version, source, target, options = ['--so
       const output = await target.mirrors(...command)
       run.note(output)
       expect(output, command[0] === 'describe' ? /mirroring/ : new RegExp(`${topics.length} topics`))
-      refuse(output, new RegExp(PASSWORD))
+      refuse(output, new RegExp(PASSWORD), /no response to DescribeUserScramCredentials/, /Request\(processor/)
     }
   })
   await step('the group moves, and reads on from its offsets while the producers stay', async () => {
