@@ -19,6 +19,7 @@ const MAX_COPIED_ACLS = 50_000
 
 export const NO_AUTHORIZER =
   'the source has ACLs, but every client may do everything in this cluster: set authorizer.class.name'
+const ONLY_USERS = 'only users can be denied here, so no allowance is copied for the resources of these denials'
 
 type Pattern = Pick<AclEntry, 'resourceType' | 'patternType' | 'resourceName'>
 
@@ -72,11 +73,22 @@ export async function planAcls({ local, config }: MirrorContext, atSource: reado
   const claims = [...named].flatMap(([key, pattern]) => (held.has(key) ? [] : pattern))
   const free = await unusedHere(local, claims, new Set(brought.topics)).catch(asClientError)
   let gap = free instanceof ClientError ? free.message : null
-  const cut = cutter([...topics, ...held.values(), ...(free instanceof ClientError ? [] : free)])
+  const scopes = [...topics, ...held.values(), ...(free instanceof ClientError ? [] : free)]
+  // A copied denial may limit an allowance of this cluster's own, so it stays when its name comes into use here.
+  const denied = distinct(brought.owned.filter((acl) => acl.resourceType !== 'topic' && isDenial(acl)))
+  const cutAllowance = cutter(scopes)
+  const cutDenial = cutter([...scopes, ...[...denied.values()].filter((one) => !cutAllowance(one).includes(one))])
+  const { denials = [], ofRoles = [] } = Object.groupBy(atSource.filter(isDenial), ({ principal }) =>
+    principal.startsWith('User:') ? 'denials' : 'ofRoles',
+  )
+  // No login has a role or a group here, so such a denial would stop nobody.
+  const unenforceable = ofRoles.filter((acl) => cutDenial(acl).length > 0)
+  const isLimited = (part: Pattern) => unenforceable.some((acl) => covers(acl, part) || covers(part, acl))
+  const cut = (acl: AclEntry) => (isDenial(acl) ? cutDenial(acl) : cutAllowance(acl).filter((part) => !isLimited(part)))
   const owned = new Set(brought.owned.map(aclKey))
   const wanted = new Map<string, AclEntry>()
   // The denials come first, so the limit never admits an allowance without them.
-  for (const acl of [...atSource.filter(isDenial), ...allowances]) {
+  for (const acl of [...denials, ...allowances]) {
     for (const { patternType, resourceName } of cut(acl)) {
       const copy = { ...acl, patternType, resourceName }
       const key = aclKey(copy)
@@ -90,6 +102,7 @@ export async function planAcls({ local, config }: MirrorContext, atSource: reado
   )
   const warn = (message: string, acls: AclEntry[]) => findingAbout('warning', 'ACLs', message, acls.map(textOf))
   const findings = [
+    ...findingAbout('error', 'ACLs', ONLY_USERS, unenforceable.map(textOf)),
     ...warn('these are copied only for the names that the mirror brings', narrowed),
     ...warn('these are not copied, because they reach beyond what the mirror brings', dropped),
   ]

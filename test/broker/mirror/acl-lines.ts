@@ -5,7 +5,7 @@ import { createAcls, deleteAcls, listAcls } from '../../../client/admin/acls.ts'
 
 export const AUTHORIZER = { 'authorizer.class.name': STANDARD_AUTHORIZER }
 
-function aclOf(line) {
+export function aclOf(line) {
   const [permission, user, operation, resourceType, name] = line.split(' ')
   const [patternType, resourceName] = /.\*$/.test(name) ? ['prefixed', name.slice(0, -1)] : ['literal', name]
   return { permission, principal: `User:${user}`, operation, resourceType, patternType, resourceName, host: '*' }

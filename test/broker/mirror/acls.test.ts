@@ -1,7 +1,8 @@
 import t from 'tap'
 import { AclsEdit } from '../../../broker/metadata/acls-image.ts'
+import { createAcls } from '../../../client/admin/acls.ts'
 import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
-import { AUTHORIZER, add, linesOf, revoke } from './acl-lines.ts'
+import { AUTHORIZER, aclOf, add, linesOf, revoke } from './acl-lines.ts'
 import { messagesOf, withOrders } from './consumers.ts'
 
 const SECURED = { ...AUTHORIZER, 'super.users': 'User:ANONYMOUS' }
@@ -81,3 +82,34 @@ t.test('ACLs: a promotion waits while this cluster cannot enforce them', async (
   await copyAcls(world, false)
   t.equal((await world.promote()).state, 'promoted')
 })
+
+t.test("ACLs: a denial stays while the source has it, also where the allowance is this cluster's own", async (t) => {
+  const { world, source, target, settle } = await withOrders(BOTH)
+  const allowances = ['allow * read group *', 'allow * write transactionalId app-*']
+  const denials = ['deny eve read group app', 'deny eve write transactionalId app-*']
+  await commit(source, 'app', 'orders')
+  await add(target, ...allowances)
+  await add(source, allowances[1], ...denials)
+  await copyAcls(world)
+  await settle()
+  t.same(await linesOf(target), [...allowances, ...denials])
+  await world.promote({ topics: ['orders'] })
+  await useTransactionalId(target, 'app-1')
+  await settle()
+  t.same(await linesOf(target), [...allowances, ...denials])
+  await revoke(source, ...denials)
+  await settle()
+  t.same(await linesOf(target), allowances)
+})
+
+t.test(
+  'ACLs: an allowance is not copied if a denial for a role limits it, because nobody has roles here',
+  async (t) => {
+    const { world, source, target } = await withOrders(BOTH)
+    await add(source, 'allow * read topic *')
+    await source.run(createAcls, [{ ...aclOf('deny * read topic bi*'), principal: 'RedpandaRole:guests' }])
+    await copyAcls(world)
+    t.match(messagesOf(await world.promote()), /error ACLs: .*only users.*: RedpandaRole:guests on topic bi\*/)
+    t.same(await linesOf(target), ['allow * read topic orders'])
+  },
+)
