@@ -18,7 +18,25 @@ import { type ShutdownHook, shutDown } from './assembly.ts'
 import { ConfigError } from './options.ts'
 import { setUpNode } from './setup.ts'
 
-export type MoveResult = MoveProgress & Pick<LeavingNode, 'nodeId' | 'clusterId' | 'isBroker'>
+/** A controller applies these to the whole cluster, from its own file. */
+const CONTROLLER_SETTINGS = [
+  'authorizer.class.name',
+  'allow.everyone.if.no.acl.found',
+  'super.users',
+  'delegation.token.expiry.time.ms',
+  'delegation.token.max.lifetime.ms',
+  'delete.topic.enable',
+  'default.replication.factor',
+  'num.partitions',
+  'min.insync.replicas',
+  'unclean.leader.election.enable',
+  'auto.leader.rebalance.enable',
+]
+
+export interface MoveResult extends MoveProgress, Pick<LeavingNode, 'nodeId' | 'clusterId' | 'isBroker'> {
+  /** As `name=value`: the settings that end with a node which is only a controller, unless the brokers have them. */
+  readonly endingSettings: readonly string[]
+}
 
 /**
  * `properties` are those with which the node will run on etcd. The move does not wait for the nodes in `lostIds`.
@@ -43,7 +61,9 @@ export async function moveToEtcd(
       await checkHosts(host.network, (await setUpNode(host, properties, shutdownHooks, undefined)).listeners)
     }
     const { moves } = await connectEtcd({ ...context, openEtcdTls: () => openEtcdTls(context, new Map()) })
-    return { nodeId, clusterId, isBroker, ...(await new Move(host, node, moves)[action](lostIds)) }
+    const ending = isBroker || action === 'undo' ? [] : CONTROLLER_SETTINGS.filter((name) => properties[name])
+    const endingSettings = ending.map((name) => `${name}=${properties[name]}`)
+    return { nodeId, clusterId, isBroker, endingSettings, ...(await new Move(host, node, moves)[action](lostIds)) }
   } catch (error) {
     if (error instanceof EtcdError) throw new ConfigError(`${error.message}; the command can be repeated`)
     const isCorrectable = [DiskError, StorageFault, ListenerError, KeyUnavailable].some((one) => error instanceof one)

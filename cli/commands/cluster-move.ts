@@ -59,6 +59,9 @@ async function move(context: Context, settings: readonly string[], { undo, witho
       isBroker ? 'Start this node with milena serve and the same settings.' : 'This controller is no longer needed.',
     ],
   }[state]
+  for (const setting of result.endingSettings) {
+    output.warn(`this controller's ${setting} applies after the move only if every broker has it`)
+  }
   if (!isDryRun && missingIds.some((id) => without.includes(id))) {
     output.warn('a majority of the controllers must take part, whatever --without says')
   }

@@ -67,6 +67,11 @@ export class LeavingNode {
     }
     const reason = unsupportedFeature(stored.image, this.isBroker && config.get('remote.log.storage.system.enable'))
     if (reason !== null) throw new StorageFault(this.path, reason)
+    const hasAcls = !stored.image.acls.patterns().next().done
+    if (this.isBroker && hasAcls && !config.staticValues.has('authorizer.class.name')) {
+      const advice = 'set authorizer.class.name as the controllers have it, or to an empty value to allow everything'
+      throw new StorageFault(this.path, `has ACLs, which these settings would not enforce: ${advice}`)
+    }
     return stored
   }
 

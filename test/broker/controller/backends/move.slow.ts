@@ -3,12 +3,24 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import { moveToEtcd } from '../../../../broker/assembly/move-to-etcd.ts'
+import { STANDARD_AUTHORIZER } from '../../../../broker/config/authorizer-settings.ts'
 import { chooseLog } from '../../../../broker/controller/backends/move/move-record.ts'
 import { encodeSnapshot, snapshotFileName } from '../../../../broker/controller/snapshot-file.ts'
 import { readStoredLog } from '../../../../broker/controller/stored-log.ts'
+import { newRecord } from '../../../../broker/metadata/records.ts'
 import type { Disk } from '../../../../host/disk.ts'
+import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../../../protocol/acl.ts'
 import { EtcdCluster } from './etcd/etcd-cluster.ts'
-import { AS_BROKER, CLUSTER_ID, filesOf, LOG, recordDirectories, SEGMENT, writeFiles } from './kraft-directories.ts'
+import {
+  AS_BROKER,
+  CLUSTER_ID,
+  filesOf,
+  LOG,
+  metadataBatch,
+  recordDirectories,
+  SEGMENT,
+  writeFiles,
+} from './kraft-directories.ts'
 
 t.setTimeout(600_000)
 
@@ -215,6 +227,77 @@ t.test('neither a rehearsal on copies nor another name in etcd passes for the mo
   const message = /is sealed for a move that \/milena\/default\/ in etcd does not have/
   await t.rejects(cluster.move(2, 'undo'), message)
   await t.rejects(cluster.start(2), message)
+})
+
+t.test('a node may have several log directories, and another one for its metadata log', async (t) => {
+  const cluster = new Stopped()
+  const disk = cluster.diskOf(1)
+  const more = { 'log.dirs': '/second,/data', 'metadata.log.dir': '/meta' }
+  const identity = `version=1\nnode.id=1\ncluster.id=${CLUSTER_ID}\n`
+  for (const path of ['/second', '/meta']) writeFiles(disk, [[`${path}/meta.properties`, identity]])
+  disk.rename(LOG, LOG.replace('/data', '/meta'))
+  const files = () => ['/second', '/data', '/meta'].map((path) => filesOf(disk, path))
+  const before = files()
+  await t.rejects(cluster.move(1), /holds no metadata/)
+  await cluster.move(1, 'run', { more })
+  await cluster.move(1, 'undo', { more })
+  assert.deepEqual(files(), before)
+  for (const id of ALL) await cluster.move(id, 'run', id === 1 ? { more } : {})
+  await cluster.start(1, more)
+  await cluster.assertServes([2, 3, 4])
+})
+
+t.test('a broker does not drop the authorizer unless its settings say so', async (t) => {
+  const cluster = new Stopped()
+  const { offset, epoch } = readStoredLog(cluster.diskOf(1), LOG)!.image
+  const pattern = { resourceType: RESOURCE_TYPE.topic, resourceName: 't', patternType: PATTERN_TYPE.literal }
+  const entry = { principal: 'User:eve', host: '*', operation: OPERATION.all, permissionType: PERMISSION.deny }
+  const acl = newRecord('AccessControlEntryRecord', 33, { id: CLUSTER_ID, ...pattern, ...entry })
+  const segment = Buffer.concat([recorded.get(1)!.get(SEGMENT)!, metadataBatch([acl], offset + 1, epoch)])
+  writeFiles(cluster.diskOf(1), [[SEGMENT, segment]])
+  for (const name of [STANDARD_AUTHORIZER, '']) {
+    t.match(await cluster.move(1, 'check', { more: { 'authorizer.class.name': name } }), { state: 'unchanged' })
+  }
+  for (const action of ['check', 'run'] as const) await t.rejects(cluster.move(1, action), /has ACLs/)
+})
+
+t.test('an undo can follow a broker that has waited, whose logs still count as not recovered', async (t) => {
+  const cluster = new Stopped()
+  const disk = cluster.diskOf(3)
+  disk.remove('/data/.kafka_cleanshutdown')
+  await cluster.move(3)
+  const abort = new AbortController()
+  const waiting = t.rejects(cluster.launch(3, { 'milena.journal.size': undefined }, abort.signal), /enough/)
+  await cluster.simulation.run(5000)
+  abort.abort(new Error('enough'))
+  await cluster.simulation.complete(waiting)
+  await cluster.move(3, 'undo')
+  for (const path of [SEAL, '/data/.kafka_cleanshutdown', '/data/milena-must-start-first']) t.notOk(disk.exists(path))
+})
+
+t.test('a node that is only a controller names the settings that the brokers have to take over', async (t) => {
+  const cluster = new Stopped()
+  const more = { 'delete.topic.enable': 'false' }
+  t.strictSame((await cluster.move(1, 'check', { more })).endingSettings, [])
+  const { endingSettings } = await cluster.move(1, 'check', { more: { ...more, listeners: 'CONTROLLER://node1:9093' } })
+  t.strictSame(endingSettings, ['delete.topic.enable=false'])
+})
+
+t.test('a node that has not served since the move can join an etcd that was restored meanwhile', async (t) => {
+  const cluster = new Stopped()
+  const empty = cluster.etcd.store.backup()
+  for (const id of [1, 2, 4]) await cluster.move(id, 'run', { without: [3] })
+  await cluster.assertServes([1, 2])
+  await cluster.stopAll()
+  cluster.etcd.store.restore(empty)
+  const offset = /ends at offset (\d+)/.exec(await cluster.start(1).then(String, String))![1]!
+  await cluster.start(1, { 'milena.etcd.restore.offset': offset })
+  for (const id of [3, 4]) {
+    await t.rejects(cluster.start(id))
+    await t.rejects(cluster.move(id))
+    for (const path of [SEAL, `${LOG}/milena-started`]) writeFiles(cluster.diskOf(id), [[path, '']])
+  }
+  await cluster.assertServes([3, 4])
 })
 
 t.test('a stored log may have a snapshot and a torn tail, but no damage', async (t) => {
