@@ -1,7 +1,8 @@
 // Loads the code for mirrors when the cluster has one, or when an operator asks about them.
 
 import { MirrorError } from '../../protocol/mirrors.ts'
-import { mirrorLinks } from '../metadata/mirrored-topics.ts'
+import { type ConfigResource, RESOURCE } from '../metadata/image.ts'
+import { linkIn, mirrorLinks } from '../metadata/mirrored-topics.ts'
 import type { MirrorContext } from './context.ts'
 import { MIRRORS } from './entries.ts'
 import type { Mirrors } from './mirrors.ts'
@@ -29,9 +30,13 @@ export class MirrorsOnDemand {
     this.#context = context
     catalog.subscribe(MIRRORS, () => this.#loadInBackground())
     // A topic outlives its mirror, and its next leader may have transactions to abort (copy/open-transactions.ts).
-    const hasForced = () => [...mirrorLinks(metadata.image.configs).values()].some(({ isForced }) => isForced)
-    metadata.subscribe(() => this.#loaded === null && hasForced() && this.#loadInBackground())
-    if (hasForced() || catalog.list(MIRRORS).length > 0) this.#loadInBackground()
+    metadata.subscribe(({ configs }, { changedConfigs }) => {
+      const isForced = ({ type, name }: ConfigResource) =>
+        type === RESOURCE.topic && linkIn(configs.of(type, name))?.isForced
+      if (changedConfigs.some(isForced)) this.#loadInBackground()
+    })
+    const hasForced = [...mirrorLinks(metadata.image.configs).values()].some(({ isForced }) => isForced)
+    if (hasForced || catalog.list(MIRRORS).length > 0) this.#loadInBackground()
   }
 
   async load(): Promise<Mirrors> {

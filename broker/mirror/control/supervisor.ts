@@ -17,6 +17,7 @@ import { GroupFollower } from '../groups/follower.ts'
 import { currentImage, isUnpromoted, type LinkedTopic, linkedTopics } from '../links.ts'
 import { problemOf } from '../problems.ts'
 import { Source } from '../source.ts'
+import { findLeftBehind } from './left-behind.ts'
 import { Promotion } from './promotion.ts'
 import { LagTrend, statusOf } from './status.ts'
 import { type RangeOf, readReports, readSourceRanges } from './survey.ts'
@@ -147,6 +148,8 @@ export class Supervisor {
     const { metadata, host } = this.#context
     try {
       this.#rangeOf = await readSourceRanges(this.source, linkedTopics(metadata.image, this.source.definition))
+      if (this.source.definition.isPromoted)
+        this.#findings.set('topics', await findLeftBehind(this.#context, this.source))
       this.#failures.delete('source')
     } catch (error) {
       this.#rangeOf = NO_RANGES

@@ -134,6 +134,25 @@ t.test('some topics are promoted while others go on, and deleting the mirror kee
   t.equal((await target.produce('b', ['y'])).baseOffset, 1n)
 })
 
+t.test(
+  'forgotten producers: topics and partitions that the source gets after the promotion are reported',
+  async (t) => {
+    const { world, source } = await mirrored(['a'])
+    const errorsOf = ({ findings }) => findings.filter(({ level }) => level === 'error').map(({ message }) => message)
+    t.same(errorsOf(await world.promote()), [])
+    await source.run(addPartitions, 'a', 2)
+    await source.create('tomorrow')
+    world.takeDown(1, 'kill')
+    await world.startAll()
+    t.match(errorsOf(await world.operate('describe')).sort(), [
+      /because only the source has it/,
+      /partitions from 1 on/,
+    ])
+    await world.operate('update', { settings: { exclude: ['a', 'tomorrow'] } })
+    t.same(errorsOf(await world.operate('describe')), [])
+  },
+)
+
 t.test('configs: effective values and new partitions follow, and no config changes a copied batch', async (t) => {
   const world = await Mirrored.with({
     sourceProperties: { 'log.retention.hours': '2400' },
