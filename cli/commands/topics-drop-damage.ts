@@ -1,10 +1,11 @@
 // milena topics drop-damage: gives up the records of a partition that no running replica can read.
 
 import type { Command } from 'commander'
-import { recoveryCall } from '../../client/admin/recovery-call.ts'
+import { operatorCall } from '../../client/admin/operator-call.ts'
 import { describeTopic, selectPartitions } from '../../client/admin/topics.ts'
 import { CATALOG_TOPIC, TRANSACTION_TOPIC } from '../../protocol/internal-topics.ts'
-import { DropDamage, type ResultOfCall } from '../../protocol/messages/cluster/recovery-calls.ts'
+import type { ResultOfCall } from '../../protocol/messages/cluster/operator-call.ts'
+import { DropDamage } from '../../protocol/messages/cluster/recovery-calls.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure } from '../failure.ts'
@@ -32,7 +33,7 @@ async function drop(context: Context, topic: string, indexes: number[]): Promise
   const name = `${topic}-${partition}`
   if (leader === null) throw new CommandFailure(`${name} has no leader; see milena cluster elect --unclean --dry-run`)
   const call = (acceptedPlan: string | null) =>
-    recoveryCall(client, leader, DropDamage, { topic, partition, acceptedPlan }, { timeoutMs: TIMEOUT_MS })
+    operatorCall(client, leader, DropDamage, { topic, partition, acceptedPlan }, { timeoutMs: TIMEOUT_MS })
   let result = await call(null)
   if (result.ranges.length > 0) {
     for (const line of explain(topic, result)) {

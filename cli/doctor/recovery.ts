@@ -3,7 +3,7 @@
 
 import { confirmClock } from '../../client/admin/clock.ts'
 import { describeConfigs } from '../../client/admin/configs.ts'
-import { recoveryCall } from '../../client/admin/recovery-call.ts'
+import { operatorCall } from '../../client/admin/operator-call.ts'
 import { listSetAside } from '../../client/admin/set-aside.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionKey, type TopicPartition } from '../../client/partitions.ts'
@@ -37,7 +37,7 @@ const namesOf = (partitions: readonly TopicPartition[]): string => someOf([...ne
 async function examineBroker(client: KafkaClient, id: number, fault: typeof problem): Promise<Finding[]> {
   const configs = await describeConfigs(client, { type: 'broker', name: String(id) }, { keys: [MARK] })
   if (!configs.some(({ name, value }) => name === MARK && value !== null)) return []
-  const { waits, damage } = await recoveryCall(client, id, DescribeWaits, {})
+  const { waits, damage } = await operatorCall(client, id, DescribeWaits, {})
   const findings: Finding[] = []
   const { copying, waiting } = Object.groupBy(waits, ({ reason }) => (reason === 'copying' ? 'copying' : 'waiting'))
   if (waiting) {

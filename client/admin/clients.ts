@@ -2,11 +2,11 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { DescribeClients } from '../../protocol/messages/cluster/describe-clients.ts'
-import type { RequestOfCall, ResultOfCall } from '../../protocol/messages/cluster/recovery-calls.ts'
+import type { RequestOfCall, ResultOfCall } from '../../protocol/messages/cluster/operator-call.ts'
 import { ClientError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { type BrokerFailure, describeCluster, fromBrokers } from './cluster.ts'
-import { recoveryCall } from './recovery-call.ts'
+import { operatorCall } from './operator-call.ts'
 
 /** A broker responds from memory. One that hangs must not hold up the list of the others for long. */
 const TIMEOUT_MS = 5000
@@ -30,7 +30,7 @@ export async function listClients(client: KafkaClient, filter: ClientFilter = {}
   const { brokers } = await describeCluster(client)
   const running = brokers.filter(({ isFenced }) => !isFenced).map(({ id }) => id)
   const { results, failures } = await fromBrokers(running, async (brokerId) => [
-    { brokerId, ...(await recoveryCall(client, brokerId, DescribeClients, request, { timeoutMs: TIMEOUT_MS })) },
+    { brokerId, ...(await operatorCall(client, brokerId, DescribeClients, request, { timeoutMs: TIMEOUT_MS })) },
   ])
   for (const { id: brokerId } of brokers.filter(({ isFenced }) => isFenced)) {
     const error = new ClientError(ErrorCode.BROKER_NOT_AVAILABLE, `broker ${brokerId} is down`, { kind: 'unreachable' })

@@ -7,7 +7,7 @@ import {
 } from '../../protocol/messages/cluster/confirm-clock.ts'
 import { checked } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
-import { milenaCall } from './recovery-call.ts'
+import { milenaCall } from './operator-call.ts'
 
 export async function confirmClock(
   client: KafkaClient,

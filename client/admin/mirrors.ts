@@ -6,7 +6,7 @@ import type { MirrorRequest, MirrorResults } from '../../protocol/mirrors.ts'
 import { asClientError, ClientError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { liveBrokerIds } from './cluster.ts'
-import { recoveryCall } from './recovery-call.ts'
+import { operatorCall } from './operator-call.ts'
 
 /** A check reads much of the source's metadata, and waits for each of its addresses that does not respond. */
 const SOURCE_TIMEOUT_MS = 300_000
@@ -24,7 +24,7 @@ export async function callMirrors<Kind extends keyof MirrorResults>(
   let failure = new ClientError(ErrorCode.BROKER_NOT_AVAILABLE, 'the cluster has no running broker')
   for (const brokerId of brokerIds) {
     if (brokerId !== brokerIds.at(-1) && !(await responds(client, brokerId))) continue
-    const response = await recoveryCall(client, brokerId, MIRROR_CALLS[kind], { json }, options).catch(asClientError)
+    const response = await operatorCall(client, brokerId, MIRROR_CALLS[kind], { json }, options).catch(asClientError)
     if (!(response instanceof ClientError)) return JSON.parse(new TextDecoder().decode(response.json))
     failure = response
     if (failure.kind !== 'unsupported') break

@@ -1,18 +1,14 @@
 // Lists, reads and deletes the records that brokers have set aside when they had to cut a log.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import {
-  DeleteSetAside,
-  ListSetAside,
-  ReadSetAside,
-  type ResultOfCall,
-} from '../../protocol/messages/cluster/recovery-calls.ts'
+import type { ResultOfCall } from '../../protocol/messages/cluster/operator-call.ts'
+import { DeleteSetAside, ListSetAside, ReadSetAside } from '../../protocol/messages/cluster/recovery-calls.ts'
 import { ClientError, invalidArgument } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions } from '../partitions.ts'
 import type { LogPiece } from '../records/cut-log.ts'
 import { fromBrokers } from './cluster.ts'
-import { recoveryCall } from './recovery-call.ts'
+import { operatorCall } from './operator-call.ts'
 
 /** Its id is `BROKER:ID`, where ID is the one that the broker uses. */
 export type SetAsideEntry = ResultOfCall<typeof ListSetAside>['entries'][number] & {
@@ -41,7 +37,7 @@ export async function findSetAside(client: KafkaClient, ids: readonly string[]):
 export async function* readSetAside(client: KafkaClient, entry: SetAsideEntry): AsyncGenerator<LogPiece> {
   const { brokerId, id } = parse(entry.id)
   for (let position = 0; position < entry.size; ) {
-    const piece = await recoveryCall(client, brokerId, ReadSetAside, { id, position })
+    const piece = await operatorCall(client, brokerId, ReadSetAside, { id, position })
     yield piece
     position = piece.nextPosition
   }
@@ -49,11 +45,11 @@ export async function* readSetAside(client: KafkaClient, entry: SetAsideEntry): 
 
 export async function deleteSetAside(client: KafkaClient, entryId: string): Promise<void> {
   const { brokerId, id } = parse(entryId)
-  await recoveryCall(client, brokerId, DeleteSetAside, { id })
+  await operatorCall(client, brokerId, DeleteSetAside, { id })
 }
 
 async function entriesOf(client: KafkaClient, brokerId: number): Promise<SetAsideEntry[]> {
-  const { entries } = await recoveryCall(client, brokerId, ListSetAside, {})
+  const { entries } = await operatorCall(client, brokerId, ListSetAside, {})
   return entries.map((entry) => {
     const committed = Math.max(0, Math.min(entry.highWatermark, entry.endOffset) - entry.fromOffset)
     return { ...entry, id: `${brokerId}:${entry.id}`, brokerId, committed }

@@ -11,8 +11,8 @@ import { Retries } from '../retries.ts'
 import { batchesOf } from './batches.ts'
 import { fromBrokers, liveBrokerIds } from './cluster.ts'
 import { listOffsets } from './offsets.ts'
+import { operatorCall } from './operator-call.ts'
 import { electLeaders } from './reassignments.ts'
-import { recoveryCall } from './recovery-call.ts'
 import { findTopics, type PartitionDescription } from './topics.ts'
 
 export interface ReplicaEnd {
@@ -48,7 +48,7 @@ export async function describeWaits(client: KafkaClient, partitions: readonly Pa
   const live = await liveBrokerIds(client)
   const holders = live.filter((id) => partitions.some(({ replicas }) => replicas.includes(id)))
   const asked = await fromBrokers(holders, async (id) =>
-    (await recoveryCall(client, id, DescribeWaits, {})).waits.map((wait) => [keyAt(id, wait), wait] as const),
+    (await operatorCall(client, id, DescribeWaits, {})).waits.map((wait) => [keyAt(id, wait), wait] as const),
   )
   const elected = new Map(asked.results)
   const waiting = partitions.filter((one) => one.leader === null || elected.has(keyAt(one.leader, one)))
@@ -137,7 +137,7 @@ export async function endWaits(client: KafkaClient, accepted: readonly Wait[], l
       if (leader === null) continue
       for (const batch of batchesOf(own)) {
         const partitions = batch.map(({ topic, partition, without }) => ({ topic, partition, without: [...without] }))
-        await recoveryCall(client, leader, EndWaits, { partitions })
+        await operatorCall(client, leader, EndWaits, { partitions })
       }
     }
   } while (open.size > 0 && (await retries.wait()))
@@ -175,7 +175,7 @@ async function describeReplicas(
   const { results, failures } = await fromBrokers(brokerIds, async (id) => {
     const found = []
     for (const partitions of batchesOf(all.filter(({ replicas }) => replicas.includes(id)))) {
-      const { replicas } = await recoveryCall(client, id, DescribeReplicas, { partitions })
+      const { replicas } = await operatorCall(client, id, DescribeReplicas, { partitions })
       found.push(...replicas.map((log) => [keyAt(id, log), log] as const))
     }
     return found

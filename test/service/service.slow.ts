@@ -3,7 +3,7 @@
 import { createHash, createHmac } from 'node:crypto'
 import { setTimeout as realDelay } from 'node:timers/promises'
 import t from 'tap'
-import { loadRecoveryCalls } from '../../broker/api/handlers/cluster/milena-call.ts'
+import { loadOperatorCalls } from '../../broker/api/handlers/cluster/milena-call.ts'
 import { loadMirrors } from '../../broker/mirror/on-demand.ts'
 import '../../broker/security/client-login/stored.ts'
 import { JsonSource } from '../../client/records/json-source.ts'
@@ -19,7 +19,7 @@ import { ADMIN_PASSWORD, loginBody, RestClient, type RestResponse, SERVICE } fro
 import { SIGNED_REQUESTS, SIGNING_SECRET } from './signed-requests.ts'
 
 // Generated requests reach these modules, and virtual time would race ahead during their import.
-await Promise.all([loadMirrors(), loadRecoveryCalls()])
+await Promise.all([loadMirrors(), loadOperatorCalls()])
 
 const TOKENS = '/v3/auth/tokens'
 const KEYS = '/v3.0/OS-CREDENTIAL/credentials'

@@ -1,7 +1,7 @@
 // DescribeClients, inside MilenaCall: who is connected to one broker, who uses old versions, and who was refused.
 
 import { array, bool, float64, int16, int32, string } from '../../schema.ts'
-import { call } from './recovery-calls.ts'
+import { call } from './operator-call.ts'
 
 const tally = { count: float64(), lastAtMs: float64() }
 

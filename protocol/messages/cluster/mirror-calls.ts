@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../error-codes.ts'
 import type { MirrorErrorReason } from '../../mirrors.ts'
 import { bytes } from '../../schema.ts'
-import { call } from './recovery-calls.ts'
+import { call } from './operator-call.ts'
 
 const mirrorCall = (name: string) => call(name, { json: bytes() }, { json: bytes() })
 

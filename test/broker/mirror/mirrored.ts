@@ -1,6 +1,6 @@
 // A simulated cluster, and beside it a single broker on the machine `source` for it to mirror.
 
-import { loadRecoveryCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { Broker } from '../../../broker/assembly/broker.ts'
 import { checkedBatches } from '../../../broker/mirror/copy/batches.ts'
 import { loadMirrors } from '../../../broker/mirror/on-demand.ts'
@@ -15,7 +15,7 @@ import { FaultyCluster } from '../../sim/faulty-cluster.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 
 await loadMirrors()
-await loadRecoveryCalls()
+await loadOperatorCalls()
 
 export const MIRROR = 'move'
 export const SOURCE = ['source:9092']

@@ -1,8 +1,8 @@
 // The list of clients: what a simulated broker reports, and the limits.
 
 import t from 'tap'
-import { describeClients, MAX_LISTED_CLIENTS } from '../../../broker/api/handlers/cluster/describe-clients.ts'
-import { loadRecoveryCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { describeClients, MAX_LISTED_CLIENTS } from '../../../broker/api/handlers/operator/describe-clients.ts'
 import { MAX_REFUSALS, MAX_REMEMBERED_CLIENTS, RETENTION_MS } from '../../../broker/network/clients/client-history.ts'
 import { ClientList, MAX_SOFTWARE_SERIES } from '../../../broker/network/clients/client-list.ts'
 import type { Peer } from '../../../broker/network/dispatcher.ts'
@@ -15,7 +15,7 @@ import { logIn } from '../../harness/sasl-client.ts'
 import { Balanced } from '../controller/balance/balanced.ts'
 import { allow, grant, SECURED } from '../security/secured.ts'
 
-await loadRecoveryCalls()
+await loadOperatorCalls()
 
 function list(client: Client, filter: ClientFilter = {}) {
   const send = (name, request) => client.request(name, name === 'MilenaCall' ? 0 : 2, request)

@@ -1,10 +1,10 @@
 // An operator gives up damage that no replica can repair. Node 1 is the controller.
 
 import t from 'tap'
-import { loadRecoveryCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { ABSENT, catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { createAcls, deleteAcls } from '../../../client/admin/acls.ts'
-import { recoveryCall } from '../../../client/admin/recovery-call.ts'
+import { operatorCall } from '../../../client/admin/operator-call.ts'
 import { listSetAside } from '../../../client/admin/set-aside.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import { readRecords } from '../../../client/records/reader.ts'
@@ -18,7 +18,7 @@ import { Tail } from '../../../storage/read/tail-cache.ts'
 import { createReplicated, Nodes } from '../../harness/nodes.ts'
 import { storedSegments } from '../../sim/cluster/stored-logs.ts'
 
-await loadRecoveryCalls()
+await loadOperatorCalls()
 
 const CACHE_FILLER = new Uint8Array(64 * 1024 * 1024)
 const PROPERTIES = {
@@ -38,7 +38,7 @@ async function started(count: number, topic = 't', policy: string | null = 'comp
   const logAt = (id: number) => nodes.services(id).replicas.directories[0]!.log(topic, 0)!
   const paths = (id: number) => storedSegments(nodes.node(id).disk, { topic, partition: 0 }).map(({ path }) => path)
   const call = (acceptedPlan: string | null = null) =>
-    recoveryCall(client, 1, DropDamage, { topic, partition: 0, acceptedPlan })
+    operatorCall(client, 1, DropDamage, { topic, partition: 0, acceptedPlan })
   /** `p` is a plain record, and `t` and `u` are those of two transactions. `A` aborts and `C` commits that of `t`. */
   const append = (step: string) => {
     const producer = { producerId: step === 'u' ? 8n : 7n, producerEpoch: 0, timestamp: nodes.node(1).wallClockMs() }

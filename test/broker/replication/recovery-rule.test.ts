@@ -2,8 +2,8 @@
 // 2 leads at first.
 
 import t from 'tap'
-import { loadRecoveryCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
-import { recoveryCall } from '../../../client/admin/recovery-call.ts'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { operatorCall } from '../../../client/admin/operator-call.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import { DropDamage } from '../../../protocol/messages/cluster/recovery-calls.ts'
 import { checkpointText } from '../../../storage/checkpoint.ts'
@@ -173,11 +173,11 @@ await t.test('a copy from the start waits for disk space', async (t) => {
 
 /** Resolves to the replica from which each damaged range of the leader was taken. */
 async function dropDamage(cluster: Replicated) {
-  await loadRecoveryCalls()
+  await loadOperatorCalls()
   const { leaderId } = await cluster.state()
   const client = new WireClient(cluster.clientHost, { bootstrap: [{ host: 'node1', port: 9092 }] })
   const call = (acceptedPlan: string | null) =>
-    cluster.simulation.complete(recoveryCall(client, leaderId, DropDamage, { topic: 't', partition: 0, acceptedPlan }))
+    cluster.simulation.complete(operatorCall(client, leaderId, DropDamage, { topic: 't', partition: 0, acceptedPlan }))
   return (await call((await call(null)).plan)).ranges.map(({ sourceId }) => sourceId)
 }
 

@@ -1,11 +1,11 @@
 // An operator ends waits and reads set-aside records in a simulated cluster. Node 1 is the controller.
 
 import t from 'tap'
-import { loadRecoveryCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { examineRecovery } from '../../../cli/doctor/recovery.ts'
 import { type AclEntry, createAcls, deleteAcls } from '../../../client/admin/acls.ts'
 import { deleteRecords } from '../../../client/admin/offsets.ts'
-import { recoveryCall } from '../../../client/admin/recovery-call.ts'
+import { operatorCall } from '../../../client/admin/operator-call.ts'
 import { deleteSetAside, listSetAside, readSetAside } from '../../../client/admin/set-aside.ts'
 import { describeWaits, endWaits, hasCandidate } from '../../../client/admin/waits.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -16,7 +16,7 @@ import { DESCRIPTION, encodeDescription } from '../../../storage/set-aside/descr
 import { Balanced, RECORD_COUNT } from '../../broker/controller/balance/balanced.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 
-await loadRecoveryCalls()
+await loadOperatorCalls()
 
 const PORT = 9644
 
@@ -69,7 +69,7 @@ await t.test('the wait of an elected replica is shown, and ends only without the
     else if (/t-0\/.*\.log$/.test(path)) disk.write(path, snapshot.get(path)!)
   }
   await cluster.startAll([2])
-  await run(recoveryCall(client, 2, EndWaits, { partitions: [{ topic: 't', partition: 0, without: [4] }] }))
+  await run(operatorCall(client, 2, EndWaits, { partitions: [{ topic: 't', partition: 0, without: [4] }] }))
   t.match(await scrape(2), 'milena_recovery_waiting_partitions{reason="absent"} 1')
   const waits = await waitsOf('t')
   t.has(waits, [{ leader: 2, reason: 'absent', awaited: [3], leftMs: null, keptEndOffset: RECORD_COUNT }])
@@ -176,10 +176,10 @@ await t.test('the wait for a running replica whose reads hang can be ended', asy
 
 await t.test('bad input and a broker without the call get clear errors', async (t) => {
   const id = (await entriesAt(3))[0]!.id.slice(2)
-  await t.rejects(run(recoveryCall(client, 3, ReadSetAside, { id, position: 0.5 })), /the position must be/)
+  await t.rejects(run(operatorCall(client, 3, ReadSetAside, { id, position: 0.5 })), /the position must be/)
   await t.rejects(run(deleteSetAside(client, '3:../t-0')), { errorCode: ErrorCode.RESOURCE_NOT_FOUND })
   await t.rejects(run(deleteSetAside(client, id)), { kind: 'invalid' })
-  await t.rejects(run(recoveryCall(client, 3, { ...DescribeWaits, name: 'Later' }, {})), /runs an earlier release/)
+  await t.rejects(run(operatorCall(client, 3, { ...DescribeWaits, name: 'Later' }, {})), /runs an earlier release/)
 })
 
 await t.test('each call needs its permission', async (t) => {
@@ -220,7 +220,7 @@ await t.test('each call needs its permission', async (t) => {
     resourceName: 'kafka-cluster',
   } as const
   await run(createAcls(client, [{ ...denial, operation: 'describe' }]))
-  await t.rejects(run(recoveryCall(client, 1, DescribeWaits, {})), /not authorized to describe the cluster/)
+  await t.rejects(run(operatorCall(client, 1, DescribeWaits, {})), /not authorized to describe the cluster/)
   await allowOnly('cluster', 'clusterAction', 'describe')
-  await t.rejects(run(recoveryCall(client, 3, EndWaits, { partitions: [] })), /not authorized to alter the cluster/)
+  await t.rejects(run(operatorCall(client, 3, EndWaits, { partitions: [] })), /not authorized to alter the cluster/)
 })

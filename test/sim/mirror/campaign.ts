@@ -2,7 +2,7 @@
 //
 //   start ──▶ faults while the mirror copies ──▶ faults while it is promoted ──▶ end all faults ──▶ finish ──▶ verify
 
-import { loadRecoveryCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { loadMirrors } from '../../../broker/mirror/on-demand.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { masterKey } from '../../harness/nodes.ts'
@@ -18,7 +18,7 @@ import { DIVERGENCES, ENDINGS, FRAGILE_NODE, Move } from './move.ts'
 import { ADDED, EVENTS, FRAGILE, forbidWrites, LATE, TABLE, TRIMMED, type World } from './world.ts'
 
 await loadMirrors()
-await loadRecoveryCalls()
+await loadOperatorCalls()
 
 const BACKENDS: Choices<number> = { oneController: [2, 0], oneEtcd: [1, 1] }
 const SIZES: Choices<number[]> = { replicated: [4, [1, 2, 3]], single: [1, [1]] }

@@ -1,5 +1,5 @@
 // MilenaCall (1000), v0. Not one of Kafka's APIs: the calls between Milena brokers of peers/private-calls.ts, and the
-// calls of clients in share/client-locks.ts, confirm-clock.ts, describe-tiers.ts, name-queues.ts and recovery/.
+// calls of clients in share/client-locks.ts, confirm-clock.ts, describe-tiers.ts, name-queues.ts and operator/.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { CONFIRM_CLOCK } from '../../../../protocol/messages/cluster/confirm-clock.ts'
@@ -14,9 +14,9 @@ import { describeTiers } from './describe-tiers.ts'
 import { nameQueues } from './name-queues.ts'
 
 /** The service measures an instance by these calls (metrics/node-report.ts), without the proof of a broker. */
-const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
+const SERVICE_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
 
-const RECOVERY_CALLS = [
+const OPERATOR_CALLS = [
   'CheckMirror',
   'CreateMirror',
   'UpdateMirror',
@@ -36,14 +36,14 @@ const RECOVERY_CALLS = [
   'DropDamage',
   'DescribeClients',
 ]
-const CLIENT_CALLS: ReadonlySet<string> = new Set([CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES, ...RECOVERY_CALLS])
+const CLIENT_CALLS: ReadonlySet<string> = new Set([CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES, ...OPERATOR_CALLS])
 
-let recovery: typeof import('../recovery/serve.ts') | null = null
+let operator: typeof import('../operator/serve.ts') | null = null
 
 /** A simulation calls this first, because an import takes real time. */
-export async function loadRecoveryCalls() {
-  recovery ??= await import('../recovery/serve.ts')
-  return recovery
+export async function loadOperatorCalls() {
+  operator ??= await import('../operator/serve.ts')
+  return operator
 }
 
 export const milenaCall = handler('MilenaCall', (services, request, context) => {
@@ -51,13 +51,13 @@ export const milenaCall = handler('MilenaCall', (services, request, context) => 
   if (request.callName === CONFIRM_CLOCK) return confirmClock(services, request, context)
   if (request.callName === DESCRIBE_TIERS) return describeTiers(services, request, context)
   if (request.callName === NAME_QUEUES) return nameQueues(services, request, context)
-  if (RECOVERY_CALLS.includes(request.callName)) {
+  if (OPERATOR_CALLS.includes(request.callName)) {
     // The body is a view of the request's frame, which is reused during the import.
     const copied = { ...request, body: new Uint8Array(request.body) }
-    return loadRecoveryCalls().then(({ serveRecoveryCall }) => serveRecoveryCall(services, copied, context))
+    return loadOperatorCalls().then(({ serveOperatorCall }) => serveOperatorCall(services, copied, context))
   }
   const isOperator = context.listener === services.config.get('milena.operator.listener')?.toUpperCase()
-  if (isOperator && OPERATOR_CALLS.has(request.callName)) return services.privateCalls.receiveTrusted(request)
+  if (isOperator && SERVICE_CALLS.has(request.callName)) return services.privateCalls.receiveTrusted(request)
   return services.privateCalls.receive(request, context.listener)
 })
 

@@ -1,7 +1,7 @@
 // One node's clock is days off, in simulated clusters. The topic `t` keeps its records for a day.
 
 import t from 'tap'
-import { loadRecoveryCalls } from '../../../../../broker/api/handlers/cluster/milena-call.ts'
+import { loadOperatorCalls } from '../../../../../broker/api/handlers/cluster/milena-call.ts'
 import { loadMovers } from '../../../../../broker/delivery/delay/delay.ts'
 import { examineRecovery } from '../../../../../cli/doctor/recovery.ts'
 import { confirmClock } from '../../../../../client/admin/clock.ts'
@@ -16,7 +16,7 @@ import { creatableTopic } from '../../../../sim/placement.ts'
 import { Replicated } from '../../../replication/replicated.ts'
 
 await loadMovers()
-await loadRecoveryCalls()
+await loadOperatorCalls()
 
 const DAY_MS = 86_400_000
 const WRONG_MS = 10 * DAY_MS

@@ -11,7 +11,7 @@ import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
 import { MIRRORS } from '../../../mirror/entries.ts'
 import type { MirrorOperations } from '../../../mirror/operations.ts'
 import type { AuditedResource } from '../../../security/audit/audit.ts'
-import { Refusal, requireOnCluster, served } from '../recovery/call.ts'
+import { Refusal, requireOnCluster, served } from './call.ts'
 
 const MAX_REQUEST_SIZE = 1024 * 1024
 /** The operations refuse longer lists. */

@@ -1,10 +1,10 @@
-// What the handlers of protocol/messages/cluster/recovery-calls.ts work with.
+// What the handlers of protocol/messages/cluster/operator-call.ts work with.
 
 import { DiskError } from '../../../../host/disk.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../../../protocol/errors.ts'
 import type { Fields } from '../../../../protocol/field.ts'
-import type { RecoveryCall } from '../../../../protocol/messages/cluster/recovery-calls.ts'
+import type { OperatorCall } from '../../../../protocol/messages/cluster/operator-call.ts'
 import type { Input } from '../../../../protocol/schema.ts'
 import { KeyUnavailable } from '../../../../storage/log-cipher.ts'
 import type { Body } from '../../../network/peers/private-calls.ts'
@@ -43,7 +43,7 @@ export function requireOnCluster(access: Access, operation: 'describe' | 'alter'
 }
 
 export function served<Request extends Fields, Result extends Fields>(
-  { name, request, result }: RecoveryCall<Request, Result>,
+  { name, request, result }: OperatorCall<Request, Result>,
   handle: (caller: Caller, request: Body<Request>) => Promise<NoInfer<Input<typeof result>>>,
 ) {
   const serve = async (caller: Caller, body: Uint8Array) =>

@@ -3,16 +3,16 @@
 
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import type { MilenaCallRequest } from '../../../../protocol/messages/cluster/milena-call.ts'
-import { RecoveryReply } from '../../../../protocol/messages/cluster/recovery-calls.ts'
+import { OperatorReply } from '../../../../protocol/messages/cluster/operator-call.ts'
 import { refusal } from '../../../network/peers/private-calls.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { Outcome } from '../../../security/audit/audit.ts'
 import type { Services } from '../../services.ts'
-import { describeClients } from '../cluster/describe-clients.ts'
-import { mirrorCalls } from '../cluster/mirrors.ts'
 import type { HandlerResponse, RequestContext } from '../handler.ts'
 import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
 import { serveDropDamage } from './damage.ts'
+import { describeClients } from './describe-clients.ts'
+import { mirrorCalls } from './mirrors.ts'
 import { deleteSetAside, listSetAside, readSetAside } from './set-aside.ts'
 import { describeReplicas, describeWaits, endWaits } from './waits.ts'
 
@@ -28,7 +28,7 @@ const CALLS = [
   describeClients,
 ]
 
-export async function serveRecoveryCall(
+export async function serveOperatorCall(
   services: Services,
   { callName: api, callVersion, body }: MilenaCallRequest,
   context: RequestContext,
@@ -54,7 +54,7 @@ export async function serveRecoveryCall(
 }
 
 function reply(errorCode: number, errorMessage: string | null, result: Uint8Array) {
-  return { errorCode: ErrorCode.NONE, body: RecoveryReply.encodeBytes({ errorCode, errorMessage, result }, 0) }
+  return { errorCode: ErrorCode.NONE, body: OperatorReply.encodeBytes({ errorCode, errorMessage, result }, 0) }
 }
 
 function outcomeOf(result: unknown): Outcome {

@@ -7,7 +7,7 @@ import type { ClientIdentity, ClientRefusal } from '../../../network/clients/cli
 import type { ClientRecord } from '../../../network/clients/client-history.ts'
 import type { Access } from '../../../security/acl/access.ts'
 import type { Services } from '../../services.ts'
-import { served } from '../recovery/call.ts'
+import { served } from './call.ts'
 
 export const MAX_LISTED_CLIENTS = 5000
 
