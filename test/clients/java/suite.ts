@@ -80,7 +80,7 @@ class JavaSuite {
     const versions = [
       /\(id: \d+ rack: null/,
       /Produce\(0\): 0 to 13 /,
-      /Fetch\(1\): 4 to 18 /,
+      /Fetch\(1\): 0 to 18 /,
       /ApiVersions\(18\): 0 to 5 /,
     ]
     await this.#check('broker-api-versions', 'kafka-broker-api-versions', [], ...versions)
