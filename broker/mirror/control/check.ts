@@ -145,7 +145,10 @@ async function checkGroups(client: KafkaClient, planned: readonly PlannedTopic[]
   const { groups, refused, gaps } =
     read instanceof ClientError ? { groups: [], refused: [], gaps: [read.message] } : read
   const incomplete = findingAbout('warning', 'groups', 'a planned promotion waits until all can be read', gaps)
-  return { ids: groups.map(({ id }) => id), findings: [...refusedGroups(refused), ...incomplete] }
+  const shareIds = groups.flatMap(({ id, type }) => (type === 'share' ? id : []))
+  const advice = 'the configs of share groups are not copied, so set share.auto.offset.reset and the others here'
+  const findings = [...refusedGroups(refused), ...incomplete, ...findingAbout('warning', 'groups', advice, shareIds)]
+  return { ids: groups.map(({ id }) => id), findings }
 }
 
 async function checkGroupListing(client: KafkaClient): Promise<MirrorFinding[]> {

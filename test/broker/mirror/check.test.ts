@@ -1,5 +1,6 @@
 import t from 'tap'
 import { describeTopicConfigs } from '../../../client/admin/configs.ts'
+import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { describeLogDirs } from '../../../client/admin/log-dirs.ts'
 import { setScramPassword } from '../../../client/admin/scram.ts'
 import { AUTHORIZER, add, linesOf } from './acl-lines.ts'
@@ -103,4 +104,11 @@ t.test('a check changes nothing here, and a whole move changes nothing at the so
   await world.mirror({ copiesAcls: true })
   await world.promote()
   t.same(await stateOf(world.source), there)
+})
+
+t.test('configs: the check names the share groups, whose configs stay behind', async (t) => {
+  const world = await Mirrored.with({ sourceProperties: { 'share.coordinator.state.topic.num.partitions': '1' } })
+  await world.source.create('jobs')
+  await world.source.run(setGroupOffsets, { id: 'workers', type: 'share' }, [{ topic: 'jobs', partition: 0, offset: 0n }])
+  t.match(messagesOf(await check(world)), /^warning groups: the configs of share groups .*: workers$/m)
 })
