@@ -19,6 +19,7 @@ npm run bench -- cluster …           three nodes beside three of Kafka: --case
 npm run bench -- starved …           false fencings of both clusters beside busy loops: --minutes N --loops N
 npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
+                                     --against DIR: beside another checkout instead of ElasticMQ
 npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
 npm run bench -- mirror …            a mirror beside MirrorMaker 2, and with 1,000 partitions: --rounds N --scale X
 npm run bench -- registry            look-ups by id beside a bare node:http server, and the load of 10,000 schemas

@@ -63,6 +63,8 @@ export async function disposeAll(): Promise<readonly string[]> {
 
 export interface BrokerOptions {
   readonly settings?: readonly string[]
+  /** The directory of another checkout, whose broker is started. */
+  readonly checkout?: string | undefined
   /** Of Milena's Node. */
   readonly nodeArguments?: readonly string[]
   /** Milena as it is written, not as it is built: a profile names its files. */
@@ -163,8 +165,8 @@ export class BrokerProcess {
   }
 
   async #startMilena(settings: readonly string[]): Promise<Child> {
-    const { nodeArguments = [], fromSource = false, credentials } = this.#options
-    const command = fromSource ? sourceCommand(root) : milenaCommand(root)
+    const { nodeArguments = [], fromSource = false, credentials, checkout = root } = this.#options
+    const command = fromSource ? sourceCommand(checkout) : milenaCommand(checkout)
     const serve = [...command, 'serve', ...(credentials === undefined ? ['--listen', this.bootstrap] : [])]
     return new Child(process.execPath, [...nodeArguments, ...serve, '--data', this.dataDir, ...settings])
   }

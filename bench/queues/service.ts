@@ -28,9 +28,10 @@ export class Service {
     this.session = session
   }
 
-  static async start(settings: readonly string[] = []): Promise<Service> {
+  static async start(settings: readonly string[] = [], checkout?: string): Promise<Service> {
     const address = `127.0.0.1:${await freePorts(1)}`
-    const broker = await BrokerProcess.started('milena', { settings: [...serviceProperties(address), ...settings] })
+    const options = { settings: [...serviceProperties(address), ...settings], checkout }
+    const broker = await BrokerProcess.started('milena', options)
     return new Service(broker, address, await logIn(address))
   }
 

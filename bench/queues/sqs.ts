@@ -1,13 +1,16 @@
 // npm run bench -- sqs [--rounds N] [--seconds N] [--workers N]: workers send, receive and delete batches of 10
 // messages of 100 bytes through Milena's SQS API, its REST API, and ElasticMQ. Milena fsyncs; ElasticMQ has only
 // memory. All run in a network namespace with loopback alone, which needs root.
+//
+// With --against DIR, the two APIs of another checkout take the place of ElasticMQ.
 
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../test/clients/brokers.ts'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../test/clients/cluster/network.ts'
 import { Child, run, sleep, until } from '../../test/clients/harness.ts'
 import { jarsOfPom } from '../../test/clients/java/kafka.ts'
+import { disposeAll } from '../load/broker.ts'
 import { describe, machine } from '../machine.ts'
 import { cpuSeconds, type Load, measured } from '../sampler.ts'
 import { type Figures, median } from '../statistics.ts'
@@ -17,8 +20,8 @@ import { Service } from './service.ts'
 import { type AccessKey, BATCH_LENGTH, SqsQueue } from './sqs-queue.ts'
 
 const BODY = 'x'.repeat(100)
-/** The JVM needs about this many rounds to compile ElasticMQ's hot code. */
-const WARM_UP_ROUNDS = 4
+/** A runtime needs about this many rounds to compile the hot code. */
+const WARM_UP_ROUNDS = { jvm: 4, node: 2 }
 const MAX_IDLE_WAIT_MS = 10_000
 const COLUMNS = ['messages/s', 'CPU µs/record', 'client CPU µs/record', 'CPU cores', 'others cores']
 
@@ -29,42 +32,79 @@ interface Subject {
   cycle(connection: HttpConnection): Promise<number>
 }
 
+interface Shape {
+  readonly rounds: number
+  readonly seconds: number
+  readonly workers: number
+}
+
+type Round = Record<string, Figures>
+
 export async function sqs(args: readonly string[]): Promise<void> {
   const number = (value: number) => ({ type: 'string', default: `${value}` }) as const
-  const options = { rounds: number(5), seconds: number(5), workers: number(32) }
+  const options = { rounds: number(5), seconds: number(5), workers: number(32), against: { type: 'string' } } as const
   const { values } = parseArgs({ args: [...args], options })
+  const shape = { rounds: Number(values.rounds), seconds: Number(values.seconds), workers: Number(values.workers) }
+  try {
+    const tables = await (values.against === undefined ? besideElasticMq(shape) : besideCheckout(values.against, shape))
+    process.stdout.write(`${describe(machine())}\n\n${tables}`)
+  } finally {
+    await disposeAll()
+  }
+}
+
+async function besideCheckout(checkout: string, shape: Shape): Promise<string> {
+  const [own, other] = [await milenaSubjects(), await milenaSubjects(resolve(checkout))]
+  const subjects = { SQS: own.SQS, 'other SQS': other.SQS, REST: own.REST, 'other REST': other.REST }
+  return report(await alternate(subjects, shape, WARM_UP_ROUNDS.node), [
+    ['SQS', 'other SQS'],
+    ['REST', 'other REST'],
+  ])
+}
+
+async function besideElasticMq(shape: Shape): Promise<string> {
   const jars = await jarsOfPom(join(import.meta.dirname, 'elasticmq.xml'), 'elasticmq')
   if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
   await run('ip', ['link', 'set', 'lo', 'up'])
 
-  // By default a queue of REST has three partitions, and one of SQS has one.
-  const service = await Service.start(['milena.queues.partitions=1'])
+  const own = await milenaSubjects()
   const [port] = await freePorts(1)
   const settings = [`rest-sqs.bind-port=${port}`, 'rest-sqs.bind-hostname=127.0.0.1', 'rest-stats.enabled=false']
   const properties = settings.map((setting) => `-D${setting}`)
   const elasticMq = new Child('java', ['-Xmx1G', ...properties, '-cp', `${jars}/*`, 'org.elasticmq.server.Main'])
   try {
     await until('ElasticMQ has started', () => elasticMq.lines.some((line) => /ElasticMQ server .*started/.test(line)))
-    const subjects = {
-      SQS: await sqsSubject(service.address, service.broker.pid, await service.session.createAccessKey()),
-      REST: await restSubject(service),
-      ElasticMQ: await sqsSubject(`127.0.0.1:${port}`, elasticMq.pid!, { access: 'dummy', secret: 'dummy' }),
-    }
-    const rounds: Record<string, Figures>[] = []
-    for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
-      const figures: Record<string, Figures> = {}
-      for (const [name, subject] of Object.entries(subjects)) {
-        // The JVM goes on compiling after its round, on the cores that the next subject needs.
-        await untilIdle(elasticMq.pid!)
-        figures[name] = await measured(subject.pid, () => load(subject, Number(values.workers), Number(values.seconds)))
-      }
-      if (round >= 0) rounds.push(figures)
-    }
-    process.stdout.write(`${describe(machine())}\n\n${report(rounds)}`)
+    const ElasticMQ = await sqsSubject(`127.0.0.1:${port}`, elasticMq.pid!, { access: 'dummy', secret: 'dummy' })
+    return report(await alternate({ ...own, ElasticMQ }, shape, WARM_UP_ROUNDS.jvm), [
+      ['SQS', 'REST'],
+      ['SQS', 'ElasticMQ'],
+    ])
   } finally {
     elasticMq.kill('SIGKILL')
-    await service.broker.dispose()
   }
+}
+
+async function milenaSubjects(checkout?: string) {
+  // By default a queue of REST has three partitions, and one of SQS has one.
+  const service = await Service.start(['milena.queues.partitions=1'], checkout)
+  return {
+    SQS: await sqsSubject(service.address, service.broker.pid, await service.session.createAccessKey()),
+    REST: await restSubject(service),
+  }
+}
+
+async function alternate(subjects: Record<string, Subject>, shape: Shape, warmUpRounds: number): Promise<Round[]> {
+  const rounds: Round[] = []
+  for (let round = -warmUpRounds; round < shape.rounds; round++) {
+    const figures: Round = {}
+    for (const [name, subject] of Object.entries(subjects)) {
+      figures[name] = await measured(subject.pid, () => load(subject, shape))
+      // A server goes on compiling after its round, on the cores that the next subject needs.
+      await untilIdle(subject.pid)
+    }
+    if (round >= 0) rounds.push(figures)
+  }
+  return rounds
 }
 
 async function untilIdle(pid: number): Promise<void> {
@@ -74,7 +114,7 @@ async function untilIdle(pid: number): Promise<void> {
   }
 }
 
-async function load({ address, cycle }: Subject, workers: number, seconds: number): Promise<Load> {
+async function load({ address, cycle }: Subject, { workers, seconds }: Shape): Promise<Load> {
   const [startedAt, cpuBefore] = [performance.now(), process.cpuUsage()]
   let records = 0
   const lanes = Array.from({ length: workers }, async () => {
@@ -92,15 +132,15 @@ async function load({ address, cycle }: Subject, workers: number, seconds: numbe
 }
 
 /** A ratio is taken within each round, because the machine's speed drifts. */
-function report(rounds: readonly Record<string, Figures>[]): string {
+function report(rounds: readonly Round[], pairs: readonly (readonly [string, string])[]): string {
   const medians = Object.keys(rounds[0]!).map((name) => [
     name,
     ...COLUMNS.map((column) => median(rounds.map((round) => round[name]![column]!))),
   ])
-  const ratios = ['REST', 'ElasticMQ'].flatMap((other) =>
+  const ratios = pairs.flatMap(([one, other]) =>
     COLUMNS.slice(0, 2).map((column) => {
-      const all = rounds.map((round) => round['SQS']![column]! / round[other]![column]!)
-      return [`${column}, SQS ÷ ${other}`, median(all), Math.min(...all), Math.max(...all)]
+      const all = rounds.map((round) => round[one]![column]! / round[other]![column]!)
+      return [`${column}, ${one} ÷ ${other}`, median(all), Math.min(...all), Math.max(...all)]
     }),
   )
   return [
