@@ -142,19 +142,35 @@ export function* eachRecord(view: DataView, position: number, plain: Uint8Array)
 export const MAX_WALKED_SIZE = 4 * 1024 * 1024
 
 /** A copy of the headers of a record that `walkRecords` visits, with their count. */
-export function copyHeaders({ bytes, position }: RecordReader, headersSize: number): Uint8Array {
+export const copyHeaders = (reader: RecordReader, headersSize: number): Uint8Array =>
+  new Uint8Array(headersOf(reader, headersSize))
+
+function headersOf({ bytes, position }: RecordReader, headersSize: number): Uint8Array {
   // Records of magic 0 and 1 have no header count.
-  return new Uint8Array(headersSize === 0 ? [0] : bytes.subarray(position, position + headersSize))
+  return headersSize === 0 ? new Uint8Array(1) : bytes.subarray(position, position + headersSize)
 }
 
 /** Copies a record that `walkRecords` visits. `encodedHeaders` is there unless `headers` has the same bytes. */
 export function copyRecord(record: VisitedRecord, headers: RecordReader, headersSize: number): LogRecord & Headers {
   const { offset, timestamp, key, value } = record
-  const encoded = copyHeaders(headers, headersSize)
+  const encoded = pooledCopy(headersOf(headers, headersSize))
   const { listed, isComplete } = listHeaders(new RecordReader(encoded, 0, encoded.length), headerOf)
   const isExact = isComplete && !listed.some((header) => header.key.includes('\ufffd'))
-  const content = { key: key && new Uint8Array(key), value: value && new Uint8Array(value), headers: listed }
-  return { offset, timestamp, ...content, encodedHeaders: isExact ? null : encoded }
+  return {
+    offset,
+    timestamp,
+    key: key && pooledCopy(key),
+    value: value && pooledCopy(value),
+    headers: listed,
+    encodedHeaders: isExact ? null : encoded,
+  }
+}
+
+/** A small copy comes from Node's pool, because memory of its own takes several times as long to allocate and free. */
+function pooledCopy(bytes: Uint8Array): Uint8Array {
+  const copy = Buffer.allocUnsafe(bytes.length)
+  copy.set(bytes)
+  return copy
 }
 
 const headerOf = (name: Uint8Array, value: Uint8Array | null): Header => ({ key: utf8.decode(name), value })

@@ -123,12 +123,16 @@ function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Loc
 function locked(share: SharePartition, record: LogRecord & Headers, lock: Lock, deliveryCount: number): LockedRecord {
   const { stateEpoch, leaderEpoch } = share
   return {
-    ...record,
+    offset: record.offset,
+    timestamp: record.timestamp,
+    key: record.key,
+    value: record.value,
     headers: [...record.headers],
     encodedHeaders: record.encodedHeaders ?? null,
     isTruncated: false,
     firstDeliveredAtMs: share.records?.runFrom(record.offset)?.firstDeliveredAtMs ?? 0,
-    ...lock,
+    memberId: lock.memberId,
+    expiresAtMs: lock.expiresAtMs,
     partition: share.key.partition,
     stateEpoch,
     leaderEpoch,

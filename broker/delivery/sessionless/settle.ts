@@ -33,13 +33,14 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
   const opened = await Promise.all(indexes.map((index) => context.partitions.open(request, index, longestMs)))
   const outcomes: number[] = []
   const changes = new Map<SharePartition, Changes>()
-  const ended = new Set<string>()
+  const ended = indexes.map(() => new Set<number>())
   const apply = (at: number, entry: LockChange, isStopped: boolean): number => {
     const { partition, offset, isSuccess, renewalMs } = entry
-    const share = opened[indexes.indexOf(partition)]!
+    const place = indexes.indexOf(partition)
+    const share = opened[place]!
     if (typeof share === 'number' || share.records === null) return OUTCOME.UNAVAILABLE
     // The earlier entry for this record may still fail.
-    if (ended.has(`${partition}:${offset}`)) return entry.followsRecord ? OUTCOME.UNAVAILABLE : OUTCOME.INVALID
+    if (ended[place]!.has(offset)) return entry.followsRecord ? OUTCOME.UNAVAILABLE : OUTCOME.INVALID
     // This broker has been replaced as the leader, and does not know it yet.
     if (entry.leaderEpoch > share.leaderEpoch) return OUTCOME.UNAVAILABLE
     let { memberId } = entry
@@ -60,12 +61,13 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
       relocked.push({ at, entry })
       return OUTCOME.CONFIRMED
     }
-    ended.add(`${partition}:${offset}`)
+    ended[place]!.add(offset)
     if (isSuccess && isStopped) {
       if (share.records.giveBack(offset)) relocked.push({ at, entry })
       return OUTCOME.RELEASED
     }
-    acknowledged.set(memberId, [...(acknowledged.get(memberId) ?? []), { at, entry }])
+    if (!acknowledged.has(memberId)) acknowledged.set(memberId, [])
+    acknowledged.get(memberId)!.push({ at, entry })
     return isSuccess ? OUTCOME.CONFIRMED : OUTCOME.RELEASED
   }
   let { isStopped } = request
@@ -162,7 +164,7 @@ function persist(share: SharePartition, changes: Changes, outcomes: number[]): P
     if (errorCode !== ErrorCode.NONE) for (const { at } of applied) outcomes[at] = OUTCOME.UNAVAILABLE
   }
   const writes = Array.from(acknowledged, ([memberId, applied]) => {
-    const ascending = applied.map(acknowledgementOf).sort((a, b) => a.firstOffset - b.firstOffset)
+    const ascending = acknowledgementsOf(applied)
     return new Promise<number>((resolve) => share.acknowledge(memberId, ascending, resolve)).then(note(applied))
   })
   // A lock that was renewed for no time ends here, so that the next receive finds its record.
@@ -174,13 +176,16 @@ function persist(share: SharePartition, changes: Changes, outcomes: number[]): P
 
 const offsetOf = ({ entry }: Applied): number => entry.offset
 
-function acknowledgementOf({ entry: { offset, isSuccess, delayMs, reason } }: Applied): Acknowledgement {
-  const types = [isSuccess ? ACCEPT : RELEASE]
-  return {
-    firstOffset: offset,
-    lastOffset: offset,
-    types,
-    delayMs: delayMs === NOT_GIVEN ? undefined : delayMs,
-    reason,
+/** Ascending. Neighbouring successes become one range, so that their run is not cut into single records. */
+function acknowledgementsOf(applied: readonly Applied[]): Acknowledgement[] {
+  const ranges: (Acknowledgement & { lastOffset: number })[] = []
+  for (const { entry } of applied.toSorted((a, b) => offsetOf(a) - offsetOf(b))) {
+    const { offset, isSuccess, reason } = entry
+    const delayMs = entry.delayMs === NOT_GIVEN ? undefined : entry.delayMs
+    const last = ranges.at(-1)
+    if (isSuccess && last?.types[0] === ACCEPT && last.lastOffset === offset - 1) last.lastOffset = offset
+    else
+      ranges.push({ firstOffset: offset, lastOffset: offset, types: [isSuccess ? ACCEPT : RELEASE], delayMs, reason })
   }
+  return ranges
 }

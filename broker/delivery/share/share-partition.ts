@@ -53,6 +53,12 @@ export interface SharePartitionOptions {
 
 export type AcknowledgeDone = (errorCode: number, errorMessage: string | null) => void
 
+/** Runs that are pending, and who waits until they are durable. */
+interface PendingChange {
+  readonly changed: readonly InFlightRun[]
+  readonly done: AcknowledgeDone
+}
+
 /** A first guess of how large records are, until some were seen. */
 const RECORD_SIZE = 1024
 
@@ -96,6 +102,8 @@ export class SharePartition {
   #isFlushRequested = false
   /** The number of state writes and dead letter writes in flight. */
   #openCount = 0
+  /** Changes that will share one write. Together they count as one in `#openCount`. */
+  #unwritten: PendingChange[] = []
   /** The group has no session left. The share partition is evicted once no write is in flight. */
   #isEvicting = false
   #lockTimer: Timer | null = null
@@ -339,11 +347,24 @@ export class SharePartition {
     else this.#keep(records, changed, done)
   }
 
-  /** Makes pending changes durable. */
+  /** Makes pending changes durable. Those of requests that have started together share a write. */
   #keep(records: InFlightRecords, changed: readonly InFlightRun[], done: AcknowledgeDone): void {
+    if (this.#unwritten.push({ changed, done }) > 1) return
+    this.#openCount++
+    Promise.resolve()
+      .then(() => this.#writeChanges(records))
+      .catch((error: unknown) => this.#onBug('a delivery state update failed', error))
+  }
+
+  #writeChanges(records: InFlightRecords): void {
+    const changes = this.#unwritten
+    if (changes.length === 0) return
+    this.#unwritten = []
+    this.#openCount--
+    const changed = changes.flatMap((change) => change.changed).sort((a, b) => a.first - b.first)
     this.#write(records, this.#batchesOf(changed), ({ errorCode, errorMessage }) => {
       records.settle(changed, errorCode === ErrorCode.NONE, this.#now())
-      done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
+      for (const { done } of changes) done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
       // After a rollback, a lock may have expired on its last delivery.
       this.#deadLetter(changed)
       this.#watchFirstLock(records)
@@ -362,6 +383,8 @@ export class SharePartition {
     done: (response: StateResponse) => void,
     waitsForPredecessor = batches.length > 0,
   ): void {
+    // Writes keep the order of their changes.
+    this.#writeChanges(records)
     const merged = this.settings.isQueue ? stateBatches(records.takeMerged()) : []
     if (this.settings.isQueue) this.#options.snapshotRoom.reserve(records.runs.length)
     const startedAtMs = this.#now()
@@ -479,6 +502,8 @@ export class SharePartition {
   /** Stops serving, and notifies the waiting fetches. Idempotent. */
   fence(errorCode: number): void {
     if (this.#errorCode !== ErrorCode.NONE) return
+    // The write must be on its way before a successor reads the state.
+    if (this.#records !== null) this.#writeChanges(this.#records)
     this.#errorCode = errorCode
     this.#lockTimer?.cancel()
     this.#lockTimer = null
