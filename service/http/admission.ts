@@ -12,6 +12,8 @@ import type { Claimant, Guest } from './route.ts'
  * connections bounds them. Logins and most other calls are therefore never refused for lack of memory.
  */
 const FREE_SIZE = 8 * 1024
+/** With a body or a response beyond this size, the bytes cost more than all the rest of a request. */
+const MAX_LIGHT_SIZE = 32 * 1024
 
 /** An administrator acts for the whole service, so it does not draw on the share of the project that it works in. */
 export function holderOf({ user, project, domainRole }: Caller): Holder {
@@ -30,10 +32,17 @@ export class Admission {
   #releaseSlot: Release | null = null
   #releaseBody: Release | null = null
   #bodySize = 0
+  #movesMessages = false
 
   constructor(shares: Shares, request: HttpRequest) {
     this.#shares = shares
     this.#request = request
+  }
+
+  /** The request moves messages. Resolves when the others of this turn have arrived, with which it then advances. */
+  gather(): Promise<void> {
+    this.#movesMessages = true
+    return this.#shares.scheduler.gather()
   }
 
   /** The sender is authenticated. Throws ShareExceeded. */
@@ -61,7 +70,10 @@ export class Admission {
    * their waiting requests, and a login would wait behind all others from its address.
    */
   turn(): Promise<void> | null {
-    return this.#holder && this.#shares.scheduler.enter(this.#holder)
+    if (this.#holder === null) return null
+    const { scheduler } = this.#shares
+    if (!this.#movesMessages) return scheduler.enter(this.#holder)
+    return scheduler.enqueue(this.#holder, this.#bodySize <= MAX_LIGHT_SIZE)
   }
 
   /** The handler is about to run, and needs a slot of `pool`. Throws ShareExceeded. */
@@ -77,6 +89,7 @@ export class Admission {
     this.#releaseBody?.()
     if (this.#holder === null) return
     const size = bodySize(response)
+    if (this.#movesMessages && size > MAX_LIGHT_SIZE) this.#shares.scheduler.markHeavy(this.#holder.user)
     const releaseResponse = size > FREE_SIZE ? this.#shares.pool('responses').charge(this.#holder, size) : null
     void this.#request.finished.then(() => {
       releaseResponse?.()

@@ -48,6 +48,8 @@ export interface Authentication {
     readBody: ReadBody,
     isSufficient: (caller: Caller) => boolean,
   ): Promise<() => Caller>
+  /** Brings this node's view of users and keys up to date. Without it, a request is authenticated anew after a poll. */
+  refresh?(): Promise<void>
 }
 
 /** What differs between the APIs of the listener: the REST routes, and the operations of Amazon SQS. */
@@ -86,11 +88,12 @@ export class RestDispatcher {
       const match = this.#protocol.find(request)
       found = match
       const { route, params } = match
+      if (route.movesMessages) await admission.gather()
       let body: Promise<Uint8Array> | undefined
       const readOnce = (claimant?: Claimant) => (body ??= readBody(admission, route, claimant))
       const isSufficient = (known: Caller) => denialOf(known, match) === null
-      const authenticate = () =>
-        this.#protocol.authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
+      const { authentication } = this.#protocol
+      const authenticate = () => authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
       const currentCaller = route.access === 'public' ? null : await authenticate()
       const guest = route.authenticate === undefined ? null : await route.authenticate(request, params, readOnce)
       const conditions: ((current: Caller) => void)[] = []
@@ -112,7 +115,7 @@ export class RestDispatcher {
       admission.start(route.pool)
       response = await this.#run(route, call)
       // During a long poll this node may have lost the catalog, and missed a revocation.
-      if (route.pool === 'polls') await authenticate()
+      if (route.pool === 'polls') await (authentication.refresh?.() ?? authenticate())
       if (match.isRead || route.pool === 'polls' || route.pool === 'searches') confirm()
     } catch (error) {
       const failure = this.#failureOf(error, request)

@@ -101,6 +101,8 @@ interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   readonly maxBodySize?: number
   /** For a handler that waits or needs much memory: the pool of which it takes one slot. */
   readonly pool?: PoolName
+  /** It sends, receives or acknowledges a few messages, so the scheduler may start it in a group with others. */
+  readonly movesMessages?: true
   /** The successful responses by status: a JSON schema, the name of another media type, or null for no body. */
   readonly responses: Readonly<Record<number, TSchema | string | null>>
   /** How the audit log records a management operation; null for reads and for messages. Must name no secret. */

@@ -45,8 +45,8 @@ export class SigningKeys {
 
   /** Whether `open` has read the keys that this node's view has now. */
   get isOpen(): boolean {
-    const [current] = this.#stored()
-    return current === undefined || this.#opened.get(current.secret) === this.#signing
+    const current = this.#services.catalog.get(SETUP, SIGNING_KEY)
+    return current === undefined || this.#opened.get(current.value) === this.#signing
   }
 
   /** Rejects with KeyUnavailable. */
@@ -67,11 +67,14 @@ export class SigningKeys {
   }
 
   /** Newest first. It follows the view, so a key that has been ended is gone before its successor is open. */
-  readonly accepted = (purpose: string): AcceptedKey[] =>
-    this.#stored().flatMap(({ secret, untilMs }) => {
+  readonly accepted = (purpose: string): AcceptedKey[] => {
+    const keys: AcceptedKey[] = []
+    for (const { secret, untilMs } of this.#stored()) {
       const key = this.#opened.get(secret)?.(purpose)
-      return key === undefined ? [] : { key, untilMs }
-    })
+      if (key !== undefined) keys.push({ key, untilMs })
+    }
+    return keys
+  }
 
   /** The keys that still verify after a rotation at this moment, if that does not end them. */
   kept(): StoredKey[] {

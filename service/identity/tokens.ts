@@ -48,22 +48,38 @@ export class Tokens {
 
   /** null unless a key that is still accepted has signed the token. It may have expired or been revoked. */
   verify(token: string): Claims | null {
+    return this.#verify(token)?.claims ?? null
+  }
+
+  /** Returns `verify` for a token that is checked many times. It reads the token again only if its key has changed. */
+  verifier(token: string): () => Claims | null {
+    let verified: Verified | null = null
+    return () => {
+      if (verified === null || !this.#isCurrent(verified)) verified = this.#verify(token)
+      return verified?.claims ?? null
+    }
+  }
+
+  #isCurrent(verified: Verified): boolean {
+    return this.#keys.accepted(PURPOSE).some(({ key, untilMs }) => key === verified.key && untilMs === verified.untilMs)
+  }
+
+  #verify(token: string): Verified | null {
     const dot = token.indexOf('.')
     if (dot === -1) return null
     const payload = token.slice(0, dot)
     const given = Buffer.from(token.slice(dot + 1))
-    const accepted = this.#keys.accepted(PURPOSE)
     const known = this.#verified.get(payload)
-    const isKnown = known && accepted.some(({ key, untilMs }) => key === known.key && untilMs === known.untilMs)
-    if (isKnown && isSame(given, known.mac)) return known.claims
-    const signer = accepted.find(({ key }) => isSame(given, Buffer.from(macOf(key, payload))))
+    if (known !== undefined && this.#isCurrent(known) && isSame(given, known.mac)) return known
+    const signer = this.#keys.accepted(PURPOSE).find(({ key }) => isSame(given, Buffer.from(macOf(key, payload))))
     if (signer === undefined) return null
     const signed: Claims = JSON.parse(Buffer.from(payload, 'base64url').toString())
     // Otherwise whoever has a previous key could exchange a token of any lifetime for one under the new key.
     const claims = { ...signed, expiresAtMs: Math.min(signed.expiresAtMs, signer.untilMs) }
     if (this.#verified.size >= MAX_CACHED) this.#verified.clear()
-    this.#verified.set(payload, { ...signer, mac: given, claims })
-    return claims
+    const verified = { ...signer, mac: given, claims }
+    this.#verified.set(payload, verified)
+    return verified
   }
 
   /** The tokens with this first part that would verify. They must not leave the node. */

@@ -79,6 +79,43 @@ t.test('after a slice of the thread is used, projects and users alternate, and o
   t.equal(scheduler.enter(holder('shop', 'a')), null)
 })
 
+/** `groups` enqueues requests that take `costMs` each, and resolves to the users of those that have started together. */
+function groupingScheduler() {
+  const clock = { nowMs: 0, now: () => clock.nowMs, monotonic: () => clock.nowMs }
+  const scheduler = new Scheduler({ clock, timers: realTimers, offload: (inPool) => inPool(nextTurn) })
+  const groups = async (users: string, { costMs = 0, isSmall = true } = {}) => {
+    let order = ''
+    const request = async (user: string) => {
+      await scheduler.enqueue(holder(user, user), isSmall)
+      order += user
+      clock.nowMs += costMs
+      await null
+      order += ' '
+    }
+    await Promise.all([...users].map(request))
+    await nextTurn()
+    return order.trim().split(/ +/)
+  }
+  return { clock, scheduler, groups }
+}
+
+t.test('small requests start in groups of at most 16, in which projects alternate', async (t) => {
+  const { groups } = groupingScheduler()
+  t.strictSame(await groups(`${'a'.repeat(18)}bb`), [`abab${'a'.repeat(12)}`, 'aaaa'])
+  t.strictSame(await groups('aaa', { isSmall: false }), ['a', 'a', 'a'])
+})
+
+t.test("after a slow group or a large response, only that user's requests start alone for a while", async (t) => {
+  const { clock, scheduler, groups } = groupingScheduler()
+  t.strictSame(await groups('aaa', { costMs: 20 }), ['aaa'])
+  scheduler.markHeavy('b')
+  t.strictSame([await groups('aa'), await groups('bb'), await groups('cc')], [['a', 'a'], ['b', 'b'], ['cc']])
+  clock.nowMs += 600
+  t.strictSame([await groups('aa'), await groups('bb')], [['aa'], ['b', 'b']])
+  clock.nowMs += 60_000
+  t.strictSame(await groups('bb'), ['bb'])
+})
+
 t.test('a password check of the lowest rank is next', async (t) => {
   const passwords = new Passwords(host, 1)
   const order: number[] = []

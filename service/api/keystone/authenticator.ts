@@ -80,6 +80,10 @@ export class Authenticator implements Authentication {
     })
   }
 
+  refresh(): Promise<void> {
+    return this.#identity.ready()
+  }
+
   /** The steps of `authenticate` that all kinds of credentials share. */
   async accept(
     request: HttpRequest,
@@ -130,8 +134,8 @@ export class Authenticator implements Authentication {
     // A call stays in the first scope that it has had.
     let scope: string | null = null
     return () => {
-      const current = user()
-      if (current !== undefined) scope ??= signed.scopeOf(current)
+      const current = scope === null ? user() : undefined
+      if (current !== undefined) scope = signed.scopeOf(current)
       return activeKey() && this.#session(key.userId, scope)
     }
   }
@@ -167,10 +171,11 @@ export class Authenticator implements Authentication {
   }
 
   async #byToken(token: string): Promise<() => ScopedUser | null> {
+    const verify = this.tokens.verifier(token)
     // The key may have been rotated at another node a moment ago.
-    if (this.tokens.verify(token) === null) await this.#identity.sync()
+    if (verify() === null) await this.#identity.sync()
     return () => {
-      const claims = this.tokens.verify(token)
+      const claims = verify()
       if (claims === null) throw invalid('The token is invalid.')
       if (this.#hasExpired(claims)) throw new ApiFailure(401, DMS_ERROR.expiredToken, 'The token has expired.')
       return this.sessionOf(claims)

@@ -29,6 +29,7 @@ const single = (prepare: Prepare) =>
   operation({
     role: 'user',
     input: { QueueUrl: Text, ...entry },
+    movesMessages: true,
     async handle(call, input) {
       const queue = await queueOfUrl(call, 'AckMessages', input.QueueUrl)
       return onlyResult(await apply(call, queue, [prepare(input)]))
@@ -39,6 +40,7 @@ const batch = (name: string, prepare: Prepare) =>
   operation({
     role: 'user',
     input: { QueueUrl: Text, Entries: Type.Array(optionals({ Id: Text, ...entry })) },
+    movesMessages: true,
     async handle(call, input) {
       const queue = await queueOfUrl(call, 'AckMessages', input.QueueUrl)
       return applyEach(checkedEntries(name, input.Entries), prepare, (entries) => apply(call, queue, entries))

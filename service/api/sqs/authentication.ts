@@ -28,22 +28,17 @@ const unknownKey = () => new SqsFailure('InvalidClientTokenId', 'The access key 
 
 export function signatureV4(identity: Identity): Authentication {
   const authenticator = new Authenticator(identity)
-  /** A receive is authenticated again after its wait. Its key may have ended by then, but its signature is the same. */
-  const known = new WeakMap<HttpRequest, SignedRequest>()
   return {
+    refresh: () => authenticator.refresh(),
     async authenticate(request, _projectId, readBody, isSufficient) {
       const header = request.headers['authorization']
       if (!header) throw new SqsFailure('MissingAuthenticationToken', 'The request has no Authorization header.')
-      const earlier = known.get(request)
-      const authorization = earlier === undefined ? parseAuthorization(header) : null
-      const verify = async () => {
-        const signed = earlier ?? signedRequest(request, authorization, identity.services.host.clock.now())
-        known.set(request, signed)
-        return authenticator.byAccessKey(signed, readBody)
-      }
+      const authorization = parseAuthorization(header)
+      const verify = () =>
+        authenticator.byAccessKey(signedRequest(request, authorization, identity.services.host.clock.now()), readBody)
       return authenticator.accept(request, isSufficient, {
         mechanism: 'signature',
-        accessKey: (earlier ?? authorization)?.accessKey ?? null,
+        accessKey: authorization?.accessKey ?? null,
         verify,
         ended: unknownKey,
         isAuditedIn: () => true,
@@ -75,15 +70,12 @@ function signedRequest(request: HttpRequest, authorization: Authorization | null
   if (!time.startsWith(day)) throw mismatch('The date in Credential is not that of X-Amz-Date.')
   if (service !== 'sqs') throw mismatch("Credential should be scoped to correct service: 'sqs'.")
   const signed = signedHeaders.map((name) => [name, Object.hasOwn(headers, name) ? (headers[name] ?? '') : ''] as const)
-  let matchingSecret: string | null = null
   const check = (secret: string, body: Uint8Array): void => {
-    if (secret === matchingSecret) return
     const parts = { method, path, query, headers: signed, bodyHash: sha256Hex(body) }
     const expected = signatureOf(secret, { time, region, service }, parts)
     if (!timingSafeEqual(Buffer.from(expected), Buffer.from(signature))) {
       throw mismatch('The signature does not match. Check the secret key, and that no proxy changes signed headers.')
     }
-    matchingSecret = secret
   }
   return { accessKey, unknownKey, check, scopeOf: projectOf }
 }

@@ -23,7 +23,7 @@ export const Texts = Type.Array(Text)
 export const TextMap = Type.Record(Text, Text)
 export const Integer = Type.Integer()
 
-interface Row<Members extends TProperties> extends Pick<Route, 'maxBodySize' | 'pool'> {
+interface Row<Members extends TProperties> extends Pick<Route, 'maxBodySize' | 'pool' | 'movesMessages'> {
   /** An operation that the role `read-only` may call changes nothing. */
   readonly role: Exclude<Role, 'admin'>
   readonly input: Members

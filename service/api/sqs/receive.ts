@@ -42,6 +42,7 @@ export function receiveOperation(): Operation {
     role: 'user',
     input,
     pool: 'polls',
+    movesMessages: true,
     handle: (call, asked) => receiveMessages(call, asked, attempts),
   })
 }

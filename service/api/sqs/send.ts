@@ -39,6 +39,7 @@ export const sendOperations = {
     role: 'user',
     input: { QueueUrl: Text, ...entry },
     maxBodySize: MAX_REQUEST_SIZE,
+    movesMessages: true,
     async handle(call, input) {
       const queue = await queueOfUrl(call, 'ProduceMessages', input.QueueUrl)
       return onlyResult(await store(call, queue, [prepare(call, queue, input, 'are invalid')]))
@@ -48,6 +49,7 @@ export const sendOperations = {
     role: 'user',
     input: { QueueUrl: Text, Entries: Type.Array(optionals({ Id: Text, ...entry })) },
     maxBodySize: MAX_REQUEST_SIZE,
+    movesMessages: true,
     async handle(call, input) {
       const queue = await queueOfUrl(call, 'ProduceMessages', input.QueueUrl)
       const entries = checkedEntries('SendMessageBatch', input.Entries)

@@ -133,6 +133,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     params: GroupParams,
     query: ReceiveQuery,
     pool: 'polls',
+    movesMessages: true,
     responses: { 200: Type.Array(Consumed) },
     audit: null,
     handle: async ({ caller, params, query, request }) => {
@@ -201,6 +202,7 @@ function ackRoute(context: QueueContext, path: string, action: 'AckMessages' | '
     params: GroupParams,
     body: AckRequest,
     maxBodySize: MAX_ACK_REQUEST_SIZE,
+    movesMessages: true,
     responses: { 200: Type.Object({ success: Type.Integer(), fail: Type.Integer() }) },
     audit: null,
     handle: async ({ caller, params, body }) => {
@@ -236,12 +238,11 @@ const toMilliseconds = (seconds: number | undefined) => (seconds === undefined ?
 
 function consumed({ record, handle }: Received) {
   const { deliveryCount, firstDeliveredAtMs } = record
-  return {
-    ...toStoredMessage(record),
+  return Object.assign(toStoredMessage(record), {
     handler: handle,
     delivery_count: deliveryCount,
-    ...(firstDeliveredAtMs > 0 && { first_delivered_at: firstDeliveredAtMs }),
-  }
+    first_delivered_at: firstDeliveredAtMs > 0 ? firstDeliveredAtMs : undefined,
+  })
 }
 
 function choiceOf({ messages, cause, before_offset: endOffset }: Static<typeof LetterChoice>): Choice {

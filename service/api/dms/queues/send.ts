@@ -73,6 +73,7 @@ export const sendRoute = (context: QueueContext): Route =>
     params: QueueParams,
     body: SendRequest,
     maxBodySize: MAX_REQUEST_SIZE,
+    movesMessages: true,
     responses: { 201: Type.Object({ messages: Type.Array(SendResult) }) },
     audit: null,
     handle: async ({ caller, params, body, source }) => {
@@ -95,16 +96,15 @@ export const sendRoute = (context: QueueContext): Route =>
   })
 
 function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: string | null): Outgoing {
-  const members = source.members()
-  const attributes = message.attributes === undefined ? undefined : members.get('attributes')
+  const attributes = message.attributes === undefined ? undefined : source.member('attributes')
   const names = attributes === undefined ? [] : Array.from(attributes.eachMember(), ([name]) => name)
-  if (new Set(names).size < names.length) {
+  if (names.length > 1 && new Set(names).size < names.length) {
     throw invalid('The attributes of a message must have different names.')
   }
   const delayMs = message.delayTime ?? message.delay_time
   return {
     record: toRecord({
-      body: members.get('body')!.text,
+      body: source.member('body')!.text,
       attributes: attributes?.text ?? null,
       labels: message.tags ?? [],
       id,
