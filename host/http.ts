@@ -142,12 +142,13 @@ export function bodySize({ body }: HttpResponse): number {
   return body.reduce((size, chunk) => size + chunk.length, 0)
 }
 
-/** A target that parsing would leave as it is: it has no query, no escape and no dot segment. */
-const PLAIN_PATH = /^\/[\w/-]*$/
+/** A target that parsing would leave as it is: it has no escape and no dot segment. */
+const PLAIN_TARGET = /^(\/(?:[\w/-]|\b\.)*)(?:\?([\w=&.-]*))?$/
 
 /** A request target in origin form or absolute form (RFC 9112, 3.2); null for anything else. */
 export function parseTarget(target: string): Pick<HttpRequest, 'path' | 'query'> | null {
-  if (PLAIN_PATH.test(target)) return { path: target, query: new URLSearchParams() }
+  const plain = PLAIN_TARGET.exec(target)
+  if (plain !== null) return { path: plain[1]!, query: new URLSearchParams(plain[2]) }
   // Appended rather than resolved against a base URL, which would take the `x` of `//x/y` for a host.
   const url = URL.parse(target.startsWith('/') ? `http://localhost${target}` : target)
   if (url === null || !/^https?:$/.test(url.protocol)) return null

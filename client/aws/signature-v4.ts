@@ -69,8 +69,7 @@ export function authorizationOf(accessKey: string, secret: string, scope: Scope,
   const headers = sorted(parts.headers)
   const names = headers.map(([name]) => name).join(';')
   const signature = signatureOf(secret, scope, { ...parts, headers })
-  const credential = [accessKey, ...scopeParts(scope)].join('/')
-  return `${ALGORITHM} Credential=${credential}, SignedHeaders=${names}, Signature=${signature}`
+  return `${ALGORITHM} Credential=${accessKey}/${scopeText(scope)}, SignedHeaders=${names}, Signature=${signature}`
 }
 
 export function parseAuthorization(header: string): Authorization | null {
@@ -82,30 +81,43 @@ export function parseAuthorization(header: string): Authorization | null {
 
 /** 64 hexadecimal digits. */
 export function signatureOf(secret: string, scope: Scope, parts: SignedParts): string {
-  const headers = sorted(parts.headers)
-  const query = sorted(Array.from(parts.query, ([name, value]): Pair => [percentEncode(name), percentEncode(value)]))
-  const canonical = [
-    parts.method,
-    // Every service but S3 encodes the path a second time.
-    scope.service === 's3' ? parts.path : parts.path.replace(/[^/]+/g, percentEncode),
-    query.map((pair) => pair.join('=')).join('&'),
-    headers.map(([name, value]) => `${name}:${collapseSpaces(value)}\n`).join(''),
-    headers.map(([name]) => name).join(';'),
-    parts.bodyHash,
-  ].join('\n')
-  const names = scopeParts(scope)
-  const toSign = [ALGORITHM, scope.time, names.join('/'), sha256Hex(Buffer.from(canonical, 'latin1'))].join('\n')
-  return createHmac('sha256', signingKey(secret, names)).update(toSign).digest('hex')
+  // Every service but S3 encodes the path a second time.
+  const path = scope.service === 's3' || parts.path === '/' ? parts.path : parts.path.replace(/[^/]+/g, percentEncode)
+  const query = canonicalQuery(parts.query)
+  const canonical = `${parts.method}\n${path}\n${query}\n${canonicalHeaders(parts.headers)}\n${parts.bodyHash}`
+  const toSign = `${ALGORITHM}\n${scope.time}\n${scopeText(scope)}\n${sha256Hex(Buffer.from(canonical, 'latin1'))}`
+  return createHmac('sha256', signingKey(secret, scope)).update(toSign).digest('hex')
+}
+
+function canonicalQuery(query: Iterable<Pair>): string {
+  const encoded: Pair[] = []
+  for (const [name, value] of query) encoded.push([percentEncode(name), percentEncode(value)])
+  return sorted(encoded)
+    .map((pair) => pair.join('='))
+    .join('&')
+}
+
+function canonicalHeaders(headers: Iterable<Pair>): string {
+  let [lines, names] = ['', '']
+  for (const [name, value] of sorted(headers)) {
+    names += lines === '' ? name : `;${name}`
+    lines += `${name}:${collapseSpaces(value)}\n`
+  }
+  return `${lines}\n${names}`
 }
 
 /** A key serves for a day, and deriving it takes longer than all the rest of a signature. */
 const signingKeys = new Map<string, KeyObject>()
 
-function signingKey(secret: string, names: readonly string[]): KeyObject {
-  const id = JSON.stringify([secret, ...names])
+function signingKey(secret: string, scope: Scope): KeyObject {
+  const id = `${scopeText(scope)}\n${secret}`
   const known = signingKeys.get(id)
   if (known !== undefined) return known
-  const key = createSecretKey(names.reduce(hmac, Buffer.from(`AWS4${secret}`)))
+  const key = createSecretKey(
+    scopeText(scope)
+      .split('/')
+      .reduce(hmac, Buffer.from(`AWS4${secret}`)),
+  )
   if (signingKeys.size >= MAX_CACHED_KEYS) signingKeys.clear()
   signingKeys.set(id, key)
   return key
@@ -116,7 +128,7 @@ export function percentEncode(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`)
 }
 
-const scopeParts = ({ time, region, service }: Scope): string[] => [time.slice(0, 8), region, service, 'aws4_request']
+const scopeText = ({ time, region, service }: Scope): string => `${time.slice(0, 8)}/${region}/${service}/aws4_request`
 const collapseSpaces = (value: string): string =>
   /[ \t]/.test(value) ? value.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '') : value
 const hmac = (key: Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()

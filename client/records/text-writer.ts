@@ -9,7 +9,8 @@ const MAX_CONTINUATION_BYTES = 3
 
 export type TextEncoding = 'utf8' | 'base64'
 
-export const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+export const bufferOf = (bytes: Uint8Array): Buffer =>
+  Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
 export class TextWriter {
   readonly #parts: Uint8Array[] = []

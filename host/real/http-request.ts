@@ -75,6 +75,7 @@ export class RealHttpRequest implements HttpRequest {
     if (announcedSize > maxSize) return Promise.resolve('too-large')
     if (announcedSize === 0 && this.headers['transfer-encoding'] === undefined) return Promise.resolve(EMPTY)
     if (this.headers['expect'] !== undefined) this.#response.writeContinue()
+    if (announcedSize > 0 && this.#message.complete) return this.#takeBody(announcedSize, onGrow)
     this.#owner.onBodyWait(true)
     return new Promise((resolve, reject) => {
       let buffer: Uint8Array = EMPTY
@@ -105,6 +106,12 @@ export class RealHttpRequest implements HttpRequest {
       this.#endBodyWait = end
       this.#message.on('data', onData).on('end', onEnd)
     })
+  }
+
+  /** For a body that has arrived whole. */
+  async #takeBody(size: number, onGrow: (size: number) => void): Promise<Uint8Array> {
+    onGrow(size)
+    return this.#message.read(size)
   }
 
   /** The response is sent, or the connection is lost. */

@@ -40,14 +40,15 @@ function jsonBytes(value: unknown): Uint8Array {
 }
 
 function writeJson(writer: TextWriter, value: unknown): void {
-  if (typeof value === 'bigint') writer.write(String(value))
+  if (typeof value === 'string') writer.write(quoted(value))
+  else if (typeof value === 'bigint' || Number.isFinite(value)) writer.write(String(value))
   else if (typeof value !== 'object' || value === null) writer.write(JSON.stringify(value) ?? 'null')
   else if (value instanceof RawJson) writer.write(value.text)
   else if (Array.isArray(value)) {
     writer.write('[')
-    for (const [index, item] of value.entries()) {
+    for (let index = 0; index < value.length; index++) {
       if (index > 0) writer.write(',')
-      writeJson(writer, item)
+      writeJson(writer, value[index])
     }
     writer.write(']')
   } else {
@@ -55,10 +56,13 @@ function writeJson(writer: TextWriter, value: unknown): void {
     writer.write('{')
     for (const [name, member] of Object.entries(value)) {
       if (member === undefined) continue
-      writer.write(`${separator}${JSON.stringify(name)}:`)
+      writer.write(`${separator}${quoted(name)}:`)
       writeJson(writer, member)
       separator = ','
     }
     writer.write('}')
   }
 }
+
+/** Names and ids need no escapes, and a call of JSON.stringify costs several times as much as this test. */
+const quoted = (text: string): string => (/^[\w-]*$/.test(text) ? `"${text}"` : JSON.stringify(text))

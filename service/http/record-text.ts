@@ -13,7 +13,7 @@ import { RawJson } from './json-response.ts'
 /** The limit for a record's key, value and headers together. A batch of 4 KB can expand to a record of 128 MiB. */
 export const MAX_SHOWN_SIZE = 16 * 1024 * 1024
 /** Longer text is kept outside the JavaScript heap. */
-const MAX_STRING_SIZE = 16 * 1024
+export const MAX_STRING_SIZE = 16 * 1024
 /** JSON takes six bytes for a control character, so a larger value with any is shown as base64. */
 const MAX_ESCAPED_SIZE = 1024 * 1024
 

@@ -76,9 +76,7 @@ export class QueueAccess {
 
   /** The right becomes a condition of the call, which `caller.confirm` checks again. */
   async queue(caller: ProjectCaller, action: Action, queueId: string): Promise<Queue> {
-    const known = this.#store.get(queueId)
-    // The queue may have been created or shared through another node a moment ago.
-    if (known === undefined || !this.allows(caller, action, known)) await this.#sync(caller)
+    if (!this.#isAllowedHere(caller, action, queueId)) await this.#sync(caller)
     caller.addCondition(() => void this.#allowedQueue(caller, action, queueId))
     return this.#allowedQueue(caller, action, queueId)
   }
@@ -86,7 +84,8 @@ export class QueueAccess {
   /** As `queue`. */
   async group(caller: ProjectCaller, action: Action, { queueId, groupId }: GroupIds): Promise<GrantedGroup> {
     const isWanted = ({ id }: Group) => id === groupId
-    if (!(await this.queue(caller, action, queueId)).groups.some(isWanted)) await this.#sync(caller)
+    if (!this.#isAllowedHere(caller, action, queueId)) await this.#sync(caller)
+    if (!this.#allowedQueue(caller, action, queueId).groups.some(isWanted)) await this.#sync(caller)
     const allowedGroup = (): GrantedGroup => {
       const queue = this.#allowedQueue(caller, action, queueId)
       const group = queue.groups.find(isWanted)
@@ -120,6 +119,12 @@ export class QueueAccess {
       throw new QueueError('being-created')
     }
     if (this.#store.get(id) === undefined) throw unknownQueue(id)
+  }
+
+  /** If not, the queue may have been created or shared through another node a moment ago. */
+  #isAllowedHere(caller: ProjectCaller, action: Action, queueId: string): boolean {
+    const known = this.#store.get(queueId)
+    return known !== undefined && this.allows(caller, action, known)
   }
 
   async #sync(caller: ProjectCaller): Promise<void> {

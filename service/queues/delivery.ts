@@ -64,11 +64,10 @@ export async function receive(
   poll: Poll,
   { labelRule, subscriber }: Selection,
 ): Promise<Received[]> {
-  const authorize = async () => context.access.group(caller.confirm(), 'ConsumeMessages', ids)
-  const found = await authorize()
+  const found = await context.access.group(caller.confirm(), 'ConsumeMessages', ids)
   const groupId = receiverId(found.group, subscriber)
   await useLabelRule(context, found, labelRule)
-  return lock(context, caller, { ...messagesOf(context, found), groupId }, optionsOf(found.queue, poll), authorize)
+  return lock(context, caller, { ...messagesOf(context, found), groupId }, optionsOf(found.queue, poll))
 }
 
 export async function receiveDeadLetters(
@@ -77,10 +76,9 @@ export async function receiveDeadLetters(
   ids: GroupIds,
   poll: Poll,
 ): Promise<Received[]> {
-  const authorize = async () => context.access.group(caller.confirm(), 'ConsumeDeadLetters', ids)
-  const found = await authorize()
+  const found = await context.access.group(caller.confirm(), 'ConsumeDeadLetters', ids)
   await context.access.whenReady(found.queue, found.group)
-  return lock(context, caller, deadLettersOf(context, found), optionsOf(found.queue, poll), authorize)
+  return lock(context, caller, deadLettersOf(context, found), optionsOf(found.queue, poll))
 }
 
 function optionsOf(queue: Queue, poll: Poll): ReceiveOptions {
@@ -103,26 +101,26 @@ function receiverId({ id, isBroadcast }: Group, subscriber: string | undefined):
   return subscriberId(id, subscriber)
 }
 
-/** `authorize` runs again after the wait, because the group may have been deleted or the right or token revoked. */
+/** The caller is confirmed after the wait, because the group may have been deleted or the right or token revoked. */
 async function lock(
   { services: { sessionless }, signingKeys }: QueueContext,
-  { user, clientHost }: ProjectCaller,
+  caller: ProjectCaller,
   subscription: Subscription,
   poll: ReceiveOptions,
-  authorize: () => Promise<unknown>,
 ): Promise<Received[]> {
-  const options = { ...poll, holder: `${user.name} at ${clientHost}` }
+  const options = { ...poll, holder: `${caller.user.name} at ${caller.clientHost}` }
   const { errorCode, records } = await sessionless.receive(subscription, options)
   try {
-    await authorize()
+    caller.confirm()
   } catch (error) {
     await sessionless.giveBack(subscription, records)
     throw error
   }
   if (records.length > 0 || errorCode === ErrorCode.NONE) {
+    const key = signingKeys.signing(HANDLE_KEY)
     return records.map((record) => ({
       record,
-      handle: encodeHandle(signingKeys.signing(HANDLE_KEY), subscription, record, poll.lockDurationMs),
+      handle: encodeHandle(key, subscription, record, poll.lockDurationMs),
     }))
   }
   if (errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED) throw new QueueError('too-many-subscribers')
@@ -190,12 +188,15 @@ export async function acknowledgeEach(
   const found = await context.access.readyGroup(caller, 'AckMessages', ids)
   caller.confirm()
   const expected = messagesOf(context, found)
-  const valid = handlesOf(context, entries).flatMap((handle, at) => {
-    if (handle === null || !isOf(expected, handle)) return []
-    const entry = entries[at]!
-    const settlement = { ...settlementOf(found.queue, handle, entry), followsRecord: entry.followsMessage }
-    return { at, groupId: handle.subscription.groupId, settlement }
-  })
+  const valid: { at: number; groupId: string; settlement: Settlement }[] = []
+  for (const [at, handle] of handlesOf(context, entries).entries()) {
+    if (handle === null || !isOf(expected, handle)) continue
+    valid.push({
+      at,
+      groupId: handle.subscription.groupId,
+      settlement: settlementOf(found.queue, handle, entries[at]!),
+    })
+  }
   const outcomes = entries.map((): AcknowledgementOutcome => 'invalid-handle')
   // The subscribers of a broadcast group have a subscription each.
   const bySubscription = Map.groupBy(valid, ({ groupId }) => groupId)
@@ -210,7 +211,9 @@ export async function acknowledgeEach(
 
 function handlesOf({ signingKeys }: QueueContext, entries: readonly Acknowledgement[]): (Handle | null)[] {
   const keys = signingKeys.accepted(HANDLE_KEY)
-  return entries.map(({ handle }) => keys.flatMap(({ key }) => decodeHandle(key, handle) ?? [])[0] ?? null)
+  return entries.map(({ handle }) =>
+    keys.reduce<Handle | null>((found, { key }) => found ?? decodeHandle(key, handle), null),
+  )
 }
 
 function isOf(expected: Subscription, { subscription }: Handle): boolean {
@@ -218,17 +221,18 @@ function isOf(expected: Subscription, { subscription }: Handle): boolean {
 }
 
 function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Acknowledgement): Settlement {
+  const followsRecord = entry.followsMessage
   switch (entry.status) {
     case 'success':
-      return { ...lock, isSuccess: true }
+      return { ...lock, followsRecord, isSuccess: true }
     case 'renew': {
       const renewalMs = entry.lockDurationMs ?? lockDurationMs ?? settingsOf(queue).lockDurationMs
       checkDuration('A lock', renewalMs, MAX_LOCK_DURATION_MS)
-      return { ...lock, isSuccess: true, renewalMs }
+      return { ...lock, followsRecord, isSuccess: true, renewalMs }
     }
     case 'fail':
       checkDuration('A retry delay', entry.delayMs, MAX_DELAY_MS)
-      return { ...lock, isSuccess: false, delayMs: entry.delayMs, reason: cutReason(entry.reason ?? '') }
+      return { ...lock, followsRecord, isSuccess: false, delayMs: entry.delayMs, reason: cutReason(entry.reason ?? '') }
   }
 }
 

@@ -9,6 +9,8 @@ import type { MessageLock, Subscription } from '../../broker/delivery/sessionles
 /** The purpose of the MAC key. Another layout needs another purpose. */
 export const HANDLE_KEY = 'queue-handle-1'
 const MAC_SIZE = 16
+const ROOM_FOR_MAC = ' '.repeat(MAC_SIZE)
+const expectedMac = Buffer.alloc(MAC_SIZE)
 
 /** Release 898b9a1e neither writes nor reads the last field. */
 type Fields = [string, string, number, number, string, number, number, number, (number | undefined)?]
@@ -19,6 +21,13 @@ export interface Handle {
   /** As the receive chose it. */
   readonly lockDurationMs: number | undefined
 }
+
+/**
+ * Most handles soon return to the node that has issued them, which then need not compute the MAC again. Two characters
+ * of the MAC choose one of 4,096 slots, and a new handle replaces the one that is there.
+ */
+const recent = new Array<{ key: Uint8Array; text: string; fields: Fields } | undefined>(128 * 128)
+const slotOf = (text: string): number => text.charCodeAt(1) * 128 + text.charCodeAt(2)
 
 export function encodeHandle(
   key: Uint8Array,
@@ -38,18 +47,17 @@ export function encodeHandle(
     expiresAtMs,
     lockDurationMs,
   ]
-  const payload = Buffer.from(JSON.stringify(fields))
-  return Buffer.concat([macOf(key, payload), payload]).toString('base64url')
+  const bytes = Buffer.from(ROOM_FOR_MAC + JSON.stringify(fields))
+  writeMac(key, bytes.subarray(MAC_SIZE), bytes)
+  const text = bytes.toString('base64url')
+  recent[slotOf(text)] = { key, text, fields }
+  return text
 }
 
 /** null unless this cluster has issued the handle. */
 export function decodeHandle(key: Uint8Array, text: string): Handle | null {
-  const bytes = Buffer.from(text, 'base64url')
-  // The decoder skips characters that do not belong to its alphabet.
-  if (bytes.length <= MAC_SIZE || bytes.toString('base64url') !== text) return null
-  const payload = bytes.subarray(MAC_SIZE)
-  if (!timingSafeEqual(bytes.subarray(0, MAC_SIZE), macOf(key, payload))) return null
-  const fields: Fields = JSON.parse(payload.toString())
+  const fields = takeRecent(key, text) ?? verifiedFields(key, text)
+  if (fields === null) return null
   const [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, lockDurationMs] = fields
   return {
     subscription: { groupId, topicId },
@@ -59,13 +67,31 @@ export function decodeHandle(key: Uint8Array, text: string): Handle | null {
   }
 }
 
+function takeRecent(key: Uint8Array, text: string): Fields | null {
+  const issued = recent[slotOf(text)]
+  if (issued?.key !== key) return null
+  const [given, expected] = [Buffer.from(text), Buffer.from(issued.text)]
+  if (given.length !== expected.length || !timingSafeEqual(given, expected)) return null
+  recent[slotOf(text)] = undefined
+  return issued.fields
+}
+
+function verifiedFields(key: Uint8Array, text: string): Fields | null {
+  const bytes = Buffer.from(text, 'base64url')
+  // The decoder skips characters that do not belong to its alphabet.
+  if (bytes.length <= MAC_SIZE || bytes.toString('base64url') !== text) return null
+  const payload = bytes.subarray(MAC_SIZE)
+  writeMac(key, payload, expectedMac)
+  return timingSafeEqual(bytes.subarray(0, MAC_SIZE), expectedMac) ? JSON.parse(payload.toString()) : null
+}
+
 /** In Node 24 an HMAC takes five times as long if its key is given as bytes. */
 const keyObjects = new WeakMap<Uint8Array, KeyObject>()
 
-function macOf(key: Uint8Array, payload: Uint8Array): Buffer {
+function writeMac(key: Uint8Array, payload: Uint8Array, into: Buffer): void {
   if (!keyObjects.has(key)) keyObjects.set(key, createSecretKey(key))
-  const mac = createHmac('sha256', keyObjects.get(key)!).update(payload).digest().subarray(0, MAC_SIZE)
+  // As bytes, each digest would get memory of its own outside the heap.
+  into.write(createHmac('sha256', keyObjects.get(key)!).update(payload).digest('binary'), 0, MAC_SIZE, 'binary')
   // The handle then begins with a letter, and never with a hyphen, which a command line would take for an option.
-  mac[0]! &= 0x7f
-  return mac
+  into[0]! &= 0x7f
 }

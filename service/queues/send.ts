@@ -44,18 +44,32 @@ export async function send(
   caller.confirm()
   const topic = topicImage(context, topicOf(queue))
   const sticky = choosePartition(context, topic)
-  const positions = Map.groupBy(messages.keys(), (at) => fixedPartition(queue, topic, messages[at]!) ?? sticky)
-  const outcomes: SendOutcome[] = []
-  await Promise.all(
-    [...positions].map(async ([index, ats]) => {
-      const part = ats.map((at) => messages[at]!)
-      const results = part.some(hasDeduplicationId)
-        ? await sendUnique(context, { queue, topicId: topic.id, secret, projectId: caller.project.id }, index, part)
-        : await sendPlain(context, topic.name, index, part)
-      for (const [position, at] of ats.entries()) outcomes[at] = results[position]!
-    }),
+  return sendInParts(
+    messages,
+    (message) => fixedPartition(queue, topic, message) ?? sticky,
+    (index, part) =>
+      part.some(hasDeduplicationId)
+        ? sendUnique(context, { queue, topicId: topic.id, secret, projectId: caller.project.id }, index, part)
+        : sendPlain(context, topic.name, index, part),
   )
-  return outcomes
+}
+
+/** Sends to all destinations at once. The outcomes are in the order of `messages`. */
+function sendInParts<Destination>(
+  messages: readonly Prepared[],
+  destinationOf: (message: Prepared) => Destination,
+  sendPart: (destination: Destination, part: readonly Prepared[]) => Promise<SendOutcome[]>,
+): Promise<SendOutcome[]> {
+  const destinations = messages.map(destinationOf)
+  const [first] = destinations
+  if (first !== undefined && destinations.every((one) => one === first)) return sendPart(first, messages)
+  const outcomes: SendOutcome[] = []
+  const positions = Map.groupBy(messages.keys(), (at) => destinations[at]!)
+  const sends = Array.from(positions, async ([destination, ats]) => {
+    const part = ats.map((at) => messages[at]!)
+    for (const [position, outcome] of (await sendPart(destination, part)).entries()) outcomes[ats[position]!] = outcome
+  })
+  return Promise.all(sends).then(() => outcomes)
 }
 
 const hasDeduplicationId = ({ deduplicationId }: Outgoing): boolean => deduplicationId !== undefined
@@ -73,12 +87,12 @@ function checkSizes(messages: readonly Outgoing[], maxMessageSize: number, maxSi
 function prepare(message: Outgoing, settings: QueueSettings): Prepared {
   const { record, delayMs = settings.delayMs } = message
   const contentId = () => (settings.deduplicatesByContent ? hash('sha256', record.value ?? '') : undefined)
-  const headers = delayMs === 0 ? record.headers : [...record.headers, textHeader(DELAY_HEADER, `${delayMs}`)]
+  const delayed = () => ({ ...record, headers: [...record.headers, textHeader(DELAY_HEADER, `${delayMs}`)] })
   return {
-    ...message,
-    record: { ...record, headers },
+    record: delayMs === 0 ? record : delayed(),
     delayMs,
     deduplicationId: message.deduplicationId ?? contentId(),
+    deduplicationScope: message.deduplicationScope,
   }
 }
 
@@ -90,22 +104,18 @@ function fixedPartition({ mode }: Queue, { partitions }: TopicImage, { record, d
 }
 
 /** The messages with a delay succeed or fail together, as do the others. */
-async function sendPlain({ services }: QueueContext, topic: string, index: number, messages: readonly Prepared[]) {
-  const outcomes: SendOutcome[] = []
-  const positions = Map.groupBy(messages.keys(), (at) => (messages[at]!.delayMs > 0 ? inletName(topic) : topic))
-  await Promise.all(
-    [...positions].map(async ([name, ats]) => {
-      const records = ats.map((at) => messages[at]!.record)
-      const result = await services.producer.send(name, index, records)
-      const failure = failureOf(result)
-      for (const [position, at] of ats.entries()) {
-        const id = headerText(records[position]!.headers, ID_HEADER) ?? null
-        const offset = result.baseOffset + position
-        outcomes[at] = failure === null ? { failure, id, partition: index, offset, isDuplicate: false } : { failure }
-      }
-    }),
-  )
-  return outcomes
+function sendPlain({ services }: QueueContext, topic: string, index: number, messages: readonly Prepared[]) {
+  const topicFor = ({ delayMs }: Prepared) => (delayMs > 0 ? inletName(topic) : topic)
+  return sendInParts(messages, topicFor, async (name, part) => {
+    const records = part.map(({ record }) => record)
+    const result = await services.producer.send(name, index, records)
+    const failure = failureOf(result)
+    return records.map(({ headers }, at) => {
+      if (failure !== null) return { failure }
+      const id = headerText(headers, ID_HEADER) ?? null
+      return { failure, id, partition: index, offset: result.baseOffset + at, isDuplicate: false }
+    })
+  })
 }
 
 /** For copies of messages, which are never taken for duplicates. */

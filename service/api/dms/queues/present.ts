@@ -8,7 +8,7 @@ import { contentSizeOf, headerCountOf } from '../../../../protocol/records/heade
 import type { Header, LogRecord } from '../../../../protocol/records/log-record.ts'
 import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import { RawJson } from '../../../http/json-response.ts'
-import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
+import { encodingOf, jsonString, MAX_SHOWN_SIZE, MAX_STRING_SIZE } from '../../../http/record-text.ts'
 import {
   ATTRIBUTES_HEADER,
   DEDUPLICATION_ID_HEADER,
@@ -76,6 +76,9 @@ function attributesOf(headers: readonly Header[]): unknown {
 
 /** null if the bytes are not JSON. */
 function jsonOf(bytes: Uint8Array): RawJson | null {
-  // JSON's grammar treats all characters beyond ASCII alike, so they need not be decoded.
-  return isUtf8(bytes) && isJson(bufferOf(bytes).toString('latin1'), MAX_DEPTH) ? new RawJson(bytes) : null
+  if (!isUtf8(bytes)) return null
+  const isShort = bytes.length <= MAX_STRING_SIZE
+  // JSON's grammar treats all characters beyond ASCII alike, so a long text need not be decoded.
+  const text = bufferOf(bytes).toString(isShort ? 'utf8' : 'latin1')
+  return isJson(text, MAX_DEPTH) ? new RawJson(isShort ? text : bytes) : null
 }
