@@ -79,7 +79,7 @@ t.test('after a slice of the thread is used, projects and users alternate, and o
   t.equal(scheduler.enter(holder('shop', 'a')), null)
 })
 
-/** `groups` enqueues requests that take `costMs` each, and resolves to the users of those that have started together. */
+/** `groups` enqueues requests that take `costMs` each, and resolves to the users of those that start together. */
 function groupingScheduler() {
   const clock = { nowMs: 0, now: () => clock.nowMs, monotonic: () => clock.nowMs }
   const scheduler = new Scheduler({ clock, timers: realTimers, offload: (inPool) => inPool(nextTurn) })

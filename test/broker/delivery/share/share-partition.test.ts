@@ -63,6 +63,7 @@ t.test('records whose acknowledgement was lost go to others when their lock ends
   await simulation.run(20_000)
   acquire(10, 19)
   accept(0, 9)
+  await simulation.run(1)
   writes[0]!(KEPT)
   await simulation.run(9000)
   accept(10, 19)
@@ -92,6 +93,25 @@ t.test('records whose last acknowledgement was lost, and whose lock has ended by
   t.same(buried, [0])
   writes[1]!(KEPT)
   await simulation.run(1)
+  t.equal(share.records!.startOffset, 10)
+  share.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+})
+
+t.test('acknowledgements that start together share one write, and its outcome', async (t) => {
+  const { simulation, share, writes, told, acquire, accept } = await begin()
+  acquire(0, 9)
+  for (const [at, response] of [LOST, KEPT].entries()) {
+    accept(5, 9)
+    accept(0, 4)
+    await simulation.run(1)
+    t.strictSame([writes.length, told.length], [at + 1, 2 * at])
+    writes[at]!(response)
+    await simulation.run(1)
+  }
+  t.strictSame(
+    told.map((errorCode) => errorCode === ErrorCode.NONE),
+    [false, false, true, true],
+  )
   t.equal(share.records!.startOffset, 10)
   share.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
