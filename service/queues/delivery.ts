@@ -224,15 +224,15 @@ function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Ack
   const followsRecord = entry.followsMessage
   switch (entry.status) {
     case 'success':
-      return { ...lock, followsRecord, isSuccess: true }
+      return { ...lock, followsRecord, status: 'success' }
     case 'renew': {
       const renewalMs = entry.lockDurationMs ?? lockDurationMs ?? settingsOf(queue).lockDurationMs
       checkDuration('A lock', renewalMs, MAX_LOCK_DURATION_MS)
-      return { ...lock, followsRecord, isSuccess: true, renewalMs }
+      return { ...lock, followsRecord, status: 'renew', renewalMs }
     }
     case 'fail':
       checkDuration('A retry delay', entry.delayMs, MAX_DELAY_MS)
-      return { ...lock, followsRecord, isSuccess: false, delayMs: entry.delayMs, reason: cutReason(entry.reason ?? '') }
+      return { ...lock, followsRecord, status: 'fail', delayMs: entry.delayMs, reason: cutReason(entry.reason ?? '') }
   }
 }
 

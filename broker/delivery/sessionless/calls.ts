@@ -94,18 +94,18 @@ export const SettleRecords = privateCall('SettleRecords', V0, settleRequest, { o
 
 export const NOT_GIVEN = -1
 
-export interface Settlement extends MessageLock {
-  readonly isSuccess: boolean
-  /** With `isSuccess`: the record is not acknowledged, and its lock ends this long from now. */
-  readonly renewalMs?: number | undefined
-  /** For a failure in a queue group; it replaces the group's back-off. */
-  readonly delayMs?: number | undefined
-  readonly reason?: string | undefined
+export type Settlement = MessageLock & {
   /** Unless the group is FIFO, the entry applies also if another member has acquired the record since. */
   readonly followsRecord?: boolean | undefined
-}
+} & (
+    | { readonly status: 'success' }
+    /** In a queue group, `delayMs` replaces the back-off. */
+    | { readonly status: 'fail'; readonly delayMs?: number | undefined; readonly reason?: string | undefined }
+    /** The lock ends this long from now. */
+    | { readonly status: 'renew'; readonly renewalMs: number }
+  )
 
-/** The fields are those of a Settlement, with NOT_GIVEN for a duration that is left out. */
+/** A Settlement on the wire, with NOT_GIVEN for a duration that it lacks. Read its status with `statusOf`. */
 const lockChange = {
   ...lock,
   isSuccess: bool(),
@@ -115,6 +115,16 @@ const lockChange = {
   followsRecord: bool(),
 }
 export type LockChange = Body<typeof lockChange>
+
+export function statusOf(entry: LockChange): Settlement['status'] {
+  if (entry.renewalMs !== NOT_GIVEN) return 'renew'
+  return entry.isSuccess ? 'success' : 'fail'
+}
+
+/** Reads an entry of SettleRecords or AcknowledgeRecords, which cannot renew. */
+export function plainSettlement({ isSuccess, ...lock }: MessageLock & { readonly isSuccess: boolean }): Settlement {
+  return { ...lock, status: isSuccess ? 'success' : 'fail' }
+}
 
 const changeRequest = {
   ...settleRequest,

@@ -63,7 +63,11 @@ export class SessionlessDelivery {
     calls.serve(call.ClaimRecords, async (request) => this.#forCaller(request, await claim(context, request)))
     calls.serve(call.ChangeLocks, (request) => settle(context, request))
     calls.serve(call.SettleRecords, (request) =>
-      settle(context, { ...request, entries: request.entries.map(changeOf), isIndependent: false }),
+      settle(context, {
+        ...request,
+        entries: request.entries.map(call.plainSettlement).map(changeOf),
+        isIndependent: false,
+      }),
     )
     calls.serve(call.CountInFlight, (request) => countInFlight(context, request, request.partition))
     calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
@@ -168,7 +172,7 @@ export class SessionlessDelivery {
 
   /** Releases records without counting their delivery. One that cannot be released returns when its lock expires. */
   async giveBack(of: Subscription, locks: readonly MessageLock[]): Promise<void> {
-    const entries = locks.map((lock) => ({ ...lock, isSuccess: true }))
+    const entries = locks.map((lock) => ({ ...lock, status: 'success' as const }))
     await this.#settler.inOrder(of, entries, true)
   }
 

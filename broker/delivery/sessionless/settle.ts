@@ -7,7 +7,7 @@ import { ACCEPT, ACQUIRED, AVAILABLE, RELEASE } from '../../../protocol/share-re
 import type { Acknowledgement } from '../share/acknowledgement.ts'
 import { type InFlightRecords, MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
-import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME } from './calls.ts'
+import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME, statusOf } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 /** An entry that was applied, and its place in the request. */
@@ -35,7 +35,8 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
   const changes = new Map<SharePartition, Changes>()
   const ended = indexes.map(() => new Set<number>())
   const apply = (at: number, entry: LockChange, isStopped: boolean): number => {
-    const { partition, offset, isSuccess, renewalMs } = entry
+    const { partition, offset, renewalMs } = entry
+    const status = statusOf(entry)
     const place = indexes.indexOf(partition)
     const share = opened[place]!
     if (typeof share === 'number' || share.records === null) return OUTCOME.UNAVAILABLE
@@ -48,7 +49,7 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
       if (isUndecided(share, share.records, entry)) return OUTCOME.UNAVAILABLE
       if (!entry.followsRecord) return OUTCOME.INVALID
       if (!isOpen(share, share.records, entry)) {
-        if (isDeletion(entry)) changesOf(changes, share).gone.push({ at, entry })
+        if (status === 'success') changesOf(changes, share).gone.push({ at, entry })
         return OUTCOME.INVALID
       }
       const holderId = follow(context, share, share.records, entry)
@@ -56,19 +57,19 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
       memberId = holderId
     }
     const { acknowledged, relocked } = changesOf(changes, share)
-    if (renewalMs !== NOT_GIVEN) {
+    if (status === 'renew') {
       share.records.renew(offset, context.host.clock.monotonic() + renewalMs)
       relocked.push({ at, entry })
       return OUTCOME.CONFIRMED
     }
     ended[place]!.add(offset)
-    if (isSuccess && isStopped) {
+    if (status === 'success' && isStopped) {
       if (share.records.giveBack(offset)) relocked.push({ at, entry })
       return OUTCOME.RELEASED
     }
     if (!acknowledged.has(memberId)) acknowledged.set(memberId, [])
     acknowledged.get(memberId)!.push({ at, entry })
-    return isSuccess ? OUTCOME.CONFIRMED : OUTCOME.RELEASED
+    return status === 'success' ? OUTCOME.CONFIRMED : OUTCOME.RELEASED
   }
   let { isStopped } = request
   for (const [at, entry] of entries.entries()) {
@@ -97,7 +98,7 @@ function holdsLock(context: LeaderContext, share: SharePartition, records: InFli
   const isPredecessors = lock.leaderEpoch < share.leaderEpoch
   const isStillRunning = isPredecessors && lock.expiresAtMs > context.host.clock.now()
   // The other records of this one's key may have gone to another member. Their keys need not be known here.
-  const isFifoRenewal = lock.renewalMs !== NOT_GIVEN && share.settings.isFifo
+  const isFifoRenewal = statusOf(lock) === 'renew' && share.settings.isFifo
   if (isFifoRenewal && (!isStillRunning || records.hasOtherHolder(memberId))) return false
   return records.reclaim(memberId, offset) || (isPredecessors && takesOver(context, share, records, lock))
 }
@@ -143,8 +144,6 @@ function isOpen(share: SharePartition, records: InFlightRecords, lock: LockChang
   return state === ACQUIRED || state === AVAILABLE
 }
 
-const isDeletion = ({ isSuccess, renewalMs }: LockChange): boolean => isSuccess && renewalMs === NOT_GIVEN
-
 /**
  * Returns the member in whose name the entry applies to its open record, or null if it does not apply. That is the
  * last holder. A deletion also takes a record that has none, because it was given back or has failed.
@@ -154,7 +153,7 @@ function follow({ host }: LeaderContext, share: SharePartition, records: InFligh
   if (share.settings.isFifo || lock.stateEpoch !== share.stateEpoch) return null
   const holderId = records.runAt(offset)?.holderId
   if (holderId !== undefined && records.reclaim(holderId, offset)) return holderId
-  return isDeletion(lock) && records.seize(offset, memberId, host.clock.monotonic()) ? memberId : null
+  return statusOf(lock) === 'success' && records.seize(offset, memberId, host.clock.monotonic()) ? memberId : null
 }
 
 /** Starts the writes. Each changes the outcomes of its entries if it fails. */

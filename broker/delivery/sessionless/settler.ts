@@ -114,8 +114,8 @@ export class Settler {
 }
 
 export function changeOf(entry: Settlement): LockChange {
-  const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, isSuccess } = entry
-  const { renewalMs = NOT_GIVEN, delayMs = NOT_GIVEN, reason = '', followsRecord = false } = entry
+  const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, followsRecord = false } = entry
+  const failure = entry.status === 'fail' ? entry : null
   return {
     partition,
     offset,
@@ -123,10 +123,10 @@ export function changeOf(entry: Settlement): LockChange {
     stateEpoch,
     leaderEpoch,
     expiresAtMs,
-    isSuccess,
-    renewalMs,
-    delayMs,
-    reason,
+    isSuccess: failure === null,
+    renewalMs: entry.status === 'renew' ? entry.renewalMs : NOT_GIVEN,
+    delayMs: failure?.delayMs ?? NOT_GIVEN,
+    reason: failure?.reason ?? '',
     followsRecord,
   }
 }

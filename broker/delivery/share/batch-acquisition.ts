@@ -1,7 +1,7 @@
 // Kafka's rules for which records a member of a plain share group acquires: whole batches unless it sets a record
 // limit, and smaller pieces of those that have failed often. Source: SharePartition of Apache Kafka.
 
-import { ACQUIRED } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import { type AcquiredRecords, type Acquisition, endOfBatch, type FetchedBatches } from './acquisition.ts'
 import { InFlightRun, isAvailable } from './in-flight-run.ts'
 import type { InFlightRuns } from './in-flight-runs.ts'
@@ -43,7 +43,6 @@ export function acquireAgain(
     if (ask.isRecordLimit) count = Math.min(count, left)
     if (isThrottled) count = Math.min(count, throttledCount(run, throttledFrom, maxDeliveryCount))
     if (count < run.count) inFlight.cut(index, run.first + count)
-    run.deliveryCount++
     give(run)
     batchFirst = run.batchFirst
     left -= count
@@ -65,11 +64,11 @@ export function newRuns(ask: Acquisition, fetched: FetchedBatches, { from: first
     for (let index = 0; index < fetched.count && fetched.bases[index]! <= last; index++) {
       const base = fetched.bases[index]!
       if (base - begin < ask.batchSize) continue
-      runs.push(new InFlightRun(begin, base - 1, ACQUIRED, 1))
+      runs.push(new InFlightRun(begin, base - 1, AVAILABLE, 0))
       begin = base
     }
   }
-  runs.push(new InFlightRun(begin, last, ACQUIRED, 1))
+  runs.push(new InFlightRun(begin, last, AVAILABLE, 0))
   return runs
 }
 

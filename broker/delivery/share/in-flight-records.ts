@@ -48,8 +48,6 @@ export interface DeliverySettings {
 export const MAX_VOLATILE_LOCK_MS = 300_000
 
 const NOTHING: AcquiredRecords[] = []
-/** The persisted count is an int16, and a queue group may have no delivery limit. */
-const MAX_COUNTED_DELIVERIES = 32_767
 
 export class InFlightRecords {
   #startOffset: number
@@ -81,9 +79,10 @@ export class InFlightRecords {
       if (firstOffset > this.#nextOffset) this.#add(new Run(this.#nextOffset, firstOffset - 1, state.AVAILABLE, 0))
       const kept = deliveryState === state.ACQUIRED ? state.AVAILABLE : deliveryState
       const run = new Run(firstOffset, lastOffset, kept, deliveryCount)
-      if (attempt !== undefined) {
+      if (attempt !== undefined && !isCompleted(run)) {
         this.#restored ??= new RestoredAttempts(host.clock)
-        this.#restored.restore(run, attempt)
+        const untilMs = kept === state.AVAILABLE ? this.#restored.endOf(attempt) : null
+        this.#runs.move(run, { kind: 'restore', attempt, untilMs })
       }
       this.#add(run)
     }
@@ -254,7 +253,7 @@ export class InFlightRecords {
    */
   seize(offset: number, memberId: string, nowMs: number): boolean {
     const run = this.#runs.at(offset)?.isWaiting ? this.#single(offset) : null
-    if (run !== null) run.isWaiting = false
+    if (run !== null) this.#runs.move(run, { kind: 'due' })
     // If the acknowledgement fails, the lock takes the place of the wait.
     return this.claim(offset, { memberId, nowMs, lockDurationMs: run === null ? 0 : run.dueAtMs - nowMs }) > 0
   }
@@ -268,9 +267,7 @@ export class InFlightRecords {
   /** Acquires a part of the run at `index`, and returns the index of that part. */
   #acquireRange(index: number, first: number, last: number, ask: Lock): number {
     const at = this.#runs.isolate(index, first, last)
-    const run = this.#runs.runs[at]!
-    run.deliveryCount = Math.min(MAX_COUNTED_DELIVERIES, run.deliveryCount + 1)
-    this.#give(run, ask)
+    this.#give(this.#runs.runs[at]!, ask)
     return at
   }
 
@@ -294,17 +291,14 @@ export class InFlightRecords {
   #give(run: InFlightRun, ask: Lock): void {
     const settings = this.#settings()
     const lockDurationMs = ask.lockDurationMs ?? settings.lockDurationMs
-    run.state = state.ACQUIRED
-    run.memberId = ask.memberId
-    run.lockedUntilMs = ask.nowMs + lockDurationMs
-    run.storedUntilMs = 0
     run.acquisition = this.#acquisitions
-    this.#runs.refresh(run)
-    if (!settings.isQueue) return
-    run.holderId = ask.memberId
-    run.isLockKept = lockDurationMs > MAX_VOLATILE_LOCK_MS
-    run.firstDeliveredAtMs ||= this.#host.clock.now()
-    this.#runs.unsaved.add(run)
+    this.#runs.move(run, {
+      kind: 'deliver',
+      holderId: ask.memberId,
+      untilMs: ask.nowMs + lockDurationMs,
+      isLockKept: lockDurationMs > MAX_VOLATILE_LOCK_MS,
+      atMs: settings.isQueue ? this.#host.clock.now() : 0,
+    })
   }
 
   /** Archives the available offsets that compaction has removed. */
@@ -333,10 +327,7 @@ export class InFlightRecords {
       if (runs[index]!.first > last) return
       if (!isMeant(runs[index]!)) continue
       index = this.#runs.isolate(index, first, last)
-      const run = runs[index]!
-      run.state = state.ARCHIVED
-      run.memberId = NOBODY
-      this.#runs.refresh(run)
+      this.#runs.move(runs[index]!, { kind: 'skip' })
     }
   }
 
@@ -382,30 +373,29 @@ export class InFlightRecords {
       index = this.#runs.isolate(index, from, last)
       const run = runs[index]!
       if (type === state.RENEW) {
-        run.lockedUntilMs = nowMs + this.#settings().lockDurationMs
-        run.storedUntilMs = 0
-        this.#runs.refresh(run)
+        const untilMs = nowMs + this.#settings().lockDurationMs
+        this.#runs.move(run, { kind: 'renew', untilMs, isLockKept: run.isLockKept })
         continue
       }
-      this.#change(run, this.#stateFor(run, type), changed)
-      if (type === state.RELEASE && this.#settings().isQueue) this.#onFailure(run, failure, nowMs)
+      const next = this.#stateFor(run, type)
+      const delayMs = next === state.AVAILABLE ? this.#retryDelayMs(run, failure.delayMs) : 0
+      this.#runs.move(run, {
+        kind: 'acknowledge',
+        state: next,
+        ending: type === state.REJECT ? 'rejected' : 'failed',
+        reason: next === state.ARCHIVING && this.#settings().isQueue ? (failure.reason ?? '') : '',
+        dueAtMs: delayMs > 0 ? nowMs + delayMs : null,
+      })
+      changed.push(run)
     }
   }
 
-  /** The run is pending, so it is counted as waiting only once it is settled. */
-  #onFailure(run: InFlightRun, failure: Pick<Acknowledgement, 'delayMs' | 'reason'>, nowMs: number): void {
-    if (run.state !== state.AVAILABLE) {
-      run.reason = failure.reason ?? ''
-      return
-    }
-    const delayMs = failure.delayMs ?? retryDelayMs(this.#settings().retryPolicy, run.deliveryCount, this.#host.random)
-    run.isWaiting = delayMs > 0
-    run.dueAtMs = nowMs + delayMs
-    run.storedUntilMs = 0
+  #retryDelayMs({ deliveryCount }: InFlightRun, askedMs: number | undefined): number {
+    const { isQueue, retryPolicy } = this.#settings()
+    return isQueue ? (askedMs ?? retryDelayMs(retryPolicy, deliveryCount, this.#host.random)) : 0
   }
 
   #stateFor(run: InFlightRun, type: number): state.RecordState {
-    run.ending = type === state.REJECT ? 'rejected' : 'failed'
     switch (type) {
       case state.ACCEPT:
         return state.ACKNOWLEDGED
@@ -424,17 +414,6 @@ export class InFlightRecords {
     return hasDeadLetters ? state.ARCHIVING : state.ARCHIVED
   }
 
-  #change(run: InFlightRun, next: state.RecordState, changed: InFlightRun[]): void {
-    run.previousMemberId = run.memberId
-    run.memberId = NOBODY
-    run.state = next
-    run.holderId = NOBODY
-    run.isPending = true
-    this.#runs.refresh(run)
-    this.#runs.unsaved.delete(run)
-    changed.push(run)
-  }
-
   /** Whether the member has the record, with a lock that has not expired. */
   isHeldBy(memberId: string, offset: number, nowMs: number): boolean {
     const run = this.#runs.at(offset)
@@ -443,8 +422,7 @@ export class InFlightRecords {
 
   /** Whether another member has any record, or would get it back from a rollback. */
   hasOtherHolder(memberId: string): boolean {
-    const isOther = (id: string) => id !== NOBODY && id !== memberId
-    return this.#runs.runs.some((run) => isOther(run.memberId) || isOther(run.previousMemberId))
+    return this.#runs.runs.some((run) => (run.state === state.ACQUIRED || run.isPending) && run.holderId !== memberId)
   }
 
   /**
@@ -453,33 +431,21 @@ export class InFlightRecords {
    */
   reclaim(memberId: string, offset: number): boolean {
     const found = this.#runs.at(offset)
-    if (found?.holderId !== memberId || memberId === NOBODY) return false
+    if (found?.holderId !== memberId || memberId === NOBODY || !this.#settings().isQueue) return false
     if (!isAvailable(found)) return found.state === state.ACQUIRED
-    const run = this.#single(offset)
-    run.state = state.ACQUIRED
-    run.memberId = memberId
-    this.#runs.refresh(run)
+    this.#runs.move(this.#single(offset), { kind: 'reclaim' })
     return true
   }
 
   /** Sets the end of a held record's lock. */
   renew(offset: number, untilMs: number): void {
-    const run = this.#single(offset)
-    run.lockedUntilMs = untilMs
-    run.storedUntilMs = 0
-    run.isLockKept = true
-    this.#runs.refresh(run)
+    this.#runs.move(this.#single(offset), { kind: 'renew', untilMs, isLockKept: true })
   }
 
   /** Undoes the delivery of a held record. Returns whether that delivery was persisted, so that this must be too. */
   giveBack(offset: number): boolean {
     const run = this.#single(offset)
-    run.state = state.AVAILABLE
-    run.memberId = NOBODY
-    run.holderId = NOBODY
-    if (--run.deliveryCount === 0) run.firstDeliveredAtMs = 0
-    this.#runs.refresh(run)
-    this.#runs.unsaved.delete(run)
+    this.#runs.move(run, { kind: 'give-back' })
     return run.revision > 0
   }
 
@@ -514,33 +480,25 @@ export class InFlightRecords {
   /** The member is gone: all that it has acquired is released, and pending. */
   release(memberId: string, changed: InFlightRun[]): void {
     for (const run of this.#runs.runs) {
-      if (run.state === state.ACQUIRED && run.memberId === memberId)
-        this.#change(run, this.#releasedState(run), changed)
+      if (run.state !== state.ACQUIRED || run.holderId !== memberId) continue
+      const next = this.#releasedState(run)
+      this.#runs.move(run, { kind: 'acknowledge', state: next, ending: run.ending, reason: '', dueAtMs: null })
+      changed.push(run)
     }
   }
 
   /** Completes the pending change if it is durable, and rolls it back otherwise. */
   settle(changed: readonly InFlightRun[], isKept: boolean, nowMs: number): void {
     for (const run of changed) {
-      run.isPending = false
-      if (!isKept) this.#takeBack(run, nowMs)
-      run.previousMemberId = NOBODY
-      this.#runs.refresh(run)
+      this.#runs.move(run, { kind: isKept ? 'commit' : 'roll-back' })
+      if (!isKept && nowMs >= run.lockedUntilMs) this.#timeOut(run)
     }
     this.#dropBelowStart()
     this.#advance()
   }
 
-  #takeBack(run: InFlightRun, nowMs: number): void {
-    run.isWaiting = false
-    run.reason = ''
-    if (this.#settings().isQueue) run.holderId = run.previousMemberId
-    if (nowMs >= run.lockedUntilMs) {
-      run.state = this.#releasedState(run)
-      return
-    }
-    run.state = state.ACQUIRED
-    run.memberId = run.previousMemberId
+  #timeOut(run: InFlightRun): void {
+    this.#runs.move(run, { kind: 'time-out', state: this.#releasedState(run) })
   }
 
   /** Ends locks and retry delays. The runs whose lock has ended are added to `changed`, but do not become pending. */
@@ -548,15 +506,11 @@ export class InFlightRecords {
     const runs = this.#runs
     this.#restored?.followClock(runs)
     for (let run = runs.firstToEnd; run !== undefined && run.deadlineMs <= nowMs; run = runs.firstToEnd) {
-      if (run.isWaiting) run.isWaiting = false
+      if (run.isWaiting) runs.move(run, { kind: 'due' })
       else {
-        run.state = this.#releasedState(run)
-        run.ending = 'timeout'
-        run.memberId = NOBODY
-        runs.unsaved.delete(run)
+        this.#timeOut(run)
         changed.push(run)
       }
-      runs.refresh(run)
     }
     changed.sort(byOffset)
     this.#advance()
@@ -571,8 +525,7 @@ export class InFlightRecords {
 
   /** Called when the dead letter is written, or never will be. */
   archive(run: InFlightRun): void {
-    if (run.state === state.ARCHIVING) run.state = state.ARCHIVED
-    this.#runs.refresh(run)
+    if (run.state === state.ARCHIVING) this.#runs.move(run, { kind: 'archive' })
   }
 
   /** Advances the start offset. Called once the change made by `archive` is durable. */
@@ -599,8 +552,7 @@ export class InFlightRecords {
     const [run] = runs
     if (run === undefined || run.first >= start || run.isPending) return
     // The run keeps its identity: a dead letter write may be in flight, and archives this object when it ends.
-    run.first = start
-    this.#runs.refresh(run)
+    this.#runs.trim(run, start)
   }
 
   #advance(): void {

@@ -7,7 +7,7 @@
 // Kafka keeps a batch, or a state for every one of its offsets once they differ (InFlightBatch, InFlightState).
 
 import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
-import { ACQUIRED, AVAILABLE, isTerminal, type RecordState } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED, ARCHIVED, AVAILABLE, isTerminal, type RecordState } from '../../../protocol/share-record-state.ts'
 
 export const NOBODY = ''
 
@@ -16,21 +16,23 @@ export type Ending = 'rejected' | 'failed' | 'timeout' | 'unknown'
 /** `finishing`: completed, but not durably. `other`: being released, or becoming a dead letter. */
 export type RunKind = 'available' | 'waiting' | 'locked' | 'finishing' | 'completed' | 'other'
 
+/** Only for run-transitions.ts, and for cutting and merging runs. */
+export type WritableRun = { -readonly [Name in keyof InFlightRun]: InFlightRun[Name] }
+
+/** The read-only fields are the run's state, which changes through `InFlightRuns.move`. */
 export class InFlightRun {
   first: number
   last: number
-  state: RecordState
-  deliveryCount: number
-  /** The member that has acquired the run; NOBODY in all other states. */
-  memberId = NOBODY
+  readonly state: RecordState
+  readonly deliveryCount: number
+  /** The last member to acquire the run, until its acknowledgement is durable. A time-out does not clear it. */
+  readonly holderId: string = NOBODY
   /** When the lock of an acquired run expires, on the monotonic clock. */
-  lockedUntilMs = 0
+  readonly lockedUntilMs: number = 0
   /** `state` is new and not durable yet: until it is, nobody may change or cut the run. */
-  isPending = false
+  readonly isPending: boolean = false
   /** How the last delivery ended. Not known for a run that was loaded. */
-  ending: Ending = 'unknown'
-  /** The owner before the pending change. */
-  previousMemberId = NOBODY
+  readonly ending: Ending = 'unknown'
   /** The first offset and the record count of the batch that the run was cut from. */
   batchFirst: number
   batchCount: number
@@ -43,19 +45,17 @@ export class InFlightRun {
 
   // Only queue groups use the following fields, and persist them (stored-runs.ts).
 
-  /** The last member to acquire the run, until it acknowledges. It may still do that after its lock has ended. */
-  holderId = NOBODY
   /** The lock is long or was renewed, so the next leader restores it. */
-  isLockKept = false
+  readonly isLockKept: boolean = false
   /** The run is in the state AVAILABLE, but its retry is not due before `dueAtMs` on the monotonic clock. */
-  isWaiting = false
-  dueAtMs = 0
+  readonly isWaiting: boolean = false
+  readonly dueAtMs: number = 0
   /** The end of the lock or the wait on the wall clock, if it was loaded from the stored state; otherwise 0. */
-  storedUntilMs = 0
+  readonly storedUntilMs: number = 0
   /** On the wall clock; 0 if no delivery is known. */
-  firstDeliveredAtMs = 0
+  readonly firstDeliveredAtMs: number = 0
   /** What the holder said about the failure of the last delivery. */
-  reason = ''
+  readonly reason: string = ''
   /** Counts the writes of the run, so that the coordinator can ignore one that was overtaken. */
   revision = 0
 
@@ -81,10 +81,23 @@ export class InFlightRun {
     return this.last - this.first + 1
   }
 
+  /** The member that has the lock. */
+  get memberId(): string {
+    return this.state === ACQUIRED ? this.holderId : NOBODY
+  }
+
+  /** Extends a completed run over the completed one after it. */
+  absorb(this: WritableRun, next: InFlightRun): void {
+    this.last = next.last
+    if (next.state === ARCHIVED) this.state = ARCHIVED
+    this.deliveryCount = Math.max(this.deliveryCount, next.deliveryCount)
+  }
+
   /** Shortens the run to end before `offset`, and returns the rest. */
   splitAt(offset: number): InFlightRun {
-    const rest = new InFlightRun(offset, this.last, this.state, this.deliveryCount)
-    rest.memberId = this.memberId
+    const rest: WritableRun = new InFlightRun(offset, this.last, this.state, this.deliveryCount)
+    rest.ending = this.ending
+    rest.reason = this.reason
     rest.lockedUntilMs = this.lockedUntilMs
     rest.batchFirst = this.batchFirst
     rest.batchCount = this.batchCount

@@ -1,9 +1,10 @@
 // The runs of a partition in their order, with the counts and indexes that spare a call from looking at all of them: a
-// queue group can have hundreds of thousands. Whoever changes a run calls `refresh` afterwards.
+// queue group can have hundreds of thousands.
 
-import { ARCHIVED } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED } from '../../../protocol/share-record-state.ts'
 import { type InFlightRun, indexFrom, isCompleted, kindOf, type RunKind } from './in-flight-run.ts'
 import { RunDeadlines } from './run-deadlines.ts'
+import { applyTransition, type Transition } from './run-transitions.ts'
 
 /** Available runs are listed by their delivery count, up to this one, which stands for all higher ones too. */
 export const MAX_LISTED_DELIVERIES = 2
@@ -22,7 +23,7 @@ export class InFlightRuns {
     completed: 0,
     other: 0,
   }
-  /** Runs that have changed in a way that no write in flight persists. */
+  /** Locked runs whose delivery no write has taken yet. */
   readonly unsaved = new Set<InFlightRun>()
   /** Runs that have absorbed completed neighbours, and are not persisted in this form yet. */
   readonly merged = new Set<InFlightRun>()
@@ -58,8 +59,22 @@ export class InFlightRuns {
     this.#index(run, kindOf(run))
   }
 
+  /** Changes the state of a run, and throws if that is not legal. The run need not be one of `runs`. */
+  move(run: InFlightRun, transition: Transition): void {
+    applyTransition(run, transition)
+    this.#refresh(run)
+    if (run.state !== ACQUIRED) this.unsaved.delete(run)
+    else if (transition.kind === 'deliver' && transition.atMs !== 0) this.unsaved.add(run)
+  }
+
+  /** Drops the run's offsets below `first`. */
+  trim(run: InFlightRun, first: number): void {
+    run.first = first
+    this.#refresh(run)
+  }
+
   /** Does nothing for a run that was removed or merged into another. */
-  refresh(run: InFlightRun): void {
+  #refresh(run: InFlightRun): void {
     if (run.indexedKind !== null) this.#index(run, kindOf(run))
   }
 
@@ -72,7 +87,7 @@ export class InFlightRuns {
     }
     const rest = run.splitAt(offset)
     this.runs.splice(index + 1, 0, rest)
-    this.refresh(run)
+    this.#refresh(run)
     this.#index(rest, kindOf(rest))
     if (this.unsaved.has(run)) this.unsaved.add(rest)
     return index + 1
@@ -122,11 +137,9 @@ export class InFlightRuns {
         runs[kept++] = run
         continue
       }
-      before.last = run.last
-      if (run.state === ARCHIVED) before.state = ARCHIVED
-      before.deliveryCount = Math.max(before.deliveryCount, run.deliveryCount)
+      before.absorb(run)
       this.#forget(run)
-      this.refresh(before)
+      this.#refresh(before)
       this.merged.add(before)
     }
     if (kept < end) runs.splice(kept, end - kept)

@@ -1,5 +1,5 @@
 // Keeps a replaced leader from delivering a queue group's records that were accepted through its successor.
-// Acquisitions are not persisted, so only a write of the delivery state tells a leader that it has been replaced.
+// Only a write of the delivery state tells a leader that it has been replaced, and not every delivery waits for one.
 //
 // A write that succeeds was ordered before any successor loaded the state. A leader delivers for LEASE_MS from the
 // start of such a write, and a successor confirms nothing for LEASE_MS after loading. A busy group renews the lease

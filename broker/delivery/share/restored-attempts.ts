@@ -5,9 +5,10 @@
 import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Clock } from '../../../host/host.ts'
 import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
-import { ACQUIRED, type Attempt, AVAILABLE, MAX_LOCK_DURATION_MS } from '../../../protocol/share-record-state.ts'
-import { type InFlightRun, NOBODY } from './in-flight-run.ts'
+import { type Attempt, MAX_LOCK_DURATION_MS } from '../../../protocol/share-record-state.ts'
+import { NOBODY } from './in-flight-run.ts'
 import type { InFlightRuns } from './in-flight-runs.ts'
+import { isLegal } from './run-transitions.ts'
 
 /** A step of the wall clock is noticed after this long. */
 const CHECK_INTERVAL_MS = 10_000
@@ -32,29 +33,15 @@ export class RestoredAttempts {
     return atMs < this.#lastEndMs ? atMs : Number.POSITIVE_INFINITY
   }
 
-  /** Applies what was stored of a run's last attempt. A lock or delay that has ended meanwhile is due at once. */
-  restore(run: InFlightRun, attempt: Attempt): void {
-    run.revision = attempt.revision
-    run.holderId = attempt.holderId
-    run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
-    run.reason = attempt.reason
-    if (attempt.reason !== '') run.ending = 'failed'
-    if (run.state !== AVAILABLE || attempt.untilMs === 0) return
+  /** When the attempt's lock or retry delay ends, on the monotonic clock; null if it has neither. */
+  endOf(attempt: Attempt): number | null {
+    if (attempt.untilMs === 0) return null
     const nowMs = this.#clock.monotonic()
     const isLocked = attempt.holderId !== NOBODY
     // The limits bound the harm of a clock that was far ahead when the time was stored.
     const endMs = Math.min(attempt.untilMs - this.#baseMs, nowMs + (isLocked ? MAX_LOCK_DURATION_MS : MAX_DELAY_MS))
     this.#lastEndMs = Math.max(this.#lastEndMs, endMs)
-    run.storedUntilMs = attempt.untilMs
-    if (!isLocked) {
-      run.isWaiting = endMs > nowMs
-      run.dueAtMs = endMs
-      return
-    }
-    run.state = ACQUIRED
-    run.memberId = attempt.holderId
-    run.isLockKept = true
-    run.lockedUntilMs = endMs
+    return isLocked || endMs > nowMs ? endMs : null
   }
 
   followClock(runs: InFlightRuns): void {
@@ -64,10 +51,8 @@ export class RestoredAttempts {
     if (baseMs < this.#baseMs + MIN_STEP_MS) return
     this.#baseMs = baseMs
     for (const run of runs.runs) {
-      if (run.storedUntilMs === 0) continue
-      run.lockedUntilMs = Math.min(run.lockedUntilMs, run.storedUntilMs - baseMs)
-      run.dueAtMs = Math.min(run.dueAtMs, run.storedUntilMs - baseMs)
-      runs.refresh(run)
+      if (run.storedUntilMs === 0 || !isLegal(run, 'shorten')) continue
+      runs.move(run, { kind: 'shorten', untilMs: run.storedUntilMs - baseMs })
     }
   }
 }

@@ -6,7 +6,7 @@
 import type { Clock } from '../../../host/host.ts'
 import * as state from '../../../protocol/share-record-state.ts'
 import { type Attempt, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
-import type { InFlightRun } from './in-flight-run.ts'
+import { type InFlightRun, NOBODY } from './in-flight-run.ts'
 
 /** Longer than the ids of consumers without a session. A Kafka client chooses its own, and has no use for it later. */
 const MAX_HOLDER_ID_LENGTH = 128
@@ -27,7 +27,7 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
     const keepsLock = isLocked && (run.isLockKept || run.deliveryCount >= maxDeliveryCount)
     const attempt: Attempt = {
       revision: ++run.revision,
-      holderId: run.holderId.slice(0, MAX_HOLDER_ID_LENGTH),
+      holderId: run.isPending ? NOBODY : run.holderId.slice(0, MAX_HOLDER_ID_LENGTH),
       untilMs: keepsLock || run.isWaiting ? Math.ceil((keepsLock ? run.lockedUntilMs : run.dueAtMs) + toWallClock) : 0,
       firstDeliveredAtMs: run.firstDeliveredAtMs,
       reason: run.state === state.ARCHIVING ? run.reason : '',

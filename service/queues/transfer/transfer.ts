@@ -84,7 +84,7 @@ export async function transfer(node: QueueNode, how: Transfer, records: readonly
 }
 
 export async function accept({ services }: QueueNode, from: Subscription, records: readonly LockedRecord[]) {
-  const accepted = records.map((record) => ({ ...record, isSuccess: true }))
+  const accepted = records.map((record) => ({ ...record, status: 'success' as const }))
   if ((await services.sessionless.acknowledge(from, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
     throw kafkaFailure('The messages cannot be acknowledged', ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }

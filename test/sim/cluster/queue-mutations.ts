@@ -36,21 +36,17 @@ export const QUEUE_MUTATIONS = {
   ),
   'queue: a renewed lock survives its leader': inQueue(
     IN_FLIGHT,
-    'run.storedUntilMs = 0\n    run.isLockKept = true',
-    'run.storedUntilMs = 0',
+    'untilMs, isLockKept: true',
+    'untilMs, isLockKept: false',
   ),
-  'queue: a retry delay survives its leader': inQueue(
-    RESTORED,
-    'run.isWaiting = endMs > nowMs',
-    'run.isWaiting = false',
-  ),
+  'queue: a retry delay survives its leader': inQueue(RESTORED, 'isLocked || endMs > nowMs', 'isLocked'),
   'queue: a long lock survives its leader': inQueue(
     IN_FLIGHT,
-    'run.isLockKept = lockDurationMs > MAX_VOLATILE_LOCK_MS',
-    'run.isLockKept = false',
+    'isLockKept: lockDurationMs > MAX_VOLATILE_LOCK_MS',
+    'isLockKept: false',
   ),
   'queue: the count of attempts survives its leader': inQueue(
-    RESTORED,
+    'broker/delivery/share/run-transitions.ts',
     'run.revision = attempt.revision',
     'run.revision = attempt.revision; run.deliveryCount = 0',
   ),

@@ -12,6 +12,7 @@ import {
   type LockedRecord,
   type MessageLock,
   OUTCOME,
+  plainSettlement,
   ReceiveRecords,
   type ReceiveRequest,
   type Subscription,
@@ -103,9 +104,11 @@ async function acknowledge({ sessionless, host }: Services, access: Access, requ
     offset >= 0 &&
     memberId.length <= MAX_ID_LENGTH &&
     expiresAtMs <= latestExpiryMs
-  const outcomes = entries.map(async (entry) =>
-    isPlausible(entry) ? (await sessionless.acknowledge({ groupId, topicId }, [entry]))[0]! : OUTCOME.INVALID,
-  )
+  const outcomes = entries
+    .map(plainSettlement)
+    .map(async (entry) =>
+      isPlausible(entry) ? (await sessionless.acknowledge({ groupId, topicId }, [entry]))[0]! : OUTCOME.INVALID,
+    )
   return { errorCode, outcomes: await Promise.all(outcomes) }
 }
 

@@ -47,7 +47,7 @@ async function start(configs = {}, brokerIds = [1]) {
   const poll = (options = {}, groupId = 'g') => sessionless.receive(of(groupId), { ...limits, ...options })
   const receive = async (options = {}, groupId = 'g') => (await simulation.complete(poll(options, groupId))).records
   const acknowledge = (records, isSuccess = (_) => true, groupId = 'g') => {
-    const entries = records.map((record) => ({ ...record, isSuccess: isSuccess(texts([record])[0]) }))
+    const entries = records.map((record) => ({ ...record, status: isSuccess(texts([record])[0]) ? 'success' : 'fail' }))
     return simulation.complete(sessionless.acknowledge(of(groupId), entries))
   }
   const producer = await cluster.connect(brokerIds[0])
@@ -276,7 +276,7 @@ t.test('a replaced leader does not deliver a record that was confirmed through i
 })
 
 // SQS reports INVALID as a successful deletion, so it may only be the outcome for a record that will not come again.
-const deletionOf = (record) => [{ ...record, isSuccess: true, followsRecord: true }]
+const deletionOf = (record) => [{ ...record, status: 'success', followsRecord: true }]
 
 t.test('a replaced leader does not judge a lock of its successor', async (t) => {
   const { cluster, simulation, client, of, receive, acknowledge, send } = await start({}, [2, 3])
@@ -320,7 +320,7 @@ t.test('a late deletion removes a record that was given back or has failed since
   const late = await receive({ lockDurationMs: 0 })
   const [givenBack, failed, waiting] = await receive({ waitMs: 1000 })
   await simulation.complete(sessionless.giveBack(of(), [givenBack]))
-  const failures = [failed, { ...waiting, delayMs: 3000 }].map((record) => ({ ...record, isSuccess: false }))
+  const failures = [failed, { ...waiting, delayMs: 3000 }].map((record) => ({ ...record, status: 'fail' }))
   await simulation.complete(sessionless.acknowledgeEach(of(), failures))
   const outcomes = await simulation.complete(sessionless.acknowledgeEach(of(), late.flatMap(deletionOf)))
   t.strictSame(outcomes, [CONFIRMED, CONFIRMED, CONFIRMED])
@@ -409,7 +409,7 @@ t.test("a FIFO group does not renew a predecessor's lock while another member ma
   const [, b] = await receive({ waitMs: 5000, lockDurationMs: 300_000 })
   await cluster.stop(2)
   t.strictSame(texts(await receive({ maxRecords: 1, waitMs: 5000 })), ['a'])
-  const renewal = { ...b, isSuccess: true, renewalMs: 1000 }
+  const renewal = { ...b, status: 'renew', renewalMs: 1000 }
   t.strictSame(await simulation.complete(sessionless.acknowledgeEach(of(), [renewal])), [INVALID])
 })
 
@@ -418,7 +418,7 @@ t.test("a FIFO group renews a predecessor's lock only while it lasts", async (t)
   await send(['a', 'b'])
   const [a, b] = await receive({ waitMs: 5000 })
   const renew = (record) =>
-    simulation.complete(sessionless.acknowledgeEach(of(), [{ ...record, isSuccess: true, renewalMs: 1000 }]))
+    simulation.complete(sessionless.acknowledgeEach(of(), [{ ...record, status: 'renew', renewalMs: 1000 }]))
   await cluster.stop(2)
   t.strictSame(await renew(a), [CONFIRMED])
   await simulation.run(30_000)
@@ -431,11 +431,11 @@ t.test('independent entries have their own outcomes', async (t) => {
   await send(['a', 'b', 'c'])
   const [a, b, c] = await receive()
   const entries = [
-    { ...b, memberId: 'other', isSuccess: true },
-    { ...a, isSuccess: false },
-    { ...b, isSuccess: true },
-    { ...b, isSuccess: true, renewalMs: 1000 },
-    { ...c, isSuccess: true, renewalMs: 0 },
+    { ...b, memberId: 'other', status: 'success' },
+    { ...a, status: 'fail' },
+    { ...b, status: 'success' },
+    { ...b, status: 'renew', renewalMs: 1000 },
+    { ...c, status: 'renew', renewalMs: 0 },
   ]
   const outcomes = await simulation.complete(sessionless.acknowledgeEach(of(), entries))
   t.strictSame(outcomes, [INVALID, RELEASED, CONFIRMED, INVALID, CONFIRMED])

@@ -22,10 +22,10 @@ t.test('a leader of an earlier release gets no renewal and no delay, and indepen
   const of = { groupId: 'g', topicId: 'A'.repeat(22) }
   const lock = { partition: 0, memberId: 'm', stateEpoch: 0, leaderEpoch: 0, expiresAtMs: 0 }
   const entries = [
-    { isSuccess: false, reason: 'down' },
-    { isSuccess: true },
-    { isSuccess: true, renewalMs: 0 },
-    { isSuccess: false, delayMs: 1 },
+    { status: 'fail', reason: 'down' },
+    { status: 'success' },
+    { status: 'renew', renewalMs: 0 },
+    { status: 'fail', delayMs: 1 },
   ].map((entry, offset) => ({ ...lock, offset, ...entry }))
   t.strictSame(await simulation.complete(settler.each(of, entries)), [RELEASED, CONFIRMED, UNAVAILABLE, UNAVAILABLE])
   t.strictSame(await simulation.complete(settler.inOrder(of, entries.slice(1, 3), false)), [UNAVAILABLE, UNAVAILABLE])
@@ -36,6 +36,6 @@ t.test('a lock that an earlier release refuses does not mean that its record is 
   const simulation = simulate(seed)
   const calls = { attempt: async () => UNKNOWN_CALL, toBroker: async () => ({ outcomes: [INVALID] }) }
   const settler = new Settler({ host: simulation.node('a').host, calls, leaderOf: () => 2, isClosed: () => false })
-  const entries = [true, false].map((followsRecord) => ({ partition: 0, isSuccess: true, followsRecord }))
+  const entries = [true, false].map((followsRecord) => ({ partition: 0, status: 'success', followsRecord }))
   t.strictSame(await simulation.complete(settler.each({}, entries)), [EXPIRED, INVALID])
 })

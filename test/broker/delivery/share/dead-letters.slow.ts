@@ -1,4 +1,4 @@
-// Dead letters that cannot be written (KIP-1191): they are given up, and their records are done with all the same.
+// Dead letters that cannot be written (KIP-1191): they are retried, and hold their group's start offset back.
 
 import { randomBytes } from 'node:crypto'
 import t from 'tap'

@@ -69,6 +69,16 @@ t.test('the counts and indexes agree with the runs after any changes', async (t)
   t.ok(records.nextOffset > 100)
 })
 
+t.test('an illegal transition throws, and changes nothing', async (t) => {
+  const records = new InFlightRecords(0, [], () => SETTINGS, host)
+  acquire(records, 1, 0)
+  t.throws(() => records.settle(records.runs, true, 0), /commit of 0-0, which is locked/)
+  records.acknowledge('a', [{ firstOffset: 0, lastOffset: 0, types: [REJECT] }], 0, [])
+  t.throws(() => records.archive(records.runs[0]), /archive of 0-0, which is pending/)
+  t.throws(() => records.giveBack(0), /give-back of 0-0, which is pending/)
+  t.has(records.runs, [{ state: ARCHIVING, isPending: true, deliveryCount: 1 }])
+})
+
 t.test('waiting records count against their own limit, not against that of the locks', async (t) => {
   const records = new InFlightRecords(0, [], () => SETTINGS, host)
   while (records.canAcquire() && records.nextOffset <= MAX_WAITING_RECORDS) {
