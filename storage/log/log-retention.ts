@@ -11,7 +11,7 @@ import { roll } from './log-append.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogState } from './log-state.ts'
 import { markStart } from './missing-start.ts'
-import { type Expiry, expiredSegments, type Limits, loadTimes, type RetentionLimit } from './retention.ts'
+import { type Expiry, expiredSegments, type Limits, loadTimes, localTime, type RetentionLimit } from './retention.ts'
 
 /**
  * Moves the log start offset past the expired segments, and returns the limit that moved it, if one did. An active
@@ -44,7 +44,7 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
 
 function localLimits(config: LogConfig): Limits {
   const { isTiered, localRetentionMs: retentionMs, localRetentionBytes: retentionBytes, minRetentionMs } = config
-  return isTiered ? { retentionMs, retentionBytes, minRetentionMs } : config
+  return isTiered ? { retentionMs, retentionBytes, minRetentionMs, timeOf: localTime } : config
 }
 
 /** The start of the first segment that has to stay on disk, because the bucket does not have all of it. */
@@ -56,7 +56,7 @@ function uploadedOffset({ config, listener: { remote }, local: { segments } }: L
 /** The start of the first segment of a tiered log that has to stay on disk for its age, whatever the log's size. */
 function youngOffset({ config: { isTiered, minRetentionMs }, local }: LogState, now: number): number {
   if (!isTiered || minRetentionMs === 0) return Number.POSITIVE_INFINITY
-  const young = local.segments.find(({ maxTimestamp }) => now - maxTimestamp <= minRetentionMs)
+  const young = local.segments.find((segment) => segment.size > 0 && now - localTime(segment) <= minRetentionMs)
   return young?.baseOffset ?? Number.POSITIVE_INFINITY
 }
 

@@ -8,7 +8,10 @@ import { visit } from '../segment/segment-visit.ts'
 import type { LogConfig } from './log-config.ts'
 import { loadCheckedMaxTimestamp, type RepairedLog, repairSegment } from './segment-repair.ts'
 
-export type Limits = Pick<LogConfig, 'retentionMs' | 'minRetentionMs' | 'retentionBytes'>
+export interface Limits extends Pick<LogConfig, 'retentionMs' | 'minRetentionMs' | 'retentionBytes'> {
+  /** The time by which a segment ages, if it is not `lastTime`. */
+  readonly timeOf?: (segment: Segment) => number
+}
 
 /** Negative for no limit. */
 export const keptMs = ({ retentionMs, minRetentionMs }: Limits): number =>
@@ -23,7 +26,8 @@ export function* loadTimes(log: RepairedLog, now: number, limits: Limits): Corou
   const { segments } = log
   const retentionMs = keptMs(limits)
   if (retentionMs < 0) return
-  const isRetained = (segment: Segment): boolean => segment.size > 0 && now - lastTime(segment) <= retentionMs
+  const { timeOf = lastTime } = limits
+  const isRetained = (segment: Segment): boolean => segment.size > 0 && now - timeOf(segment) <= retentionMs
   for (const segment of segments) {
     if (segment === segments.at(-1) && (segment.isReleased || segment.size === 0 || isRetained(segment))) return
     if ((yield* visit(segment, loadTime(log, segment))) === CANCELLED || isRetained(segment)) return
@@ -68,6 +72,7 @@ type IsDeletable = (index: number) => boolean
 
 function countByTime(segments: readonly Segment[], config: Limits, now: number, isDeletable: IsDeletable): number {
   if (keptMs(config) < 0) return 0
+  const { timeOf = lastTime } = config
   let count = 0
   for (let index = 0; isDeletable(index); index++) {
     const segment = segments[index]!
@@ -75,7 +80,7 @@ function countByTime(segments: readonly Segment[], config: Limits, now: number, 
     // their successor.
     if (segment.size === 0 || (segment.damage.at(-1)?.endPosition === segment.size && index + 1 < segments.length))
       continue
-    if (now - lastTime(segment) <= keptMs(config)) break
+    if (now - timeOf(segment) <= keptMs(config)) break
     count = index + 1
   }
   return count
@@ -105,4 +110,9 @@ function isOver(segments: readonly Segment[], index: number, highWatermark: numb
 export function lastTime(segment: Segment): number {
   const { maxTimestamp } = segment
   return maxTimestamp < 0 || segment.endsUntimed ? Math.max(maxTimestamp, segment.untimedMs) : maxTimestamp
+}
+
+/** For the disk of a tiered log. A timestamp in the future must not keep what the bucket has (KAFKA-20609). */
+export function localTime(segment: Segment): number {
+  return Math.min(lastTime(segment), Math.max(segment.appendedMs, segment.untimedMs))
 }

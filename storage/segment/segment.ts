@@ -39,6 +39,8 @@ export class Segment {
   readonly createdMs: number
   /** When the last batch without a timestamp was appended; until then, the file's modification time or createdMs. */
   untimedMs: number
+  /** When this run last appended to the segment. */
+  appendedMs = Number.NEGATIVE_INFINITY
   /** The last records have no timestamp. For the records of an earlier run, checkMaxTimestamp finds that out. */
   endsUntimed = false
   /** Damaged ranges found by recovery or a repair, in file order. */
@@ -146,6 +148,7 @@ export class Segment {
   append(bytes: Uint8Array): void {
     this.#buffer.append(bytes)
     this.#size = this.size + bytes.length
+    this.appendedMs = this.#environment.host.clock.now()
   }
 
   /** Updates the indexes and timestamps for a batch that starts at `position`. */

@@ -138,3 +138,14 @@ t.test('configs that cannot work are refused', async (t) => {
   const creation = createReplicated(await nodes.connect(2), TOPIC, [2], { 'remote.storage.enable': 'true' })
   await t.rejects(creation, /It is off on broker 1/)
 })
+
+t.test('a timestamp in the future keeps a record in the bucket, but not on the disk', async (t) => {
+  const cluster = await TieredCluster.start({ ...EAGER, 'local.retention.ms': '10000', 'retention.ms': '15000' })
+  await cluster.run(20_000)
+  await cluster.produce(1, { timestamp: cluster.nodes.node(1).wallClockMs() + 3_000_000 })
+  await cluster.run(8000)
+  t.equal(await cluster.listOffset(EARLIEST_LOCAL), 0)
+  await cluster.run(12_000)
+  t.equal(await cluster.listOffset(EARLIEST_LOCAL), 1)
+  t.strictSame(await cluster.consume(), cluster.written)
+})
