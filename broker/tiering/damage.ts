@@ -1,11 +1,11 @@
-// Takes the uploads of a partition past records that its disk has lost and that the repair cannot bring back. Otherwise
-// nothing after them would be uploaded, and the disk would fill.
+// Holds the uploads of a partition at damaged records, until a repair or `milena topics drop-damage` has replaced them.
+// By themselves, the uploads skip only records that every replica is known to lack.
 //
 //   log      │ sound │ damaged │ sound │
 //   bucket   [ extent ]         [ extent ]        a read between two extents gets CORRUPT_MESSAGE
 //
 // The damage may hold the marker of a transaction that is open where it begins. Nothing then proves whether that
-// transaction was aborted, so the uploads treat everything from its first record on as damaged.
+// transaction was aborted, so the uploads wait at its first record, and skip nothing.
 
 import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import type { OpenTransaction } from '../../storage/producers/producer-state.ts'
@@ -16,13 +16,13 @@ import { segmentIndexFor } from '../../storage/segment/segment-search.ts'
 import type { Partition } from '../replication/partition.ts'
 import { messageOf, type TieringContext } from './context.ts'
 
-/** A short upload delay is chosen to lose less, and must not make a passing fault of the disk a loss for good. */
+/** A short milena.remote.damage.wait.ms must not make a passing fault of the disk a loss for good. */
 export const MIN_PATIENCE_MS = 300_000
 /** Longer than a search takes to get from the failing segment to a later one that is the cause. */
 const RECHECK_MS = 3_600_000
 
 /**
- * Since when each stretch has been known without a sound copy, on the monotonic clock. The key is the first offset,
+ * Since when each stretch has been known to have no copy, on the monotonic clock. The key is the first offset,
  * because a stretch at the end of the active segment grows with it.
  */
 const waits = new WeakMap<Partition, Map<number, number>>()
@@ -30,8 +30,6 @@ const waits = new WeakMap<Partition, Map<number, number>>()
 const checkedAtMs = new WeakMap<Segment, number>()
 /** Finding them takes a replay of up to a segment. */
 const openTransactions = new WeakMap<Damage, readonly OpenTransaction[]>()
-/** The stretches that were scanned once more after their wait had ended. */
-const confirmed = new WeakSet<Damage>()
 
 /** An upload has failed to read records from `offset` on, where only a scan can tell what is damaged now. */
 export class UnreadableLog extends Error {
@@ -63,9 +61,8 @@ export async function buildAroundDamage(
   const stretches = partition.log.damage
   const nowMs = context.host.clock.monotonic()
   const known = waits.get(partition)
-  // The wait starts anew while a copy is served, so that one failed request to that replica does not give it up.
   const sinceMs = (damage: Damage): number =>
-    context.repairs.copiesOf(partition, damage) === 'sound' ? nowMs : (known?.get(damage.offset) ?? nowMs)
+    context.repairs.copiesOf(partition, damage) === 'none' ? (known?.get(damage.offset) ?? nowMs) : nowMs
   waits.set(partition, new Map(stretches.map(({ damage }) => [damage.offset, sinceMs(damage)])))
   const { segments } = partition.log
   let offset = baseOffset
@@ -80,15 +77,15 @@ export async function buildAroundDamage(
       if (segment !== null || limitOffset <= soundEnd || partition.log.segments !== segments) return segment
     }
     if (soundEnd < damage.offset) {
-      await giveUpWithTransactions(context, partition, found)
-      offset = damage.nextOffset
-      continue
+      const cause = 'they may hold the marker of an earlier transaction'
+      // No read tries the damaged place, so only a scan notices a fault that has passed.
+      throw new UnreadableLog(damage.offset, waitingAt(context, partition, damage, cause))
     }
     try {
       // A sector that could not be read may be readable again.
       return await build(offset, Math.min(limitOffset, damage.nextOffset))
     } catch (error) {
-      if (!isGivenUp(context, partition, damage, false)) throw waitingAt(context, partition, damage, messageOf(error))
+      if (!isGivenUp(context, partition, damage)) throw waitingAt(context, partition, damage, messageOf(error))
       offset = damage.nextOffset
     }
   }
@@ -105,38 +102,27 @@ async function soundEndBefore({ repairs }: TieringContext, partition: Partition,
   return Math.max(offset, open.find(({ lastOffset }) => lastOffset >= offset)?.firstOffset ?? damage.offset)
 }
 
-/** Rejects until the wait has ended. No read tries the damaged place meanwhile, so scans notice a fault that passes. */
-async function giveUpWithTransactions(context: TieringContext, partition: Partition, found: SegmentDamage) {
-  const { segment, damage } = found
-  if (isGivenUp(context, partition, damage, true) && !confirmed.has(damage)) {
-    await context.repairs.check(partition, segment)
-    confirmed.add(damage)
-  }
-  if (confirmed.has(damage) && isGivenUp(context, partition, damage, true)) return
-  const cause = 'they may hold the marker of an earlier transaction'
-  throw new UnreadableLog(damage.offset, waitingAt(context, partition, damage, cause))
-}
-
 /** The error that the operator sees in the log, the console and the doctor. */
 function waitingAt({ repairs }: TieringContext, partition: Partition, damage: Damage, cause: string): Error {
-  const state = `uploads wait at the damaged offsets ${damage.offset} to ${damage.nextOffset - 1} (${cause})`
-  if (repairs.copiesOf(partition, damage) !== 'sound') return new Error(state)
-  const advice = 'if this lasts, make it the leader with kafka-reassign-partitions and kafka-leader-election'
-  return new Error(`${state}; another replica has them, but the repair fails here: ${advice}`)
+  const { topic, index } = partition
+  const drop = `accept the loss with milena topics drop-damage ${topic} --partition ${index}`
+  const elect = `milena cluster elect --topic ${topic} --partition ${index} --leader ID`
+  const advice = {
+    sound: `another replica has them, but the repair fails here: if this lasts, run ${elect}`,
+    doubtful: `another replica may have them: bring it back, or ${drop}`,
+    none: `no replica has them: restore the file, or ${drop}`,
+  }[repairs.copiesOf(partition, damage) ?? 'doubtful']
+  const offsets = `${damage.offset} to ${damage.nextOffset - 1}`
+  return new Error(`uploads wait at the damaged offsets ${offsets} (${cause}); ${advice}`)
 }
 
-/** `costsSound`: sound records would be left out with the damaged ones. */
-function isGivenUp(context: TieringContext, partition: Partition, damage: Damage, costsSound: boolean): boolean {
-  const { host, config, repairs } = context
+function isGivenUp({ host, config, repairs }: TieringContext, partition: Partition, damage: Damage): boolean {
   // A repair or a new scan may have replaced the stretch during the read.
   if (!partition.log.damage.some((found) => found.damage === damage)) return false
-  const copies = repairs.copiesOf(partition, damage)
-  if (copies === undefined || copies === 'sound') return false
   const waitedMs = host.clock.monotonic() - (waits.get(partition)?.get(damage.offset) ?? Number.POSITIVE_INFINITY)
-  const delayMs = config.topicValues(config.topicConfigs(partition.topic))['milena.remote.max.delay.ms']
-  if (waitedMs < Math.max(MIN_PATIENCE_MS, delayMs)) return false
   const limitMs = config.get('milena.remote.damage.wait.ms')
-  return (copies === 'none' && !damage.isOpenEnded && !costsSound) || (limitMs >= 0 && waitedMs >= limitMs)
+  const isOver = limitMs >= 0 && waitedMs >= Math.max(MIN_PATIENCE_MS, limitMs)
+  return isOver && repairs.copiesOf(partition, damage) === 'none'
 }
 
 /**

@@ -45,7 +45,7 @@ export function whyUnsettled(partition: Partition): string {
   if (!log.damage.some(({ damage }) => damage.nextOffset > offset)) {
     return `${state} for records that are not committed: bring the replicas back in sync`
   }
-  const advice = 'set min.insync.replicas=1 on the topic until they are back in sync'
+  const advice = `accept the loss with milena topics drop-damage ${topic} --partition ${index}`
   return `${state} for records that are not committed, because the followers cannot fetch past damage: ${advice}`
 }
 

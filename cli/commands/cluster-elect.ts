@@ -1,7 +1,7 @@
 // milena cluster elect: returns partitions to their preferred leaders, or with --unclean ends their waits for replicas.
 
 import type { Command } from 'commander'
-import { electPreferredLeaders } from '../../client/admin/reassignments.ts'
+import { electPreferredLeaders, preferLeader } from '../../client/admin/reassignments.ts'
 import { describeTopics, listTopics, type PartitionDescription, selectPartitions } from '../../client/admin/topics.ts'
 import { describeWaits, endWaits, hasCandidate, type ReplicaEnd, type Wait } from '../../client/admin/waits.ts'
 import { ClientError } from '../../client/errors.ts'
@@ -18,7 +18,7 @@ import {
 } from '../../protocol/internal-topics.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
-import { destructive, duration, examples, repeated } from '../options.ts'
+import { destructive, duration, examples, integer, repeated } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { countOf } from '../output/units.ts'
 import { reportErrors } from './partial-failure.ts'
@@ -28,6 +28,7 @@ interface Options {
   readonly unclean?: boolean
   readonly topic?: string[]
   readonly partition?: number[]
+  readonly leader?: number
   readonly wait?: number
 }
 
@@ -53,13 +54,17 @@ export function registerElect(cluster: Command, context: Context): void {
     .option('--unclean', 'Serve waiting partitions without their absent or unreadable replicas; this can lose records')
     .option('--topic <topic>', 'Only this topic; may be repeated', repeated(String))
     .option('-p, --partition <list>', 'Only these partitions of the topic, such as 0,2', numberList)
+    .option('--leader <node>', 'First make this in-sync replica the preferred leader; needs --topic', integer(0))
     .option('--wait <duration>', 'With --unclean: how long to wait until they are served (default: 30s)', duration)
     .action(async (options: Options) => {
       if (options.partition && options.topic?.length !== 1) throw new UsageError('--partition needs one --topic')
       if (options.wait !== undefined && !options.unclean) throw new UsageError('--wait needs --unclean')
+      if (options.leader !== undefined && (options.unclean || !options.topic)) {
+        throw new UsageError('--leader needs --topic, and cannot be used with --unclean')
+      }
       const partitions = await select(await context.kafka(), options)
       if (options.unclean) await electUncleanly(context, partitions, options.wait ?? WAIT_MS)
-      else await electPreferred(context, partitions)
+      else await electPreferred(context, partitions, options.leader)
     })
 }
 
@@ -70,10 +75,11 @@ async function select(client: KafkaClient, { topic: names, partition }: Options)
   return topics.flatMap((topic) => selectPartitions(topic, partition))
 }
 
-async function electPreferred(context: Context, partitions: readonly PartitionDescription[]): Promise<void> {
+async function electPreferred(context: Context, partitions: readonly PartitionDescription[], leaderId?: number) {
   const { output, isDryRun } = context
   const client = await context.kafka()
-  const displaced = partitions.filter(({ leader, replicas }) => leader !== replicas[0])
+  if (leaderId !== undefined) await preferLeader(client, partitions, leaderId, isDryRun)
+  const displaced = partitions.filter(({ leader, replicas }) => leader !== (leaderId ?? replicas[0]))
   const { elected, failures } = isDryRun
     ? { elected: displaced.map(({ topic, partition }) => ({ topic, partition })), failures: [] }
     : await electPreferredLeaders(client, displaced)

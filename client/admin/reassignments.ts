@@ -1,7 +1,7 @@
 // Starts, lists and cancels reassignments, and elects leaders. Plans come from plans.ts.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type ClientError, type Coded, checked, responseError } from '../errors.ts'
+import { ClientError, type Coded, checked, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
@@ -12,7 +12,7 @@ import { batchesOf } from './batches.ts'
 import { replicaSizes } from './log-dirs.ts'
 import { flatten } from './offsets.ts'
 import { removeThrottles, setThrottles } from './throttles.ts'
-import { CONTROLLER_TIMEOUT_MS } from './topics.ts'
+import { CONTROLLER_TIMEOUT_MS, type PartitionDescription } from './topics.ts'
 
 export interface Reassignment extends Move {
   readonly adding: readonly number[]
@@ -95,6 +95,27 @@ export async function cancelReassignments(client: KafkaClient, partitions: reado
 /** Does nothing while a user's reassignment is in progress. Resolves to whether it removed any throttle. */
 export async function removeFinishedThrottles(client: KafkaClient): Promise<boolean> {
   return (await listUserReassignments(client)).length === 0 && (await removeThrottles(client))
+}
+
+/** Puts a broker first among the replicas. Changes nothing unless it is in sync in all of the partitions. */
+export async function preferLeader(
+  client: KafkaClient,
+  partitions: readonly PartitionDescription[],
+  brokerId: number,
+  validateOnly = false,
+): Promise<void> {
+  const moving = new Set((await listReassignments(client)).map(partitionKey))
+  const moves = partitions.map(({ topic, partition, replicas, isr }) => {
+    const name = partitionKey({ topic, partition })
+    // A new order would replace the target of the running reassignment.
+    if (moving.has(name)) throw new ClientError(ErrorCode.REASSIGNMENT_IN_PROGRESS, `${name} is being reassigned`)
+    if (!isr.includes(brokerId)) {
+      throw new ClientError(ErrorCode.INELIGIBLE_REPLICA, `broker ${brokerId} is not an in-sync replica of ${name}`)
+    }
+    return { topic, partition, to: [...new Set([brokerId, ...replicas])] }
+  })
+  const [failure] = validateOnly ? [] : failuresOf(await alter(client, moves))
+  if (failure !== undefined) throw failure.error
 }
 
 export const electPreferredLeaders = (client: KafkaClient, partitions: readonly TopicPartition[]) =>

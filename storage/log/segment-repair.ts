@@ -196,7 +196,7 @@ function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Corouti
   const earlier = hasReadFailed ? scan.damage.findIndex((damage) => damage.isUnreadable) : -1
   const { position, offset } = earlier < 0 ? scan.end : scan.damage.splice(earlier)[0]!
   const damage = { position, offset, reason, endPosition: resumePosition, nextOffset }
-  scan.damage.push(hasReadFailed ? { ...damage, isUnreadable: true, isOpenEnded: sound === null } : damage)
+  scan.damage.push(hasReadFailed ? { ...damage, isUnreadable: true } : damage)
   scan.end = sound ?? segmentEnd
 }
 
@@ -262,7 +262,7 @@ function installTransactions({ environment }: RepairedLog, segment: Segment, sca
   const old = knownEnd === Number.POSITIVE_INFINITY ? [] : transactions.readableEntries
   if (old === null && scan.mayLackMarker) {
     // A new index could show aborted records. With the old one, reads of committed records keep failing.
-    const advice = 'if no replica repairs the segment, stop the broker and delete this file'
+    const advice = 'if no replica repairs the segment, run milena topics drop-damage'
     environment.host.logger.error('a transaction index cannot be read or rebuilt', { path: transactions.path, advice })
     return
   }

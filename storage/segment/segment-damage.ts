@@ -14,8 +14,6 @@ export interface Damage {
   readonly reason: string
   /** The medium has refused a read here, so the bytes can be neither copied nor relied on to take a patch. */
   readonly isUnreadable?: boolean
-  /** Nothing behind the unreadable place could be read either, as when the whole device fails for a while. */
-  readonly isOpenEnded?: boolean
 }
 
 export const RECORDS_MISSING = 'records are missing before the next segment'

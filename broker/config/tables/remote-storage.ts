@@ -119,7 +119,7 @@ export const remoteStorageConfigs = {
   'milena.remote.damage.wait.ms': long(86_400_000, {
     min: -1,
     dynamic: 'cluster',
-    doc: 'How long uploads wait at damaged records of which another replica may still have a copy. -1 means no limit.',
+    doc: 'How long uploads wait before they skip damaged records that no replica has. -1 means no limit.',
   }),
   'milena.remote.cache.bytes': long(67_108_864, {
     min: 8_388_608,

@@ -3,8 +3,10 @@
 import t from 'tap'
 import { IncompleteReplicas } from '../../../broker/replication/log-dirs/incomplete-replicas.ts'
 import { buildAroundDamage, MIN_PATIENCE_MS } from '../../../broker/tiering/damage.ts'
+import { electPreferredLeaders, preferLeader } from '../../../client/admin/reassignments.ts'
+import { describeTopic } from '../../../client/admin/topics.ts'
 import { batchOf } from '../../harness/broker.ts'
-import { fileAt, HELD, PROPERTIES, problemOf, RELEASED, WAIT_MS } from './damage-settings.ts'
+import { asOperator, dropDamage, fileAt, HELD, PROPERTIES, problemOf, RELEASED, WAIT_MS } from './damage-settings.ts'
 import { TieredCluster, TOPIC } from './harness.ts'
 
 /**
@@ -25,9 +27,9 @@ async function damaged(replicas: number[], damages, { away = [] as number[], per
   return cluster
 }
 
-/** The uploads wait at `offset` for `waitMs`, and then go on. The offsets up to `nextOffset` give an error. */
-async function givesUp(t, cluster: TieredCluster, waitMs: number, offset: number, nextOffset: number) {
-  await cluster.run(waitMs - 10_000)
+/** The uploads wait at `offset` for WAIT_MS, and then go on. The offsets up to `nextOffset` give an error. */
+async function givesUp(t, cluster: TieredCluster, offset: number, nextOffset: number) {
+  await cluster.run(WAIT_MS - 10_000)
   t.equal(cluster.manifest?.endOffset, offset, 'the records are not given up early, though the upload delay is 0')
   await cluster.evicted()
   await t.rejects(cluster.consume(), new RegExp(`fetch of ${offset}: CORRUPT_MESSAGE`))
@@ -41,6 +43,28 @@ async function losesNothing(t, cluster: TieredCluster) {
   t.ok((await cluster.consume()).join() === cluster.written.join(), 'every record is read')
 }
 
+/** Once the disk is empty, the bucket serves every record but those at the offsets `lost`. */
+async function losesOnly(t, cluster: TieredCluster, lost: number[]) {
+  await cluster.evicted()
+  const missing: number[] = []
+  for (const offset of cluster.written.keys()) {
+    const { errorCode, read } = await (await cluster.client()).fetch(TOPIC, offset)
+    if (errorCode !== 0) t.fail(`a fetch of ${offset} fails`)
+    if (!read.some((record) => record.offset === offset)) missing.push(offset)
+  }
+  t.strictSame(missing, lost)
+}
+
+/** As `milena cluster elect --leader`. */
+async function elect(cluster: TieredCluster, id: number) {
+  await asOperator(cluster, async (client) => {
+    const { partitions } = await describeTopic(client, TOPIC)
+    await preferLeader(client, partitions, id)
+    await electPreferredLeaders(client, partitions)
+  })
+  await cluster.run(20_000)
+}
+
 const flip = (disk) => disk.flipBit(fileAt(3), 1500, 0)
 const unlink = (disk) => disk.unlink(fileAt(3))
 const DAMAGES = [
@@ -51,33 +75,60 @@ const DAMAGES = [
 ] as const
 for (const [name, replicas, damage, offset, nextOffset] of DAMAGES) {
   t.test(`uploads go on after ${name} in all of ${replicas.length} replicas, which stays an error`, async (t) => {
-    await givesUp(t, await damaged([...replicas], { 1: damage, 2: damage }), MIN_PATIENCE_MS, offset, nextOffset)
+    await givesUp(t, await damaged([...replicas], { 1: damage, 2: damage }), offset, nextOffset)
   })
 }
 
-t.test('damaged records are not given up while a replica that may have them is away for a while', async (t) => {
+t.test('damaged records are not given up while a replica that may have them is away', async (t) => {
   const cluster = await damaged([1, 2], { 1: flip }, { away: [2] })
-  await cluster.run(WAIT_MS - 20_000)
+  await cluster.run(WAIT_MS + 30_000)
   t.equal(cluster.manifest?.endOffset, 4)
   await cluster.restart(2, PROPERTIES)
   await losesNothing(t, cluster)
 })
 
-t.test('uploads wait for a replica that stays away only for milena.remote.damage.wait.ms', async (t) => {
-  await givesUp(t, await damaged([1, 2], { 1: flip }, { away: [2] }), WAIT_MS, 4, 5)
+t.test('an operator ends the wait for a replica that stays away', async (t) => {
+  const cluster = await damaged([1, 2], { 1: flip }, { away: [2] })
+  await cluster.until(() => /may have them.* milena topics drop-damage events --partition 0$/.test(problemOf(cluster)))
+  await t.rejects(elect(cluster, 2), /broker 2 is not an in-sync replica of events-0/)
+  t.strictSame(await dropDamage(cluster), [[4, 5]])
+  await losesOnly(t, cluster, [4])
 })
+
+for (const [name, damage, lost] of [
+  ['an earlier batch', (disk) => disk.flipBit(fileAt(3), 500, 0), [4]],
+  ['the whole segment', unlink, [4, 5]],
+] as const) {
+  t.test(`drop-damage hides no uploaded record when the damage spreads to ${name}`, async (t) => {
+    const cluster = await damaged([1], { 1: flip })
+    await cluster.configure({ 'local.retention.ms': '-1' })
+    await cluster.until(() => cluster.manifest?.endOffset === 4)
+    await cluster.nodes.stop(1)
+    damage(cluster.nodes.node(1).disk)
+    await cluster.restart(1, PROPERTIES)
+    await cluster.run(60_000)
+    t.strictSame(await dropDamage(cluster), [[4, 4 + lost.length]])
+    t.equal((await (await cluster.client()).fetch(TOPIC, 3)).read[0]?.offset, 3)
+    await cluster.configure(RELEASED)
+    await losesOnly(t, cluster, [...lost])
+  })
+}
 
 t.test('uploads do not wait for a broker that is unregistered', async (t) => {
   const cluster = await damaged([1, 2], { 1: flip }, { away: [2] })
   await (await cluster.client(1)).request('UnregisterBroker', 0, { brokerId: 2 })
-  await cluster.run(MIN_PATIENCE_MS + 30_000)
+  await cluster.run(WAIT_MS + 30_000)
   t.equal(cluster.manifest?.endOffset, 9)
 })
 
 for (const position of [500, 1500]) {
-  t.test(`uploads wait longer if another replica has all but the batch at position ${position}`, async (t) => {
+  t.test(`uploads wait if another replica has all but the batch at position ${position}`, async (t) => {
     const cluster = await damaged([1, 2], { 1: unlink, 2: (disk) => disk.flipBit(fileAt(3), position, 0) })
-    await givesUp(t, cluster, WAIT_MS, 3, 6)
+    await cluster.run(WAIT_MS + 30_000)
+    await t.rejects(dropDamage(cluster), /broker 2 can still read .* elect --leader/)
+    await elect(cluster, 2)
+    await dropDamage(cluster)
+    await losesOnly(t, cluster, [position === 500 ? 3 : 4])
   })
 }
 
@@ -98,7 +149,7 @@ const spoil =
   }
 
 t.test('an unreadable sector costs only the records near it, without the scrub', async (t) => {
-  await givesUp(t, await damaged([1], { 1: spoil(5) }, LARGE), MIN_PATIENCE_MS, 17, 19)
+  await givesUp(t, await damaged([1], { 1: spoil(5) }, LARGE), 17, 19)
 })
 
 t.test('two unreadable sectors are repaired from another replica, without the scrub', async (t) => {
@@ -107,8 +158,12 @@ t.test('two unreadable sectors are repaired from another replica, without the sc
   t.equal(cluster.leaderId, 1)
 })
 
-t.test('uploads go on after a sector that no replica can read', async (t) => {
-  await givesUp(t, await damaged([1, 2], { 1: spoil(5), 2: spoil(5) }, LARGE), WAIT_MS, 17, 19)
+t.test('an operator drops a sector that no replica can read', async (t) => {
+  const cluster = await damaged([1, 2], { 1: spoil(5), 2: spoil(5) }, LARGE)
+  await cluster.run(60_000)
+  await cluster.nodes.stop(2)
+  await dropDamage(cluster)
+  await losesOnly(t, cluster, [17, 18])
 })
 
 t.test('a disk that refuses to read a whole segment for some minutes costs no record', async (t) => {
@@ -122,7 +177,7 @@ t.test('a gap left by compaction before the damage does not stop the uploads', a
   let nowMs = 0
   const context = {
     host: { clock: { monotonic: () => nowMs } },
-    config: { topicConfigs() {}, topicValues: () => ({ 'milena.remote.max.delay.ms': 0 }), get: () => -1 },
+    config: { get: () => 0 },
     repairs: { copiesOf: () => 'none', transactionsOpenAt: () => [] },
   }
   const log = { segments: [], damage: [{ damage: { offset: 3, nextOffset: 4 } }] }
@@ -161,7 +216,9 @@ t.test('a leader that can neither repair nor hand over keeps the records, and na
   await cluster.restart(2, PROPERTIES)
   await cluster.run(WAIT_MS + 30_000)
   t.equal(cluster.manifest?.endOffset, 3)
-  t.match(problemOf(cluster), /offsets 3 to 5 .* another replica has them.* make it the leader with kafka-reassign/)
+  t.match(problemOf(cluster), /offsets 3 to 5 .* another replica has them.* milena cluster elect .* --leader/)
+  await elect(cluster, 2)
+  await losesNothing(t, cluster)
 })
 
 t.test('an unreadable end of an uploaded segment does not keep it on disk, without the scrub', async (t) => {
@@ -191,7 +248,7 @@ t.test('damage in records that are not committed raises the alarm, whose advice 
   for (const id of [1, 2]) await cluster.restart(id, PROPERTIES)
   await cluster.until(() => /followers cannot fetch past damage/.test(problemOf(cluster)), 2 * WAIT_MS)
   t.equal(cluster.manifest?.endOffset, cluster.partition!.highWatermark, 'only committed records are uploaded')
-  await cluster.configure({ 'min.insync.replicas': '1' })
+  await dropDamage(cluster)
   await cluster.until(() => cluster.manifest?.endOffset === 4 && problemOf(cluster) === '', 2 * WAIT_MS)
   await cluster.until(() => cluster.partition?.leader?.isr.members.length === 2)
 })

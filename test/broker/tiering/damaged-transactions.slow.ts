@@ -3,7 +3,7 @@
 import t from 'tap'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../../harness/broker.ts'
-import { fileAt, HELD, PROPERTIES, problemOf, RELEASED, WAIT_MS } from './damage-settings.ts'
+import { dropDamage, fileAt, HELD, PROPERTIES, problemOf, RELEASED, WAIT_MS } from './damage-settings.ts'
 import { TieredCluster, TOPIC } from './harness.ts'
 
 const PRODUCER = { producerId: 7n, producerEpoch: 0 }
@@ -137,19 +137,19 @@ t.test('a local read before the damage has it repaired, and then learns of the a
   t.match(await read(), { errorCode: ErrorCode.NONE, abortedTransactions: [{ firstOffset: 1n }] })
 })
 
-t.test('a transaction whose marker no replica has is given up with the damage, after the longer wait', async (t) => {
+t.test('a transaction whose marker no replica has waits for the operator, and costs no other record', async (t) => {
   const { cluster, disk } = await written(LOST_MARKER)
   disk.unlink(fileAt(3))
   await release(cluster)
-  await cluster.run(WAIT_MS - 20_000)
+  await cluster.run(WAIT_MS + 30_000)
   t.equal(cluster.manifest?.endOffset, 1)
+  t.strictSame(await dropDamage(cluster), [[3, 5]])
   await cluster.evicted()
-  t.equal(await seen(cluster, LOST_MARKER), 'p!!!!tCp')
-  t.match(cluster.nodes.log(1), /left out of the bucket .*=1 lastOffset=4/)
+  t.equal(await seen(cluster, LOST_MARKER), 'p-pAptCp')
 })
 
 for (const [isPassing, expected] of [
-  [false, 'p!!!!!pptCp'],
+  [false, 'p-pppppptCp'],
   [true, 'ptpppppptCp'],
 ] as const) {
   t.test(
@@ -159,8 +159,9 @@ for (const [isPassing, expected] of [
       const { cluster, disk } = await written(script, [1], 100_000)
       disk.makeUnreadable(fileAt(2), 250_000)
       await release(cluster)
-      await cluster.run(WAIT_MS - 20_000)
+      await cluster.run(60_000)
       if (isPassing) disk.file(fileAt(2)).unreadablePositions.length = 0
+      t.equal((await dropDamage(cluster)).length, isPassing ? 0 : 1)
       await cluster.evicted()
       t.equal(await seen(cluster, script), expected)
     },
@@ -178,9 +179,11 @@ t.test('a transaction that a lost marker leaves open raises the alarm, whose com
   t.match(problemOf(cluster), /milena topics abort-transaction events --partition 0$/)
   t.equal(cluster.manifest?.endOffset, 1)
   await mark(cluster, false)
+  await cluster.until(() => /drop-damage/.test(problemOf(cluster)))
+  t.strictSame(await dropDamage(cluster), [[2, 3]])
   await cluster.until(() => cluster.manifest?.endOffset === 6, 2 * WAIT_MS)
   await cluster.evicted()
-  t.equal(await seen(cluster, script), 'p!!pp')
+  t.equal(await seen(cluster, script), 'p-Cpp')
 })
 
 const DAMAGES = {
@@ -222,12 +225,9 @@ t.test(
     await cluster.run(WAIT_MS + 30_000)
     t.equal(cluster.manifest?.endOffset, 0)
     t.not(problemOf(cluster), '')
-    t.match(cluster.nodes.log(1), /a transaction index cannot be read or rebuilt .*0\.txnindex .*delete this file/)
-    await cluster.nodes.stop(1)
-    disk.unlink(fileAt(0, 'txnindex'))
-    await release(cluster)
-    await cluster.run(WAIT_MS)
+    t.match(cluster.nodes.log(1), /a transaction index cannot be read or rebuilt .*0\.txnindex .*drop-damage/)
+    t.strictSame(await dropDamage(cluster), [[1, 2]])
     await cluster.evicted()
-    t.equal(await seen(cluster, script), '!!-A-Ap')
+    t.equal(await seen(cluster, script), '-p-A-Ap')
   },
 )

@@ -121,6 +121,14 @@ async function inCluster(cli: Cli, report: Report): Promise<void> {
     const entry = JSON.parse(await milena('set-aside list orders --json')).find(
       ({ committed }) => committed === LOST.length,
     )
+    await report.check('a named replica is elected, if it is in sync', async () => {
+      await milena('cluster elect --topic orders --leader 9', '', 1)
+      for (const id of [2, 3]) {
+        const elect = `cluster elect --topic orders -p 0 --leader ${id}`
+        expect(await milena(elect), /^Moved the leadership of 1 partition/)
+        expect(await milena(elect), /^(Every partition has its preferred leader|Moved the leadership of 0)/)
+      }
+    })
     await report.check('the lost records stay encrypted, and come back exactly', async () => {
       expect(await milena('doctor'), /committed records were cut from .*orders-0.*\n.*milena set-aside export/)
       assert.deepEqual(

@@ -9,13 +9,16 @@ import type { Log } from '../../../../storage/log/log.ts'
 import { endOfBatches } from '../../../../storage/log/segment-patch.ts'
 import { dropDamage, findLosses, NO_SOURCE, type Offsets } from '../../../replication/drop-damage.ts'
 import type { FollowerProgress } from '../../../replication/isr.ts'
+import type { Partition } from '../../../replication/partition.ts'
 import { ReplicaUnavailable, readReplica } from '../../../replication/read-replica.ts'
+import type { Access } from '../../../security/acl/access.ts'
 import type { Services } from '../../services.ts'
 import { Refusal, requireOnCluster, served } from './call.ts'
 
 /** In a log that is not compacted, each dropped offset takes 61 bytes. */
 const MAX_FILLED_OFFSETS = 10_000_000
 const CHANGED = 'nothing was dropped, because the partition has changed or is being copied; run the command again'
+const OTHER_CHOICES = 'let it lead with milena cluster elect --leader, or stop it to do without it'
 
 const refused = (message: string) => new Refusal(ErrorCode.OPERATION_NOT_ATTEMPTED, message)
 const startOf = ({ firstOffset }: { readonly firstOffset: number }) => firstOffset
@@ -32,9 +35,9 @@ export const serveDropDamage = served(DropDamage, async ({ services, access, aud
   const partition = replicas.partition(topic, index)
   const log = partition?.isLeader && replicas.placement.directoryHolding(partition.log)?.log(topic, index)
   if (!log) throw new Refusal(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'it does not serve the partition; see milena doctor')
-  if (log.remote !== null) throw refused('the uploads of a tiered topic give damaged records up by themselves')
   // A sector may be readable again, or a file may have been restored.
   for (const segment of new Set(log.damage.map((one) => one.segment))) await replicas.repairs.check(partition, segment)
+  if (log.config.isTiered && log.damage.length > 0) await evictUploadedDamage(partition, access)
 
   const { leader } = partition
   const known = log.damage
@@ -82,6 +85,20 @@ export const serveDropDamage = served(DropDamage, async ({ services, access, aud
   return result
 })
 
+/**
+ * Empty batches on the disk would hide the sound records that the bucket has at those offsets. So damage that the
+ * uploads have passed leaves the disk early, which loses nothing.
+ */
+async function evictUploadedDamage(partition: Partition, access: Access): Promise<void> {
+  const { remote } = partition
+  await remote?.whenCurrent()
+  if (remote === null || remote !== partition.remote || !partition.isLeader) throw refused(CHANGED)
+  const last = partition.log.damage.findLast(({ damage }) => damage.offset < remote.endOffset)
+  if (last === undefined) return
+  requireOnCluster(access, 'alter')
+  partition.deleteRecordsBefore(Math.min(last.damage.nextOffset, partition.highWatermark))
+}
+
 /** Asks the running replicas for the first and the last offset, as a repair does. */
 async function findSource(services: Services, log: Log, running: readonly FollowerProgress[], lost: Offsets) {
   let objection: string | null = null
@@ -91,7 +108,7 @@ async function findSource(services: Services, log: Log, running: readonly Follow
       try {
         for await (const _batches of readFrom(services, log, id, { offset, nextOffset: offset + 1 }));
         foundCount++
-        objection ??= `broker ${id} can still read offset ${offset}; wait for the repair, or stop it to do without it`
+        objection ??= `broker ${id} can still read offset ${offset}; wait for the repair, ${OTHER_CHOICES}`
       } catch (error) {
         if (!(error instanceof ReplicaUnavailable)) throw error
         if (error.isLacking || (endOffset >= 0 && endOffset <= offset)) continue
