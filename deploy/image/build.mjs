@@ -13,12 +13,21 @@ if (process.argv.length !== 3) throw new Error('usage: node deploy/image/build.m
 const bin = resolve(process.argv[2], 'bin')
 const milena = resolve(process.argv[2], 'milena')
 
-/** These packages are part of the bundle, so only their licences are copied. */
-const BUNDLED = ['node_modules/commander', 'node_modules/typebox']
+/** Of these packages, only the licences and the listed paths are copied. */
+const USED_PATHS = {
+  // These two are part of the bundle.
+  'node_modules/commander': [],
+  'node_modules/typebox': [],
+  // The rest is other hash functions, builds for browsers, and tests.
+  'node_modules/hash-wasm': ['package.json', 'dist/xxhash3.umd.min.js'],
+  'node_modules/node-forge': ['package.json', 'lib'],
+  'node_modules/find-my-way': ['package.json', 'index.js', 'lib'],
+}
 const UNUSED_FILE = /\.(map|[cm]?ts|md)$/
 const isLicence = (path) => /^(licen[cs]e|notice)/i.test(basename(path))
 
-function copy(path, filter = (file) => isLicence(file) || !UNUSED_FILE.test(file)) {
+function copy(path) {
+  const filter = (file) => isLicence(file) || !UNUSED_FILE.test(file)
   cpSync(join(repository, path), join(milena, path), { recursive: true, dereference: true, filter })
 }
 
@@ -29,7 +38,8 @@ function copyPackages() {
   for (const [path, { dev, optional }] of Object.entries(packages)) {
     const folder = join(repository, path)
     if (path === '' || dev || (optional && (!existsSync(folder) || path.endsWith(otherLibrary)))) continue
-    copy(path, BUNDLED.includes(path) ? (file) => file === folder || isLicence(file) : undefined)
+    const parts = USED_PATHS[path]?.concat(readdirSync(folder).filter(isLicence)) ?? ['.']
+    for (const part of parts) copy(join(path, part))
   }
 }
 

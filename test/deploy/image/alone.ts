@@ -31,6 +31,10 @@ export async function alone({ report, image, createProject }: Context): Promise<
     assert.ok(sizeMb < MAX_SIZE_MB, `${sizeMb} MB`)
   })
   if (!(await report.check('it becomes healthy without settings', () => project.up('milena')))) return
+  await report.check('the packages that are copied only in part can be loaded', async () => {
+    const names = ['hash-wasm/dist/xxhash3.umd.min.js', 'node-forge', 'jks-js', 'find-my-way']
+    expect(await inside(`cd /opt/milena && node -r ${names.join(' -r ')} -p '"loaded"'`), /^loaded$/m)
+  })
   await report.check('it runs as process 1, without root or capabilities, on a read-only root', async () => {
     expect(await inside('cat /proc/1/cmdline /proc/1/status'), /milena-entrypoint/, /^Uid:\t1000\t/m, /^CapEff:\t0+$/m)
     expect((await project.container('milena').exec(['touch', '/tmp/kafka-logs/x'])).stderr, /Read-only file system/)
