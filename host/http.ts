@@ -48,6 +48,8 @@ export interface HttpReply {
   readonly status: number
   /** The header Location. */
   readonly location?: string | undefined
+  /** The header Date. */
+  readonly date?: string | undefined
   readonly body: Uint8Array
 }
 

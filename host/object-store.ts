@@ -21,6 +21,7 @@ export interface StoredObject {
 }
 
 export interface ObjectPage {
+  /** Empty only on the last page. */
   readonly objects: readonly StoredObject[]
   readonly isLast: boolean
 }

@@ -1,6 +1,7 @@
 // The object store that the broker's properties name.
 
 import { CredentialChain } from '../../client/aws/credentials.ts'
+import { parseS3Host } from '../../client/aws/s3-hosts.ts'
 import { S3Store } from '../../client/aws/s3-store.ts'
 import { readConfigFile } from '../../host/config-file.ts'
 import type { Host } from '../../host/host.ts'
@@ -9,10 +10,6 @@ import { trustingOnly } from '../../host/tls.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 
 const MAX_CA_FILE_SIZE = 1024 * 1024
-/** These services have retired addresses with the bucket in the path, or are about to. */
-const VIRTUAL_HOSTS = /\.(amazonaws\.com(\.cn)?|otc\.t-systems\.com|myhuaweicloud\.(com|eu)|aliyuncs\.com)$/
-/** As in s3.eu-west-1.amazonaws.com and obs.eu-de.otc.t-systems.com. */
-const REGION_IN_HOST = /^(?:s3(?:\.dualstack)?|obs)[.-]([a-z]{2}-[a-z0-9-]+)\./
 
 /** Sends no request. `signal` ends those in flight. Throws DiskError if milena.remote.ca.file cannot be read. */
 export function openStore(host: Host, config: BrokerConfig, signal?: AbortSignal): ObjectStore {
@@ -23,26 +20,32 @@ export function openStore(host: Host, config: BrokerConfig, signal?: AbortSignal
     const root = /^[a-z]:$/i.test(names[0] ?? '') ? names.join('/') : `/${names.join('/')}`
     return whenOpen(host.openDirectoryStore!(root))
   }
+  const named = parseS3Host(url.hostname)
+  if (named.bucket !== '') {
+    names.unshift(named.bucket)
+    url.hostname = url.hostname.slice(named.bucket.length + 1)
+  }
   const [bucket = '', ...prefix] = names
   const { AWS_REGION, AWS_DEFAULT_REGION } = host.environment ?? {}
-  const region =
-    config.get('milena.remote.region') ??
-    REGION_IN_HOST.exec(url.hostname)?.[1] ??
-    (AWS_REGION || AWS_DEFAULT_REGION || 'us-east-1')
+  const region = config.get('milena.remote.region') ?? named.region ?? (AWS_REGION || AWS_DEFAULT_REGION || 'us-east-1')
   const addressing = config.get('milena.remote.addressing')
-  const isVirtual =
-    addressing === 'auto' ? VIRTUAL_HOSTS.test(url.hostname) && !bucket.includes('.') : addressing === 'host'
+  const isVirtual = addressing === 'auto' ? named.isVirtual && !bucket.includes('.') : addressing === 'host'
   const [accessKey, secretKey] = [config.get('milena.remote.access.key'), config.get('milena.remote.secret.key')]
-  const chain = new CredentialChain(host, config.get('milena.remote.credential.sources'), region)
+  // Temporary keys expire by the store's time.
+  const clock = { now: () => store.now(), monotonic: () => host.clock.monotonic() }
+  const chain = new CredentialChain({ ...host, clock }, config.get('milena.remote.credential.sources'), region)
   const caFile = config.get('milena.remote.ca.file')
-  return new S3Store(host, {
+  const store: S3Store = new S3Store(host, {
     bucketUrl: isVirtual ? `${url.protocol}//${bucket}.${url.host}/` : `${url.origin}/${encodeURIComponent(bucket)}/`,
     prefix: prefix.map((name) => `${name}/`).join(''),
     region,
     credentials: async () => (accessKey === null || secretKey === null ? await chain.get() : { accessKey, secretKey }),
     tls: caFile === null || url.protocol === 'http:' ? undefined : trusting(host, caFile),
+    encryption: config.get('milena.remote.sse'),
+    kmsKey: config.get('milena.remote.sse.kms.key'),
     signal,
   })
+  return store
 }
 
 function whenOpen(store: Promise<ObjectStore>): ObjectStore {

@@ -17,6 +17,8 @@ import { ABSENT, catalogKind, put } from '../coordinator/catalog/entries.ts'
 
 export const OWNER_PREFIX = 'v1/owner/'
 const SEQUENCE_DIGITS = 16
+/** A listing begins so many markers before the cluster's own, to find those whose deletion has failed. */
+const LOOK_BACK = 100
 const NONCE_BYTES = 8
 const MAX_MARKER_SIZE = 4096
 /** A running cluster writes a marker at least this often, by which a restore sees that it runs. */
@@ -89,7 +91,7 @@ export class Ownership {
     const { host, config, catalog, store, clusterId, adopted } = this.#options
     await catalog.sync()
     const entry = catalog.get(CLAIMS, CLAIM_KEY)
-    const markers = await this.#markers()
+    const markers = await this.#markers(entry?.value.confirmed ?? adopted)
     const isAdopted = adopted !== null && markers.at(-1) === adopted && entry?.value.confirmed !== adopted
     const claim = isAdopted ? { ...NO_CLAIM, confirmed: adopted } : (entry?.value ?? NO_CLAIM)
     check(claim, markers)
@@ -97,11 +99,11 @@ export class Ownership {
       throw new NotOwner(`the bucket has records of another cluster under ${TOPICS_PREFIX}; use another prefix`)
     }
     const nonce = Buffer.from(host.random.fill(new Uint8Array(NONCE_BYTES))).toString('hex')
-    const next = claim.next ?? `${String(sequenceOf(claim.confirmed) + 1).padStart(SEQUENCE_DIGITS, '0')}-${nonce}`
+    const next = claim.next ?? `${padded(sequenceOf(claim.confirmed) + 1)}-${nonce}`
     const revision = await this.#record({ ...claim, next }, entry?.revision ?? ABSENT)
     const contents: Marker = { format: FORMAT, clusterId, timeMs: host.clock.now(), renewalMs: renewalMs(config) }
     await store.put(OWNER_PREFIX + next, [Buffer.from(JSON.stringify(contents))])
-    const after = await this.#markers()
+    const after = await this.#markers(claim.confirmed)
     check({ ...claim, next }, after)
     await this.#record({ ...claim, confirmed: next, next: null }, revision)
     // The marker before stays, for nodes that have yet to learn of the new one.
@@ -132,7 +134,7 @@ export class Ownership {
     const startMs = host.clock.monotonic()
     const claim = () => catalog.get(CLAIMS, CLAIM_KEY)?.value ?? NO_CLAIM
     const before = claim()
-    const markers = await this.#markers()
+    const markers = await this.#markers(before.confirmed)
     if (before.confirmed === null || problemOf(before, markers) !== null) {
       await catalog.sync()
       check(claim(), markers)
@@ -141,14 +143,20 @@ export class Ownership {
     this.#verifiedAtMs = startMs
   }
 
-  async #objects(): Promise<StoredObject[]> {
+  async #objects(after = ''): Promise<StoredObject[]> {
     const objects: StoredObject[] = []
-    for await (const object of listAll(this.#options.store, OWNER_PREFIX)) objects.push(object)
+    for await (const object of listAll(this.#options.store, OWNER_PREFIX, after)) objects.push(object)
     return objects.filter(({ key }) => /^\d+-[0-9a-f]+$/.test(key.slice(OWNER_PREFIX.length)))
   }
 
-  async #markers(): Promise<string[]> {
-    return (await this.#objects()).map(({ key }) => key.slice(OWNER_PREFIX.length))
+  /**
+   * The newest markers, from shortly before `known` on. In a versioned bucket, a listing from the start has to pass a
+   * delete marker for each earlier renewal.
+   */
+  async #markers(known: string | null): Promise<string[]> {
+    const first = sequenceOf(known) - LOOK_BACK
+    const recent = first > 0 ? await this.#objects(OWNER_PREFIX + padded(first)) : []
+    return (recent.length > 0 ? recent : await this.#objects()).map(({ key }) => key.slice(OWNER_PREFIX.length))
   }
 
   /** Resolves to the new revision. */
@@ -162,6 +170,7 @@ export class Ownership {
   }
 }
 
+const padded = (sequence: number): string => String(sequence).padStart(SEQUENCE_DIGITS, '0')
 const sequenceOf = (marker: string | null): number => (marker === null ? 0 : Number.parseInt(marker, 10))
 
 function problemOf({ confirmed, next }: Claim, markers: readonly string[]): string | null {

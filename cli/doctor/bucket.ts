@@ -20,6 +20,10 @@ const ACTIONS = {
 } as const
 type Step = keyof typeof ACTIONS
 
+/** S3 refuses a PUT that lacks a required header as it refuses a key without the permission. */
+const ENCRYPTION = ' If a policy requires server-side encryption, set milena.remote.sse or milena.remote.sse.kms.key.'
+const PROXY = 'Behind a proxy, set HTTPS_PROXY and NODE_USE_ENV_PROXY=1.'
+
 /** By the text of a StoreError, which quotes the store or the system. The first match counts. */
 const remediesFor = (step: Step): readonly (readonly [RegExp, Diagnosis['cause'], string])[] => [
   [
@@ -56,9 +60,20 @@ const remediesFor = (step: Step): readonly (readonly [RegExp, Diagnosis['cause']
   ],
   [/\bNoSuchBucket\b/, 'missing-bucket', 'Create the bucket, or correct its name in milena.remote.url.'],
   [
+    /\bkms[:.]|server.side.encryption/i,
+    'bucket-rights',
+    'Check milena.remote.sse and milena.remote.sse.kms.key. A KMS key must allow kms:GenerateDataKey and kms:Decrypt.',
+  ],
+  [
+    /^listing .*\bNoSuchKey\b/,
+    'missing-bucket',
+    'Write milena.remote.url as https://HOST/BUCKET/PREFIX, without the bucket in the host name.',
+  ],
+  [
     /responds with 40[13]\b/,
     'bucket-rights',
-    `Allow the key ${ACTIONS[step]} for the prefix, in its own policy and in the bucket's.`,
+    `Allow the key ${ACTIONS[step]} for the prefix, in its own policy and in the bucket's.` +
+      (step === 'put' ? ENCRYPTION : ''),
   ],
   [
     /does not match certificate/,
@@ -82,11 +97,11 @@ const remediesFor = (step: Step): readonly (readonly [RegExp, Diagnosis['cause']
     'Correct the host in milena.remote.url. If the bucket is put before it, set milena.remote.addressing=path.',
   ],
   [/\bECONNREFUSED\b/, 'nothing-listening', 'Start the store, or correct the port in milena.remote.url.'],
-  [/\b(EHOSTUNREACH|ENETUNREACH)\b/, 'no-route', "Check this machine's route to the store."],
+  [/\b(EHOSTUNREACH|ENETUNREACH)\b/, 'no-route', `Check this machine's route to the store. ${PROXY}`],
   [
     /was abandoned|no response|\bETIMEDOUT\b/,
     'no-response',
-    'Check the firewall between this machine and the store, or try a longer --timeout.',
+    `Check the firewall between this machine and the store, or try a longer --timeout. ${PROXY}`,
   ],
 ]
 const OTHERWISE = "Check that milena.remote.url leads to an S3-compatible service, and read that service's log."

@@ -35,8 +35,13 @@ export interface Role {
   readonly externalId?: string | undefined
 }
 
-export type CredentialsHost = ConfigFileHost & Pick<Host, 'clock' | 'http' | 'environment'>
-type Source = (host: CredentialsHost, region: string) => Promise<Credentials | null> | Credentials | null
+export type CredentialsHost = ConfigFileHost &
+  Pick<Host, 'http' | 'environment'> & { readonly clock: Pick<Host['clock'], 'now' | 'monotonic'> }
+type Source = (
+  host: CredentialsHost,
+  region: string,
+  allowed: readonly string[],
+) => Promise<Credentials | null> | Credentials | null
 
 const SOURCES: Readonly<Record<string, Source>> = {
   environment: fromEnvironment,
@@ -45,6 +50,13 @@ const SOURCES: Readonly<Record<string, Source>> = {
   container: fromContainer,
   instance: fromInstance,
 }
+
+/** The values of a profile's credential_source, in lower case. */
+const PROFILE_SOURCES = new Map([
+  ['environment', 'environment'],
+  ['ecscontainer', 'container'],
+  ['ec2instancemetadata', 'instance'],
+])
 
 export const CREDENTIAL_SOURCES = Object.keys(SOURCES)
 
@@ -110,7 +122,7 @@ export class CredentialChain {
 
   async #find(): Promise<Credentials> {
     for (const name of this.#names) {
-      const found = await SOURCES[name]!(this.#host, this.#region)
+      const found = await SOURCES[name]!(this.#host, this.#region, this.#names)
       if (found !== null) return found
     }
     throw new StoreError('failed', `none was found in ${this.#names.join(', ') || 'any source'}; ${this.#use.advice}`)
@@ -122,10 +134,47 @@ function fromEnvironment({ environment = {} }: CredentialsHost): Credentials | n
   return accessKey && secretKey ? { accessKey, secretKey, sessionToken: token || undefined } : null
 }
 
-function fromProfile(host: CredentialsHost): Credentials | null {
+/** `referrers` are the profiles that have led to this one by source_profile. */
+async function fromProfile(
+  host: CredentialsHost,
+  region: string,
+  allowed: readonly string[],
+  name = host.environment?.AWS_PROFILE || 'default',
+  referrers: readonly string[] = [],
+): Promise<Credentials | null> {
+  const sections = sectionsOf(host, name)
+  const get = (key: string) => sections.map((values) => values.get(key)).find(Boolean)
+  const fault = (text: string) => new StoreError('failed', `the profile ${name} ${text}`)
+  const own = sections.map(staticKeys).find(Boolean) ?? null
+  const [arn, parent, source] = [get('role_arn'), get('source_profile'), get('credential_source')]
+  const tokenFile = get('web_identity_token_file')
+  // A source profile's own keys come before its role, so a profile can be its own source.
+  if (!arn || (own !== null && (referrers.length > 0 || !(parent || source || tokenFile)))) return own
+  if (referrers.includes(name)) throw fault('is in a cycle of source_profile')
+  if (get('mfa_serial')) throw fault('needs a code for mfa_serial, which cannot be asked for')
+  const role = { arn, sessionName: get('role_session_name'), externalId: get('external_id') }
+  if (tokenFile) return await assumeWithToken(host, region, tokenFile, role)
+  const sourceName = PROFILE_SOURCES.get(source?.toLowerCase() ?? '')
+  let keys: Credentials | null = null
+  if (parent) keys = await fromProfile(host, region, allowed, parent, [...referrers, name])
+  else if (sourceName !== undefined) {
+    if (!allowed.includes(sourceName)) throw fault(`needs ${sourceName} among the credential sources`)
+    keys = await SOURCES[sourceName]!(host, region, allowed)
+  }
+  if (keys === null) throw fault('has role_arn, but no source_profile or credential_source that has keys')
+  return await assumeRole(host, region, keys, role)
+}
+
+function staticKeys(values: ReadonlyMap<string, string>): Credentials | null {
+  const [accessKey, secretKey] = [values.get('aws_access_key_id'), values.get('aws_secret_access_key')]
+  if (!accessKey || !secretKey) return null
+  return { accessKey, secretKey, sessionToken: values.get('aws_session_token') || undefined }
+}
+
+/** A profile's settings in each of the two files, in their order of precedence. */
+function sectionsOf(host: CredentialsHost, profile: string): Map<string, string>[] {
   const { environment = {}, disk, configDisk = disk } = host
   const home = environment.HOME ?? environment.USERPROFILE
-  const profile = environment.AWS_PROFILE || 'default'
   const files = [
     [environment.AWS_SHARED_CREDENTIALS_FILE || (home && `${home}/.aws/credentials`), profile],
     [
@@ -133,14 +182,7 @@ function fromProfile(host: CredentialsHost): Credentials | null {
       profile === 'default' ? profile : `profile ${profile}`,
     ],
   ] as const
-  for (const [path, section] of files) {
-    if (!path || !configDisk.exists(path)) continue
-    const values = sectionOf(readText(host, path), section)
-    const [accessKey, secretKey] = [values.get('aws_access_key_id'), values.get('aws_secret_access_key')]
-    if (accessKey && secretKey)
-      return { accessKey, secretKey, sessionToken: values.get('aws_session_token') || undefined }
-  }
-  return null
+  return files.flatMap(([path, name]) => (path && configDisk.exists(path) ? sectionOf(readText(host, path), name) : []))
 }
 
 function sectionOf(text: string, wanted: string): Map<string, string> {
@@ -158,13 +200,17 @@ function sectionOf(text: string, wanted: string): Map<string, string> {
 
 async function fromWebIdentity(host: CredentialsHost, region: string): Promise<Credentials | null> {
   const { environment = {} } = host
-  const { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: role } = environment
-  if (!tokenFile || !role) return null
+  const { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: arn } = environment
+  if (!tokenFile || !arn) return null
+  return await assumeWithToken(host, region, tokenFile, { arn, sessionName: environment.AWS_ROLE_SESSION_NAME })
+}
+
+async function assumeWithToken(host: CredentialsHost, region: string, tokenFile: string, role: Role) {
   const form = new URLSearchParams({
     Action: 'AssumeRoleWithWebIdentity',
     Version: '2011-06-15',
-    RoleArn: role,
-    RoleSessionName: environment.AWS_ROLE_SESSION_NAME || 'milena',
+    RoleArn: role.arn,
+    RoleSessionName: role.sessionName || 'milena',
     WebIdentityToken: readText(host, tokenFile),
   })
   return await askSts(host, stsUrl(host, region), form, {})

@@ -1,4 +1,4 @@
-// An object store on any service that speaks S3. It uses only what all of them have: a plain PUT with Content-Length
+// An object store on any service that speaks S3. It needs only what all of them have: a plain PUT with Content-Length
 // and Content-MD5, a ranged GET, DELETE, and the first version of the listing. Several refuse the checksum trailers
 // that AWS's SDKs send.
 
@@ -11,6 +11,7 @@ import { backoffMs } from '../../host/scheduling/backoff.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 import type { Credentials } from './credentials.ts'
+import { parseS3Host, redirectTarget } from './s3-hosts.ts'
 import { authorizationOf, formatTime, percentEncode, sha256Hex } from './signature-v4.ts'
 import { childrenOf, rootOf, textAt } from './xml.ts'
 
@@ -22,9 +23,12 @@ const IDLE_TIMEOUT_MS = 10_000
 const MIN_BYTES_PER_MS = 100
 const MAX_ERROR_SIZE = 64 * 1024
 const MAX_LISTING_SIZE = 8 * 1024 * 1024
-const MAX_QUOTED_LENGTH = 200
+/** At 1,000 entries a page, this passes the delete markers that the owner's markers leave in ten years. */
+const MAX_EMPTY_PAGES = 32_000
+const MAX_QUOTED_LENGTH = 500
 /** The signature covers Content-MD5, which protects the body at a third of the cost of hashing it twice. */
 const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD'
+const LIST_V2 = ['list-type', '2'] as const
 const EMPTY_PAYLOAD = sha256Hex('')
 
 export interface S3Options {
@@ -35,15 +39,20 @@ export interface S3Options {
   readonly region: string
   readonly credentials: () => Promise<Credentials>
   readonly tls?: TlsClientOptions | undefined
+  /** The kind of server-side encryption, and its key. null leaves each to the bucket. */
+  readonly encryption: string | null
+  readonly kmsKey: string | null
   /** Ends all requests. */
   readonly signal?: AbortSignal | undefined
 }
+
+type Query = readonly (readonly [string, string])[]
 
 interface S3Request {
   readonly method: OutgoingRequest['method']
   /** null addresses the bucket. */
   readonly key: string | null
-  readonly query?: readonly (readonly [string, string])[]
+  readonly query?: Query
   /** With names in lower case. All are signed. */
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: readonly Uint8Array[]
@@ -51,20 +60,29 @@ interface S3Request {
   readonly size: number
 }
 
-type S3Host = Pick<Host, 'http' | 'clock' | 'timers' | 'random' | 'offload'>
+type S3Host = Pick<Host, 'http' | 'clock' | 'timers' | 'random' | 'offload' | 'logger'>
 
 export class S3Store implements ObjectStore {
   readonly #host: S3Host
   readonly #options: S3Options
+  #skewMs = 0
 
   constructor(host: S3Host, options: S3Options) {
     this.#host = host
     this.#options = options
   }
 
+  /** This machine's time, corrected once the store has refused it. */
+  now(): number {
+    return this.#host.clock.now() + this.#skewMs
+  }
+
   async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
     const size = parts.reduce((all, { length }) => all + length, 0)
+    const { encryption, kmsKey } = this.#options
     const headers = {
+      ...((encryption ?? kmsKey) !== null && { 'x-amz-server-side-encryption': encryption ?? 'aws:kms' }),
+      ...(kmsKey !== null && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),
       'content-length': String(size),
       'content-md5': await md5Of(this.#host, parts),
       'content-type': 'application/octet-stream',
@@ -89,20 +107,33 @@ export class S3Store implements ObjectStore {
     throw failure(request, reply)
   }
 
+  /** A store may end a page among delete markers, before any key. The listing then goes on where the store says. */
   async list(prefix: string, after: string): Promise<ObjectPage> {
     const base = this.#options.prefix
-    const marker = after === '' ? [] : [['marker', base + after] as const]
-    const query = [...marker, ['prefix', base + prefix] as const]
-    const request: S3Request = { method: 'GET', key: null, query, size: MAX_LISTING_SIZE }
-    const reply = await this.#send(request)
-    const root = rootOf(reply.body)
-    // Another server's page must not pass for an empty bucket.
-    if (reply.status !== 200 || root?.name !== 'ListBucketResult') throw failure(request, reply)
-    const objects = childrenOf(root, 'Contents')
-      .map((object) => ({ key: textAt(object, 'Key') ?? '', size: Number(textAt(object, 'Size')) }))
-      .filter(({ key }) => key.startsWith(base + prefix) && key > base + after && !key.endsWith('/'))
-      .map(({ key, size }) => ({ key: key.slice(base.length), size }))
-    return { objects, isLast: textAt(root, 'IsTruncated') !== 'true' }
+    const start = (name: string): Query => (after === '' ? [] : [[name, base + after]])
+    const asked = new Set<string>()
+    for (let cursor = start('marker'); !asked.has(String(cursor)) && asked.size < MAX_EMPTY_PAGES; ) {
+      asked.add(String(cursor))
+      const query: Query = [...cursor, ['prefix', base + prefix]]
+      const request: S3Request = { method: 'GET', key: null, query, size: MAX_LISTING_SIZE }
+      const reply = await this.#send(request)
+      const root = rootOf(reply.body)
+      // Another server's page must not pass for an empty bucket.
+      if (reply.status !== 200 || root?.name !== 'ListBucketResult') throw failure(request, reply)
+      const entries = childrenOf(root, 'Contents')
+      const objects = entries
+        .map((object) => ({ key: textAt(object, 'Key') ?? '', size: Number(textAt(object, 'Size')) }))
+        .filter(({ key }) => key.startsWith(base + prefix) && key > base + after && !key.endsWith('/'))
+        .map(({ key, size }) => ({ key: key.slice(base.length), size }))
+      const isLast = textAt(root, 'IsTruncated') !== 'true'
+      if (isLast || objects.length > 0) return { objects, isLast }
+      const token = textAt(root, 'NextContinuationToken')
+      const marker = textAt(root, 'NextMarker') || textAt(entries.at(-1), 'Key')
+      // AWS promises a token only in the second version of the listing.
+      if (token) cursor = [['continuation-token', token], LIST_V2]
+      else cursor = marker ? [['marker', marker]] : [LIST_V2, ...start('start-after')]
+    }
+    throw new StoreError('failed', `the listing of ${prefix} does not advance`)
   }
 
   async delete(key: string): Promise<void> {
@@ -116,11 +147,17 @@ export class S3Store implements ObjectStore {
   /** Every request may be repeated, because an object never changes. */
   async #send(request: S3Request): Promise<HttpReply> {
     const { timers, random } = this.#host
+    // S3 forbids using the target of a redirect for later requests.
+    let url = this.#urlOf(request)
+    let { region } = this.#options
     for (let attempt = 1; ; attempt++) {
       const isLast = attempt === MAX_ATTEMPTS
       try {
-        const reply = await this.#sendOnce(request)
-        if (isLast || !RETRIED_STATUSES.includes(reply.status)) return reply
+        const reply = await this.#sendOnce(request, url, region)
+        const target = reply.status === 307 ? redirectTarget(url, reply.location) : null
+        const isRetried = target !== null || this.#correctClock(reply) || RETRIED_STATUSES.includes(reply.status)
+        if (isLast || !isRetried) return reply
+        if (target !== null) [url, region] = [target, parseS3Host(target.hostname).region ?? region]
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error
         if (isLast || this.#options.signal?.aborted)
@@ -130,13 +167,28 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async #sendOnce({ method, key, query = [], headers, body, size }: S3Request): Promise<HttpReply> {
-    const { bucketUrl, prefix, region, credentials, tls, signal } = this.#options
-    const { accessKey, secretKey, sessionToken } = await credentials()
+  /** Returns whether the store has refused the request's time, and told its own. */
+  #correctClock({ status, body, date }: HttpReply): boolean {
+    const root = status === 403 ? rootOf(body) : null
+    if (textAt(root, 'Code') !== 'RequestTimeTooSkewed') return false
+    const skewMs = Date.parse(textAt(root, 'ServerTime') ?? date ?? '') - this.#host.clock.now()
+    if (Number.isNaN(skewMs)) return false
+    this.#skewMs = skewMs
+    this.#host.logger.warn("the store has refused a request's time, so its own clock is used", { skewMs })
+    return true
+  }
+
+  #urlOf({ key, query = [] }: S3Request): URL {
+    const { bucketUrl, prefix } = this.#options
     const path = key === null ? '' : (prefix + key).split('/').map(percentEncode).join('/')
     const search = query.map((pair) => pair.map(percentEncode).join('=')).join('&')
-    const url = new URL(`${bucketUrl}${path}${search && '?'}${search}`)
-    const scope = { time: formatTime(this.#host.clock.now()), region, service: 's3' }
+    return new URL(`${bucketUrl}${path}${search && '?'}${search}`)
+  }
+
+  async #sendOnce({ method, query = [], headers, body, size }: S3Request, url: URL, region: string) {
+    const { credentials, tls, signal } = this.#options
+    const { accessKey, secretKey, sessionToken } = await credentials()
+    const scope = { time: formatTime(this.now()), region, service: 's3' }
     const bodyHash = body === undefined ? EMPTY_PAYLOAD : UNSIGNED_PAYLOAD
     const signed = {
       ...headers,

@@ -46,7 +46,9 @@ export async function sendHttp(request: OutgoingRequest): Promise<HttpReply> {
 const agents = new WeakMap<TlsClientOptions, Agent>()
 
 function agentFor(tls: TlsClientOptions): Agent {
-  const agent = agents.get(tls) ?? new (process.getBuiltinModule('node:https').Agent)({ keepAlive: true })
+  const https = process.getBuiltinModule('node:https')
+  // NODE_USE_ENV_PROXY configures only the global agent.
+  const agent = agents.get(tls) ?? new https.Agent({ keepAlive: true, proxyEnv: https.globalAgent.options.proxyEnv })
   agents.set(tls, agent)
   return agent
 }
@@ -73,7 +75,8 @@ async function exchange(request: ClientRequest, body: OutgoingRequest['body'], m
     if (size > maxSize) throw new NetworkError('EMSGSIZE', `the response has more than ${maxSize} bytes`)
     chunks.push(chunk)
   }
-  return { status: response.statusCode ?? 0, location: response.headers.location, body: Buffer.concat(chunks) }
+  const { location, date } = response.headers
+  return { status: response.statusCode ?? 0, location, date, body: Buffer.concat(chunks) }
 }
 
 const closed = () => new NetworkError('ECONNRESET', 'the connection was closed')

@@ -77,3 +77,13 @@ t.test('a store that ignores a range or a deletion is inconsistent', async (t) =
   }
   t.strictSame((await examine(S3, { bucket })).causes, ['ok', 'bucket-inconsistent', 'ok', 'bucket-inconsistent'])
 })
+
+t.test('a refused upload names server-side encryption as a possible cause', async (t) => {
+  for (const [response, cure] of [
+    [refusal(403, 'AccessDenied'), /s3:PutObject.* set milena\.remote\.sse/],
+    [refusal(400, 'KMS.NotFoundException'), /kms:GenerateDataKey/],
+  ] as const) {
+    const store = responding(() => response)
+    t.match((await examine({ ...S3, ...KEYS }, store)).findings, [{ cure }])
+  }
+})

@@ -1,6 +1,7 @@
 // The server properties of tiered storage: Kafka's, and Milena's own for the store.
 // A row with `doc` acts in Milena; the others are accepted, shown, and named in a warning when set.
 
+import { parseS3Host } from '../../../client/aws/s3-hosts.ts'
 import { boolean, double, int, list, long, password, string, UNLIMITED } from '../config-row.ts'
 
 function urlFault(text: string): string | [shown: string, reason: string] | null {
@@ -9,7 +10,8 @@ function urlFault(text: string): string | [shown: string, reason: string] | null
     return ['[hidden]', 'Must have no @ and no query; keys go into milena.remote.access.key and .secret.key']
   }
   const isValid = /^(https?:\/\/[^\s#/]+\/[^\s#/][^\s#]*|file:\/\/\/[^?#]+)$/.test(text) && URL.canParse(text)
-  return isValid ? null : 'Must be http(s)://HOST/BUCKET[/PREFIX] or file:///DIRECTORY'
+  const isBucketHost = /^https?:\/\/[^\s#/]+\/?$/.test(text) && parseS3Host(URL.parse(text)?.hostname ?? '').bucket
+  return isValid || isBucketHost ? null : 'Must be http(s)://HOST/BUCKET[/PREFIX] or file:///DIRECTORY'
 }
 
 export const remoteStorageConfigs = {
@@ -99,6 +101,14 @@ export const remoteStorageConfigs = {
   'milena.remote.addressing': string('auto', {
     values: ['auto', 'path', 'host'],
     doc: 'Whether requests name the bucket in the path or in the host name; auto knows the large services.',
+  }),
+  'milena.remote.sse': string(null, {
+    values: ['AES256', 'aws:kms', 'aws:kms:dsse'],
+    doc: "The server-side encryption that each upload asks for, instead of the bucket's default.",
+  }),
+  'milena.remote.sse.kms.key': string(null, {
+    check: (text) => (/^[!-~]{1,2048}$/.test(text) ? null : 'Must be the id, alias or ARN of a key'),
+    doc: "The key in the store's KMS for server-side encryption. With it, milena.remote.sse is aws:kms by default.",
   }),
   'milena.remote.ca.file': string(null, {
     nonEmpty: true,

@@ -41,10 +41,19 @@ t.test('the bucket is in the path or in the host name, and the region follows fr
     ['https://s3.eu-west-1.amazonaws.com/b', 'https://b.s3.eu-west-1.amazonaws.com/k', 'eu-west-1'],
     ['https://s3.eu-west-1.amazonaws.com/b.c/p', 'https://s3.eu-west-1.amazonaws.com/b.c/p/k', 'eu-west-1'],
     ['https://obs.eu-de.otc.t-systems.com/b/p', 'https://b.obs.eu-de.otc.t-systems.com/p/k', 'eu-de'],
+    ['https://b.obs.eu-de.otc.t-systems.com/p', 'https://b.obs.eu-de.otc.t-systems.com/p/k', 'eu-de'],
+    ['https://s3-eu-logs.s3.eu-west-1.amazonaws.com', 'https://s3-eu-logs.s3.eu-west-1.amazonaws.com/k', 'eu-west-1'],
+    ['https://b.c.s3.eu-west-1.amazonaws.com/p', 'https://s3.eu-west-1.amazonaws.com/b.c/p/k', 'eu-west-1'],
+    ['https://b.s3.amazonaws.com/p/q', 'https://b.s3.amazonaws.com/p/q/k', 'us-east-1'],
+    ['https://s3.eu-west-2.store.test/b', 'https://s3.eu-west-2.store.test/b/k', 'eu-west-2'],
+    ...['s3-fips.us-west-2', 's3-fips.dualstack.us-west-2', 's3-us-west-2', 'bucket.vpce-1a-2b.s3.us-west-2.vpce']
+      .map((name) => `${name}.amazonaws.com`)
+      .flatMap((host) => [`${host}/b`, `b.${host}`].map((at) => [`https://${at}`, `https://b.${host}/k`, 'us-west-2'])),
   ]
   for (const [url, target, region] of cases) {
     const { signer, requests } = scripted({ ...KEYS, 'milena.remote.url': url })
     t.strictSame([(await signer())[1], requests[0].url], [region, target])
+    t.notOk(configFault('milena.remote.url', brokerConfigRow('milena.remote.url'), url))
   }
 })
 
@@ -176,4 +185,111 @@ t.test('keys in the URL are refused without being quoted', async (t) => {
   for (const url of ['https://ID:hush@store.test/b', 's3://ID:1/hush@b', 'https://store.test/b?secret=hush']) {
     t.match(configFault(name, brokerConfigRow(name), url), /^Invalid value \[hidden\] .* Must have no @/)
   }
+})
+
+t.test('only a PUT asks for server-side encryption, in signed headers', async (t) => {
+  const name = 'x-amz-server-side-encryption'
+  const asked = ({ headers }) => [headers[name], headers[`${name}-aws-kms-key-id`]].filter(Boolean)
+  for (const [properties, expected] of [
+    [{}, []],
+    [{ 'milena.remote.sse': 'AES256' }, ['AES256']],
+    [{ 'milena.remote.sse.kms.key': 'alias/a' }, ['aws:kms', 'alias/a']],
+  ] as const) {
+    const { simulation, store, requests } = scripted({ ...KEYS, ...properties }, () => reply(200, 'a'))
+    await simulation.complete(store.put('k', [Buffer.from('a')]))
+    await simulation.complete(store.get('k', 0, 1))
+    t.strictSame(requests.map(asked), [expected, []])
+    t.equal(requests[0].headers.authorization.includes(name), expected.length > 0)
+  }
+})
+
+t.test('a 307 is followed for one request, and only to the same bucket of the same provider', async (t) => {
+  const home = 'https://b.s3.amazonaws.com/k'
+  const redirected = (location: string, bucketUrl = 'https://s3.amazonaws.com/b') =>
+    scripted({ ...KEYS, 'milena.remote.url': bucketUrl }, ({ url }) =>
+      url === location && url !== home ? reply(204) : { ...reply(307), location },
+    )
+  const regional = 'https://b.s3-eu-west-1.amazonaws.com/k'
+  const { signer, requests } = redirected(regional)
+  t.strictSame([(await signer())[1], (await signer())[1]], ['eu-west-1', 'eu-west-1'])
+  t.match(requests, [{ url: home }, { url: regional }, { url: home }, { url: regional }])
+  await t.rejects(redirected(home).signer(), /307/, 'a loop ends')
+  for (const [location, from] of [
+    ['https://other.test/k'],
+    ['https://other.s3.amazonaws.com/k'],
+    ['https://b.s3-1.eu-west-1.elb.amazonaws.com/k'],
+    ['https://b.s3.amazonaws.com.other.test/k'],
+    ['https://b.s3.amazonaws.com:8443/k'],
+    ['https://b.s3.amazonaws.com/other'],
+    ['http://b.s3.amazonaws.com/k'],
+    [regional, 'https://s3-fips.us-east-1.amazonaws.com/b'],
+    ['https://other.store.test/b/k', 'https://store.test/b'],
+  ]) {
+    const refused = redirected(location, from)
+    await t.rejects(refused.signer(), /307/)
+    t.equal(refused.requests.length, 1, location)
+  }
+})
+
+t.test("once the store has refused this machine's time, requests are signed with the store's", async (t) => {
+  for (const refusal of [
+    reply(403, '<Error><Code>RequestTimeTooSkewed</Code><ServerTime>2040-01-01T10:00:00Z</ServerTime></Error>'),
+    { ...error(403, 'RequestTimeTooSkewed'), date: 'Sun, 01 Jan 2040 10:00:00 GMT' },
+  ]) {
+    const respond = ({ headers }) => (headers['x-amz-date'].startsWith('20400101T1000') ? reply(204) : refusal)
+    const { signer, requests } = scripted(KEYS, respond)
+    await signer()
+    await signer()
+    t.equal(requests.length, 3)
+  }
+})
+
+t.test('a listing goes on past pages without objects, unless the store repeats itself', async (t) => {
+  const entry = (key: string) => `<Contents><Key>${key}</Key><Size>1</Size></Contents>`
+  const list = (pages: Record<string, string>) => {
+    const { simulation, store } = scripted({ ...KEYS, 'milena.remote.url': 'http://store.test/b' }, ({ url }) => {
+      const page = pages[/\?(.*)&prefix=$/.exec(url)![1]]
+      return reply(200, `<ListBucketResult><IsTruncated>true</IsTruncated>${page}</ListBucketResult>`)
+    })
+    return simulation.complete(store.list('', 'a'))
+  }
+  const found = { objects: [{ key: 'z', size: 1 }], isLast: false }
+  const first = { 'marker=a': '<NextMarker>b</NextMarker>' }
+  t.strictSame(await list({ ...first, 'marker=b': entry('c/'), 'marker=c%2F': entry('z') }), found)
+  const second = { 'marker=a': '', 'list-type=2&start-after=a': '<NextContinuationToken>0=</NextContinuationToken>' }
+  t.strictSame(await list({ ...second, 'continuation-token=0%3D&list-type=2': entry('z') }), found)
+  await t.rejects(list({ ...first, 'marker=b': '<NextMarker>a</NextMarker>' }), /does not advance/)
+})
+
+t.test("a profile's role is assumed with the keys of its source", async (t) => {
+  /** The id of the new key names the caller, the role and the external id. */
+  const respond = ({ method, headers, body }) => {
+    if (method !== 'POST') return reply(204)
+    const { Action, RoleArn, ExternalId = '', WebIdentityToken } = Object.fromEntries(new URLSearchParams(body))
+    const id = `${WebIdentityToken ?? /Credential=(\w+)/.exec(headers.authorization)![1]}_${RoleArn}${ExternalId}`
+    const keys = `<AccessKeyId>${id}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`
+    return reply(200, `<R><${Action}Result><Credentials>${keys}</Credentials></${Action}Result></R>`)
+  }
+  const variables = {
+    AWS_CONFIG_FILE: '/config',
+    AWS_SHARED_CREDENTIALS_FILE: '/keys',
+    AWS_ENDPOINT_URL_STS: 'http://sts.test',
+    AWS_ACCESS_KEY_ID: 'ENV',
+    AWS_SECRET_ACCESS_KEY: 's',
+  }
+  const keyOf = async (lines: string, sources = 'profile') => {
+    const { node, signer } = scripted({ 'milena.remote.credential.sources': sources }, respond, variables)
+    writeFile(node, '/config', `[default]\nrole_arn=a\n${lines}`)
+    writeFile(node, '/keys', '[default]\naws_access_key_id=OWN\naws_secret_access_key=s')
+    writeFile(node, '/token', 'TOKEN')
+    return (await signer())[0]
+  }
+  const chained = 'source_profile=p\n[profile p]\nrole_arn=b\nsource_profile='
+  t.equal(await keyOf('source_profile=default\nexternal_id=7'), 'OWN_a7')
+  t.equal(await keyOf(`${chained}default`), 'OWN_b_a')
+  t.equal(await keyOf('web_identity_token_file=/token'), 'TOKEN_a')
+  t.equal(await keyOf('credential_source=Environment', 'profile,environment'), 'ENV_a')
+  await t.rejects(keyOf('credential_source=Environment'), /needs environment among the credential sources/)
+  await t.rejects(keyOf(`${chained}p`), /the profile p is in a cycle/)
+  await t.rejects(keyOf('source_profile=absent'), /no source_profile or credential_source that has keys/)
 })
