@@ -1,8 +1,8 @@
 // JSON without the losses of JSON.parse: a number keeps its digits, and an object is a Map, which keeps the order of
 // its members and gives `__proto__` no meaning. Reading and writing count against the budget.
 
-import { MAX_JSON_SIZE } from './limits.ts'
-import { type Place, quote, shorten } from './place.ts'
+import { MAX_JSON_SIZE, maxDecodedSize } from './limits.ts'
+import { Place, quote, shorten } from './place.ts'
 import { SchemaError } from './schema.ts'
 
 export class JsonNumber {
@@ -19,8 +19,14 @@ export type JsonObject = Map<string, Json>
 export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject
 export type JsonKind = 'null' | 'boolean' | 'string' | 'number' | 'array' | 'object'
 
-/** An empty Map takes about as much memory as this many other values. */
-export const STEPS_PER_OBJECT = 4
+/** An empty Map takes about as much memory as this many further values. */
+const VALUES_PER_OBJECT = 2
+
+export function newObject(place: Place): JsonObject {
+  place.spend(2 * VALUES_PER_OBJECT)
+  place.retain(VALUES_PER_OBJECT)
+  return new Map()
+}
 
 export function kindOf(json: Json): JsonKind {
   if (json === null) return 'null'
@@ -38,20 +44,31 @@ export function describe(json: Json | undefined): string {
   return json === null || typeof json === 'boolean' ? String(json) : `an ${kindOf(json)}`
 }
 
-const SPACE = /[ \t\r\n]*/y
+const SPACE = /[ \t\r\n]+/y
+const SPACE_OR_COMMENT = /[ \t\r\n]+|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//y
 const SCALAR = /null|true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+const SCALAR_OR_NON_FINITE = new RegExp(`${SCALAR.source}|NaN|-?Infinity`, 'y')
 
-export function parseJson(text: string, root: Place): Json {
+interface Dialect {
+  /** Avro's Java library reads schemas with comments. */
+  readonly allowsComments?: boolean
+  /** Confluent's library reads JSON Schemas with a bare NaN or Infinity, which Python writes. */
+  readonly allowsNonFinite?: boolean
+  /** In a value to encode, one of two members with the same name would be lost. */
+  readonly refusesDuplicates?: boolean
+}
+
+export function parseJson(text: string, root: Place, dialect: Dialect = {}): Json {
+  const space = dialect.allowsComments ? SPACE_OR_COMMENT : SPACE
+  const scalar = dialect.allowsNonFinite ? SCALAR_OR_NON_FINITE : SCALAR
   checkJsonSize(text.length)
   let position = 0
 
   const expected = (what: string, place: Place) => place.error(`not JSON: expected ${what} at position ${position}`)
 
   function peek(): string | undefined {
-    if (text.charCodeAt(position) <= 32) {
-      SPACE.lastIndex = position
-      SPACE.test(text)
-      position = SPACE.lastIndex
+    if (text.charCodeAt(position) <= 32 || text[position] === '/') {
+      for (space.lastIndex = position; space.test(text); ) position = space.lastIndex
     }
     return text[position]
   }
@@ -86,12 +103,12 @@ export function parseJson(text: string, root: Place): Json {
   }
 
   function object(place: Place): JsonObject {
-    place.spend(STEPS_PER_OBJECT)
-    const members: JsonObject = new Map()
+    const members = newObject(place)
     if (take('}')) return members
     do {
       const key = string(place)
       if (!take(':')) throw expected('":"', place)
+      if (dialect.refusesDuplicates && members.has(key)) throw place.at(key).error('the member appears twice')
       members.set(key, value(place.at(key)))
     } while (take(','))
     if (!take('}')) throw expected('"," or "}"', place)
@@ -99,11 +116,12 @@ export function parseJson(text: string, root: Place): Json {
   }
 
   function value(place: Place): Json {
+    place.retain(1)
     if (peek() === '"') return string(place)
     if (take('[')) return array(place)
     if (take('{')) return object(place)
-    SCALAR.lastIndex = position
-    const token = SCALAR.exec(text)?.[0]
+    scalar.lastIndex = position
+    const token = scalar.exec(text)?.[0]
     if (token === undefined) throw expected('a value', place)
     position += token.length
     if (token === 'null') return null
@@ -115,14 +133,18 @@ export function parseJson(text: string, root: Place): Json {
   return result
 }
 
+/** Many short strings take several times the memory of their joined text. */
+const MAX_PARTS = 4096
+
 /** Compact text. */
-export function printJson(root: Json): string {
+export function printJson(root: Json, maxSize = MAX_JSON_SIZE): string {
   const parts: string[] = []
+  let text = ''
   let size = 0
   function add(part: string): void {
     size += part.length
-    checkJsonSize(size)
-    parts.push(part)
+    checkJsonSize(size, maxSize)
+    if (parts.push(part) === MAX_PARTS) text += parts.splice(0).join('')
   }
   function print(json: Json): void {
     if (json instanceof Map) {
@@ -144,7 +166,7 @@ export function printJson(root: Json): string {
     }
   }
   print(root)
-  return parts.join('')
+  return text + parts.join('')
 }
 
 /** A copy in which the members of every object are in order of name. */
@@ -154,6 +176,18 @@ export function sortedJson(json: Json): Json {
   return new Map([...json.keys()].sort().map((key) => [key, sortedJson(json.get(key)!)]))
 }
 
-export function checkJsonSize(size: number): void {
-  if (size > MAX_JSON_SIZE) throw new SchemaError('limit', `The value is larger than ${MAX_JSON_SIZE} characters.`)
+export function checkJsonSize(size: number, maxSize = MAX_JSON_SIZE): void {
+  if (size > maxSize) throw new SchemaError('limit', `The value is larger than ${maxSize} characters.`)
+}
+
+/** Runs a format's decoder within the limits for a record of this size. */
+export function decodeRecord(body: Uint8Array, decode: (root: Place) => Json): string {
+  checkJsonSize(body.length)
+  return printJson(decode(Place.start('invalid-data', body.length)), maxDecodedSize(body.length))
+}
+
+/** Runs a format's encoder within the limits for a text of this size. */
+export function encodeRecord(text: string, encode: (json: Json, root: Place) => Uint8Array): Uint8Array {
+  const root = Place.start('invalid-data', text.length)
+  return encode(parseJson(text, root, { refusesDuplicates: true }), root)
 }

@@ -1,7 +1,7 @@
 // Where an operation is within a schema or a value. Every walk in this folder moves from place to place, so the step
 // budget and the depth limit are enforced here, and every error can say where it happened.
 
-import { MAX_DEPTH, MAX_PROBLEMS, MAX_STEPS } from './limits.ts'
+import { MAX_DEPTH, MAX_PROBLEMS, MAX_STEPS, MAX_VALUES, STEPS_PER_INPUT_BYTE } from './limits.ts'
 import { SchemaError, type SchemaErrorReason } from './schema.ts'
 
 /** Copying, comparing or hashing this many characters or bytes counts as one step. */
@@ -10,7 +10,9 @@ const MAX_QUOTED_LENGTH = 100
 
 interface Operation {
   readonly reason: SchemaErrorReason
-  stepsLeft: number
+  readonly maxSteps: number
+  stepCount: number
+  valueCount: number
 }
 
 export class Place {
@@ -26,9 +28,10 @@ export class Place {
     this.#depth = parent === undefined ? 0 : parent.#depth + 1
   }
 
-  /** Starts an operation with a full budget. Its errors get the given reason. */
-  static start(reason: SchemaErrorReason): Place {
-    return new Place({ reason, stepsLeft: MAX_STEPS }, undefined, undefined)
+  /** Starts an operation with a full budget, which grows with the size of a record. Its errors get the reason. */
+  static start(reason: SchemaErrorReason, recordSize = 0): Place {
+    const maxSteps = MAX_STEPS + recordSize * STEPS_PER_INPUT_BYTE
+    return new Place({ reason, maxSteps, stepCount: 0, valueCount: 0 }, undefined, undefined)
   }
 
   /** Goes one level down, to a member or an index. Without a key, the level does not show in the path. */
@@ -39,9 +42,18 @@ export class Place {
   }
 
   spend(steps: number): void {
-    this.#operation.stepsLeft -= steps
-    if (this.#operation.stepsLeft < 0) {
-      throw new SchemaError('limit', `The schema or the value is too complex: it takes more than ${MAX_STEPS} steps.`)
+    const { maxSteps } = this.#operation
+    this.#operation.stepCount += steps
+    if (this.#operation.stepCount > maxSteps) {
+      throw new SchemaError('limit', `The schema or the value is too complex: it takes more than ${maxSteps} steps.`)
+    }
+  }
+
+  /** Counts values that stay in memory. */
+  retain(count: number): void {
+    this.#operation.valueCount += count
+    if (this.#operation.valueCount > MAX_VALUES) {
+      throw new SchemaError('limit', `The record has more than ${MAX_VALUES} values.`)
     }
   }
 
@@ -56,8 +68,14 @@ export class Place {
   }
 
   error(what: string): SchemaError {
-    this.spend(100) // Capturing the stack is slow, and a walk that tries alternatives makes many errors.
-    return new SchemaError(this.#operation.reason, this.say(what))
+    const message = this.say(what)
+    // A walk that tries alternatives makes many errors, and capturing their stacks would be most of its work.
+    const { stackTraceLimit } = Error
+    Error.stackTraceLimit = 0
+    const error = new SchemaError(this.#operation.reason, message)
+    Error.stackTraceLimit = stackTraceLimit
+    this.spend(20)
+    return error
   }
 
   #path(): string {

@@ -1,5 +1,6 @@
 // The JSON form of the scalars that Avro and Protobuf have in common, in both directions.
 
+import { decimalOf, keepsDigits, scaledInteger } from './decimal.ts'
 import { describe, type Json, JsonNumber } from './json.ts'
 import type { Place } from './place.ts'
 
@@ -12,11 +13,23 @@ export function integerToJson(value: bigint | number): Json {
   return Number.isSafeInteger(Number(value)) ? new JsonNumber(Number(value)) : String(value)
 }
 
+/** The text of a number or a string, and otherwise an empty one. */
+export function numberText(json: Json, place: Place): string {
+  const text = json instanceof JsonNumber ? json.text : typeof json === 'string' ? json : ''
+  place.spendOn(text)
+  return text
+}
+
+/** The number that a string spells, and any other value as it is. */
+export function unquoted(json: Json): Json {
+  return typeof json === 'string' && decimalOf(json) !== undefined ? new JsonNumber(json) : json
+}
+
+/** 2^64 has this many. */
+const MAX_INTEGER_DIGITS = 20
+
 export function integerOf(json: Json, bits: 32 | 64, signed: boolean, place: Place): bigint {
-  const text = json instanceof JsonNumber ? json.text : json
-  const digits = typeof text === 'string' ? /^(-?\d{1,20})(?:\.0{1,20})?$/.exec(text)?.[1] : undefined
-  let value = digits === undefined ? undefined : BigInt(digits)
-  if (json instanceof JsonNumber && Number.isSafeInteger(json.value)) value ??= BigInt(json.value)
+  const value = scaledInteger(numberText(json, place), 0, MAX_INTEGER_DIGITS)
   if (value === undefined || value !== (signed ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value))) {
     throw mismatch(`${signed ? 'a' : 'an unsigned'} ${bits}-bit integer`, json, place)
   }
@@ -34,12 +47,15 @@ export function floatToJson(value: number, bits: 32 | 64, place: Place): Json {
   return new JsonNumber(value)
 }
 
+/** It takes 0.1, which reads back as 0.1, but refuses a number that would lose one of its digits. */
 export function floatOf(json: Json, bits: 32 | 64, place: Place): number {
   if (json === 'NaN' || json === 'Infinity' || json === '-Infinity') return Number(json)
-  if (json instanceof JsonNumber && Number.isFinite(bits === 32 ? Math.fround(json.value) : json.value)) {
-    return json.value
-  }
-  throw mismatch(`a ${bits}-bit floating-point number`, json, place)
+  const value = json instanceof JsonNumber ? json.value : Number.NaN
+  const nearest = bits === 32 ? Math.fround(value) : value
+  if (!Number.isFinite(nearest)) throw mismatch(`a ${bits}-bit floating-point number`, json, place)
+  if (keepsDigits(nearest, numberText(json, place))) return nearest
+  const shown = describe(floatToJson(nearest, bits, place))
+  throw place.error(`a ${bits}-bit floating-point number cannot hold ${describe(json)}; the nearest is ${shown}`)
 }
 
 export function bufferOf(bytes: Uint8Array): Buffer {
@@ -51,11 +67,13 @@ export function bytesToJson(bytes: Uint8Array): string {
 }
 
 export function bytesOf(json: Json, place: Place): Buffer {
-  if (typeof json === 'string') place.spendOn(json)
-  if (typeof json !== 'string' || !/^[\w+/-]*={0,2}$/.test(json) || json.length % 4 === 1) {
-    throw mismatch('bytes in base64', json, place)
+  if (typeof json === 'string') {
+    place.spendOn(json)
+    // Node skips whatever is not base64, so the bytes must give the text again.
+    const bytes = Buffer.from(json, 'base64')
+    if (bytes.toString('base64url') === json.replace(/==?$/, '').replaceAll('+', '-').replaceAll('/', '_')) return bytes
   }
-  return Buffer.from(json, 'base64')
+  throw mismatch('bytes in base64', json, place)
 }
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })

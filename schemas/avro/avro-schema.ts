@@ -1,7 +1,6 @@
 // An Avro schema behind the interface that all formats share.
 
-import { checkJsonSize, parseJson, printJson } from '../json.ts'
-import { Place } from '../place.ts'
+import { decodeRecord, encodeRecord } from '../json.ts'
 import { differentTypes, type Schema } from '../schema.ts'
 import { avroProblems } from './compatibility.ts'
 import { decodeAvro } from './decoder.ts'
@@ -34,12 +33,10 @@ export class AvroSchema implements Schema {
   }
 
   decode(body: Uint8Array): string {
-    checkJsonSize(body.length)
-    return printJson(decodeAvro(this.#root, body))
+    return decodeRecord(body, (root) => decodeAvro(this.#root, body, root))
   }
 
-  encode(json: string): Uint8Array {
-    const root = Place.start('invalid-data')
-    return encodeAvro(this.#root, parseJson(json, root), root)
+  encode(text: string): Uint8Array {
+    return encodeRecord(text, (json, root) => encodeAvro(this.#root, json, root))
   }
 }

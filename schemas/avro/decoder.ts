@@ -1,14 +1,13 @@
 // From Avro's binary encoding to JSON. A count in the data allocates nothing: every item that is read costs a step.
 
-import { type Json, type JsonObject, STEPS_PER_OBJECT } from '../json.ts'
-import { Place } from '../place.ts'
+import { type Json, newObject } from '../json.ts'
+import type { Place } from '../place.ts'
 import { bufferOf, bytesToJson, floatToJson, integerToJson, textToJson } from '../scalars.ts'
 import { bytesFormOf, timeFormOf } from './logical-types.ts'
 import { type AvroType, follow, nameOf, type TypeOrLink, type UnionType } from './types.ts'
 import { namedBranch, possibleBranches } from './unions.ts'
 
-export function decodeAvro(type: AvroType, body: Uint8Array): Json {
-  const root = Place.start('invalid-data')
+export function decodeAvro(type: AvroType, body: Uint8Array, root: Place): Json {
   const bytes = bufferOf(body)
   // Confluent's serializers write a record that is nothing but bytes without its length.
   if (type.kind === 'bytes' && bytesFormOf(type) === undefined) return bytesToJson(bytes)
@@ -32,6 +31,7 @@ class Decoder {
 
   value(declared: TypeOrLink, place: Place): Json {
     const type = follow(declared)
+    if (type.kind !== 'union') place.retain(1)
     switch (type.kind) {
       case 'null':
         return null
@@ -138,9 +138,4 @@ class Decoder {
     this.#position += size
     return this.#position - size
   }
-}
-
-function newObject(place: Place): JsonObject {
-  place.spend(STEPS_PER_OBJECT)
-  return new Map()
 }

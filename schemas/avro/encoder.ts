@@ -1,6 +1,6 @@
 // From JSON to Avro's binary encoding.
 
-import { checkJsonSize, type Json } from '../json.ts'
+import { checkJsonSize, type Json, JsonNumber } from '../json.ts'
 import { listOf, type Place, quote } from '../place.ts'
 import { booleanOf, bytesOf, floatOf, integerOf, mismatch, textOf } from '../scalars.ts'
 import { SchemaError } from '../schema.ts'
@@ -17,11 +17,14 @@ export function encodeAvro(type: AvroType, json: Json, root: Place): Uint8Array 
 }
 
 export function checkDefault(type: TypeOrLink, json: Json, place: Place): void {
-  new Encoder().value(type, json, 'default', place)
+  new Encoder().value(type, json, 'check', place)
 }
 
-/** A default in a schema has another notation than a value: bytes are Latin-1, and logical types are ignored. */
-type Notation = 'value' | 'default'
+/**
+ * A default in a schema has another notation than a value: bytes are Latin-1, and logical types are ignored. The check
+ * of a new schema's default takes any text for a string or an enum, as Java's library does.
+ */
+type Notation = 'value' | 'default' | 'check'
 
 class Encoder {
   #bytes = Buffer.alloc(64)
@@ -33,6 +36,7 @@ class Encoder {
 
   value(declared: TypeOrLink, json: Json, notation: Notation, place: Place): void {
     const type = follow(declared)
+    if (notation === 'check' && typeof json === 'string' && (type.kind === 'string' || type.kind === 'enum')) return
     switch (type.kind) {
       case 'null':
         if (json !== null) throw mismatch('null', json, place)
@@ -46,9 +50,12 @@ class Encoder {
         break
       case 'float':
       case 'double': {
-        const position = this.#reserve(type.kind === 'float' ? 4 : 8)
-        if (type.kind === 'float') this.#bytes.writeFloatLE(floatOf(json, 32, place), position)
-        else this.#bytes.writeDoubleLE(floatOf(json, 64, place), position)
+        const bits = type.kind === 'float' ? 32 : 64
+        // Every reader rounds a default in the same way.
+        const value = notation !== 'value' && json instanceof JsonNumber ? json.value : floatOf(json, bits, place)
+        const position = this.#reserve(bits / 8)
+        if (bits === 32) this.#bytes.writeFloatLE(value, position)
+        else this.#bytes.writeDoubleLE(value, position)
         break
       }
       case 'string':
@@ -99,13 +106,14 @@ class Encoder {
   #record(record: RecordType, json: Json, notation: Notation, place: Place): void {
     if (!(json instanceof Map)) throw mismatch('an object', json, place)
     place.spend(json.size)
+    const ofDefaults = notation === 'value' ? 'default' : notation
     for (const key of notation === 'value' ? json.keys() : []) {
       if (!record.fields.has(key)) throw place.at(key).error(`${quote(record.name)} has no such field`)
     }
     for (const [name, field] of record.fields) {
       const member = json.get(name)
       if (member !== undefined) this.value(field.type, member, notation, place.at(name))
-      else if (field.default !== undefined) this.value(field.type, field.default, 'default', place.at(name))
+      else if (field.default !== undefined) this.value(field.type, field.default, ofDefaults, place.at(name))
       else throw place.at(name).error('the field is missing and has no default')
     }
   }
@@ -171,7 +179,7 @@ class Encoder {
 function integerOrTime(type: AvroType, json: Json, notation: Notation, place: Place): bigint {
   const bits = type.kind === 'int' ? 32 : 64
   const form = timeFormOf(type)
-  if (typeof json === 'string' && notation === 'default') throw mismatch('an integer', json, place)
+  if (typeof json === 'string' && notation !== 'value') throw mismatch('an integer', json, place)
   if (form === undefined || typeof json !== 'string' || /^-?\d{1,20}$/.test(json)) {
     return integerOf(json, bits, true, place)
   }
@@ -183,6 +191,6 @@ function integerOrTime(type: AvroType, json: Json, notation: Notation, place: Pl
 }
 
 function binary(type: AvroType, json: Json, notation: Notation, place: Place): Buffer {
-  if (notation === 'default') return Buffer.from(textOf(json, place), 'latin1')
+  if (notation !== 'value') return Buffer.from(textOf(json, place), 'latin1')
   return bytesFormOf(type)?.parse(json, place) ?? bytesOf(json, place)
 }

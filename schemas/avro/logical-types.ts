@@ -1,8 +1,9 @@
 // The readable forms of Avro's logical types. An unknown or invalid logical type is ignored, as the specification asks.
 
+import { scaledInteger } from '../decimal.ts'
 import { type Json, JsonNumber } from '../json.ts'
 import type { Place } from '../place.ts'
-import { mismatch, timeOf, timeToText } from '../scalars.ts'
+import { mismatch, numberText, timeOf, timeToText } from '../scalars.ts'
 import type { AvroType } from './types.ts'
 
 export interface TimeForm {
@@ -79,6 +80,7 @@ const decimal = (precision: number, scale: number, fixedSize: number | undefined
   print(bytes, place) {
     if (bytes.length > MAX_DECIMAL_SIZE) throw place.error(`the decimal has more than ${MAX_DECIMAL_SIZE} bytes`)
     place.spend(5 + bytes.length + scale / 10)
+    place.retain(scale / 64) // A single byte can stand for a long row of zeros.
     const unscaled = BigInt.asIntN(bytes.length * 8, BigInt(`0x0${bytes.toString('hex')}`))
     const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0')
     const point = digits.length - scale
@@ -86,16 +88,12 @@ const decimal = (precision: number, scale: number, fixedSize: number | undefined
   },
   parse(json, place) {
     const unfit = () => mismatch(`a decimal of at most ${precision} digits, ${scale} after the point`, json, place)
-    const text = json instanceof JsonNumber ? json.text : json
-    const parts = typeof text === 'string' ? /^(-?)(\d{1,1001})(?:\.(\d{1,1000}))?$/.exec(text) : null
-    const [all = '', sign, whole, fraction = ''] = parts ?? []
-    place.spend(5 + all.length + scale)
-    if (whole === undefined || /[1-9]/.test(fraction.slice(scale))) throw unfit()
-    const digits = `${whole}${fraction.padEnd(scale, '0').slice(0, scale)}`.replace(/^0+(?=.)/, '')
-    const unscaled = BigInt(`${sign}${digits}`)
+    const unscaled = scaledInteger(numberText(json, place), scale, precision)
+    place.spend(5 + precision / 20)
+    if (unscaled === undefined) throw unfit()
     const needed = ((unscaled < 0n ? ~unscaled : unscaled).toString(2).length >> 3) + 1
     const size = fixedSize ?? needed
-    if (digits.length > precision || needed > size) throw unfit()
+    if (needed > size) throw unfit()
     const hex = BigInt.asUintN(size * 8, unscaled).toString(16)
     return Buffer.from(hex.padStart(size * 2, '0'), 'hex')
   },

@@ -1,8 +1,8 @@
 // Reads an Avro schema from its JSON. The avsc package is not used, because it compiles every record type to code.
 
-import { type Json, JsonNumber, type JsonObject, parseJson } from '../json.ts'
+import { type Json, JsonNumber, type JsonObject, parseJson, printJson, sortedJson } from '../json.ts'
 import { Place, quote } from '../place.ts'
-import { mismatch } from '../scalars.ts'
+import { mismatch, unquoted } from '../scalars.ts'
 import { checkDefault } from './encoder.ts'
 import {
   type AvroType,
@@ -22,6 +22,7 @@ const NAME = /^[\p{L}_][\p{L}\p{N}_]*$/u
 /** Debezium and others derive namespaces from topic names, so registries hold namespaces with dashes and digits. */
 const NAMESPACE = /^[\p{L}\p{N}_.$-]*$/u
 const ORDERS: readonly Json[] = ['ascending', 'descending', 'ignore']
+const DIALECT = { allowsComments: true }
 
 export function parseAvro(text: string, references: ReadonlyMap<string, string>, stored: boolean): AvroType {
   const root = Place.start('invalid-schema')
@@ -30,14 +31,29 @@ export function parseAvro(text: string, references: ReadonlyMap<string, string>,
   const parsers = [...references].map(([name, source]) => {
     const parser = new Parser(referenced, 'reference')
     const place = root.at(`(reference ${name})`)
-    parser.type(parseJson(source, place), '', place)
+    parser.type(parseJson(source, place, DIALECT), '', place)
     for (const [fullName, type] of parser.defined) referenced.set(fullName, type)
     return parser
   })
   const main = new Parser(referenced, stored ? 'stored' : 'new')
-  const type = main.type(parseJson(text, root), '', root)
+  const type = main.type(parseJson(text, root, DIALECT), '', root)
   for (const parser of [...parsers, main]) for (const finish of parser.deferred) finish()
-  return follow(type)
+  if (stored) return follow(type)
+  for (const check of main.checks) check()
+  return follow(defineAtFirstUse(type, new Set(main.defined.values()), root))
+}
+
+/** Java's library lets a schema use a name before it defines it, but most clients could not read such a text. */
+function defineAtFirstUse(declared: TypeOrLink, pending: Set<NamedType>, place: Place): TypeOrLink {
+  const type = follow(declared)
+  const visit = (inner: TypeOrLink) => defineAtFirstUse(inner, pending, place.at())
+  if (type.kind === 'union') return { ...type, branches: type.branches.map(visit) }
+  if ('element' in type) return { ...type, element: visit(type.element) }
+  if ('fullName' in type && !pending.delete(type)) return { kind: 'link', target: type }
+  if (type.kind === 'record') {
+    for (const [name, field] of type.fields) type.fields.set(name, { ...field, type: visit(field.type) })
+  }
+  return type
 }
 
 type Origin = 'new' | 'stored' | 'reference'
@@ -46,6 +62,8 @@ class Parser {
   readonly defined = new Map<string, NamedType>()
   /** The work that needs all named types. */
   readonly deferred: (() => void)[] = []
+  /** The checks of a new schema that need all links. */
+  readonly checks: (() => void)[] = []
   readonly #referenced: ReadonlyMap<string, NamedType>
   readonly #isNew: boolean
 
@@ -70,11 +88,15 @@ class Parser {
       }
       case 'record':
       case 'error':
-        return this.#record(this.#named(json, namespace, place), place)
       case 'enum':
-        return this.#enum(this.#named(json, namespace, place), place)
-      case 'fixed':
-        return this.#fixed(this.#named(json, namespace, place), place)
+      case 'fixed': {
+        const named = this.#named(json, namespace, place)
+        const target = this.#isNew ? this.defined.get(named.fullName) : undefined
+        if (target !== undefined && contentOf(target, place) === contentOf(named, place))
+          return { kind: 'link', target }
+        if (kind === 'enum') return this.#enum(named, place)
+        return kind === 'fixed' ? this.#fixed(named, place) : this.#record(named, place)
+      }
       default:
         return this.#link(kind, namespace, place)
     }
@@ -88,8 +110,7 @@ class Parser {
       link.target = find(fullName) ?? find(name)
       if (link.target === undefined) throw place.error(`the type ${quote(name)} is not defined`)
     }
-    // Most clients cannot read a schema that uses a name before it defines it.
-    if (this.#isNew) resolve()
+    if (this.#isNew && (find(fullName) ?? find(name)) !== undefined) resolve()
     else this.deferred.push(resolve)
     return link
   }
@@ -97,17 +118,16 @@ class Parser {
   #union(json: readonly Json[], namespace: string, place: Place): AvroType {
     const branches = json.map((branch, index) => this.type(branch, namespace, place.at(index)))
     if (branches.some(({ kind }) => kind === 'union')) throw place.error('a union cannot directly contain a union')
-    const names = this.#isNew ? branches.map((branch) => nameOf(follow(branch))) : []
-    checkUnique(names, 'branch', place)
+    const names = () => branches.map((branch) => nameOf(follow(branch)))
+    this.checks.push(() => checkUnique(names(), 'branch', place))
     return { kind: 'union', branches }
   }
 
   #named(attributes: JsonObject, enclosing: string, place: Place): Named {
     const written = attributes.get('name')
     if (typeof written !== 'string') throw mismatch('a "name"', written, place)
-    const declared = attributes.get('namespace') ?? enclosing
-    if (typeof declared !== 'string') throw mismatch('a string as "namespace"', declared, place)
-    const fullName = qualify(written, declared, place)
+    const declared = attributes.get('namespace')
+    const fullName = qualify(written, typeof declared === 'string' ? declared : enclosing, place)
     const dot = fullName.lastIndexOf('.')
     const name = this.#name(fullName.slice(dot + 1), place)
     const namespace = fullName.slice(0, Math.max(dot, 0))
@@ -151,8 +171,10 @@ class Parser {
     if (this.#isNew && !ORDERS.includes(typeof order === 'string' ? order.toLowerCase() : order)) {
       throw mismatch('ascending, descending or ignore as "order"', order, place)
     }
-    const value = attributes.get('default')
-    if (this.#isNew && value !== undefined) this.deferred.push(() => checkDefault(type, value, place.at('default')))
+    const written = attributes.get('default')
+    const value =
+      written !== undefined && (type.kind === 'float' || type.kind === 'double') ? unquoted(written) : written
+    if (value !== undefined) this.checks.push(() => checkDefault(type, value, place.at('default')))
     const aliases = strings(attributes.get('aliases') ?? [], place.at('aliases'))
     return { attributes, name, type, aliases, default: value }
   }
@@ -161,8 +183,10 @@ class Parser {
     const symbols = strings(named.attributes.get('symbols'), place.at('symbols'))
     for (const symbol of symbols) this.#name(symbol, place)
     checkUnique(symbols, 'symbol', place)
-    const fallback = named.attributes.get('default') ?? null
-    if (this.#isNew && fallback !== null && !symbols.some((symbol) => symbol === fallback)) {
+    const fallback = named.attributes.get('default')
+    if (typeof fallback !== 'string') {
+      named.attributes.delete('default')
+    } else if (this.#isNew && !symbols.includes(fallback)) {
       throw mismatch('one of the symbols as "default"', fallback, place)
     }
     const indexes = new Map(symbols.map((symbol, index) => [symbol, index]))
@@ -176,6 +200,14 @@ class Parser {
     }
     return this.#define({ kind: 'fixed', ...named, size: size.value }, place)
   }
+}
+
+/** A type may be defined again with the same content. */
+function contentOf({ attributes }: Named, place: Place): string {
+  const members = [...attributes].filter(([key]) => key !== 'name' && key !== 'namespace' && key !== 'doc')
+  const text = printJson(sortedJson(new Map(members)))
+  place.spendOn(text)
+  return text
 }
 
 function qualify(name: string, namespace: string, place: Place): string {

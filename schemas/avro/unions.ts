@@ -1,7 +1,7 @@
 // Which branch of a union a JSON value belongs to. A value is written bare if that leaves no doubt, and otherwise
 // as `{"branch name": value}`, like in Avro's own JSON encoding. The decoder and the encoder both ask here.
 
-import { type Json, type JsonKind, kindOf } from '../json.ts'
+import { type Json, type JsonKind, JsonNumber, kindOf } from '../json.ts'
 import type { Place } from '../place.ts'
 import { bytesFormOf, timeFormOf } from './logical-types.ts'
 import { type AvroType, follow, nameOf, type UnionType } from './types.ts'
@@ -14,7 +14,7 @@ export function namedBranch(union: UnionType, json: Json, place: Place): [index:
   return index === -1 ? undefined : [index, json.values().next().value!]
 }
 
-/** The indexes of the branches that a bare value may belong to. */
+/** The indexes of the branches that a bare value may belong to. Those that take it as it is come first. */
 export function possibleBranches(union: UnionType, json: Json, place: Place): number[] {
   place.spend(union.branches.length / 4)
   const kind = kindOf(json)
@@ -25,7 +25,17 @@ export function possibleBranches(union: UnionType, json: Json, place: Place): nu
     if (first === kind) usual.push(index)
     else if (second === kind) unusual.push(index)
   })
-  return usual.length > 0 ? usual : unusual
+  const cost = (index: number) => conversionCost(follow(union.branches[index]!), json)
+  return (usual.length > 0 ? usual : unusual).sort((a, b) => cost(a) - cost(b))
+}
+
+/** 0 if a reader gets the very value. Text is not taken for base64 or a time while a string can hold it. */
+function conversionCost({ kind }: AvroType, json: Json): number {
+  if (typeof json === 'string') return kind === 'string' || kind === 'enum' ? 0 : 1
+  if (!(json instanceof JsonNumber)) return 0
+  const isLarge = Math.abs(json.value) > Number.MAX_SAFE_INTEGER
+  if (kind === 'float') return isLarge || Math.fround(json.value) !== json.value ? 2 : 0
+  return kind === 'double' && isLarge ? 1 : 0
 }
 
 /** The kind of JSON that a type is usually written as, and another one that it can be. */

@@ -2,19 +2,11 @@
 // and a rule that cannot be shown to follow is a problem. The writer is a list of schemas that all hold at once: a
 // schema, those of its `allOf` and `$ref`, and the alternatives of `anyOf` and `oneOf` that are being tried.
 
-import { describe } from '../json.ts'
+import { compareNumbers, isMultiple } from '../decimal.ts'
+import { describe, JsonNumber } from '../json.ts'
 import { MAX_PROBLEMS } from '../limits.ts'
 import { Place, quote } from '../place.ts'
-import {
-  boundText,
-  COUNT_KEYWORDS,
-  COUNTS,
-  isMultiple,
-  type Rules,
-  typeNames,
-  VALUE_TYPES,
-  type ValueType,
-} from './rules.ts'
+import { boundText, COUNT_KEYWORDS, COUNTS, type Rules, typeNames, VALUE_TYPES, type ValueType } from './rules.ts'
 import { Validator, type Violation } from './validator.ts'
 
 type Writer = readonly Rules[]
@@ -113,15 +105,21 @@ class Comparison {
       for (const bound of reader.bounds ?? []) {
         need(boundText(bound), (rules) =>
           rules.bounds?.some(({ direction, value, isExclusive }) => {
-            const margin = (value - bound.value) * direction
+            const margin = compareNumbers(value, bound.value, place) * direction
             return (
               direction === bound.direction && (margin > 0 || (margin === 0 && (isExclusive || !bound.isExclusive)))
             )
           }),
         )
       }
-      if (multipleOf !== undefined && (types.includes('fraction') || !isMultiple(1, multipleOf))) {
-        need(`a multiple of ${multipleOf}`, (rules) => isMultiple(rules.multipleOf ?? Number.NaN, multipleOf))
+      if (
+        multipleOf !== undefined &&
+        (types.includes('fraction') || !isMultiple(new JsonNumber(1), multipleOf, place))
+      ) {
+        need(
+          `a multiple of ${describe(multipleOf)}`,
+          (rules) => rules.multipleOf && isMultiple(rules.multipleOf, multipleOf, place),
+        )
       }
     }
     for (const keyword of COUNT_KEYWORDS) {

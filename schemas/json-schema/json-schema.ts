@@ -1,11 +1,12 @@
 // A JSON Schema behind the interface that all formats share. Its records are JSON text in UTF-8.
 
-import { checkJsonSize, parseJson, printJson, sortedJson } from '../json.ts'
+import { decodeRecord, encodeRecord, parseJson, printJson, sortedJson } from '../json.ts'
 import { Place } from '../place.ts'
 import { textToJson } from '../scalars.ts'
 import { differentTypes, type Schema } from '../schema.ts'
 import { jsonSchemaProblems } from './compatibility.ts'
-import { parseRules } from './parser.ts'
+import { parseDocument, parseRules } from './parser.ts'
+import { withDeadline } from './patterns.ts'
 import type { Rules } from './rules.ts'
 import { Validator } from './validator.ts'
 
@@ -14,16 +15,19 @@ export class JsonSchema implements Schema {
   readonly text: string
   readonly messages = []
   readonly #rules: Rules
+  readonly #hasPatterns: boolean
 
   constructor(text: string, references: ReadonlyMap<string, string>, stored: boolean) {
     const root = Place.start('invalid-schema')
-    const json = parseJson(text, root)
-    this.#rules = parseRules(json, references, stored, root)
+    const json = parseDocument(text, root)
+    const { rules, hasPatterns } = parseRules(json, references, stored, root)
+    this.#rules = rules
+    this.#hasPatterns = hasPatterns
     this.text = printJson(json)
   }
 
   normalized(): string {
-    return printJson(sortedJson(parseJson(this.text, Place.start('invalid-schema'))))
+    return printJson(sortedJson(parseDocument(this.text, Place.start('invalid-schema'))))
   }
 
   serialized(): string {
@@ -31,21 +35,22 @@ export class JsonSchema implements Schema {
   }
 
   problemsReading(writer: Schema): string[] {
-    return writer instanceof JsonSchema ? jsonSchemaProblems(this.#rules, writer.#rules) : differentTypes(this, writer)
+    if (!(writer instanceof JsonSchema)) return differentTypes(this, writer)
+    const compare = () => jsonSchemaProblems(this.#rules, writer.#rules)
+    return this.#hasPatterns || writer.#hasPatterns ? withDeadline(this.text.length, compare) : compare()
   }
 
   /** It does not validate, because people need to see a record that breaks its schema. */
   decode(body: Uint8Array): string {
-    checkJsonSize(body.length)
-    const root = Place.start('invalid-data')
-    return printJson(parseJson(textToJson(body, root), root))
+    return decodeRecord(body, (root) => parseJson(textToJson(body, root), root))
   }
 
   encode(text: string): Uint8Array {
-    const root = Place.start('invalid-data')
-    const json = parseJson(text, root)
-    const violation = new Validator().check(this.#rules, json, root)
-    if (violation !== undefined) throw violation.place.error(violation.what)
-    return Buffer.from(printJson(json))
+    return encodeRecord(text, (json, root) => {
+      const check = () => new Validator().check(this.#rules, json, root)
+      const violation = this.#hasPatterns ? withDeadline(text.length, check) : check()
+      if (violation !== undefined) throw violation.place.error(violation.what)
+      return Buffer.from(printJson(json))
+    })
   }
 }

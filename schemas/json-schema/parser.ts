@@ -9,6 +9,13 @@ import { type Bound, COUNT_KEYWORDS, keyOf, type Rules, SUBSCHEMAS, VALUE_TYPES,
 const BASE = 'schema://registry/'
 const STEPS_PER_SCHEMA = 10
 const STEPS_PER_URL = 20
+/** Other registries have the drafts' own schemas built in. Here they stand for any object or boolean. */
+const META_SCHEMA = /^https?:\/\/json-schema\.org\/draft(-0\d|\/20\d\d-\d\d)\/(schema|meta\/[\w-]+)$/
+/** The keywords that hold a schema or a list of them, and those that hold schemas by name. */
+const HOLDERS = new Set([...SUBSCHEMAS, 'items', 'prefixItems', 'additionalItems', 'allOf', 'anyOf', 'oneOf'])
+const NAMED_HOLDERS = /^(definitions|\$defs|properties|patternProperties|dependencies|dependentSchemas)$/
+/** Before draft 2019-09, these names are free to hold anything. */
+const RECENT_KEYWORDS = /^(prefixItems|unevaluated|dependent|m..Contains|\$dynamicRef|\$recursiveRef)/
 
 /** What a subschema inherits from the schemas around it. */
 interface Scope {
@@ -24,23 +31,27 @@ interface Resource {
   readonly scope: Scope
 }
 
-export function parseRules(json: Json, references: ReadonlyMap<string, string>, stored: boolean, root: Place): Rules {
+export const parseDocument = (text: string, place: Place): Json => parseJson(text, place, { allowsNonFinite: true })
+
+export function parseRules(json: Json, references: ReadonlyMap<string, string>, stored: boolean, root: Place) {
   const parser = new Parser()
   for (const [name, text] of references) {
     const place = root.at(`(reference ${name})`)
-    parser.document(parseJson(text, place), name, false, place)
+    parser.document(parseDocument(text, place), name, false, place)
   }
   const rules = parser.document(json, undefined, !stored, root)
   // The list grows, because the target of a reference may be under a keyword that has not been read.
   for (const resolve of parser.deferred) resolve()
-  return rules
+  return { rules, hasPatterns: parser.hasPatterns }
 }
 
 class Parser {
+  hasPatterns = false
   readonly deferred: (() => void)[] = []
   /** By URL, with a fragment for an anchor, and by the name of a reference. */
   readonly #resources = new Map<string, Resource>()
   readonly #parsed = new Map<JsonObject, Rules>()
+  readonly #located = new Map<Json, { readonly scope: Scope; readonly place: Place }>()
 
   document(json: Json, name: string | undefined, isNew: boolean, place: Place): Rules {
     if (!(json instanceof Map) && typeof json !== 'boolean') throw mismatch('an object or a boolean', json, place)
@@ -51,21 +62,34 @@ class Parser {
     return this.#schema(json, scope, place)
   }
 
-  #schema(json: Json, outer: Scope, place: Place): Rules {
+  /** Finds the names of a schema and its subschemas. A definition is read only if it is used, so it may be invalid. */
+  #locate(json: Json, outer: Scope, place: Place): void {
+    if (Array.isArray(json)) for (const [index, item] of json.entries()) this.#locate(item, outer, place.at(index))
+    if (!(json instanceof Map) || this.#located.has(json)) return
+    const scope = this.#identify(json, outer, place)
+    this.#located.set(json, { scope, place })
+    for (const [keyword, value] of json) {
+      if (HOLDERS.has(keyword)) this.#locate(value, scope, place.at(keyword))
+      if (!(value instanceof Map) || !NAMED_HOLDERS.test(keyword)) continue
+      for (const [name, one] of value) this.#locate(one, scope, place.at(keyword).at(name))
+    }
+  }
+
+  #schema(json: Json, outer: Scope, usedAt: Place): Rules {
     if (!(json instanceof Map)) {
-      if (typeof json !== 'boolean' && outer.isNew) throw mismatch('a schema', json, place)
+      if (typeof json !== 'boolean' && outer.isNew) throw mismatch('a schema', json, usedAt)
       return json === false ? { types: new Set() } : {}
     }
     const known = this.#parsed.get(json)
     if (known !== undefined) return known
+    this.#locate(json, outer, usedAt)
+    const { scope, place } = this.#located.get(json)!
     place.spend(STEPS_PER_SCHEMA)
-    const scope = this.#identify(json, outer, place)
-    const keywords = new Keywords(json, scope.isNew, place, (one, inner) => this.#schema(one, scope, inner))
-    keywords.schemasByName('definitions')
-    keywords.schemasByName('$defs')
-    const own = rulesOf(keywords)
+    const keywords = new Keywords(json, scope, place, (one, inner) => this.#schema(one, scope, inner))
     const target = keywords.string('$ref') ?? keywords.string('$dynamicRef') ?? keywords.string('$recursiveRef')
-    const rules: Rules = target === undefined || scope.isRecent ? own : own.hasDefault ? { hasDefault: true } : {}
+    const rules: Rules = target === undefined || scope.isRecent ? rulesOf(keywords) : {}
+    if (json.has('default')) rules.hasDefault = true
+    this.hasPatterns ||= rules.pattern !== undefined || rules.patternProperties !== undefined
     this.#parsed.set(json, rules)
     if (target !== undefined) {
       this.deferred.push(() => {
@@ -98,6 +122,7 @@ class Parser {
     const isPointer = fragment === '' || fragment.startsWith('/')
     const json = isPointer ? follow(document?.json, fragment) : this.#resources.get(`${own?.base}#${fragment}`)?.json
     if (json !== undefined) return this.#schema(json, own!, place)
+    if (META_SCHEMA.test(base ?? name)) return fragment === '' ? { types: new Set(['boolean', 'object']) } : {}
     if (!scope.isNew) return { unresolved: target }
     throw place.error(`the $ref ${quote(target)} is neither in the schema nor in its references`)
   }
@@ -129,7 +154,7 @@ function rulesOf(keywords: Keywords): Rules {
     types: typesOf(keywords),
     values: valuesOf(keywords),
     bounds: boundsOf(keywords),
-    multipleOf: keywords.number('multipleOf', 'a positive number', (value) => value > 0),
+    multipleOf: keywords.number('multipleOf', 'a number other than 0', (value) => value !== 0),
     pattern: keywords.string('pattern'),
     uniqueItems: keywords.get('uniqueItems', 'true or false', (value) => typeof value === 'boolean'),
     prefixItems: keywords.schemas(isTuple ? 'items' : 'prefixItems'),
@@ -141,12 +166,11 @@ function rulesOf(keywords: Keywords): Rules {
     allOf: keywords.schemas('allOf'),
     anyOf: keywords.schemas('anyOf'),
     oneOf: keywords.schemas('oneOf'),
-    hasDefault: json.has('default') || undefined,
   }
   const rules: Rules = Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined))
   for (const name of SUBSCHEMAS) if (json.has(name)) rules[name] = keywords.schema(name)
   for (const name of COUNT_KEYWORDS) {
-    if (json.has(name)) rules[name] = keywords.number(name, 'a count', (value) => Number.isInteger(value) && value >= 0)
+    if (json.has(name)) rules[name] = keywords.number(name, 'a count', Number.isInteger)?.value
   }
   if (rules.contains !== undefined) rules.minContains ??= 1
   return rules
@@ -204,22 +228,22 @@ class Keywords {
   readonly json: JsonObject
   readonly place: Place
   readonly parse: (json: Json, place: Place) => Rules
-  readonly #isNew: boolean
+  readonly #scope: Scope
 
-  constructor(json: JsonObject, isNew: boolean, place: Place, parse: Keywords['parse']) {
+  constructor(json: JsonObject, scope: Scope, place: Place, parse: Keywords['parse']) {
     this.json = json
     this.place = place
     this.parse = parse
-    this.#isNew = isNew
+    this.#scope = scope
   }
 
   get<Value extends Json>(name: string, expected: string, fits: (json: Json) => json is Value): Value | undefined {
     const value = this.json.get(name)
     if (value === undefined || fits(value)) return value
     // Draft 3 has `"required": true` on a property. It is common in old schemas, and later drafts give it no meaning.
-    if (this.#isNew && !(name === 'required' && typeof value === 'boolean')) {
-      throw mismatch(expected, value, this.place.at(name))
-    }
+    const isFree =
+      name === 'required' ? typeof value === 'boolean' : !this.#scope.isRecent && RECENT_KEYWORDS.test(name)
+    if (this.#scope.isNew && !isFree) throw mismatch(expected, value, this.place.at(name))
     return undefined
   }
 
@@ -227,8 +251,8 @@ class Keywords {
     return this.get(name, 'a string', (json) => typeof json === 'string')
   }
 
-  number(name: string, expected = 'a number', fits = (_: number) => true): number | undefined {
-    return this.get(name, expected, (json): json is JsonNumber => json instanceof JsonNumber && fits(json.value))?.value
+  number(name: string, expected = 'a number', fits = (_: number) => true): JsonNumber | undefined {
+    return this.get(name, expected, (json): json is JsonNumber => json instanceof JsonNumber && fits(json.value))
   }
 
   object(name: string): JsonObject | undefined {
@@ -236,7 +260,7 @@ class Keywords {
   }
 
   schema(name: string): Rules | undefined {
-    const json = this.json.get(name)
+    const json = this.get(name, 'a schema', (one) => one instanceof Map || typeof one === 'boolean')
     return json === undefined ? undefined : this.parse(json, this.place.at(name))
   }
 

@@ -1,6 +1,7 @@
 // A JSON Schema in one form for all drafts from 4 to 2020-12, with its references resolved.
 
-import { type Json, JsonNumber, kindOf, printJson } from '../json.ts'
+import { compareNumbers, decimalOf, isInteger } from '../decimal.ts'
+import { describe, type Json, JsonNumber, kindOf, printJson } from '../json.ts'
 import type { Place } from '../place.ts'
 
 /** The type `number` is `integer` and `fraction`, so that no two of these overlap. */
@@ -37,7 +38,7 @@ export const SUBSCHEMAS = [
 export interface Bound {
   /** 1 for a minimum, and -1 for a maximum. */
   readonly direction: 1 | -1
-  readonly value: number
+  readonly value: JsonNumber
   readonly isExclusive: boolean
 }
 
@@ -48,7 +49,7 @@ export interface Rules extends Partial<Record<CountKeyword, number> & Record<(ty
   /** Those of `enum` or `const`, by `keyOf`. */
   values?: ReadonlyMap<string, Json>
   bounds?: readonly Bound[]
-  multipleOf?: number
+  multipleOf?: JsonNumber
   pattern?: string
   uniqueItems?: boolean
   prefixItems?: readonly Rules[]
@@ -71,7 +72,7 @@ export interface Rules extends Partial<Record<CountKeyword, number> & Record<(ty
 export function typeOf(json: Json): ValueType {
   const kind = kindOf(json)
   if (kind !== 'number') return kind
-  return json instanceof JsonNumber && Number.isInteger(json.value) ? 'integer' : 'fraction'
+  return json instanceof JsonNumber && isInteger(json) ? 'integer' : 'fraction'
 }
 
 export function typeNames(types: Iterable<ValueType>): string {
@@ -84,7 +85,7 @@ export function typeNames(types: Iterable<ValueType>): string {
 export function keyOf(root: Json, place: Place): string {
   function canonical(json: Json): Json {
     place.spend(2)
-    if (json instanceof JsonNumber) return /^-?\d{16,}$/.test(json.text) ? json : new JsonNumber(json.value + 0)
+    if (json instanceof JsonNumber) return canonicalNumber(json, place)
     if (Array.isArray(json)) return json.map(canonical)
     return json instanceof Map ? new Map([...json.keys()].sort().map((key) => [key, canonical(json.get(key)!)])) : json
   }
@@ -95,12 +96,15 @@ export function keyOf(root: Json, place: Place): string {
 
 export function boundText({ direction, value, isExclusive }: Bound): string {
   const [inclusive, exclusive] = direction === 1 ? ['at least', 'more than'] : ['at most', 'less than']
-  return `${isExclusive ? exclusive : inclusive} ${value}`
+  return `${isExclusive ? exclusive : inclusive} ${describe(value)}`
 }
 
-/** With a tolerance, because 0.3 / 0.1 is not 3 in binary floating point. */
-export function isMultiple(value: number, divisor: number): boolean {
-  if (Number.isInteger(divisor)) return value % divisor === 0
-  const quotient = value / divisor
-  return Math.abs(quotient - Math.round(quotient)) <= 4 * Number.EPSILON * Math.abs(quotient)
+function canonicalNumber(json: JsonNumber, place: Place): JsonNumber {
+  const short = new JsonNumber(json.value + 0)
+  if (Number.isFinite(json.value) && compareNumbers(json, short, place) === 0) return short
+  const exact = decimalOf(json.text)
+  if (exact === undefined) return json
+  return new JsonNumber(
+    `${exact.sign < 0 ? '-' : ''}${exact.digits}${exact.exponent === 0 ? '' : `e${exact.exponent}`}`,
+  )
 }

@@ -1,10 +1,11 @@
-// Checks a value against a JSON Schema. The validators on npm either compile a schema to code, or run its patterns
-// with backtracking and its `anyOf` without a limit.
+// Checks a value against a JSON Schema. The validators on npm either compile a schema to code, or round
+// its numbers.
 
+import { compareNumbers, isMultiple } from '../decimal.ts'
 import { describe, type Json, JsonNumber, type JsonObject } from '../json.ts'
 import { listOf, type Place, quote } from '../place.ts'
 import { Patterns } from './patterns.ts'
-import { boundText, isMultiple, keyOf, type Rules, typeNames, typeOf } from './rules.ts'
+import { boundText, keyOf, type Rules, typeNames, typeOf } from './rules.ts'
 
 export interface Violation {
   readonly place: Place
@@ -20,6 +21,7 @@ export class Validator {
   /** Returns the first violation. */
   check(rules: Rules, json: Json, place: Place, outer?: Evaluated): Violation | undefined {
     place.spend(2)
+    if (json instanceof JsonNumber) place.spendOn(json.text)
     const what = this.#checkItself(rules, json, place)
     if (what !== undefined) return { place, what }
     const rest = json instanceof Map ? rules.unevaluatedProperties : Array.isArray(json) && rules.unevaluatedItems
@@ -60,12 +62,12 @@ export class Validator {
     if (rules.values?.has(keyOf(json, place)) === false) return expected(`one of ${listOf(rules.values.keys())}`)
     if (json instanceof JsonNumber) {
       for (const bound of rules.bounds ?? []) {
-        const margin = (json.value - bound.value) * bound.direction
+        const margin = compareNumbers(json, bound.value, place) * bound.direction
         if (margin < 0 || (margin === 0 && bound.isExclusive)) return expected(boundText(bound))
       }
       const { multipleOf } = rules
-      if (multipleOf !== undefined && !isMultiple(json.value, multipleOf))
-        return expected(`a multiple of ${multipleOf}`)
+      if (multipleOf !== undefined && !isMultiple(json, multipleOf, place))
+        return expected(`a multiple of ${describe(multipleOf)}`)
     }
     if (typeof json !== 'string') return undefined
     if (rules.pattern !== undefined && !this.patterns.matches(rules.pattern, json, place)) {

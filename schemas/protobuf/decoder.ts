@@ -1,19 +1,19 @@
 // From a Protobuf record to JSON.
 
 import { BinaryReader } from '@bufbuild/protobuf/wire'
-import { type Json, JsonNumber, type JsonObject, STEPS_PER_OBJECT } from '../json.ts'
+import { type Json, JsonNumber, type JsonObject, newObject } from '../json.ts'
 import { MAX_DEPTH } from '../limits.ts'
-import { Place } from '../place.ts'
+import type { Place } from '../place.ts'
 import { bytesToJson, floatToJson, integerToJson, textToJson } from '../scalars.ts'
+import { SchemaError } from '../schema.ts'
 import { enumOf, type Field, type Message, mapEntryOf, messageOf, type ProtoFile } from './model.ts'
-import { SHORT_FORMS, TYPE_MEMBER, UNKNOWN_MEMBER } from './well-known.ts'
+import { ANY, hasSpecialForm, NULL_VALUE, packedType, SHORT_FORMS, TYPE_MEMBER, UNKNOWN_MEMBER } from './well-known.ts'
 import { effectiveValues, readMessage, scalarOf, traitsOf, type WireValue } from './wire.ts'
 
-export function decodeProtobuf(file: ProtoFile, body: Uint8Array): Json {
-  const root = Place.start('invalid-data')
+export function decodeProtobuf(file: ProtoFile, body: Uint8Array, root: Place): Json {
   const reader = new BinaryReader(body)
   const type = readIndexes(file, reader, root)
-  const members = decodeMessage(type, body.subarray(reader.pos), root)
+  const members = decodeMessage(file, type, body.subarray(reader.pos), root)
   return type === file.messages[0] ? members : new Map([[TYPE_MEMBER, type.fullName], ...members])
 }
 
@@ -35,27 +35,27 @@ function readIndexes(file: ProtoFile, reader: BinaryReader, place: Place): Messa
   return type
 }
 
-function decodeMessage(type: Message, bytes: Uint8Array, place: Place): JsonObject {
+function decodeMessage(file: ProtoFile, type: Message, bytes: Uint8Array, place: Place): JsonObject {
   const { values, unknown } = readMessage(bytes, (number) => type.byNumber.get(number), place)
-  place.spend(STEPS_PER_OBJECT + type.fields.length / 4)
-  const members: JsonObject = new Map()
+  place.spend(type.fields.length / 4)
+  const members = newObject(place)
   for (const field of type.fields) {
     const found = values.get(field)
     if (found === undefined && !type.isMapEntry && traitsOf(field, type.file, place).hasPresence) continue
     const inner = place.at(type.isMapEntry ? undefined : field.name)
-    members.set(field.name, decodeField(field, effectiveValues(field, found ?? [], inner), inner))
+    members.set(field.name, decodeField(file, field, effectiveValues(field, found ?? [], inner), inner))
   }
   if (unknown.length > 0) members.set(UNKNOWN_MEMBER, bytesToJson(Buffer.concat(unknown)))
   return members
 }
 
-function decodeField(field: Field, values: readonly WireValue[], place: Place): Json {
-  if (field.label !== 'repeated') return decodeValue(field, values[0] ?? zeroOf(field), place)
-  const items = values.map((value, index) => decodeValue(field, value, place.at(index)))
+function decodeField(file: ProtoFile, field: Field, values: readonly WireValue[], place: Place): Json {
+  if (field.label !== 'repeated') return decodeValue(file, field, values[0] ?? zeroOf(field), place)
+  place.retain(1)
+  const items = values.map((value, index) => decodeValue(file, field, value, place.at(index)))
   const entry = mapEntryOf(field)
   if (entry === undefined) return items
-  place.spend(STEPS_PER_OBJECT)
-  const map: JsonObject = new Map()
+  const map = newObject(place)
   for (const item of items.filter((one) => one instanceof Map)) {
     const key = item.get(entry[0].name)
     map.set(key instanceof JsonNumber ? key.text : String(key), item.get(entry[1].name)!)
@@ -63,15 +63,40 @@ function decodeField(field: Field, values: readonly WireValue[], place: Place): 
   return map
 }
 
-function decodeValue(field: Field, value: WireValue, place: Place): Json {
+function decodeValue(file: ProtoFile, field: Field, value: WireValue, place: Place): Json {
+  place.retain(1)
+  if (value === 0n && enumOf(field)?.fullName === NULL_VALUE) return null
   if (typeof value === 'boolean') return value
   if (typeof value === 'number') return floatToJson(value, field.type === 'float' ? 32 : 64, place)
   if (typeof value === 'bigint') return enumOf(field)?.names.get(Number(value)) ?? integerToJson(value)
   const message = messageOf(field)
   if (message === undefined) return field.type === 'string' ? textToJson(value, place) : bytesToJson(value)
-  const members = decodeMessage(message, value, place)
-  const short = SHORT_FORMS.get(message.fullName)?.shorten(members, place)
+  return decodeNested(file, message, value, place)
+}
+
+function decodeNested(file: ProtoFile, type: Message, bytes: Uint8Array, place: Place): Json {
+  const members = decodeMessage(file, type, bytes, place)
+  const short =
+    type.fullName === ANY ? unpack(file, members, place) : SHORT_FORMS.get(type.fullName)?.shorten(members, place)
   return short === undefined ? members : short
+}
+
+/** Undefined if the type is unknown or the bytes do not fit it. The Any is then shown with its URL and its bytes. */
+function unpack(file: ProtoFile, any: JsonObject, place: Place): Json | undefined {
+  const [url, value] = [any.get('type_url'), any.get('value')]
+  if (any.size !== 2 || url === undefined || typeof value !== 'string') return undefined
+  if (url === '' && value === '') return new Map()
+  const type = packedType(url, file)
+  if (type === undefined) return undefined
+  place.retain(value.length / 32) // Every level of nesting copies the bytes.
+  try {
+    const json = decodeNested(file, type, Buffer.from(value, 'base64'), place.at())
+    const members = json instanceof Map && !hasSpecialForm(type) ? json : new Map([['value', json]])
+    return new Map([[TYPE_MEMBER, url], ...members])
+  } catch (error) {
+    if (error instanceof SchemaError && error.reason === 'invalid-data') return undefined
+    throw error
+  }
 }
 
 const NO_BYTES = new Uint8Array()

@@ -21,6 +21,7 @@ import {
   qualify,
   SCALARS,
   STEPS_PER_TYPE,
+  VISIBILITIES,
 } from './model.ts'
 import { isIdentifier, unescaped } from './tokens.ts'
 
@@ -94,6 +95,7 @@ export function fromDescriptor(proto: wkt.FileDescriptorProto, root: Place): [Pr
     const scope = qualify(outerScope, message.name)
     const place = outer.at(message.name)
     place.spend(STEPS_PER_TYPE + ((1 + proto.field.length) * scope.length) / 32)
+    message.visibility = VISIBILITIES[proto.visibility]
     message.isMapEntry = proto.options?.mapEntry ?? false
     optionsOf(wkt.MessageOptionsSchema, proto.options, message.options)
     const oneofs = proto.oneofDecl.map(({ name, options }) => ({
@@ -118,6 +120,7 @@ export function fromDescriptor(proto: wkt.FileDescriptorProto, root: Place): [Pr
   function readEnum(proto: wkt.EnumDescriptorProto, place: Place): Enum {
     place.spend(STEPS_PER_TYPE)
     const result = newEnum(identifier(proto.name, place))
+    result.visibility = VISIBILITIES[proto.visibility]
     optionsOf(wkt.EnumOptionsSchema, proto.options, result.options)
     for (const { name, number, options } of proto.value) {
       const decoded = optionsOf(wkt.EnumValueOptionsSchema, options)
@@ -134,6 +137,7 @@ export function fromDescriptor(proto: wkt.FileDescriptorProto, root: Place): [Pr
   proto.dependency.forEach((path, index) => {
     file.imports.push({ path, modifier: publics.has(index) ? 'public' : weaks.has(index) ? 'weak' : '' })
   })
+  for (const path of proto.optionDependency) file.imports.push({ path, modifier: 'option' })
   optionsOf(wkt.FileOptionsSchema, proto.options, file.options)
   const parts = { messages: proto.messageType, enums: proto.enumType, extensions: proto.extension, oneofs: [] }
   readDefinitions(file, parts, file.package, root)

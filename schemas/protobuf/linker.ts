@@ -58,7 +58,12 @@ export function link(file: ProtoFile, imported: ReadonlyMap<string, ProtoFile>, 
 
   function typeNamed(name: string, scope: string, place: Place): Message | Enum {
     const type = lookUp(file, name, scope, place, (found) => found.kind !== 'extension')
-    if (type === undefined && isNew) throw place.error(`the type ${quote(name)} is not defined or not imported`)
+    if (type === undefined && isNew) {
+      // A missing import is no error by itself, because many serve only options.
+      const missing = file.imports.find(({ path }) => !imported.has(path))
+      const cause = missing && `, and the import ${quote(missing.path)} is neither a reference nor built in`
+      throw place.error(`the type ${quote(name)} is not defined${cause ?? ' or not imported'}`)
+    }
     return type ?? newMessage(name.replace(/^\./, ''), file)
   }
 

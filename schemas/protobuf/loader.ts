@@ -27,7 +27,6 @@ export function loadProto(text: string, references: ReadonlyMap<string, string>,
       if (loading.has(path)) throw place.error(`${quote(path)} imports itself`)
       const imported = files.get(path) ?? loadImport(path)
       if (imported !== undefined) files.set(path, imported)
-      else if (isNew) throw place.error(`the import ${quote(path)} is neither a reference nor built in`)
     }
     link(file, files, isNew, place)
     const decoder = encodedOptions.length === 0 ? undefined : new OptionDecoder(file, place)

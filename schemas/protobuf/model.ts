@@ -75,9 +75,14 @@ export interface Container extends Declaration {
   readonly extends: Extend[]
 }
 
+/** By their numbers in SymbolVisibility. */
+export const VISIBILITIES = [undefined, 'local', 'export'] as const
+
 interface Type extends Declaration {
   /** The linker sets the full name. */
   fullName: string
+  /** Since edition 2024, a type can say whether other files may use it. */
+  visibility?: (typeof VISIBILITIES)[number]
   readonly reservedRanges: Range[]
   readonly reservedNames: string[]
 }
@@ -127,7 +132,7 @@ export interface ProtoFile extends Container {
   /** `proto2`, `proto3`, an edition's year, or empty, which means proto2. */
   syntax: string
   package: string
-  readonly imports: { readonly path: string; readonly modifier: '' | 'public' | 'weak' }[]
+  readonly imports: { readonly path: string; readonly modifier: '' | 'public' | 'weak' | 'option' }[]
   readonly services: Service[]
   /** The linker fills these by full name: what the file can use, and what a file that imports it can use. */
   readonly visible: Map<string, Definition>

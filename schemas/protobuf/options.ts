@@ -65,16 +65,19 @@ export function constantOf(field: Field, value: OptionValue, place: Place): Wire
     if (!Buffer.isBuffer(value) || (scalar === 'string' && !Buffer.from(value.toString()).equals(value))) throw unfit()
     return value
   }
-  if (typeof value !== 'string' || messageOf(field) !== undefined) throw unfit()
+  // Confluent's registry also takes these values in quotes.
+  const word = Buffer.isBuffer(value) ? value.toString() : value
+  if (typeof word !== 'string' || word === '' || messageOf(field) !== undefined) throw unfit()
   if (scalar === 'bool') {
-    if (value !== 'true' && value !== 'false') throw unfit()
-    return value === 'true'
+    if (!/^([Tt]rue|[Ff]alse|[tf01])$/.test(word)) throw unfit()
+    return /^[Tt1]/.test(word)
   }
-  const integer = enumOf(field)?.numbers.get(value) ?? integerLiteral(value)
+  const integer = enumOf(field)?.numbers.get(word) ?? integerLiteral(word)
   if (scalar === 'float' || scalar === 'double') {
-    const number = Number(value === '-0' ? value : (integer ?? value))
-    if (Number.isNaN(number) && !NON_FINITE.has(value)) throw unfit()
-    return NON_FINITE.get(value) ?? (scalar === 'float' ? Math.fround(number) : number)
+    const number = Number(word === '-0' ? word : (integer ?? word.replace(/(?<=[\d.])f$/i, '')))
+    const nonFinite = NON_FINITE.get(word.toLowerCase().replace('infinity', 'inf').replace('-nan', 'nan'))
+    if (Number.isNaN(number) && nonFinite === undefined) throw unfit()
+    return nonFinite ?? (scalar === 'float' ? Math.fround(number) : number)
   }
   if (integer === undefined) throw unfit()
   return integerOf(String(integer), ...rangeOf(scalar), place)

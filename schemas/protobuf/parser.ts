@@ -23,14 +23,16 @@ import {
   type Range,
   type Service,
   STEPS_PER_TYPE,
+  VISIBILITIES,
 } from './model.ts'
-import { Tokens } from './tokens.ts'
+import { isIdentifier, Tokens } from './tokens.ts'
 
 export function parseProto(text: string, place: Place): ProtoFile {
   return new Parser(text, place).file()
 }
 
 const LABELS = ['optional', 'required', 'repeated'] as const
+const IMPORT_MODIFIERS = ['public', 'weak', 'option'] as const
 
 class Parser {
   readonly #tokens: Tokens
@@ -69,7 +71,7 @@ class Parser {
       if (tokens.next === '.') throw tokens.expected('a name')
       file.package = tokens.dottedName()
     } else if (tokens.accept('import')) {
-      const modifier = tokens.accept('public') ? 'public' : tokens.accept('weak') ? 'weak' : ''
+      const modifier = IMPORT_MODIFIERS.find((one) => tokens.accept(one)) ?? ''
       file.imports.push({ modifier, path: tokens.string().toString() })
     } else {
       throw tokens.expected('a declaration such as "message"')
@@ -85,10 +87,14 @@ class Parser {
   /** Reads a message, an enum or an extend, if one comes next. */
   #definition(container: Container, place: Place): boolean {
     const tokens = this.#tokens
+    const visibility = this.#visibility()
+    // A field's type may be in a package that is called `message` or `enum`.
+    if (/^(message|enum)$/.test(tokens.next) && tokens.peek(1)[0] === '.') return false
     if (tokens.accept('message')) {
       this.#message(tokens.identifier(), container, place)
+      container.messages.at(-1)!.visibility = visibility
     } else if (tokens.accept('enum')) {
-      container.enums.push(this.#enum(place))
+      container.enums.push({ ...this.#enum(place), visibility })
     } else if (tokens.accept('extend')) {
       const fields: Field[] = []
       container.extends.push({ typeName: tokens.dottedName(), type: undefined, fields })
@@ -98,6 +104,16 @@ class Parser {
       return false
     }
     return true
+  }
+
+  /** In `local message = 1;`, the same words are a field's type and name. */
+  #visibility(): Message['visibility'] {
+    const visibility = VISIBILITIES.find((one) => one === this.#tokens.next)
+    if (visibility === undefined) return undefined
+    const [kind, name] = this.#tokens.peek(2)
+    if ((kind !== 'message' && kind !== 'enum') || name === '=') return undefined
+    this.#tokens.take()
+    return visibility
   }
 
   #message(name: string, container: Container, outer: Place): void {
@@ -112,8 +128,10 @@ class Parser {
         this.#block(oneof, () => message.fields.push(this.#field(message, oneof, place)))
       } else if (tokens.accept('extensions')) {
         const ranges = this.#list(() => this.#range(MAX_FIELD_NUMBER))
+        const start = tokens.position
         const options = this.#shortOptions(place)
-        if (options.length > 0 && ranges.length > 1) throw tokens.error('extensions with options must be one range')
+        // Each range gets the options, so their cost counts for each.
+        place.spend((ranges.length - 1) * (tokens.position - start))
         for (const range of ranges) message.extensionRanges.push({ ...range, options })
         tokens.expect(';')
       } else {
@@ -195,7 +213,9 @@ class Parser {
     const tokens = this.#tokens
     const first = tokens.int32()
     const last = !tokens.accept('to') ? first : tokens.accept('max') ? max : tokens.int32()
-    if (last < first || last > max) throw tokens.error(`${first} to ${last} is not a valid range`)
+    // The extensions of a message set go beyond the numbers of fields. A descriptor stores the end plus one.
+    if (last < first || last > Math.max(max, MAX_ENUM_NUMBER - 1))
+      throw tokens.error(`${first} to ${last} is not a valid range`)
     return { first, last }
   }
 
@@ -258,15 +278,18 @@ class Parser {
     const tokens = this.#tokens
     if (tokens.isAtString) return tokens.string()
     if (tokens.accept('[')) {
-      const items = tokens.next === ']' ? [] : this.#list(() => this.#value(place.at()))
-      tokens.expect(']')
+      const items: OptionValue[] = []
+      while (!tokens.accept(']')) {
+        items.push(this.#value(place.at()))
+        if (tokens.next !== ']') tokens.expect(',')
+      }
       return items
     }
     const end = tokens.accept('{') ? '}' : tokens.accept('<') ? '>' : undefined
     if (end !== undefined) {
       const entries: Option[] = []
       while (!tokens.accept(end)) {
-        const name = tokens.next === '[' ? this.#enclosedName(']') : tokens.identifier()
+        const name = tokens.next === '[' ? this.#enclosedName(']') : tokens.dottedName()
         tokens.accept(':')
         entries.push({ name, value: this.#value(place.at()) })
         if (!tokens.accept(',')) tokens.accept(';')
@@ -276,7 +299,7 @@ class Parser {
     const sign = tokens.accept('-') ? '-' : ''
     if (sign === '') tokens.accept('+')
     if (!/^\.?\w/.test(tokens.next)) throw tokens.expected('a value')
-    return sign + tokens.take()
+    return sign + (isIdentifier(tokens.next) ? tokens.dottedName() : tokens.take())
   }
 
   #list<Item>(item: () => Item): Item[] {

@@ -31,6 +31,7 @@ export function printProto(file: ProtoFile, normalize: boolean): string {
 }
 
 const quoted = (text: string) => `"${escaped(Buffer.from(text))}"`
+const withVisibility = ({ visibility }: Message | Enum, head: string) => (visibility ? `${visibility} ${head}` : head)
 
 class Printer {
   readonly #file: ProtoFile
@@ -50,7 +51,7 @@ class Printer {
     if (file.syntax !== '') this.#line(`${EDITIONS.has(file.syntax) ? 'edition' : 'syntax'} = "${file.syntax}";`)
     if (file.package !== '') this.#line(`package ${file.package};`)
     this.#section(
-      this.#sorted(file.imports, ({ path }) => path),
+      this.#sorted(file.imports, ({ path, modifier }) => `${Number(modifier === 'option')}${path}`),
       ({ path, modifier }) => this.#line(`import ${modifier === '' ? '' : `${modifier} `}${quoted(path)};`),
     )
     this.#options(file)
@@ -93,7 +94,7 @@ class Printer {
         this.#message(next, `message ${next.name}`)
       }
     }
-    this.#block(head, () => {
+    this.#block(withVisibility(message, head), () => {
       this.#reserved(message, MAX_FIELD_NUMBER)
       this.#options(message)
       this.#section(fields.get(undefined) ?? [], (field) => {
@@ -140,7 +141,7 @@ class Printer {
   #enum(type: Enum): void {
     // The first value is the default, so it stays the first.
     const values = [...type.values.slice(0, 1), ...this.#sorted(type.values.slice(1), ({ number }) => number)]
-    this.#block(`enum ${type.name}`, () => {
+    this.#block(withVisibility(type, `enum ${type.name}`), () => {
       this.#reserved(type, MAX_ENUM_NUMBER)
       this.#options(type)
       this.#section(values, ({ name, number, options }) =>

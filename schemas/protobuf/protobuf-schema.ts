@@ -1,6 +1,6 @@
 // A Protobuf schema behind the interface that all formats share.
 
-import { checkJsonSize, parseJson, printJson } from '../json.ts'
+import { decodeRecord, encodeRecord } from '../json.ts'
 import { Place } from '../place.ts'
 import { bytesToJson } from '../scalars.ts'
 import { differentTypes, type Schema } from '../schema.ts'
@@ -37,12 +37,10 @@ export class ProtobufSchema implements Schema {
   }
 
   decode(body: Uint8Array): string {
-    checkJsonSize(body.length)
-    return printJson(decodeProtobuf(this.#file, body))
+    return decodeRecord(body, (root) => decodeProtobuf(this.#file, body, root))
   }
 
-  encode(json: string, message?: string): Uint8Array {
-    const root = Place.start('invalid-data')
-    return encodeProtobuf(this.#file, parseJson(json, root), message, root)
+  encode(text: string, message?: string): Uint8Array {
+    return encodeRecord(text, (json, root) => encodeProtobuf(this.#file, json, message, root))
   }
 }

@@ -17,6 +17,7 @@ import {
   optionOf,
   type ProtoFile,
   SCALARS,
+  VISIBILITIES,
 } from './model.ts'
 import { constantOf, constantText, encodeOptions } from './options.ts'
 import { escaped } from './tokens.ts'
@@ -91,6 +92,7 @@ export function toDescriptor(file: ProtoFile, root: Place): Uint8Array {
     const options = type.isMapEntry ? [...type.options, { name: 'map_entry', value: 'true' }] : type.options
     return {
       name: type.name,
+      visibility: VISIBILITIES.indexOf(type.visibility) || undefined,
       field: fields,
       oneofDecl,
       nestedType: type.messages.map((one) => message(one, place)),
@@ -109,6 +111,7 @@ export function toDescriptor(file: ProtoFile, root: Place): Uint8Array {
   function enumeration(type: Enum, place: Place) {
     return {
       name: type.name,
+      visibility: VISIBILITIES.indexOf(type.visibility) || undefined,
       value: type.values.map(({ name, number, options }) => ({
         name,
         number,
@@ -122,13 +125,15 @@ export function toDescriptor(file: ProtoFile, root: Place): Uint8Array {
 
   const scope = file.package
   const edition = EDITIONS.get(file.syntax)
-  const importsThatAre = (modifier: string) => file.imports.flatMap((one, at) => (one.modifier === modifier ? at : []))
+  const imports = file.imports.filter(({ modifier }) => modifier !== 'option')
+  const importsThatAre = (modifier: string) => imports.flatMap((one, at) => (one.modifier === modifier ? at : []))
   const proto = create(wkt.FileDescriptorProtoSchema, {
     name: FILE_NAME,
     package: scope || undefined,
     syntax: edition !== undefined ? 'editions' : file.syntax === 'proto3' ? 'proto3' : undefined,
     edition,
-    dependency: file.imports.map(({ path }) => path),
+    dependency: imports.map(({ path }) => path),
+    optionDependency: file.imports.flatMap(({ path, modifier }) => (modifier === 'option' ? path : [])),
     publicDependency: importsThatAre('public'),
     weakDependency: importsThatAre('weak'),
     messageType: file.messages.map((one) => message(one, root)),

@@ -3,9 +3,10 @@
 import { type Place, quote } from '../place.ts'
 import { SchemaError } from '../schema.ts'
 
-const SPACE_OR_COMMENT = /\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\//y
-const WORD = /[A-Za-z_]\w*|0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?/y
-const IDENTIFIER = /^[A-Za-z_]\w*$/
+const SPACE_OR_COMMENT = /\s+|\/\/[^\r\n]*|\/\*[\s\S]*?\*\//y
+/** Unlike protoc, Confluent's registry takes dashes in names, which tools derive from the names of topics. */
+const WORD = /[A-Za-z_][\w-]*|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]\d)?\w*/y
+const IDENTIFIER = /^[A-Za-z_][\w-]*$/
 const STEPS_PER_TOKEN = 3
 
 export function isIdentifier(text: string): boolean {
@@ -42,9 +43,13 @@ export class Tokens {
     let end = this.#start + 1
     if (first !== '"' && first !== "'") return end
     for (; this.#text[end] !== first; end += this.#text[end] === '\\' ? 2 : 1) {
-      if (end >= this.#text.length || this.#text[end] === '\n') throw this.error('the string does not end')
+      if (end >= this.#text.length) throw this.error('the string does not end')
     }
     return end + 1
+  }
+
+  get position(): number {
+    return this.#start
   }
 
   get isAtString(): boolean {
@@ -55,6 +60,16 @@ export class Tokens {
     const found = this.next === token
     if (found) this.take()
     return found
+  }
+
+  /** The tokens after `next`, which are not taken. */
+  peek(count: number): string[] {
+    const [start, next] = [this.#start, this.next]
+    this.take()
+    const tokens = Array.from({ length: count }, () => this.take())
+    this.#start = start
+    this.next = next
+    return tokens
   }
 
   expect(token: string): void {
@@ -69,7 +84,8 @@ export class Tokens {
   /** Identifiers joined by dots, perhaps with a dot in front. */
   dottedName(): string {
     let name = (this.accept('.') ? '.' : '') + this.identifier()
-    while (this.accept('.')) name += `.${this.identifier()}`
+    // A part that begins with a digit is one token with its dot.
+    while (this.next.startsWith('.')) name += this.accept('.') ? `.${this.identifier()}` : this.take()
     return name
   }
 
@@ -93,8 +109,8 @@ export class Tokens {
   }
 
   error(what: string): SchemaError {
-    const before = this.#text.slice(0, this.#start)
-    const position = `line ${before.split('\n').length}, column ${this.#start - before.lastIndexOf('\n')}`
+    const lines = this.#text.slice(0, this.#start).split(/\r\n?|\n/)
+    const position = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
     return new SchemaError('invalid-schema', this.#place.say(`${position}: ${what}`))
   }
 }

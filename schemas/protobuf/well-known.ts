@@ -4,6 +4,8 @@
 import { type Json, JsonNumber, type JsonObject, kindOf } from '../json.ts'
 import type { Place } from '../place.ts'
 import { mismatch, timeOf, timeToText } from '../scalars.ts'
+import { builtInFile } from './built-in.ts'
+import { camelCase, type Message, type ProtoFile } from './model.ts'
 
 export interface ShortForm {
   /** Undefined if the value has no short form. */
@@ -77,18 +79,54 @@ const value: ShortForm = {
   expand: (json) => new Map([[VALUE_FIELDS[kindOf(json)], json ?? 'NULL_VALUE']]),
 }
 
+const snakeCase = (path: string) => path.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+
+const fieldMask: ShortForm = {
+  shorten(members) {
+    const paths = members.get('paths')
+    const survives = (path: Json): path is string =>
+      typeof path === 'string' && /^[^,]+$/.test(path) && snakeCase(camelCase(path)) === path
+    return members.size === 1 && Array.isArray(paths) && paths.every(survives) ? paths.map(camelCase).join() : undefined
+  },
+  expand(json, place) {
+    if (json instanceof Map) return json
+    if (typeof json !== 'string') throw mismatch('paths like "user.displayName,photo"', json, place)
+    const paths = json === '' ? [] : json.split(',')
+    place.retain(paths.length)
+    return new Map([['paths', paths.map(snakeCase)]])
+  },
+}
+
 const WRAPPED = ['Double', 'Float', 'Int64', 'UInt64', 'Int32', 'UInt32', 'Bool', 'String', 'Bytes']
 
 export const SHORT_FORMS: ReadonlyMap<string, ShortForm> = new Map([
   ['google.protobuf.Timestamp', timestamp],
   ['google.protobuf.Duration', duration],
+  ['google.protobuf.FieldMask', fieldMask],
   ['google.protobuf.Struct', wrapperOf('fields')],
   ['google.protobuf.ListValue', wrapperOf('values')],
   ['google.protobuf.Value', value],
   ...WRAPPED.map((name) => [`google.protobuf.${name}Value`, wrapperOf('value')] as const),
 ])
 
-/** The member that names the message of a record, unless that is the first of its file. */
+export const ANY = 'google.protobuf.Any'
+export const NULL_VALUE = 'google.protobuf.NullValue'
+
+const WELL_KNOWN_FILES = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timestamp', 'wrappers']
+
+/** The message that the URL of an Any names, if the file can use it or it is well known. */
+export function packedType(url: Json | undefined, file: ProtoFile): Message | undefined {
+  if (typeof url !== 'string') return undefined
+  const fullName = url.slice(url.lastIndexOf('/') + 1)
+  let found = file.visible.get(fullName)
+  for (const name of WELL_KNOWN_FILES) found ??= builtInFile(`google/protobuf/${name}.proto`)?.exported.get(fullName)
+  return found?.kind === 'message' ? found : undefined
+}
+
+/** An Any has such a message in its member `value`, and the fields of any other as its own members. */
+export const hasSpecialForm = ({ fullName }: Message): boolean => fullName === ANY || SHORT_FORMS.has(fullName)
+
+/** The member that names the message of an Any, or of a record unless that is the first of its file. */
 export const TYPE_MEMBER = '@type'
 /** The member that holds the fields that the schema lacks, in base64. */
 export const UNKNOWN_MEMBER = '@unknown'

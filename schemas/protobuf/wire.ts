@@ -4,7 +4,16 @@
 import { BinaryReader, type BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import type { Place } from '../place.ts'
 import { SchemaError } from '../schema.ts'
-import { EDITIONS, type Field, messageOf, optionOf, type ProtoFile, type Scalar } from './model.ts'
+import {
+  type Declaration,
+  EDITIONS,
+  type Field,
+  messageOf,
+  type OptionValue,
+  optionOf,
+  type ProtoFile,
+  type Scalar,
+} from './model.ts'
 
 /** Bytes stand for a string or an encoded message too. Integers and the values of enums are bigints. */
 export type WireValue = bigint | number | boolean | Uint8Array
@@ -40,22 +49,27 @@ export function traitsOf(field: Field, file: ProtoFile, place: Place): Traits {
   if (known !== undefined) return known
   const isEdition = EDITIONS.has(file.syntax)
   if (isEdition) place.spendOn(file.options)
-  const feature = (name: string) => (isEdition ? (optionOf(field, name) ?? optionOf(file, name)) : undefined)
-  const presence = feature('features.field_presence')
+  const feature = (name: string) => (isEdition ? (featureOf(field, name) ?? featureOf(file, name)) : undefined)
+  const presence = feature('field_presence')
   const isMessage = messageOf(field) !== undefined
   const isImplicit = field.label === '' && (file.syntax === 'proto3' || presence === 'IMPLICIT')
-  const packsByDefault = isEdition
-    ? feature('features.repeated_field_encoding') !== 'EXPANDED'
-    : file.syntax === 'proto3'
-  const isDelimited = isMessage && field.shorthand !== 'map' && feature('features.message_encoding') === 'DELIMITED'
+  const packsByDefault = isEdition ? feature('repeated_field_encoding') !== 'EXPANDED' : file.syntax === 'proto3'
+  const isDelimited = isMessage && field.shorthand !== 'map' && feature('message_encoding') === 'DELIMITED'
   const traits = {
     isRequired: field.label === 'required' || presence === 'LEGACY_REQUIRED',
     hasPresence: field.label !== 'repeated' && (!isImplicit || isMessage || field.oneof !== undefined),
-    isPacked: isPackable(field) && (optionOf(field, 'packed') ?? String(packsByDefault)) === 'true',
+    isPacked: isPackable(field) && String(optionOf(field, 'packed') ?? packsByDefault) === 'true',
     isGroup: field.shorthand === 'group' || isDelimited,
   }
   knownTraits.set(field, traits)
   return traits
+}
+
+/** A feature is set as `features.name = VALUE` or as `features = { name: VALUE }`. */
+function featureOf(owner: Declaration, name: string): OptionValue | undefined {
+  const all = optionOf(owner, 'features')
+  const entries = typeof all === 'object' && Array.isArray(all.entries) ? all.entries : []
+  return optionOf(owner, `features.${name}`) ?? optionOf({ name, options: entries }, name)
 }
 
 function isPackable(field: Field): boolean {
@@ -70,6 +84,8 @@ export interface WireMessage {
 }
 
 const STEPS_PER_MESSAGE = 8
+/** A wire value counts as half, because it is released once its message is decoded. */
+const RETAINED_SHARE = 0.5
 
 export function readMessage(bytes: Uint8Array, find: (number: number) => Field | undefined, place: Place): WireMessage {
   place.spend(STEPS_PER_MESSAGE)
@@ -80,6 +96,7 @@ export function readMessage(bytes: Uint8Array, find: (number: number) => Field |
   try {
     while (reader.pos < reader.len) {
       place.spend(2)
+      place.retain(RETAINED_SHARE)
       const start = reader.pos
       field = undefined
       const [number, wireType] = reader.tag()
@@ -112,7 +129,10 @@ function readValues(reader: BinaryReader, field: Field, wireType: WireType, valu
     values.push(readScalar(reader, scalar))
   } else if (wireType === WireType.LengthDelimited && isPackable(field)) {
     const end = reader.uint32() + reader.pos
-    for (; reader.pos < end; place.spend(1)) values.push(readScalar(reader, scalar))
+    for (; reader.pos < end; place.spend(1)) {
+      place.retain(RETAINED_SHARE)
+      values.push(readScalar(reader, scalar))
+    }
     if (reader.pos > end) throw new RangeError('premature EOF')
   } else if (wireType === WireType.StartGroup && messageOf(field) !== undefined) {
     const group = reader.skip(wireType, field.number)

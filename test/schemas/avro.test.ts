@@ -118,6 +118,17 @@ t.test('encoding fills in defaults, and takes other notations', async (t) => {
     [[record('A', field('a', 'int')), record('B', field('b', 'int'))], '{"b":1}', '0202'],
     [logical('long', 'timestamp-millis'), '"1970-01-01T01:00:01+01:00"', 'd00f'],
     [money, '1.5', '040096'],
+    [money, '15e-1', '040096'],
+    [money, '"0E-8"', '0200'],
+    ['"long"', '9.223372036854775807e18', 'feffffffffffffffff01'],
+    ['"float"', '0.10000000149011612', 'cdcccc3d'],
+    ['"float"', '2097152.2', '0100004a'],
+    ['"double"', '0.10000000000000001', '9a9999999999b93f'],
+    [['float', 'double'], '0.1', '029a9999999999b93f'],
+    [['float', 'double'], '0.5', '000000003f'],
+    [['double', 'long'], '9223372036854775807', '02feffffffffffffffff01'],
+    [['bytes', 'string'], '"abcd"', '020861626364'],
+    [record('R', field('a', 'float', { default: Math.PI })), '{}', 'db0f4940'],
   ]) {
     t.equal(hex((await avro(type)).encode(json)), data, json)
   }
@@ -133,6 +144,14 @@ t.test('a value that does not fit is refused with its place', async (t) => {
     ['"int"', '2147483648', '$: expected a 32-bit integer'],
     [money, '"1.234"', '$: expected a decimal of at most 6 digits, 2 after the point'],
     [logical('int', 'date'), '"2023-02-30"', '$: expected an integer or a text like "2024-05-17"'],
+    ['"int"', '1.00000000000000000001', '$: expected a 32-bit integer'],
+    ['"float"', '1234567.891', '$: a 32-bit floating-point number cannot hold 1234567.891; the nearest is 1234567.9.'],
+    ['"float"', '1e-60', '$: a 32-bit floating-point number cannot hold'],
+    ['"double"', '9007199254740993', '$: a 64-bit floating-point number cannot hold'],
+    [money, '1e999999999', '$: expected a decimal'],
+    ['"bytes"', '"hi"', '$: expected bytes in base64'],
+    [order, '{"items":[],"items":[]}', '$.items: the member appears twice'],
+    [record('R', field('a', enumOf(['A']), { default: 'Z' })), '{}', '$.a: expected one of A'],
     [fixed(2), '"AA=="', '$: expected 2 bytes, found 1'],
     [enumOf(['A', 'B']), '"C"', '$: expected one of A, B, found "C"'],
   ]) {

@@ -19,7 +19,8 @@ t.test('an invalid schema is refused with its place, unless it is stored', async
   for (const [schema, expected] of [
     [open({ a: { type: 'text' } }), '$.properties.a.type: expected names of types, found "text"'],
     [open({ a: 'string' }), '$.properties.a: expected a schema'],
-    [{ minLength: -1 }, '$.minLength: expected a count'],
+    [{ minLength: 1.5 }, '$.minLength: expected a count'],
+    [{ $ref: '#/$defs/a', $defs: { a: { type: 'text' } } }, '$.$defs.a.type: expected names of types'],
     [{ $ref: '#/definitions/gone' }, 'is neither in the schema nor in its references'],
     [{ $ref: 'https://example.invalid/a.json' }, 'is neither in the schema nor in its references'],
   ]) {
@@ -63,7 +64,19 @@ t.test('encoding validates', async (t) => {
     [{ minimum: 1, exclusiveMinimum: true }, 2, 1, 'expected more than 1'],
     [{ multipleOf: 0.1 }, 0.3, 0.35, 'a multiple of 0.1'],
     [{ maxLength: 1 }, '"😀"', '"ab"', 'at most 1 characters, found 2'],
-    [{ pattern: '^(\\u0061+)+$' }, '"aa"', `"${'a'.repeat(100)}b"`, 'expected a match of'],
+    ...[
+      ['^(?!\\s*$).+', 'tulip', ' \u00a0'],
+      ['^(.)\\1$', '😀😀', 'ab'],
+      ['^a{1,2000}$', 'a'.repeat(2000), 'a'.repeat(2001)],
+      ['(?i)^(?=a)\\p{L}\\-$', 'A-', 'B-'],
+      ['\\A[[:alpha:]]\\z', 'a', '1'],
+      ['^(?!-)[\\w-.]+$', 'a-.', '-a'],
+    ].map(([pattern, good, bad]) => [{ pattern }, `"${good}"`, `"${bad}"`, 'expected a match of']),
+    ['{"maximum":9223372036854775807}', '9223372036854775807', '9223372036854775808', 'at most 9223372036854775807'],
+    ['{"exclusiveMaximum":0}', '-1e-400', '-0.0', 'less than 0'],
+    ['{"const":9007199254740993}', '9007199254740993.0', '9007199254740992.0', 'one of 9007199254740993'],
+    [{ multipleOf: 2 }, '1e400', '9007199254740993', 'a multiple of 2'],
+    [integer, '1.5e400', '1.00000000000000000001', 'expected integer'],
     [{ patternProperties: { '^x': string }, additionalProperties: false }, { xa: '' }, { xa: 1 }, '$.xa: '],
     [{ items: [string], additionalItems: integer }, ['', 1], ['', ''], '$[1]: '],
     [{ uniqueItems: true }, [1, '1'], [1, 1], '$[1]: the item appears twice'],
@@ -86,10 +99,11 @@ t.test('a schema cannot make validation run for ever', async (t) => {
   for (const [rules, expected] of [
     [{ $ref: '#' }, /^limit: .* levels/],
     [{ $ref: '#/all/0', all: [...doubling, {}] }, /^limit: .* steps/],
-    [{ pattern: '(?=a)' }, /^limit: .* not supported by RE2/],
+    [{ pattern: '^(?=(a+)+b)' }, /^limit: .* patterns takes more than/],
+    [{ pattern: '(?=a)\\Z' }, /^limit: .* cannot be run/],
   ]) {
     const schema = await schemaOf(rules)
-    t.match(await refusal(() => schema.encode('"a"')), expected)
+    t.match(await refusal(() => schema.encode(`"${'a'.repeat(100)}"`)), expected)
   }
 })
 
@@ -97,6 +111,7 @@ t.test('a reader is compatible if it accepts all that the writer does', async (t
   const extended = (properties) => ({ ...recent, allOf: [open(properties)], unevaluatedProperties: false })
   for (const [reader, writer, expected] of [
     [number, integer],
+    ['{"maximum":9223372036854775807}', '{"maximum":9223372036854775808}', 'at most 9223372036854775807'],
     [integer, number, "$: the reader does not accept the writer's number"],
     [{}, string],
     [
