@@ -40,6 +40,11 @@ export function readySeconds(pid: number): number {
   return Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[1]) / 1e9
 }
 
+/** The bytes that a process has read from the disk, which excludes hits in the page cache. */
+export function diskReadSize(pid: number): number {
+  return Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
+}
+
 /** How many files a process that this one starts may have open. */
 export function openFileLimit(): number {
   const [, hard] = /^Max open files +\S+ +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []

@@ -12,10 +12,12 @@
 // the inodes again, and each file that is made goes past all of them; 15,000 took 5 s after a removal, measured, and
 // 0.35 s without.
 
+import { execFile } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { apis } from '../../protocol/apis.ts'
 import type { Memory } from '../memory.ts'
-import { cpuSeconds, diskSize, openFileLimit, residentSize } from '../sampler.ts'
+import { cpuSeconds, diskReadSize, diskSize, openFileLimit, residentSize } from '../sampler.ts'
 import { type Figures, Latencies } from '../statistics.ts'
 import { Admin } from './admin.ts'
 import { BrokerProcess, type Kind } from './broker.ts'
@@ -35,6 +37,10 @@ const kafkaOwnFiles = 300
 /** Of Milena's KB/partition: topics that do not count, and how many partitions do, or those of one topic if more. */
 const topicsBefore = 2
 const counted = 10_000
+const restartKinds = [
+  ['clean restart', 'SIGTERM'],
+  ['restart after kill -9', 'SIGKILL'],
+] as const
 const metadataRounds = 50
 const settleMs = 2000
 const removedMs = 36_000
@@ -87,8 +93,7 @@ export async function partitions(kind: Kind, count: number): Promise<Figures> {
       figures['KB/partition'] = (await sizeOfOthers(broker, admin, others)) / 1000 / others
     }
     admin.close()
-    figures['clean restart s'] = await restarted(broker, 'SIGTERM', count)
-    figures['restart after kill -9 s'] = await restarted(broker, 'SIGKILL', count)
+    Object.assign(figures, await cachedRestarts(broker, count))
     return kind === 'kafka' ? figures : { ...figures, ...(await sizesInMilena(count)) }
   } finally {
     await broker.dispose()
@@ -130,14 +135,41 @@ async function sizeOfOthers(broker: BrokerProcess, admin: Admin, count: number):
   return size
 }
 
+/** The bytes read from the disk show whether the files have stayed in the page cache. */
+export async function cachedRestarts(broker: BrokerProcess, count: number): Promise<Figures> {
+  const figures: Figures = {}
+  for (const [name, signal] of restartKinds) {
+    await broker.stop(signal)
+    await cacheSmallFiles(broker.dataDir)
+    figures[`${name} s`] = await secondsToStart(broker, count, topic)
+    figures[`${name} CPU s`] = cpuSeconds(broker.pid)
+    figures[`${name} MB read`] = diskReadSize(broker.pid) / 1e6
+  }
+  return figures
+}
+
+/**
+ * A virtual machine may evict idle pages although memory is free. A larger case leaves its files idle for longer, and
+ * would start from the disk where a smaller one starts from memory. Large files are skipped because Kafka leaves sparse
+ * indexes of 10 MB after a kill.
+ */
+async function cacheSmallFiles(directory: string): Promise<void> {
+  const script = 'sync -f "$0" && find "$0" -type f -size -4096k -print0 | xargs -0 -P 8 cat >/dev/null'
+  await promisify(execFile)('sh', ['-c', script, directory])
+}
+
 /** From the start of the process until every partition answers with where it ends. */
 export async function restarted(
   broker: BrokerProcess,
   signal: 'SIGTERM' | 'SIGKILL',
   count: number,
-  name = topic,
+  name: string,
 ): Promise<number> {
   await broker.stop(signal)
+  return secondsToStart(broker, count, name)
+}
+
+async function secondsToStart(broker: BrokerProcess, count: number, name: string): Promise<number> {
   const startedAt = performance.now()
   await broker.start()
   const admin = new Admin(broker.bootstrap)
