@@ -14,6 +14,7 @@ import { parseArgs } from 'node:util'
 import { matches } from '../goals.ts'
 import { type Kind, kinds } from '../load/broker.ts'
 import { describe, machine } from '../machine.ts'
+import { reason } from '../report.ts'
 import { resultFile } from '../result-file.ts'
 import { type Figures, median } from '../statistics.ts'
 import { format, markdown } from '../table.ts'
@@ -35,8 +36,9 @@ export async function cluster(args: readonly string[]): Promise<void> {
   const file = resultFile(args.length === 0 ? 'cluster.md' : 'partial-cluster.md')
   const head = `${describe(machine())}; Apache Kafka 4.4.0. Medians of ${rounds} round(s)`
   const results: Result[] = []
+  const failures: string[] = []
   const size = `${sizes.seconds} s of load and ${sizes.partitions} partitions`
-  const page = () => `# Cluster\n\n${head}, with ${size}.\n\n${table(names, results)}`
+  const page = () => `# Cluster\n\n${head}, with ${size}.\n\n${table(names, results)}${failures.join('')}`
   for (let round = 0; round < rounds; round++) {
     for (const kind of round % 2 === 0 ? chosenKinds : chosenKinds.toReversed()) {
       const nodes = await ThreeNodes.create(kind)
@@ -54,6 +56,7 @@ export async function cluster(args: readonly string[]): Promise<void> {
             )
           } catch (error) {
             print(`${label}: FAILED: ${error}`)
+            failures.push(`\n- ${name} has failed on ${kind} in round ${round + 1}: ${reason(String(error))}\n`)
             process.exitCode = 1
           }
           writeFileSync(file, page())

@@ -1,7 +1,7 @@
 // One TCP connection of a load: all connections of the process receive into one buffer, nothing is allocated per read.
 //
-// A load that loses a connection has nothing to report: the error is thrown where nobody catches it, and the process
-// of the load ends with it.
+// A lost connection, or an error that its receiver throws, rejects `failure`. If the load does not await that, its
+// process ends with the error.
 
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
@@ -19,23 +19,31 @@ export interface TlsTarget {
 }
 
 export class Connection {
+  /** Never resolves. */
+  readonly failure: Promise<never>
   readonly #socket: Socket
   #closing = false
 
   private constructor(socket: Socket) {
     this.#socket = socket
-    socket.on('close', () => {
-      if (!this.#closing) throw new Error('the broker has closed a connection')
+    this.failure = new Promise((_, reject) => {
+      socket.on('close', () => {
+        if (!this.#closing) reject(socket.errored ?? new Error('the broker has closed a connection'))
+      })
     })
   }
 
   static open(bootstrap: string, receive: Receive, tls?: TlsTarget): Promise<Connection> {
     const [host = '', port] = bootstrap.split(':')
-    const callback = (size: number) => {
-      receive(receiveBuffer.subarray(0, size))
-      return true
-    }
     return new Promise((resolve, reject) => {
+      const callback = (size: number): boolean => {
+        try {
+          receive(receiveBuffer.subarray(0, size))
+        } catch (error) {
+          socket.destroy(error instanceof Error ? error : new Error(String(error)))
+        }
+        return true
+      }
       const options = { host, port: Number(port), onread: { buffer: receiveBuffer, callback } }
       const socket = (tls === undefined ? connect(options) : connectTls({ ...options, ...tls })).setNoDelay(true)
       socket.on('error', reject) // once it is open, 'close' follows and tells

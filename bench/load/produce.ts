@@ -47,7 +47,11 @@ export async function produce(bootstrap: string | readonly string[], options: Pr
       options,
       latencies,
       () => budget.requests-- > 0 && performance.now() < endAt,
-    )
+    ).catch((error) => {
+      // The other connections must not go on loading the broker during the next case.
+      budget.requests = 0
+      throw error
+    })
   })
   const requests = (await Promise.all(lanes)).reduce((sum, sent) => sum + sent, 0)
   const seconds = (performance.now() - startedAt) / 1000
@@ -92,7 +96,7 @@ async function runLane(
     if (sent === answered) finish()
   }
   send()
-  await finished
+  await Promise.race([finished, connection.failure])
   connection.close()
   return answered
 }
