@@ -15,13 +15,13 @@ import { restRouteSections } from './doc-generators/rest-routes.ts'
 
 const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
 
-/** The up-to-date text of every page that has generated sections, by its path in the repository. */
+/** The up-to-date text of the chart and of every page that has generated sections, by its path in the repository. */
 export async function generatedPages(): Promise<Map<string, string>> {
-  const { headline, comparison } = comparisonSections()
+  const { chart, summary, headline, comparison } = comparisonSections()
   const pages: Readonly<Record<string, Sections>> = {
-    'README.md': { headline },
+    'README.md': { summary },
     'docs/reference/metrics.md': await metricSections(),
-    'docs/reference/performance.md': { ...figureSections(), comparison },
+    'docs/reference/performance.md': { ...figureSections(), headline, comparison },
     'docs/reference/properties.md': propertySections(),
     'docs/reference/kafka-apis.md': protocolSections(),
     'docs/reference/clients.md': clientSections(),
@@ -30,7 +30,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
   }
   return new Map(
     Object.entries(pages).map(([page, sections]) => [page, withSections(readFileSync(fileOf(page), 'utf8'), sections)]),
-  )
+  ).set('docs/performance.svg', chart)
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -4,8 +4,8 @@ export const RECORD_SIZE = 1024
 export const PARTITIONS = 12
 
 export const CLIENTS = ['java', 'librdkafka', 'franz-go', 'kafkajs'] as const
-/** `franz-go-16k` differs from the defaults: its batches are as small as Java's, and it sends them faster. */
-export type Client = (typeof CLIENTS)[number] | 'franz-go-16k'
+/** The last two limit franz-go's batches, which are 1 MB by default. Java's are 16 KiB. */
+export type Client = (typeof CLIENTS)[number] | 'franz-go-16k' | 'franz-go-128k'
 
 /** With `defaults`, only Milena fsyncs before it acknowledges. */
 export const MODES = ['defaults', 'fsync', 'no-fsync'] as const
@@ -48,6 +48,7 @@ export const cases: readonly Case[] = [
   detailCase('latency', 'lat/5000/1024/acksall/p12'),
   ...MODES.flatMap((mode) => CLIENTS.map((client) => clientCase('one', 'produce', client, mode))),
   clientCase('one', 'produce', 'franz-go-16k', 'defaults'),
+  clientCase('one', 'produce', 'franz-go-128k', 'defaults'),
   detailCase('zstd', 'raw-produce/100/acksall/p12/zstd/b128k'),
   detailCase('lz4', 'raw-produce/100/acksall/p12/lz4/b128k'),
   detailCase('large-batches', 'raw-produce/1024/acks1/p12/none/b1m'),

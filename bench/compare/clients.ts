@@ -36,6 +36,7 @@ export interface Phases {
   readonly end: Limit
 }
 
+/** How much longer than its measurement a client may run. */
 const RUN_LIMIT_MS = 180_000
 /** What Child reports for a process that a signal has ended. */
 const KILLED = 128
@@ -61,6 +62,8 @@ export async function buildClient(client: Client): Promise<Command> {
     }
     case 'franz-go-16k':
       return ['env', 'MAX_BATCH_BYTES=16384', ...(await buildClient('franz-go'))]
+    case 'franz-go-128k':
+      return ['env', 'MAX_BATCH_BYTES=131072', ...(await buildClient('franz-go'))]
     case 'kafkajs':
       return [process.execPath, '--no-warnings', join(sources, 'kafkajs.ts')]
   }
@@ -111,7 +114,7 @@ export async function measureClient([command, ...args]: Command, pids: readonly 
       child.kill('SIGKILL')
     }
   }
-  const exitCode = await child.exited(RUN_LIMIT_MS)
+  const exitCode = await child.exited(phases.end.seconds * 1000 + RUN_LIMIT_MS)
   if (failure !== undefined) throw failure
   if (figures !== undefined && exitCode === KILLED) return figures
   const output = child.lines.filter((line) => !line.startsWith('progress ')).slice(0, 20)

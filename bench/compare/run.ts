@@ -9,20 +9,19 @@
 // Needs Linux, JDK 17, Maven, Go, Python 3 and etcd. A run of all cases at scale 1 replaces bench/results/compare.*;
 // another goes to bench/results/partial-compare.*, which git ignores. The files are saved after every measurement.
 
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { inShort } from '../detail.ts'
 import { matches, type Run } from '../goals.ts'
 import { fsyncLimits } from '../limits.ts'
-import { type Kind, kafkaVersion, kinds } from '../load/broker.ts'
+import { type Kind, kafkaVersion } from '../load/broker.ts'
 import { describe, machine } from '../machine.ts'
 import { writeBackDirtyPages } from '../prepare.ts'
 import { resultFile } from '../result-file.ts'
 import { markdown } from '../table.ts'
-import { type Case, type Client, cases, isDurable } from './cases.ts'
-import { buildClient, type Command } from './clients.ts'
-import { deploy } from './deployment.ts'
-import { Session, type Sizes } from './session.ts'
+import { type Case, cases, isDurable } from './cases.ts'
+import { buildClients, log, misuse, readRoundsAndScale, schedule, withSessions } from './rounds.ts'
+import type { Session, Sizes } from './session.ts'
 import { caption, comparisonTable, type Results } from './table.ts'
 
 const SECONDS = { quick: 3, full: 8 }
@@ -31,7 +30,6 @@ const DISK_PROBE_MS = 400
 const KAFKA_WARM_UP_RUNS: Readonly<Record<string, number>> = { queue: 3, 'produce over TLS': 3 }
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
-const log = (line: string) => print(`${Math.round(performance.now() / 1000)} s, ${line}`)
 
 export async function compare(args: readonly string[]): Promise<void> {
   const { chosen, rounds, sizes, isContinued } = readOptions(args)
@@ -43,10 +41,7 @@ export async function compare(args: readonly string[]): Promise<void> {
       ({ kind, round }) => !runs.some((run) => run.name === each.name && run.kind === kind && run.round === round),
     )
   const pending = chosen.filter((each) => missing(each).length > 0)
-  const commands = new Map<Client, Command>()
-  for (const each of pending) {
-    if ('client' in each && !commands.has(each.client)) commands.set(each.client, await buildClient(each.client))
-  }
+  const commands = await buildClients(pending)
   for (const nodes of [1, 3] as const) {
     const group = pending.filter((each) => each.nodes === nodes)
     if (group.length === 0) continue
@@ -66,14 +61,6 @@ export async function compare(args: readonly string[]): Promise<void> {
   }
   print(`\n${page(results)}\nSaved in ${file.replace(/json$/, 'md')}`)
   if (runs.some(({ error }) => error !== undefined)) process.exitCode = 1
-}
-
-/** The first broker alternates between rounds and between cases, because the second inherits the disk's state. */
-function schedule(each: Case, rounds: number): { kind: Kind; round: number }[] {
-  return Array.from({ length: rounds }, (_, index) => {
-    const order = (index + cases.indexOf(each)) % 2 === 0 ? kinds : kinds.toReversed()
-    return order.map((kind) => ({ kind, round: index + 1 }))
-  }).flat()
 }
 
 /** Cases with the same path run the same code in the broker. */
@@ -100,43 +87,16 @@ async function measure(each: Case, session: Session, { scale }: Sizes): Promise<
   return { figures: { ...outcome.figures, ...(await fsyncLimits(DISK_PROBE_MS * scale)) } }
 }
 
-/** Both deployments run side by side, so that their rounds can alternate without a cold start. */
-async function withSessions(
-  nodes: 1 | 3,
-  commands: ReadonlyMap<Client, Command>,
-  sizes: Sizes,
-  work: (sessions: ReadonlyMap<Kind, Session>) => Promise<void>,
-): Promise<void> {
-  const sessions = new Map<Kind, Session>()
-  try {
-    for (const kind of kinds) {
-      const session = new Session(await deploy(kind, nodes), commands, sizes)
-      sessions.set(kind, session)
-      // An interrupted run must not leave gigabytes behind.
-      process.once('exit', () => rmSync(session.deployment.root, { recursive: true, force: true, maxRetries: 3 }))
-      log(`${nodes} × ${kind}, warm-up: ${inShort({ figures: await session.fillBacklog() })}`)
-    }
-    await work(sessions)
-  } finally {
-    for (const { deployment } of sessions.values()) await deployment.dispose()
-  }
-}
-
-const misuse = (message: string) => Object.assign(new Error(message), { code: 'ERR_PARSE_ARGS_INVALID_OPTION_VALUE' })
-
 function readOptions(args: readonly string[]) {
   const options = {
     cases: { type: 'string', default: '*' },
     rounds: { type: 'string' },
-    scale: { type: 'string', default: '1' },
+    scale: { type: 'string' },
     quick: { type: 'boolean', default: false },
     continue: { type: 'boolean', default: false },
   } as const
   const { values } = parseArgs({ args: [...args], options })
-  const rounds = Number(values.rounds ?? (values.quick ? 1 : 3))
-  if (!Number.isInteger(rounds) || rounds < 1) throw misuse('--rounds needs a positive whole number')
-  const scale = Number(values.scale)
-  if (!Number.isFinite(scale) || scale <= 0) throw misuse('--scale needs a positive number')
+  const { rounds, scale } = readRoundsAndScale(values, values.quick ? 1 : 3)
   const globs = values.cases.split(',')
   const unknown = globs.find((glob) => !cases.some(({ name }) => matches(name, glob)))
   if (unknown !== undefined) {

@@ -15,6 +15,8 @@ export interface Sizes {
   readonly seconds: number
   /** Multiplies every time and size, also those of the warm-up. */
   readonly scale: number
+  /** Retention bounds a producer's disk space, so that it never stops early. Only for one node. */
+  readonly hasRetention?: boolean
 }
 
 const TOPIC_SETTINGS: Readonly<Record<Mode, Readonly<Record<Kind, Readonly<Record<string, string>>>>>> = {
@@ -31,8 +33,11 @@ const MIN_SIZE = 2.5e8
 const BACKLOG_LIMIT_SECONDS = 150
 /** A producer stops early after this many bytes for each second of its time, which bounds the disk space of a case. */
 const MAX_BYTES_PER_SECOND = 6e8
+const SEGMENT_SIZE = 128 * 2 ** 20
+const RETAINED_SIZE = 32 * 2 ** 20
+const RETENTION = { 'segment.bytes': String(SEGMENT_SIZE), 'retention.bytes': String(RETAINED_SIZE) }
 /** The seconds in which ../cases.ts measures at its scale 1. */
-const DETAIL_SECONDS = 8
+const DETAIL_SECONDS = { latency: 12, others: 8 }
 const GROUP_RESOURCE = 32
 
 /** The virtual machines of Java and Node compile the client first. */
@@ -42,6 +47,7 @@ const WARM_UP_SECONDS: Readonly<Record<Client, number>> = {
   librdkafka: 0.5,
   'franz-go': 0.5,
   'franz-go-16k': 0.5,
+  'franz-go-128k': 0.5,
 }
 
 export class Session {
@@ -78,31 +84,34 @@ export class Session {
     return { MB: bytes / 1e6 }
   }
 
-  async measure(each: Case): Promise<Outcome> {
+  async measure(each: Case, unscaledSeconds = this.#sizes.seconds): Promise<Outcome> {
     const { kind, addresses, pids } = this.deployment
-    const { seconds, scale } = this.#sizes
+    const seconds = unscaledSeconds * this.#sizes.scale
     if ('detail' in each) {
-      return runOnce(each.detail, (seconds * scale) / DETAIL_SECONDS, { kind, bootstrap: addresses[0]!, pid: pids[0]! })
+      const scale = seconds / DETAIL_SECONDS[each.action === 'latency' ? 'latency' : 'others']
+      return runOnce(each.detail, scale, { kind, bootstrap: addresses[0]!, pid: pids[0]! })
     }
     try {
       await writeBackDirtyPages()
-      return { figures: await (each.action === 'produce' ? this.#produce(each) : this.#consume(each)) }
+      return {
+        figures: await (each.action === 'produce' ? this.#produce(each, seconds) : this.#consume(each, seconds)),
+      }
     } catch (error) {
       return { error: String(error) }
     }
   }
 
-  async #produce(each: ClientCase): Promise<Figures> {
+  async #produce(each: ClientCase, seconds: number): Promise<Figures> {
     const { kind, addresses } = this.deployment
-    const { scale } = this.#sizes
-    const seconds = this.#sizes.seconds * scale
+    const { scale, hasRetention } = this.#sizes
     const maxBytes = Math.max(seconds * MAX_BYTES_PER_SECOND, MIN_SIZE)
-    const records = maxBytes / addresses.length / RECORD_SIZE
+    const records = hasRetention ? Number.POSITIVE_INFINITY : maxBytes / addresses.length / RECORD_SIZE
     const warmUp = { seconds: WARM_UP_SECONDS[each.client] * scale, records: records / 3 }
     const topic = `bench-${randomUUID()}`
-    await this.deployment.createTopic(topic, { 'file.delete.delay.ms': '0', ...TOPIC_SETTINGS[each.mode][kind] })
+    const settings = { ...TOPIC_SETTINGS[each.mode][kind], ...(hasRetention ? RETENTION : {}) }
+    await this.deployment.createTopic(topic, { 'file.delete.delay.ms': '0', ...settings })
     try {
-      touchFreeMemory(maxBytes)
+      touchFreeMemory(hasRetention ? Math.min(maxBytes, PARTITIONS * (SEGMENT_SIZE + RETAINED_SIZE)) : maxBytes)
       return await this.#run(each, topic, 'none', { warmUp, end: { seconds, records } })
     } finally {
       await withAdmin(addresses[0]!, (admin) => admin.deleteTopic(topic))
@@ -110,13 +119,13 @@ export class Session {
   }
 
   /** Ends before the backlog does, because the last partitions alone are read more slowly than twelve. */
-  async #consume(each: ClientCase): Promise<Figures> {
-    const { seconds, scale } = this.#sizes
+  async #consume(each: ClientCase, seconds: number): Promise<Figures> {
+    const { scale } = this.#sizes
     const group = `bench-${randomUUID()}`
     if (each.action === 'queue') await this.#startAtEarliest(group)
     return this.#run(each, BACKLOG_TOPIC, group, {
       warmUp: { seconds: WARM_UP_SECONDS[each.client] * scale, records: this.#backlogRecords * 0.25 },
-      end: { seconds: seconds * scale, records: this.#backlogRecords * 0.95 },
+      end: { seconds, records: this.#backlogRecords * 0.95 },
     })
   }
 

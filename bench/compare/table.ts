@@ -40,6 +40,7 @@ const PRODUCE: Readonly<Record<Mode, readonly [title: string, targets: Targets]>
   'no-fsync': ['Produce, neither fsyncs', atLeast(1, 2.5)],
 }
 const REPLICATED: Targets = { ...atLeast(1.1, 2), diskShare: 0.8 }
+const MEDIUM_BATCHES: Targets = { ...atLeast(1.2, 1.7), diskShare: 0.8 }
 const CONSUME = atLeast(0.95, 1.3)
 const MEMORY_UNDER_LOAD = atMost(0.25, 0.12)
 
@@ -48,6 +49,7 @@ const CLIENT_NAMES: Readonly<Record<Client, string>> = {
   librdkafka: 'librdkafka',
   'franz-go': 'franz-go',
   'franz-go-16k': 'franz-go, 16 KiB batches',
+  'franz-go-128k': 'franz-go, 128 KiB batches',
   kafkajs: 'kafkajs',
 }
 
@@ -59,12 +61,15 @@ function clientRows(action: ClientCase['action'], mode: Mode, figure: string, ta
   return cases.flatMap((each) => {
     if (!('client' in each) || each.action !== action || each.mode !== mode) return []
     const label = `${CLIENT_NAMES[each.client]}${each.isTls ? ', TLS' : ''}${each.nodes === 3 ? ', three nodes' : ''}`
-    const isReplicated = each.nodes === 3 && targets === PRODUCE.defaults[1]
-    return [row(label, each.name, figure, isReplicated ? REPLICATED : targets)]
+    if (targets !== PRODUCE.defaults[1]) return [row(label, each.name, figure, targets)]
+    const ofOneNode = each.client === 'franz-go-128k' ? MEDIUM_BATCHES : targets
+    return [row(label, each.name, figure, each.nodes === 3 ? REPLICATED : ofOneNode)]
   })
 }
 
-const sections: readonly (readonly [title: string, rows: readonly Row[]])[] = [
+type Section = readonly [title: string, rows: readonly Row[]]
+
+const sections: readonly Section[] = [
   ...MODES.map((mode) => [PRODUCE[mode][0], clientRows('produce', mode, 'MB/s', PRODUCE[mode][1])] as const),
   ["Produce, only Milena fsyncs: the broker's CPU", clientRows('produce', 'defaults', 'CPU s/GB', atMost(0.8, 0.5))],
   ["Produce, neither fsyncs: the broker's CPU", clientRows('produce', 'no-fsync', 'CPU s/GB', atMost(1, 0.25))],
@@ -76,7 +81,7 @@ const sections: readonly (readonly [title: string, rows: readonly Row[]])[] = [
   [
     'Produce from the load generator',
     [
-      row('p99 at 5,000 records/s, acks=all; only Milena fsyncs', 'one/latency', 'ack p99 ms', atMost(1, 0.5)),
+      row('p99 at 5,000 records/s, acks=all; only Milena fsyncs', 'one/latency', 'ack p99 ms', atMost(0.85, 0.5)),
       row('100-byte records, zstd, acks=all; only Milena fsyncs', 'one/zstd', 'MB/s', atLeast(1, 1.5)),
       row('The same with lz4', 'one/lz4', 'MB/s', atLeast(1, 1.5)),
       row('1 MB batches, acks=1', 'one/large-batches', 'MB/s', atLeast(0.9, 1.5)),
@@ -96,12 +101,17 @@ const sections: readonly (readonly [title: string, rows: readonly Row[]])[] = [
 const COLUMNS = ['Case', 'Unit', 'Kafka', 'Milena', 'Ratio', 'Floor', 'Goal', 'Disk', 'CPU s/GB', 'Spread']
 
 /** Has only the rows whose cases have run. */
+export function measuredSections(runs: readonly Run[]): Section[] {
+  return sections
+    .map(([title, rows]): Section => [title, rows.filter(({ name }) => runs.some((run) => run.name === name))])
+    .filter(([, rows]) => rows.length > 0)
+}
+
 export function comparisonTable({ machine, runs }: Results): Table {
-  const rows = sections.flatMap(([title, all]) => {
-    const measured = all.filter(({ name }) => runs.some((run) => run.name === name))
-    const heading = COLUMNS.map((_, index) => (index === 0 ? `**${title}**` : ''))
-    return measured.length === 0 ? [] : [heading, ...measured.map((each) => cells(each, runs))]
-  })
+  const rows = measuredSections(runs).flatMap(([title, measured]) => [
+    COLUMNS.map((_, index) => (index === 0 ? `**${title}**` : '')),
+    ...measured.map((each) => cells(each, runs)),
+  ])
   return { title: `Milena beside Apache Kafka ${machine.kafka}`, columns: COLUMNS, rows }
 }
 

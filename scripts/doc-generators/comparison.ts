@@ -1,51 +1,58 @@
-// The table of `npm run bench -- compare` for docs/reference/performance.md, and its headline figures for README.md.
+// The results of `npm run bench -- headline` and `compare` for README.md and docs/reference/performance.md.
 
 import { readFileSync } from 'node:fs'
-import { comparisonTable, type Results } from '../../bench/compare/table.ts'
-import { valuesOf } from '../../bench/goals.ts'
+import { type Rounds, roundsOf, stableDigits, stableRatio } from '../../bench/compare/digits.ts'
+import { measuredSections, type Results } from '../../bench/compare/table.ts'
+import { headlineChart } from '../../bench/headline/chart.ts'
+import { panelsOf } from '../../bench/headline/panels.ts'
+import { readHeadline } from '../../bench/headline/results.ts'
 import { describe } from '../../bench/machine.ts'
-import { median } from '../../bench/statistics.ts'
+import { resultFile } from '../../bench/result-file.ts'
 import { format } from '../../bench/table.ts'
 import { table } from './markdown.ts'
 
-const HEADLINE = [
+const README_ROWS = [
   ['Start to first response', 'one/start', 'start to Metadata ms', 'ms'],
   ['Idle memory', 'one/start', 'idle MB', 'MB'],
-  ['Java producer, only Milena fsyncs', 'one/produce/java/defaults', 'MB/s', 'MB/s'],
-  ['Java producer, both fsync', 'one/produce/java/fsync', 'MB/s', 'MB/s'],
-  ['Java producer, neither fsyncs', 'one/produce/java/no-fsync', 'MB/s', 'MB/s'],
-  ['franz-go producer, only Milena fsyncs', 'one/produce/franz-go/defaults', 'MB/s', 'MB/s'],
-  ['The same with three replicas', 'three/produce/franz-go/defaults', 'MB/s', 'MB/s'],
-  ['p99 latency at 5,000 records/s, only Milena fsyncs', 'one/latency', 'ack p99 ms', 'ms'],
+  ['franz-go producer, three replicas', 'three/produce/franz-go/defaults', 'MB/s', 'MB/s'],
   ['Java consumer', 'one/consume/java', 'MB/s', 'MB/s'],
 ] as const
 
-/** The other columns, such as the project's goals, are only in bench/results/compare.md. */
-const COLUMNS = ['Case', 'Unit', 'Kafka', 'Milena', 'Ratio', 'Spread']
+const COLUMNS = ['Case', 'Unit', 'Kafka', 'Milena', 'Milena ÷ Kafka']
 
-export function comparisonSections(): { readonly headline: string; readonly comparison: string } {
-  const results: Results = JSON.parse(
-    readFileSync(new URL('../../bench/results/compare.json', import.meta.url), 'utf8'),
-  )
-  const { columns, rows } = comparisonTable(results)
-  const cells = rows.map((row) => COLUMNS.map((column) => String(row[columns.indexOf(column)])))
-  const headline = HEADLINE.map(([label, name, figure, unit]) => [
-    label,
-    ...(['kafka', 'milena'] as const).map(
-      (kind) => `${format(median(valuesOf(results.runs, name, kind, figure)))} ${unit}`,
-    ),
+const heading = (title: string) => COLUMNS.map((_, index) => (index === 0 ? `**${title}**` : ''))
+
+function cells(label: string, unit: string, rounds: Rounds): string[] {
+  return [label, unit, stableDigits(rounds.kafka), stableDigits(rounds.milena), stableRatio(rounds)]
+}
+
+export function comparisonSections(): Readonly<Record<'chart' | 'summary' | 'headline' | 'comparison', string>> {
+  const headline = readHeadline(resultFile('headline.json'))
+  const panels = panelsOf(headline)
+  const headlineRows = panels.flatMap(({ title, unit, rows }) => [
+    heading(title),
+    ...rows.map((row) => cells(row.label, unit, row)),
   ])
+  const captions = new Set(Object.values(headline).map((results) => caption(results, 'of')))
+
+  const survey: Results = JSON.parse(readFileSync(resultFile('compare.json'), 'utf8'))
+  // The manual has one value for each case.
+  const runs = survey.runs.filter(({ name }) => !(name in headline))
+  const surveyRows = measuredSections(runs).flatMap(([title, rows]) => [
+    heading(title),
+    ...rows.map(({ label, unit, name, figure }) => cells(label, unit, roundsOf(runs, name, figure))),
+  ])
+  const summary = README_ROWS.map(([label, name, figure, unit]) => cells(label, unit, roundsOf(runs, name, figure)))
   return {
-    headline: table(['Measurement', `Kafka ${results.machine.kafka}`, 'Milena'], headline),
-    comparison: `${table(COLUMNS, cells)}\n\n${caption(results)}`,
+    chart: headlineChart(panels),
+    summary: table(COLUMNS, summary),
+    headline: [table(COLUMNS, headlineRows), ...captions].join('\n\n'),
+    comparison: `${table(COLUMNS, surveyRows)}\n\n${caption(survey, 'of at most')}`,
   }
 }
 
-function caption({ machine, seconds, scale, runs }: Results): string {
+function caption({ machine, seconds, scale, runs }: Results, bound: 'of' | 'of at most'): string {
   const rounds = Math.max(...runs.map(({ round }) => round))
-  const method = rounds === 1 ? 'one measurement' : `the median of ${rounds} alternating rounds`
-  return [
-    `Measured on ${describe(machine)}; Apache Kafka ${machine.kafka}.`,
-    `Each figure is ${method}, and a client is measured for at most ${format(seconds * scale)} s.`,
-  ].join('\n')
+  const method = rounds === 1 ? 'One round' : `Medians of ${rounds} alternating rounds`
+  return `${method} ${bound} ${format(seconds * scale)} s, on ${describe(machine)}; Apache Kafka ${machine.kafka}.`
 }
