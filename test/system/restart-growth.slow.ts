@@ -13,8 +13,7 @@ await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed:
 const { batchOf, SimulatedBroker } = await import('../harness/broker.ts')
 
 const PRODUCT = ['broker', 'protocol', 'storage'].map((folder) => new URL(`../../${folder}/`, import.meta.url).href)
-/** Up to about this size, the group commit rescans ever more waiting logs. Then its LONG_ROUND_MS bounds them. */
-const FEW = 600
+const FEW = 200
 const FACTOR = 3
 /** Hash tables grow in steps, and a power failure loses a random share of the files. */
 const TOLERANCE = 1.1

@@ -36,6 +36,8 @@ export class GroupCommit {
   #write: (() => void) | null = null
   /** The logs for the next round. */
   #waiting: Syncable[] = []
+  /** How many of `#waiting`, from its start, have been found to be awaited. */
+  #checkedCount = 0
   /** The logs of the current round. Those from `#next` on have not started. */
   #round: Syncable[] = []
   #next = 0
@@ -145,6 +147,7 @@ export class GroupCommit {
     if (this.#waiting.length > 0) {
       this.#round = this.#isRoundOver ? this.#waiting : [...this.#round.slice(this.#next), ...this.#waiting]
       this.#waiting = []
+      this.#checkedCount = 0
       this.#next = 0
       this.roundCount++
     }
@@ -153,10 +156,17 @@ export class GroupCommit {
 
   /** Moves the logs that are not awaited to the background queue, and starts as many as the limit allows. */
   #startBackground(): void {
-    if (!this.#waiting.every(isAwaited)) {
-      this.#background = this.#background.concat(this.#waiting.filter((log) => !log.isAwaited))
-      this.#waiting = this.#waiting.filter(isAwaited)
+    // A log is checked when it is new and when its round begins. Recovery adds a log in each turn, so checking all of
+    // them in every turn would take quadratic time.
+    const waiting = this.#waiting
+    let count = this.#isRoundOver ? 0 : this.#checkedCount
+    for (let index = count; index < waiting.length; index++) {
+      const log = waiting[index]!
+      if (log.isAwaited) waiting[count++] = log
+      else this.#background.push(log)
     }
+    if (count < waiting.length) waiting.length = count
+    this.#checkedCount = count
     while (this.#runningBackground < MAX_BACKGROUND && this.#background.length > 0) {
       this.#runningBackground++
       this.#start(this.#background.shift()!, this.#onBackgroundEnded)
@@ -209,5 +219,3 @@ export class GroupCommit {
     this.#schedule()
   }
 }
-
-const isAwaited = (log: Syncable): boolean => log.isAwaited

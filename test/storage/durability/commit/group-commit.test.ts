@@ -219,3 +219,16 @@ t.test('a round that lasts long does not keep the next one from beginning', asyn
   turns.ring()
   t.same(taken(), [])
 })
+
+t.test('the logs that wait for a slow round are not checked again in every turn', async (t) => {
+  const turns = new Turns()
+  const commits = new GroupCommit(turns, 1)
+  const logCount = 1000
+  let checkCount = 0
+  for (let index = 0; index < logCount; index++) {
+    commits.add(Object.defineProperty(new FakeLog('log', []), 'isAwaited', { get: () => ++checkCount > 0 }))
+    commits.writeFirst(() => {})
+    turns.end()
+  }
+  t.ok(checkCount <= 3 * logCount, `${checkCount} checks`)
+})
