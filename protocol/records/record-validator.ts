@@ -68,8 +68,9 @@ export class RecordValidator {
     this.#baseTimestamp = batchBaseTimestamp(header, 0)
   }
 
-  write(chunk: Uint8Array): void {
-    let position = 0
+  /** Validates `chunk` from `start` on. */
+  write(chunk: Uint8Array, start = 0): void {
+    let position = start
     while (this.#partialSize > 0 && position < chunk.length) {
       const piece = chunk.subarray(position, position + this.#missingSize)
       position += piece.length
@@ -102,7 +103,9 @@ export class RecordValidator {
 
   /** Validates the records that lie wholly between two positions, and returns where they end. */
   #validateWhole(bytes: Uint8Array, start: number, end: number): number {
-    const reader = new RecordReader(bytes, this.#acceptSimple(bytes, start, end), end)
+    const simpleEnd = this.#acceptSimple(bytes, start, end)
+    if (simpleEnd === end) return end
+    const reader = new RecordReader(bytes, simpleEnd, end)
     const { maxRecordSize } = this.#rules
     while (reader.position < end) {
       const { position } = reader

@@ -107,7 +107,10 @@ function acceptWithin(bytes: Uint8Array, view: DataView, config: LogConfig, now:
   const validator = new RecordValidator(view, rulesOf(view, config, now))
   const target = targetCodec(view, config)
   if (target === null) {
-    for (const chunk of transientChunks(codecOf(view), recordsOf(bytes, view), maxSize)) validator.write(chunk)
+    const codec = codecOf(view)
+    // For an uncompressed batch, the generator and the slice would be a quarter of all that its append allocates.
+    if (codec === 'none') validator.write(bytes, RECORDS)
+    else for (const chunk of transientChunks(codec, recordsOf(bytes, view), maxSize)) validator.write(chunk)
     return finishRecords(bytes, view, validator) ?? bytes
   }
   const plain = decompress(codecOf(view), recordsOf(bytes, view), maxSize)
