@@ -38,8 +38,9 @@ const kafkaOwnFiles = 300
 const topicsBefore = 2
 const counted = 10_000
 const restartKinds = [
-  ['clean restart', 'SIGTERM'],
-  ['restart after kill -9', 'SIGKILL'],
+  ['clean restart', 'SIGTERM', cacheSmallFiles],
+  ['cold restart', 'SIGTERM', evictFiles],
+  ['restart after kill -9', 'SIGKILL', cacheSmallFiles],
 ] as const
 const metadataRounds = 50
 const settleMs = 2000
@@ -93,7 +94,7 @@ export async function partitions(kind: Kind, count: number): Promise<Figures> {
       figures['KB/partition'] = (await sizeOfOthers(broker, admin, others)) / 1000 / others
     }
     admin.close()
-    Object.assign(figures, await cachedRestarts(broker, count))
+    Object.assign(figures, await restarts(broker, count))
     return kind === 'kafka' ? figures : { ...figures, ...(await sizesInMilena(count)) }
   } finally {
     await broker.dispose()
@@ -136,11 +137,11 @@ async function sizeOfOthers(broker: BrokerProcess, admin: Admin, count: number):
 }
 
 /** The bytes read from the disk show whether the files have stayed in the page cache. */
-export async function cachedRestarts(broker: BrokerProcess, count: number): Promise<Figures> {
+async function restarts(broker: BrokerProcess, count: number): Promise<Figures> {
   const figures: Figures = {}
-  for (const [name, signal] of restartKinds) {
+  for (const [name, signal, prepare] of restartKinds) {
     await broker.stop(signal)
-    await cacheSmallFiles(broker.dataDir)
+    await prepare(broker.dataDir)
     figures[`${name} s`] = await secondsToStart(broker, count, topic)
     figures[`${name} CPU s`] = cpuSeconds(broker.pid)
     figures[`${name} MB read`] = diskReadSize(broker.pid) / 1e6
@@ -156,6 +157,18 @@ export async function cachedRestarts(broker: BrokerProcess, count: number): Prom
 async function cacheSmallFiles(directory: string): Promise<void> {
   const script = 'sync -f "$0" && find "$0" -type f -size -4096k -print0 | xargs -0 -P 8 cat >/dev/null'
   await promisify(execFile)('sh', ['-c', script, directory])
+}
+
+/** Directories and inodes stay cached. Node has no fadvise, and a `dd` for each file would take minutes. */
+async function evictFiles(directory: string): Promise<void> {
+  const script = `
+import os, sys
+os.sync()
+for folder, _, names in os.walk(sys.argv[1]):
+    for name in names:
+        with open(os.path.join(folder, name), 'rb') as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)`
+  await promisify(execFile)('python3', ['-c', script, directory])
 }
 
 /** From the start of the process until every partition answers with where it ends. */
