@@ -18,8 +18,8 @@ export function roundsOf(runs: readonly Run[], name: string, figure: string): Ro
 }
 
 /**
- * Rounds a positive value at the first digit of its uncertainty, which is half the range of the rounds. It keeps at most
- * two digits, because a third differs between runs however well the rounds of one run agree.
+ * Rounds a positive value at the first digit of its uncertainty, which is half the range of the rounds. It keeps at
+ * most two digits, because a third differs between runs however well the rounds of one run agree.
  */
 export function stableDigits(rounds: readonly number[], value = median(rounds)): string {
   const placeOf = (number: number) => Math.floor(Math.log10(number))
