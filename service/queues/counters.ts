@@ -8,7 +8,7 @@ import { ServiceError } from '../errors.ts'
 import type { QueueGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { type Group, type Queue, topicOf } from './definition.ts'
+import { forwardsDeadLetters, type Group, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { END, type Extent, extentOf, offsetsAt, unexpiredExtentOf } from './offsets.ts'
 
@@ -31,7 +31,7 @@ export interface GroupCounters {
 export interface DeliveryCounts {
   readonly available: number
   readonly locked: number
-  /** For their retry. */
+  /** For their retry, or for the dead letter queue. */
   readonly waiting: number
 }
 
@@ -83,8 +83,17 @@ export async function backlogOf(context: QueueContext, caller: ProjectCaller, qu
 
 /** A share group's messages that are not acknowledged, as its leaders have them. Throws ServiceError. */
 export async function deliveryCounts(context: QueueContext, { queue, group }: QueueGroup): Promise<DeliveryCounts> {
-  const { id: topicId, partitions } = topicImage(context, topicOf(queue))
-  const of = { groupId: group.id, topicId }
+  const letters = forwardsDeadLetters(queue) ? group.deadLetters : null
+  // They are counted in the order in which a message passes through them, so that none is missed.
+  const own = await countsOf(context, group.id, topicOf(queue))
+  if (letters === null) return own
+  const { available, locked, waiting } = await countsOf(context, letters, letters)
+  return { ...own, waiting: own.waiting + available + locked + waiting }
+}
+
+async function countsOf(context: QueueContext, groupId: string, topic: string): Promise<DeliveryCounts> {
+  const { id: topicId, partitions } = topicImage(context, topic)
+  const of = { groupId, topicId }
   const all = await Promise.all(partitions.map((_state, index) => context.services.sessionless.count(of, index)))
   const failed = all.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
   if (failed !== undefined) throw kafkaFailure('The messages cannot be counted', failed.errorCode)

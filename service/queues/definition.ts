@@ -58,6 +58,8 @@ export interface Queue extends StoredSettings {
    * load more ids than they have ever admitted.
    */
   readonly idsExpiredUntilMs?: number
+  /** The queues that waited for a dead letter queue of this name, and whose dead letters its creator could read. */
+  readonly inheritedSourceIds?: readonly string[]
   readonly groups: readonly Group[]
   /** Deleted groups whose resources may still exist. */
   readonly deletedGroups: readonly Group[]
@@ -91,6 +93,10 @@ export const changedAtMsOf = ({ changedAtMs, createdAtMs }: Queue): number => ch
 
 export const deadLetterName = (config: BrokerConfig, groupId: string): string =>
   `${config.get('errors.deadletterqueue.topic.name.prefix') || 'dlq.'}${groupId}`
+
+/** Whether dead letters only pass through the groups' topics: to a dead letter queue, or back if they are disabled. */
+export const forwardsDeadLetters = ({ settings, maxConsumeCount }: Queue): boolean =>
+  settings?.deadLetterQueueId != null || maxConsumeCount === null
 
 export const isKafkaMode = (mode: QueueMode): boolean => mode === 'KAFKA_HA' || mode === 'KAFKA_HT'
 

@@ -6,13 +6,14 @@ import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
-import { checkDeadLetterQueue, checkRoomForDeadLetters } from './dead-letter-queues.ts'
+import { checkDeadLetterQueue, checkRoomForDeadLetters, withInheritedSources } from './dead-letter-queues.ts'
 import { deadLetterName, type Group, isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from './definition.ts'
 import { QueueError } from './errors.ts'
 import { type NewGroup, withGroups } from './manage-groups.ts'
 import type { Action } from './policies.ts'
 import { checkSettings, type QueueSettings, settingsOf, wholeHours } from './settings.ts'
 import { withTags } from './tags.ts'
+import { checkTopicConfigs } from './topic-check.ts'
 
 export const MAX_ATTEMPTS = 1000
 /** The release 898b9a1e ignores a higher limit, and then writes dead letters without their content. */
@@ -58,9 +59,10 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
     isDeleted: false,
     version: 1,
   }
-  // The dead letter queue may have been created through another node a moment ago.
-  if (change.deadLetterQueueId != null) await context.services.catalog.sync()
-  const queue = withTags(withGroups(context, changed(context, caller, empty, change), groups), tags)
+  // Its dead letter queue or its sources may have been changed through another node a moment ago.
+  await context.services.catalog.sync()
+  const defined = withTags(withGroups(context, changed(context, caller, empty, change), groups), tags)
+  const queue = withInheritedSources(context, caller, defined)
   await context.store.create(caller, queue)
   await applied(context, queue)
   return queue
@@ -91,13 +93,16 @@ export async function queueNamed(
   throw new QueueError('unknown-queue', `The queue ${name} does not exist.`)
 }
 
-export function changeQueue(
+export async function changeQueue(
   context: QueueContext,
   caller: ProjectCaller,
   id: string,
   change: QueueChange,
 ): Promise<Queue> {
-  return redefine(context, caller, 'ChangeSettings', id, (next) => ({
+  await context.services.catalog.sync()
+  const queue = await context.access.queue(caller, 'ChangeSettings', id)
+  await checkTopicConfigs(context, queue, changed(context, caller, queue, change))
+  return await redefine(context, caller, 'ChangeSettings', id, (next) => ({
     ...changed(context, caller, next, change),
     ...(change.deduplicationWindowMs !== undefined && { idsExpiredUntilMs: idsExpiredUntilMs(context, next) }),
     changedAtMs: Math.floor(context.services.host.clock.now()),
@@ -138,7 +143,7 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
   checkSettings(settings)
   if (isKafkaMode(queue.mode) && settings.delayMs > 0) throw new QueueError('delay-not-allowed')
   if (asked.deadLetterQueueId != null) checkDeadLetterQueue(context, caller, next, asked.deadLetterQueueId)
-  checkRoomForDeadLetters(context, next)
+  if ((asked.deadLetterQueueId ?? asked.maxMessageSize) !== undefined) checkRoomForDeadLetters(context, next)
   return next
 }
 

@@ -4,7 +4,7 @@ import { BROKER } from '../../broker/api/service-port.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type QueueContext, topicImage } from './context.ts'
+import { type QueueContext, type QueueNode, topicImage } from './context.ts'
 import { type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { settingsOf } from './settings.ts'
@@ -15,7 +15,7 @@ const CONSUMER = -1
 const TIMEOUT_MS = 5000
 
 /** By partition. For a time after a partition's last message the offset is -1. Throws ServiceError. */
-export async function offsetsAt({ localClient }: QueueContext, topic: TopicImage, time: number): Promise<number[]> {
+export async function offsetsAt({ localClient }: QueueNode, topic: TopicImage, time: number): Promise<number[]> {
   const offsets = topic.partitions.map(() => -1)
   const byLeader = Map.groupBy(topic.partitions.keys(), (index) => topic.partitions[index]!.leader)
   const requests = Array.from(byLeader, async ([leaderId, indexes]) => {

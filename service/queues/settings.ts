@@ -33,7 +33,7 @@ export interface QueueSettings {
   readonly deduplicationWindowMs: number
   /** A message without a de-duplication id gets the hash of its body as one. */
   readonly deduplicatesByContent: boolean
-  /** The queue that gets this one's dead letters. null: each group keeps its own. */
+  /** The queue that gets this one's dead letters, as in references.ts. null: each group keeps its own. */
   readonly deadLetterQueueId: string | null
   /** The queues that may choose this one as their dead letter queue. null: all queues of the project. */
   readonly allowedSourceIds: readonly string[] | null

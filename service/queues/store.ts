@@ -56,6 +56,10 @@ export class QueueStore {
     return queues.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))
   }
 
+  withDeadLetterQueue(projectId: string): Queue[] {
+    return [...this.#index.of(projectId).byName.values()].filter(({ settings }) => settings?.deadLetterQueueId != null)
+  }
+
   async create(caller: ActiveCaller, queue: Queue): Promise<void> {
     await this.#services.catalog.sync()
     await this.#creations.run(() => this.#create(caller, queue))

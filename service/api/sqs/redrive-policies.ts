@@ -4,6 +4,7 @@
 import { isJson } from '../../../client/records/json-parse.ts'
 import type { Queue } from '../../queues/definition.ts'
 import type { QueueChange } from '../../queues/manage-queues.ts'
+import { referenceByName, referredName } from '../../queues/references.ts'
 import { settingsOf } from '../../queues/settings.ts'
 import { arnOf, parseArn, projectIdOf } from './addresses.ts'
 import { invalidValue, quoted } from './errors.ts'
@@ -12,10 +13,13 @@ import type { SqsCall } from './operation.ts'
 const MAX_RECEIVE_COUNT = 1000
 const MAX_SOURCES = 10
 const MAX_POLICY_LENGTH = 8192
+const QUEUE_NAME = /^[\w.-]{1,80}$/
 
 export function showRedrivePolicy(queue: Queue, call: SqsCall): string | undefined {
-  const target = call.context.store.get(settingsOf(queue).deadLetterQueueId ?? '')
-  return target && JSON.stringify({ deadLetterTargetArn: arnOf(call, target), maxReceiveCount: queue.maxConsumeCount })
+  const { deadLetterQueueId } = settingsOf(queue)
+  if (deadLetterQueueId === null) return undefined
+  const deadLetterTargetArn = referredArn(call, queue, deadLetterQueueId)
+  return JSON.stringify({ deadLetterTargetArn, maxReceiveCount: queue.maxConsumeCount })
 }
 
 export function parseRedrivePolicy(text: string, call: SqsCall): QueueChange {
@@ -41,7 +45,7 @@ export function parseRedrivePolicy(text: string, call: SqsCall): QueueChange {
 export function showAllowPolicy(queue: Queue, call: SqsCall): string | undefined {
   const { allowedSourceIds: ids, attributes } = settingsOf(queue)
   if (ids === null) return attributes['RedrivePermission'] ? '{"redrivePermission":"allowAll"}' : undefined
-  const sourceQueueArns = ids.flatMap((id) => call.context.store.get(id) ?? []).map((source) => arnOf(call, source))
+  const sourceQueueArns = ids.map((reference) => referredArn(call, queue, reference))
   const isDenied = sourceQueueArns.length === 0
   return JSON.stringify(isDenied ? { redrivePermission: 'denyAll' } : { redrivePermission: 'byQueue', sourceQueueArns })
 }
@@ -62,9 +66,20 @@ export function parseAllowPolicy(text: string, call: SqsCall): QueueChange {
   if (!Array.isArray(arns) || arns.length > MAX_SOURCES || arns.length > 0 !== (permission === 'byQueue')) {
     throw refusal(`byQueue needs 1 to ${MAX_SOURCES} sourceQueueArns, and the other permissions take none.`)
   }
-  const ids = arns.flatMap((arn) => visibleQueue(call, arn)?.id ?? [])
-  if (ids.length < arns.length) throw refusal('A source queue does not exist.')
+  // A source need not exist: a template has to create the dead-letter queue first.
+  const ids = arns.map((arn) => {
+    const address = typeof arn === 'string' ? parseArn(arn) : null
+    if (address === null || !QUEUE_NAME.test(address.name)) throw refusal('Invalid value for sourceQueueArns.')
+    if (projectIdOf(call, address) !== call.caller.project.id) throw refusal('A source queue is in another account.')
+    return visibleQueue(call, arn)?.id ?? referenceByName(address.name)
+  })
   return change(permission === 'allowAll' ? null : ids, permission)
+}
+
+function referredArn(call: SqsCall, from: Queue, reference: string): string {
+  const { context } = call
+  const name = referredName(context, from, reference) ?? reference
+  return arnOf(call, context.store.named(from.projectId, name) ?? { ...from, name })
 }
 
 /** null unless the text is a JSON object. */

@@ -28,9 +28,24 @@ export class AdminFailure extends Error {
   override readonly name = 'AdminFailure'
 }
 
+/** The controller has found a request invalid, so repeating it changes nothing until something else has changed. */
+export class AdminRefusal extends AdminFailure {}
+
 interface Result {
   readonly errorCode: number
   readonly errorMessage?: string | null
+}
+
+export const isRefusal = ({ errorCode }: Result): boolean =>
+  errorCode === ErrorCode.INVALID_CONFIG || errorCode === ErrorCode.POLICY_VIOLATION
+
+/** A resource of IncrementalAlterConfigs, with the wanted configs that differ from this node's metadata. */
+export function configChanges({ metadata }: ServicePort, resourceType: number, resourceName: string, wanted: Configs) {
+  const present = metadata.image.configs.of(resourceType, resourceName)
+  const configs = Object.entries(wanted)
+    .filter(([name, value]) => (present.get(name) ?? null) !== value)
+    .map(([name, value]) => ({ name, value, configOperation: CONFIG_OPERATION[value === null ? 'delete' : 'set'] }))
+  return { resourceType, resourceName, configs }
 }
 
 export class Admin {
@@ -82,14 +97,10 @@ export class Admin {
   }
 
   async #setConfigs(resourceType: number, resourceName: string, wanted: Configs, topicId?: string) {
-    const present = this.#services.metadata.image.configs.of(resourceType, resourceName)
-    const configs = Object.entries(wanted)
-      .filter(([name, value]) => (present.get(name) ?? null) !== value)
-      .map(([name, value]) => ({ name, value, configOperation: CONFIG_OPERATION[value === null ? 'delete' : 'set'] }))
-    if (configs.length === 0) return
-    const resources = [{ resourceType, resourceName, configs }]
+    const changes = configChanges(this.#services, resourceType, resourceName, wanted)
+    if (changes.configs.length === 0) return
     const response = await this.#client.send(this.#caller(topicId), 'IncrementalAlterConfigs', {
-      resources,
+      resources: [changes],
       validateOnly: false,
     })
     this.#expect(`configuring ${resourceName}`, response?.responses)
@@ -181,8 +192,9 @@ export class Admin {
     if (results?.some(({ errorCode }) => errorCode === ErrorCode.REQUEST_TIMED_OUT) ?? true) this.#term.abandon()
     if (results === undefined) throw new AdminFailure(`${what}: no response`)
     const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE && !tolerated.includes(errorCode))
-    if (failed !== undefined)
-      throw new AdminFailure(`${what}: ${errorName(failed.errorCode)} ${failed.errorMessage ?? ''}`)
+    if (failed === undefined) return
+    const Failure = isRefusal(failed) ? AdminRefusal : AdminFailure
+    throw new Failure(`${what}: ${errorName(failed.errorCode)} ${failed.errorMessage ?? ''}`)
   }
 }
 

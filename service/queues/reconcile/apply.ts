@@ -4,8 +4,9 @@
 import { isEarlierMilena, type ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue } from '../definition.ts'
+import { keepReferences } from '../references.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
-import { type Admin, AdminFailure } from './admin.ts'
+import { type Admin, AdminFailure, AdminRefusal } from './admin.ts'
 import { deadLetterTopics, shareGroupsOf, wantedTopics } from './resources.ts'
 
 export interface ApplyContext {
@@ -27,7 +28,9 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
   for (const { name } of queue.isDeleted ? [...wantedTopics(queue), ...deletedTopics] : deletedTopics) {
     await admin.deleteTopic(name)
   }
-  const consumerGroupIds = queue.isDeleted ? [] : await createResources(context, queue)
+  if (queue.isDeleted) await keepReferences(services, queue)
+  const refusals: AdminRefusal[] = []
+  const consumerGroupIds = queue.isDeleted ? [] : await createResources(context, queue, refusals)
   const status = catalog.get(QUEUE_STATUSES, id)
   if (status?.value.version !== queue.version) {
     // A request can succeed while this node's metadata lags, and the offset has to cover the groups' configs.
@@ -46,14 +49,23 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
   } else if (!queue.isDeleted && remaining.length < doomed.length) {
     await catalog.write([put(QUEUES, id, { ...queue, deletedGroups: remaining }, revision)])
   }
+  if (refusals.length > 0) throw refusals[0]
   return remaining.length === 0
 }
 
-/** Resolves to the ids of the groups that cannot become share groups. */
-async function createResources({ services, admin, started }: ApplyContext, queue: Queue): Promise<readonly string[]> {
+/**
+ * Resolves to the ids of the groups that cannot become share groups. A topic whose new configs are refused keeps its
+ * old ones and adds to `refusals`, so that it does not hold up every later change of the queue.
+ */
+async function createResources({ services, admin, started }: ApplyContext, queue: Queue, refusals: AdminRefusal[]) {
   const isUpgraded = ![...services.metadata.image.brokers.values()].some(isEarlierMilena)
   const topics = wantedTopics(queue, isUpgraded && services.config.get('remote.log.storage.system.enable'))
-  for (const topic of topics) await admin.ensureTopic(topic)
+  for (const topic of topics) {
+    await admin.ensureTopic(topic).catch((error: unknown) => {
+      if (!(error instanceof AdminRefusal && services.metadata.image.topics.byName(topic.name))) throw error
+      refusals.push(error)
+    })
+  }
   for (const { groupId, configs } of queue.groups.flatMap((group) => shareGroupsOf(queue, group))) {
     await admin.setGroupConfigs(groupId, configs)
   }

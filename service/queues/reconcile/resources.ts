@@ -1,6 +1,6 @@
 // The topics and the group configs that a queue's definition stands for.
 
-import { type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
+import { forwardsDeadLetters, type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
 import { HOUR_MS, hasLargeBatches, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
 
 /** A null value deletes the config. */
@@ -54,11 +54,14 @@ export function wantedTopics(queue: Queue, canBeTiered = false): WantedTopic[] {
   ]
 }
 
+export const deadLetterRetentionMs = (queue: Queue): number => Math.max(RETENTION_HOURS, queue.retentionHours) * HOUR_MS
+
 /** One partition, which keeps the order of a FIFO queue. */
 export function deadLetterTopics(queue: Queue, { deadLetters }: Group): WantedTopic[] {
-  const retentionMs = Math.max(RETENTION_HOURS, queue.retentionHours) * HOUR_MS
   const configs = {
-    ...topicConfigs(retentionMs, MAX_DEAD_LETTER_SIZE, true),
+    ...topicConfigs(deadLetterRetentionMs(queue), MAX_DEAD_LETTER_SIZE, true),
+    // A dead letter must not expire on its way. transfer/trim.ts deletes those that have arrived.
+    ...(forwardsDeadLetters(queue) && { 'retention.ms': String(NO_LIMIT) }),
     'errors.deadletterqueue.group.enable': 'true',
   }
   return deadLetters === null ? [] : [{ name: deadLetters, partitionCount: 1, configs }]

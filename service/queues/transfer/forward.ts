@@ -1,10 +1,11 @@
 // Forwards a group's dead letters to its queue's dead letter queue. The broker always writes a dead letter to the
 // group's own topic first. It is safe there while the dead letter queue is full, unavailable or deleted, and the group
-// goes on meanwhile.
+// goes on meanwhile. If the queue's dead letters are disabled while some wait, those return to their group.
 
 import type { Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import type { GroupIds } from '../access.ts'
 import { type QueueNode, topicImage } from '../context.ts'
+import { deadLetterQueueOf } from '../dead-letter-queues.ts'
 import type { Queue } from '../definition.ts'
 import { unknownQueue } from '../errors.ts'
 import { recordSecret } from '../secret.ts'
@@ -12,10 +13,9 @@ import { type Destination, lockRecords, MAX_RECORDS_PER_STEP, transfer } from '.
 
 const WAIT_MS = 60_000
 
-/** undefined if the queue names none, or one that has been deleted. */
-export function deadLetterQueueOf({ store }: QueueNode, queue: Queue | undefined): Queue | undefined {
-  const id = queue?.settings?.deadLetterQueueId
-  return id == null ? undefined : store.get(id)
+/** undefined while the dead letters stay where they are. */
+export function forwardingTarget(node: QueueNode, queue: Queue | undefined): Queue | undefined {
+  return queue?.maxConsumeCount === null ? queue : deadLetterQueueOf(node, queue)
 }
 
 /** Resolves to true when the group has dead letters, or to false after a while. They are left for a turn. */
@@ -34,9 +34,9 @@ export async function forwardDeadLetters(node: QueueNode, ids: GroupIds, signal:
   const sealSecret = await recordSecret(node)
   const letters = await lockRecords(node, from, { maxRecords: MAX_RECORDS_PER_STEP, waitMs: 0, signal })
   const destinationOf = (): Destination => {
-    const target = deadLetterQueueOf(node, store.get(queueId))
+    const target = forwardingTarget(node, store.get(queueId))
     if (target === undefined) throw unknownQueue(queueId)
-    return { queue: target, groupId: null, sealSecret }
+    return target.id === queueId ? { queue: target, groupId } : { queue: target, groupId: null, sealSecret }
   }
   // A letter that is too large stays locked, so that those behind it go first, and is tried again afterwards.
   for (const { offset } of await transfer(node, { from, destinationOf }, letters)) {
@@ -46,7 +46,7 @@ export async function forwardDeadLetters(node: QueueNode, ids: GroupIds, signal:
   return letters.length > 0
 }
 
-async function deadLettersOf(node: QueueNode, { queueId, groupId }: GroupIds): Promise<Subscription> {
+export async function deadLettersOf(node: QueueNode, { queueId, groupId }: GroupIds): Promise<Subscription> {
   const queue = node.store.get(queueId)
   const group = queue?.groups.find(({ id }) => id === groupId)
   if (queue === undefined || group?.deadLetters == null) throw unknownQueue(queueId)

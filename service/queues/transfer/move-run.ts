@@ -9,6 +9,7 @@ import { CommonError, ResourceError } from '../../errors.ts'
 import { PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
 import type { Principal } from '../access.ts'
 import { type QueueNode, topicImage } from '../context.ts'
+import { deadLetterQueueOf } from '../dead-letter-queues.ts'
 import { type Group, topicOf } from '../definition.ts'
 import { QueueError, unknownGroup, unknownQueue } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
@@ -161,7 +162,7 @@ export class MoveRun {
     if (targetId !== null) return { queueId: targetId, groupId: null }
     const origin = isSealed(secret, sourceId, record) ? sourceOf(record) : null
     if (origin === null) return 'did not come to this queue as a dead letter'
-    const isSource = this.#node.store.get(origin.queueId)?.settings?.deadLetterQueueId === sourceId
+    const isSource = deadLetterQueueOf(this.#node, this.#node.store.get(origin.queueId))?.id === sourceId
     return isSource ? origin : 'comes from a queue that is deleted, or whose dead letter queue is no longer this one'
   }
 

@@ -192,7 +192,7 @@ async function show(context: QueueContext, queue: Queue, hasCounters = true) {
     id: queue.id,
     name: queue.name,
     queue_mode: queue.mode,
-    ...showSettings(queue),
+    ...showSettings(context, queue),
     created: queue.createdAtMs,
     eff_date: queue.createdAtMs,
     updated: changedAtMsOf(queue),

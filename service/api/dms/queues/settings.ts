@@ -5,9 +5,12 @@ import { type Static, Type } from 'typebox'
 import { invalid } from '../../../errors.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith } from '../../../http/route.ts'
+import type { QueueNode } from '../../../queues/context.ts'
+import { deadLetterQueueOf } from '../../../queues/dead-letter-queues.ts'
 import { isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from '../../../queues/definition.ts'
 import { QueueError } from '../../../queues/errors.ts'
 import { MAX_ATTEMPTS, type QueueChange } from '../../../queues/manage-queues.ts'
+import { referredId, referredQueue } from '../../../queues/references.ts'
 import {
   BACKOFF_RANGES,
   type Backoff,
@@ -115,9 +118,11 @@ function backoffOf({ initial_delay, factor, max_delay, jitter }: Static<typeof B
   }
 }
 
-export function showSettings(queue: Queue) {
+export function showSettings(node: QueueNode, queue: Queue) {
   const settings = settingsOf(queue)
-  const { backoff } = settings
+  const { backoff, deadLetterQueueId, allowedSourceIds } = settings
+  const target = deadLetterQueueOf(node, queue)?.id ?? deadLetterQueueId
+  const sourceIds = allowedSourceIds?.map((one) => referredQueue(node, queue, one)?.id ?? referredId(one))
   return {
     description: queue.description,
     reservation: Math.ceil(settings.retentionMs / 60_000),
@@ -133,8 +138,8 @@ export function showSettings(queue: Queue) {
     backoff: backoff === null ? undefined : showBackoff(backoff),
     deduplication_window: settings.deduplicationWindowMs / 1000,
     deduplicate_by_content: settings.deduplicatesByContent,
-    dead_letter_queue_id: settings.deadLetterQueueId ?? undefined,
-    allowed_source_ids: settings.allowedSourceIds?.slice(),
+    dead_letter_queue_id: target === null ? undefined : referredId(target),
+    allowed_source_ids: sourceIds?.filter((id) => id !== ''),
   }
 }
 
