@@ -48,7 +48,11 @@ export interface Attempt {
   readonly firstDeliveredAtMs: number
   /** Describes the failure that makes the records dead letters. */
   readonly reason: string
+  /** The records may have been copied with this ticket (broker/delivery/share/outbox.ts). Any group stores one. */
+  readonly ticket?: string
 }
+
+export const NO_TICKET = ''
 
 /** A stretch of offsets in one state, as it is kept in `__share_group_state`. */
 export interface StateBatch {
@@ -70,6 +74,7 @@ export function continues(batch: StateBatch, next: StateBatch): boolean {
     one?.holderId === other?.holderId &&
     one?.untilMs === other?.untilMs &&
     one?.firstDeliveredAtMs === other?.firstDeliveredAtMs &&
+    one?.ticket === other?.ticket &&
     one?.reason === other?.reason
   )
 }

@@ -82,6 +82,8 @@ export interface StorageEnvironment {
   ciphers: LogCiphers | null
   /** Whether retention.ms and retention.bytes may move this log's start at present. The broker knows who leads it. */
   appliesRetention: (log: LogPlace) => boolean
+  /** Neither retention nor compaction may remove the records from this offset on. */
+  heldOffset: (log: LogPlace) => number
   /** The directories of logs that are open, or that could not be closed cleanly. */
   readonly unclosed: Set<string>
 }
@@ -111,6 +113,7 @@ export function createStorageEnvironment(
     damage: new DamageCounts(),
     ciphers: null,
     appliesRetention: () => true,
+    heldOffset: () => Number.POSITIVE_INFINITY,
     unclosed: new Set(),
   }
 }

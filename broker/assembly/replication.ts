@@ -7,6 +7,7 @@ import { HAND_OVER_LIMIT_MS, URGENT_HAND_OVER_LIMIT_MS } from '../controller/dec
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { type Coordinators, createCoordinators } from '../coordinator/coordinators.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
+import { RetentionHolds } from '../delivery/share/retention-holds.ts'
 import { ClockWatch } from '../network/peers/clock/clock-watch.ts'
 import { PrivateCalls } from '../network/peers/private-calls.ts'
 import { PeerRouter } from '../network/peers/router.ts'
@@ -28,6 +29,7 @@ export interface Replication {
   readonly leadership: LeadershipCheck
   readonly coordinators: Coordinators
   readonly createTopics: CreateTopics
+  readonly holds: RetentionHolds
 }
 
 export type CatalogAndKeys = Pick<Services, 'catalog' | 'encryption'>
@@ -59,7 +61,10 @@ export function createReplicas(node: NodeSetup, storage: LogStorage, control: Co
   shutdownHooks.push(() => coordinators.shareCoordinator.close())
   shutdownHooks.push(() => coordinators.groups.close())
   shutdownHooks.push(() => coordinators.transactions.close())
-  return { replicas, router, calls, leadership, coordinators, createTopics }
+  const holds = new RetentionHolds({ ...coordinators, host: hostOf('shares'), nodeId, metadata, replicas, calls })
+  shutdownHooks.push(() => holds.stop())
+  storage.environment.heldOffset = (log) => holds.heldOffset(log)
+  return { replicas, router, calls, leadership, coordinators, createTopics, holds }
 }
 
 /** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */

@@ -35,7 +35,7 @@ export function createServices(
   const { host, config, nodeId, hostOf, shutdownHooks } = node
   const { metadata } = controlServices
   const { replicas, router, calls, leadership, coordinators, createTopics } = replication
-  const { shareState, verifier } = coordinators
+  const { shareState, verifier, producerIds } = coordinators
   const { requests: requestMemory, responses: consumerMemory } = node.budgets
   const queueStorage = new StorageQuota({ host: hostOf('service'), nodeId, config, metadata, replicas, catalog, calls })
   shutdownHooks.push(() => queueStorage.stop())
@@ -47,12 +47,14 @@ export function createServices(
     config,
     metadata,
     shareState,
+    producerIds,
     calls,
     controller: control.channel,
     authorizer: controlServices.authorizer,
     encryption,
     createTopics,
   })
+  replication.holds.shares = shares
   const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
   shutdownHooks.push(() => shares.close())
   const sessionless = new SessionlessDelivery({
@@ -65,7 +67,6 @@ export function createServices(
     shares,
   })
   shutdownHooks.push(() => sessionless.close())
-  const { producerIds } = coordinators
   const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
   shutdownHooks.push(() => producer.close())
   const deduplication = new Deduplication({ host, config, metadata, replicas, calls, queueStorage })

@@ -5,6 +5,7 @@ import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { balanceFamilies } from './balance-families.ts'
 import { clientListFamilies } from './client-list-families.ts'
 import { clockFamilies } from './clock-families.ts'
+import { deadLetterFamilies } from './dead-letter-families.ts'
 import { delayFamilies } from './delay-families.ts'
 import { reasonsNotReady } from './endpoints/readiness.ts'
 import { groupFamilies } from './group-families.ts'
@@ -55,6 +56,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ...clockFamilies(sources.clockWatch),
     ...balanceFamilies(sources),
     ...groupFamilies(sources, endOffsetOf),
+    ...deadLetterFamilies(sources),
     ...delayFamilies(sources.delay, () => sources.host.clock.monotonic()),
   ]
 }

@@ -9,6 +9,7 @@ import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts'
 import type { DelayReport } from '../delivery/delay/movers.ts'
+import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
@@ -54,6 +55,7 @@ export interface MetricSources {
   readonly groups: GroupCoordinator
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
+  readonly shares: Pick<SharePartitions, 'leavingCounts' | 'emptyLetterCount'>
   readonly delay: { readonly movers: DelayReport | null }
   readonly telemetry: ClientTelemetry
   /** Those of the REST service, which adds them when it starts. */

@@ -32,7 +32,10 @@ export interface OffsetWaiter {
 }
 
 /** The ISR without the means to change it. */
-export type IsrView = Pick<Isr, 'members' | 'replicas' | 'followers' | 'epochStartOffset' | 'accepts' | 'isAwaited'>
+export type IsrView = Pick<
+  Isr,
+  'members' | 'replicas' | 'followers' | 'epochStartOffset' | 'accepts' | 'isAwaited' | 'replicatedOffset'
+>
 
 export class Leader implements LogListener, IsrProposer {
   readonly #replica: Replica

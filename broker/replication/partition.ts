@@ -30,7 +30,7 @@ type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueue
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
 type Facts = Names | 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
 type Names = 'topic' | 'partition'
-type Compaction = 'cleanedOffset' | 'purgedOffset'
+type Compaction = 'cleanedOffset' | 'purgedOffset' | 'heldOffset'
 
 /** A log without the means to append, truncate or move an offset. */
 export type ReadableLog = Readonly<

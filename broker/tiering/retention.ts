@@ -24,11 +24,15 @@ export async function applyRetention(
   const nowMs = earliestTime(context.host.clock)
   const localSize = sizeFrom(log, manifest.endOffset)
   const rest = await restOf(context, writer.key, manifest, (extent, sizeAfter) => {
+    if (extent.endOffset > log.heldOffset) return false
     const isOld = retentionMs >= 0 && nowMs - extent.timeMs > retentionMs
     return deletes && (isOld || (retentionBytes >= 0 && sizeAfter + localSize >= retentionBytes))
   })
   // With nothing left in the bucket, records that were never uploaded expire as in any log.
-  const startOffset = rest.size > 0 ? rest.startOffset : Math.max(rest.startOffset, expiredOffset, log.logStartOffset)
+  const startOffset =
+    rest.size > 0
+      ? rest.startOffset
+      : Math.max(rest.startOffset, Math.min(expiredOffset, log.heldOffset), log.logStartOffset)
   const isChanged = startOffset > manifest.startOffset || rest.size !== manifest.size
   if (isChanged && log.config === config) await writer.expire(manifest, startOffset, rest.size)
 }

@@ -165,6 +165,15 @@ export function correctMaxTimestamp(bytes: Uint8Array, view: DataView, position:
   view.setUint32(position + at.CRC, computeCrc(bytes, view, position))
 }
 
+/** For a batch that fills `bytes`. The epoch becomes 0, and the checksum is recomputed. */
+export function setProducer(bytes: Uint8Array, producerId: bigint, baseSequence: number): void {
+  const view = viewOf(bytes)
+  view.setBigInt64(at.PRODUCER_ID, producerId)
+  view.setInt16(at.PRODUCER_EPOCH, 0)
+  view.setInt32(at.BASE_SEQUENCE, baseSequence)
+  view.setUint32(at.CRC, computeCrc(bytes, view, 0))
+}
+
 export function computeCrc(bytes: Uint8Array, view: DataView, position: number): number {
   return crc32c(bytes, position + at.ATTRIBUTES, position + batchSize(view, position))
 }

@@ -5,6 +5,7 @@
 import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
+import type { LogPlace } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
 import { roll } from './log-append.ts'
@@ -36,7 +37,7 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
   if (expired === null) return log.environment.appliesRetention(place) ? null : 'leader'
   const { remote } = log.listener
   if (remote && deletes()) remote.onExpired(endOf(expiry(log.config)!))
-  const baseOffset = Math.min(endOf(expired), uploadedOffset(log), youngOffset(log, now))
+  const baseOffset = Math.min(endOf(expired), uploadedOffset(log), youngOffset(log, now), heldOffset(log, place))
   if (baseOffset <= range.logStartOffset) return null
   range.advanceLogStart(baseOffset)
   return expired.limit
@@ -51,6 +52,12 @@ function localLimits(config: LogConfig): Limits {
 function uploadedOffset({ config, listener: { remote }, local: { segments } }: LogState): number {
   if (!remote) return config.isTiered ? 0 : Number.POSITIVE_INFINITY
   return segments.findLast(({ baseOffset }) => baseOffset <= remote.endOffset)?.baseOffset ?? 0
+}
+
+/** The start of the first segment that has a held record. A tiered log holds its records in the bucket instead. */
+function heldOffset({ config, environment, local: { segments } }: LogState, place: LogPlace): number {
+  const offset = config.isTiered ? Number.POSITIVE_INFINITY : environment.heldOffset(place)
+  return segments.findLast(({ baseOffset }) => baseOffset <= offset)?.baseOffset ?? 0
 }
 
 /** The start of the first segment of a tiered log that has to stay on disk for its age, whatever the log's size. */

@@ -126,6 +126,11 @@ export class Log {
     return this.#state.listener.remote ?? null
   }
 
+  /** See StorageEnvironment. */
+  get heldOffset(): number {
+    return this.#state.environment.heldOffset(this)
+  }
+
   /** The first offset in either tier. */
   get earliestOffset(): number {
     const { remote, logStartOffset } = this

@@ -30,8 +30,8 @@ const IO_ERROR = 'input/output error'
 /** The errors that injected faults explain. */
 const EXPLAINED = [
   NO_SPACE,
-  // The dead letter topic has been unavailable for a while.
-  /dead letters cannot be written.*(STORAGE_ERROR|NOT_LEADER|NOT_ENOUGH_REPLICAS|TIMED_OUT)/,
+  // The dead letter topic, or the share coordinator, has been unavailable for a while.
+  /dead letters cannot be written.*(STORAGE_ERROR|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // A coordinator or the controller has been unavailable for a while.
   /the resources of a queue cannot be updated.*(no response|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // The dead letter queue, or the group that is forwarded to it, has been unavailable for a while.

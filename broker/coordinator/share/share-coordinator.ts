@@ -100,7 +100,12 @@ export class ShareCoordinator {
 
   /** The offset below which this state partition can be pruned; null if all of it is needed. */
   firstNeededOffset(index: number): number | null {
-    return this.#runtime.shard(index)?.machine?.firstNeededOffset() ?? null
+    return this.machineOf(index)?.firstNeededOffset() ?? null
+  }
+
+  /** undefined unless this state partition is loaded here. The caller must not change it. */
+  machineOf(index: number): ShareMachine | undefined {
+    return this.#runtime.shard(index)?.machine
   }
 
   /** Looks at every state that is loaded, without changing it. */

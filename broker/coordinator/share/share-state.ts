@@ -3,7 +3,7 @@
 // PersisterStateBatchCombiner.
 
 import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
-import { AVAILABLE, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { ARCHIVING, AVAILABLE, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
 
 export const UNKNOWN_EPOCH = -1
 /** The delivery states ACKNOWLEDGED and ARCHIVED. */
@@ -141,6 +141,10 @@ function isFurther(one: StateBatch, other: StateBatch): boolean {
   const areAvailable = one.deliveryState === AVAILABLE && other.deliveryState === AVAILABLE
   if (areAvailable && one.attempt && other.attempt) return one.attempt.revision > other.attempt.revision
   if (one.deliveryCount !== other.deliveryCount) return one.deliveryCount > other.deliveryCount
+  // A delayed write must not replace the ticket of a dead letter.
+  if (one.deliveryState === ARCHIVING && other.deliveryState === ARCHIVING) {
+    return (one.attempt?.revision ?? 0) > (other.attempt?.revision ?? 0)
+  }
   return one.deliveryState > other.deliveryState
 }
 

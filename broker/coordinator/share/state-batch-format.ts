@@ -21,6 +21,7 @@ const AttemptValue = header('AttemptValue', versions(VERSION, VERSION, { flexibl
   untilMs: float64(),
   firstDeliveredAtMs: float64(),
   reason: string(),
+  ticket: string({ tag: 0 }),
 })
 
 interface WireBatch {
@@ -52,15 +53,18 @@ export function fromBatch({ firstOffset, lastOffset, deliveryState, deliveryCoun
 
 /** No less than the encoded size of the batch. A UTF-16 code unit takes at most three bytes. */
 export function maxEncodedSize({ attempt }: StateBatch): number {
-  return attempt === undefined ? 20 : 56 + 3 * (attempt.holderId.length + attempt.reason.length)
+  if (attempt === undefined) return 20
+  return 56 + (attempt.ticket ? 4 + attempt.ticket.length : 0) + 3 * (attempt.holderId.length + attempt.reason.length)
 }
 
 /** Null also for a field that cannot be read, because the batch is valid without it. */
 function decodeAttempt(bytes: Uint8Array | undefined): Attempt | null {
   if (bytes?.[0] !== VERSION) return null
   try {
-    const { revision, holderId, untilMs, firstDeliveredAtMs, reason } = AttemptValue.decode(bytes, VERSION)
-    return Number.isSafeInteger(untilMs) ? { revision, holderId, untilMs, firstDeliveredAtMs, reason } : null
+    const { revision, holderId, untilMs, firstDeliveredAtMs, reason, ticket } = AttemptValue.decode(bytes, VERSION)
+    return Number.isSafeInteger(untilMs)
+      ? { revision, holderId, untilMs, firstDeliveredAtMs, reason, ...(ticket && { ticket }) }
+      : null
   } catch (error) {
     if (error instanceof MalformedRequest) return null
     throw error

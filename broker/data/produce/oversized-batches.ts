@@ -42,9 +42,13 @@ export class OversizedBatches {
   }
 }
 
+/** `segment.bytes` still applies, because a follower that runs Kafka refuses a larger batch. */
+export function withoutMessageLimits(config: LogConfig): LogConfig {
+  return { ...config, maxMessageBytes: UNLIMITED, maxDecompressedMessageBytes: UNLIMITED }
+}
+
 class OversizedProduce extends LocalProduce {
-  /** `segment.bytes` still applies, because a follower that runs Kafka refuses a larger batch. */
   protected override rulesOf({ log }: Partition): LogConfig {
-    return { ...log.config, maxMessageBytes: UNLIMITED, maxDecompressedMessageBytes: UNLIMITED }
+    return withoutMessageLimits(log.config)
   }
 }

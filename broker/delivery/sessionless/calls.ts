@@ -136,6 +136,22 @@ export type ChangeRequest = Body<typeof changeRequest>
 /** A renewal that was applied has the outcome CONFIRMED. */
 export const ChangeLocks = privateCall('ChangeLocks', V0, changeRequest, { outcomes: array(int8()) })
 
+const moveRequest = {
+  ...subscription,
+  partition: int32(),
+  locks: array({ offset: float64(), memberId: string() }),
+  /** The target, and the copies of the locked records. */
+  topic: string(),
+  index: int32(),
+  batch: bytes(),
+}
+export type MoveRequest = Body<typeof moveRequest>
+/** Appends the batch and acknowledges the records: both or neither. It needs their locks, so it can be repeated. */
+export const MoveRecords = privateCall('MoveRecords', V0, moveRequest, {
+  errorCode: int16(),
+  errorMessage: string({ nullable: true }),
+})
+
 const inFlight = {
   errorCode: int16(),
   startOffset: float64(),

@@ -5,9 +5,11 @@
 // A call acquires at one leader at a time, because surplus locks would count as deliveries. A leader that has nothing
 // sends a notification when it has, so a waiting call holds no connection.
 
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { TopicImage } from '../../metadata/image.ts'
-import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import { type CopyResult, copyResult } from '../copy/calls.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
 import { acquire, claim } from './acquire.ts'
 import type {
@@ -22,6 +24,7 @@ import type {
 import * as call from './calls.ts'
 import { countInFlight, countsError, describeInFlight, inFlightError } from './describe-in-flight.ts'
 import type { LeaderContext } from './leader-context.ts'
+import { move } from './move.ts'
 import { Receivers } from './receivers.ts'
 import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
@@ -69,6 +72,7 @@ export class SessionlessDelivery {
         isIndependent: false,
       }),
     )
+    calls.serve(call.MoveRecords, (request) => move(context, request))
     calls.serve(call.CountInFlight, (request) => countInFlight(context, request, request.partition))
     calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
     calls.serve(call.ListSubscribers, ({ groupId }) => ({ ids: shares.loadedSubscribers(groupId) }))
@@ -174,6 +178,19 @@ export class SessionlessDelivery {
   async giveBack(of: Subscription, locks: readonly MessageLock[]): Promise<void> {
     const entries = locks.map((lock) => ({ ...lock, status: 'success' as const }))
     await this.#settler.inOrder(of, entries, true)
+  }
+
+  /** Outlasts a change of the target's leader. UNSUPPORTED_VERSION: the records' leader runs an earlier release. */
+  async move(request: call.MoveRequest): Promise<CopyResult> {
+    const { calls, host } = this.#options
+    for (const endMs = host.clock.monotonic() + CALL_TIMEOUT_MS; ; await sleep(host.timers, RETRY_MS)) {
+      const leaderId = this.#leaderOf(request, request.partition)
+      const response = await calls.attempt(leaderId, call.MoveRecords, request, CALL_TIMEOUT_MS)
+      if (response === UNKNOWN_CALL) return copyResult(ErrorCode.UNSUPPORTED_VERSION)
+      const result = response ?? copyResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      const isOver = this.#isClosed || host.clock.monotonic() >= endMs
+      if (result.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || isOver) return result
+    }
   }
 
   async count(of: Subscription, partition: number): Promise<InFlightCounts> {

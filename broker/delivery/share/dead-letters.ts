@@ -3,7 +3,8 @@
 // topic must allow it, and is created when the cluster allows that.
 //
 // Unlike in Kafka, which gives up after five attempts, a dead letter is never dropped. The write is retried until it
-// succeeds or the group no longer names a dead letter topic; meanwhile its record holds the group's start offset back.
+// succeeds or the group no longer names a dead letter topic; meanwhile its record holds back the group's start offset
+// and retention (retention-holds.ts). outbox.ts sees to it that each is written once.
 // A record that exceeds the topic's size limits even when compressed is written whole, beyond those limits.
 // Where a replica would refuse it, the limits are raised.
 
@@ -15,11 +16,18 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { BatchBuilder, buildBatchWithin } from '../../../protocol/records/builder.ts'
 import { editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
-import { CAUSE_HEADER, DEAD_LETTER_HEADERS, TIMESTAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import {
+  CAUSE_HEADER,
+  CONTENT_LOST_HEADER,
+  DEAD_LETTER_HEADERS,
+  TIMESTAMP_HEADER,
+} from '../../../protocol/records/queue-headers.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import type { NeededSizes, SizeLimit } from '../../data/produce/size-limits.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { DeadLetterRoute } from '../../security/acl/dead-letter-access.ts'
+import type { CopyResult } from '../copy/calls.ts'
+import type { Copy } from '../copy/copier.ts'
 import type { Ending } from './in-flight-run.ts'
 import { type OffsetRange, SourceRecords } from './source-records.ts'
 
@@ -55,13 +63,19 @@ export interface DeadLetterDependencies {
   readonly logConfig: (topic: string) => LogConfig
   /** Resolves to whether it has changed the topic's configs. */
   readonly raiseLimits: (topic: string, sizes: NeededSizes) => Promise<boolean>
-  /** Resolves to an error code once the batch is committed or has failed, wherever the partition is led. */
-  readonly produce: (topic: string, index: number, batch: Uint8Array) => Promise<number>
-  /** As `produce`, whatever the topic's size limits. */
-  readonly produceOversized: (topic: string, index: number, batch: Uint8Array) => Promise<number>
   /** Resolves once the partition's leader encrypts, if the source topic is encrypted. */
   readonly inheritEncryption: (source: string, topic: string, index: number) => Promise<void>
   readonly createTopics: (request: RequestOf<'CreateTopics'>) => Promise<ResponseInputOf<'CreateTopics'>>
+}
+
+/** The share partition whose letters are written. */
+export interface LetterSource {
+  /** False once it is fenced, or the record has been purged. */
+  isWanted(offset: number): boolean
+  /** Archives the records if their copy succeeds. */
+  copy(ranges: readonly OffsetRange[], copy: Copy): Promise<CopyResult>
+  /** Archives the records without a copy. */
+  drop(ranges: readonly OffsetRange[]): Promise<void>
 }
 
 const RETRY = { firstMs: 100, maxMs: 10_000 }
@@ -81,6 +95,8 @@ const DEFAULT = -1
 const encoder = new TextEncoder()
 
 export class DeadLetters {
+  /** The letters that were written without their content, because their record was gone. */
+  emptyCount = 0
   readonly #dependencies: DeadLetterDependencies
   readonly #errors: LogRateLimiter
 
@@ -89,18 +105,18 @@ export class DeadLetters {
     this.#errors = new LogRateLimiter(dependencies.host.clock)
   }
 
-  /** `letters` are of one group and partition, and ascend. Resolves when they are committed, or once `isCancelled`. */
-  async write(letters: readonly DeadLetter[], isCancelled: () => boolean): Promise<void> {
+  /** `letters` are of one group and partition, and ascend. Resolves when they are committed, or one is not wanted. */
+  async write(letters: readonly DeadLetter[], outbox: LetterSource): Promise<void> {
     const { timers, logger } = this.#dependencies.host
     const { groupId, partition } = letters[0]!
     const fields = { group: groupId, topic: partition.topic, partition: partition.index }
     const sources = new SourceRecords(partition, letters)
     let next: Position | null = { letter: 0, offset: letters[0]!.firstOffset }
-    for (const backoff = new Backoff(RETRY); next !== null && !isCancelled(); ) {
+    for (const backoff = new Backoff(RETRY); next !== null && outbox.isWanted(next.offset); ) {
       const settings = this.#dependencies.settings(groupId)
       if (settings.topic === '') {
         logger.warn('share: the group no longer has a dead letter topic; records are archived without a copy', fields)
-        return
+        return await outbox.drop(rangesBetween(letters, next, null))
       }
       const from: Position = next
       try {
@@ -110,7 +126,10 @@ export class DeadLetters {
         if (denial !== null) throw new Error(denial)
         const target = await this.#target(settings.topic, partition.index)
         await this.#dependencies.inheritEncryption(partition.topic, target.topic, target.index)
-        next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target, settings)
+        const built = await this.#build(letters, from, settings.copiesRecords ? sources : null, target, settings)
+        await this.#produce(target, built, (copy) => outbox.copy(rangesBetween(letters, from, built.next), copy))
+        this.emptyCount += built.emptyCount
+        next = built.next
         backoff.reset()
       } catch (error) {
         if (backoff.delayMs >= LOG_FROM_PAUSE_MS && this.#errors.take()) {
@@ -151,49 +170,47 @@ export class DeadLetters {
     throw new Error(`the topic ${name} cannot be created: ${errorName(errorCode)}`)
   }
 
-  /** Appends one batch, as large as the topic allows. Returns the first record left out, or null. */
-  async #append(
+  /** One batch, as large as the topic allows. */
+  async #build(
     letters: readonly DeadLetter[],
     from: Position,
     sources: SourceRecords | null,
     target: Target,
     { copiesHeaders }: DeadLetterSettings,
-  ): Promise<Position | null> {
+  ): Promise<Built> {
     const timestamp = this.#dependencies.host.clock.now()
     const builder = new BatchBuilder({ timestamp })
     const config = this.#dependencies.logConfig(target.topic)
     const maxSize = Math.min(config.maxMessageBytes, config.segmentBytes) / expansionIn(config)
     let batch: Uint8Array | null = null
     let recordSize = 0
+    let emptyCount = 0
     let next: Position | null = from
     while (next !== null && batch === null) {
       const { offset } = next
       if (sources?.has(offset) === false) await sources.read(offset)
       const source = sources?.get(offset)
       const letter = letters[next.letter]!
-      const headers = headersOf(letter, offset)
-      if (copiesHeaders) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
-      if (copiesHeaders && source) headers.push({ key: TIMESTAMP_HEADER, value: encoder.encode(`${source.timestamp}`) })
-      const copied = copiesHeaders && source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
-      const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)
-      const whole = { key: source?.key ?? null, value: source?.value ?? null, headers, encodedHeaders }
+      const isLost = sources !== null && source === undefined
+      const whole = recordOf(letter, offset, source, { isLost, copiesHeaders })
       if (builder.size + builder.sizeOf(whole) <= maxSize) builder.append(whole)
       else if (builder.count > 0) break
       else {
         batch = buildBatchWithin(maxSize, { records: [whole], timestamp })
         recordSize = builder.sizeOf(whole)
       }
+      emptyCount += Number(isLost)
       next = after(letters, next)
     }
-    await this.#produce(target, config, batch ?? builder.build(), recordSize)
-    return next
+    return { batch: batch ?? builder.build(), recordSize, emptyCount, next }
   }
 
-  /** `recordSize` is that of the only record of a compressed batch, and otherwise 0. Rejects unless it is committed. */
-  async #produce({ topic, index }: Target, config: LogConfig, batch: Uint8Array, recordSize: number): Promise<void> {
-    const { host, produce, produceOversized, raiseLimits } = this.#dependencies
+  /** Rejects unless the batch is committed. */
+  async #produce({ topic, index }: Target, { batch, recordSize }: Built, send: (copy: Copy) => Promise<CopyResult>) {
+    const { host, logConfig, raiseLimits } = this.#dependencies
+    const config = logConfig(topic)
     const fits = batch.length <= config.maxMessageBytes && recordSize <= config.maxDecompressedMessageBytes
-    const errorCode = await (fits ? produce : produceOversized)(topic, index, batch)
+    const { errorCode } = await send({ topic, index, batch, isOversized: !fits })
     if (errorCode === ErrorCode.NONE) return
     const pinned = EXCEEDED.get(errorCode)
     if (pinned !== undefined) {
@@ -228,10 +245,44 @@ interface Position {
   readonly offset: number
 }
 
+interface Built {
+  readonly batch: Uint8Array
+  /** That of the only record of a compressed batch, and otherwise 0. */
+  readonly recordSize: number
+  readonly emptyCount: number
+  /** The first record left out. */
+  readonly next: Position | null
+}
+
+function rangesBetween(letters: readonly DeadLetter[], from: Position, end: Position | null): OffsetRange[] {
+  return letters
+    .slice(from.letter, (end?.letter ?? letters.length) + 1)
+    .map(({ firstOffset, lastOffset }) => ({
+      firstOffset: Math.max(firstOffset, from.offset),
+      lastOffset: end === null ? lastOffset : Math.min(lastOffset, end.offset - 1),
+    }))
+    .filter(({ firstOffset, lastOffset }) => firstOffset <= lastOffset)
+}
+
 function after(letters: readonly DeadLetter[], { letter, offset }: Position): Position | null {
   if (offset < letters[letter]!.lastOffset) return { letter, offset: offset + 1 }
   const following = letters[letter + 1]
   return following === undefined ? null : { letter: letter + 1, offset: following.firstOffset }
+}
+
+function recordOf(
+  letter: DeadLetter,
+  offset: number,
+  source: ReturnType<SourceRecords['get']>,
+  { isLost, copiesHeaders }: { readonly isLost: boolean; readonly copiesHeaders: boolean },
+) {
+  const headers = headersOf(letter, offset)
+  if (isLost) headers.push({ key: CONTENT_LOST_HEADER, value: encoder.encode('true') })
+  if (copiesHeaders) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
+  if (copiesHeaders && source) headers.push({ key: TIMESTAMP_HEADER, value: encoder.encode(`${source.timestamp}`) })
+  const copied = copiesHeaders && source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
+  const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)
+  return { key: source?.key ?? null, value: source?.value ?? null, headers, encodedHeaders }
 }
 
 function headersOf({ groupId, partition, deliveryCount, reason, failureReason }: DeadLetter, offset: number) {

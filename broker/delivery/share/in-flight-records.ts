@@ -523,7 +523,48 @@ export class InFlightRecords {
     return Math.min(run.deadlineMs, this.#restored?.nextCheckMs ?? run.deadlineMs)
   }
 
-  /** Called when the dead letter is written, or never will be. */
+  /** The runs that are becoming dead letters or being moved, in no order. */
+  get leaving(): ReadonlySet<InFlightRun> {
+    return this.#runs.leaving
+  }
+
+  /** Infinity if no run is leaving. */
+  firstLeavingOffset(): number {
+    let offset = Number.POSITIVE_INFINITY
+    for (const { first } of this.leaving) offset = Math.min(offset, first)
+    return offset
+  }
+
+  /** Gives locked records, or dead letters, the ticket of their copy. Returns their runs. */
+  leave(ranges: readonly Pick<StateBatch, 'firstOffset' | 'lastOffset'>[], ticket: string): InFlightRun[] {
+    const { runs } = this.#runs
+    const left: InFlightRun[] = []
+    for (const { firstOffset, lastOffset } of ranges) {
+      for (let at = this.#runs.indexFrom(firstOffset); at < runs.length && runs[at]!.first <= lastOffset; at++) {
+        at = this.#runs.isolate(at, firstOffset, lastOffset)
+        this.#runs.move(runs[at]!, { kind: 'leave', ticket })
+        left.push(runs[at]!)
+      }
+    }
+    return left
+  }
+
+  /** The run's copy has failed. One that was being moved is locked again, or without `isHeld` given back. */
+  stay(run: InFlightRun, isHeld: boolean): void {
+    this.#runs.move(run, { kind: 'stay' })
+    if (!isHeld && run.state === state.ACQUIRED) this.#runs.move(run, { kind: 'give-back' })
+  }
+
+  /** As `moveStart`, but stops at a run that is leaving, and skips the available records behind it. */
+  expireBefore(endOffset: number): void {
+    if (endOffset <= this.#startOffset) return
+    this.moveStart(Math.min(endOffset, this.firstLeavingOffset()))
+    if (endOffset <= this.#startOffset) return
+    this.#extendTo(endOffset - 1)
+    this.#archiveCompacted(this.#startOffset, endOffset)
+  }
+
+  /** Called when the run's copy is committed, or never will be. */
   archive(run: InFlightRun): void {
     if (run.state === state.ARCHIVING) this.#runs.move(run, { kind: 'archive' })
   }

@@ -7,7 +7,14 @@
 // Kafka keeps a batch, or a state for every one of its offsets once they differ (InFlightBatch, InFlightState).
 
 import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
-import { ACQUIRED, ARCHIVED, AVAILABLE, isTerminal, type RecordState } from '../../../protocol/share-record-state.ts'
+import {
+  ACQUIRED,
+  ARCHIVED,
+  AVAILABLE,
+  isTerminal,
+  NO_TICKET,
+  type RecordState,
+} from '../../../protocol/share-record-state.ts'
 
 export const NOBODY = ''
 
@@ -42,6 +49,10 @@ export class InFlightRun {
   isWhole = true
   /** The number of the acquire call that gave the run to its member. */
   acquisition = 0
+  /** The run is ARCHIVING, and may have been copied with this ticket (outbox.ts). */
+  readonly ticket: string = NO_TICKET
+  /** The run is ARCHIVING for a move to a queue. Unlike a dead letter, it can be delivered again if that fails. */
+  readonly isMoving: boolean = false
 
   // Only queue groups use the following fields, and persist them (stored-runs.ts).
 

@@ -1,7 +1,7 @@
 // The runs of a partition in their order, with the counts and indexes that spare a call from looking at all of them: a
 // queue group can have hundreds of thousands.
 
-import { ACQUIRED } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED, ARCHIVING } from '../../../protocol/share-record-state.ts'
 import { type InFlightRun, indexFrom, isCompleted, kindOf, type RunKind } from './in-flight-run.ts'
 import { RunDeadlines } from './run-deadlines.ts'
 import { applyTransition, type Transition } from './run-transitions.ts'
@@ -25,6 +25,8 @@ export class InFlightRuns {
   }
   /** Locked runs whose delivery no write has taken yet. */
   readonly unsaved = new Set<InFlightRun>()
+  /** The runs in the state ARCHIVING. */
+  readonly leaving = new Set<InFlightRun>()
   /** Runs that have absorbed completed neighbours, and are not persisted in this form yet. */
   readonly merged = new Set<InFlightRun>()
   /** Called with the offsets of a run that has become another kind. It must not change any run. */
@@ -164,6 +166,8 @@ export class InFlightRuns {
     if (kind === 'locked') this.#deadlines.set(run, run.lockedUntilMs)
     else if (kind === 'waiting') this.#deadlines.set(run, run.dueAtMs)
     else this.#deadlines.delete(run)
+    if (kind === 'other' && run.state === ARCHIVING) this.leaving.add(run)
+    else if (before === 'other') this.leaving.delete(run)
     run.indexedKind = kind
     run.indexedCount = run.count
     run.indexedDeliveryCount = run.deliveryCount

@@ -6,9 +6,18 @@
 //     │   └── give-back, time-out ─┘ │ └───── roll-back ────┘
 //    due                             │
 //   waiting                          └── time-out of the last attempt ──▶ archiving ── archive ──▶ completed
+//
+// `leave` gives a run a ticket for its copy, and makes a locked one archiving. `stay` undoes both.
 
 import type { Attempt, RecordState } from '../../../protocol/share-record-state.ts'
-import { ACQUIRED, ARCHIVED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
+import {
+  ACKNOWLEDGED,
+  ACQUIRED,
+  ARCHIVED,
+  ARCHIVING,
+  AVAILABLE,
+  NO_TICKET,
+} from '../../../protocol/share-record-state.ts'
 import { type Ending, type InFlightRun, NOBODY, type WritableRun } from './in-flight-run.ts'
 
 /** Times are on the monotonic clock, except for `atMs`. */
@@ -23,7 +32,8 @@ export type Transition = Readonly<
   | { kind: 'restore'; attempt: Attempt; untilMs: number | null }
   /** Ends a restored lock or retry delay sooner. */
   | { kind: 'shorten'; untilMs: number }
-  | { kind: 'reclaim' | 'give-back' | 'commit' | 'roll-back' | 'due' | 'skip' | 'archive' }
+  | { kind: 'leave'; ticket: string }
+  | { kind: 'stay' | 'reclaim' | 'give-back' | 'commit' | 'roll-back' | 'due' | 'skip' | 'archive' }
 >
 
 type Phase = 'available' | 'waiting' | 'locked' | 'pending' | 'archiving' | 'completed'
@@ -40,6 +50,8 @@ const LEGAL_IN: Record<Transition['kind'], readonly Phase[]> = {
   due: ['waiting'],
   // A plain group acquires whole batches, and then skips those of aborted transactions.
   skip: ['available', 'locked'],
+  leave: ['locked', 'archiving'],
+  stay: ['archiving'],
   archive: ['archiving'],
   restore: ['available', 'archiving'],
   shorten: ['locked', 'waiting', 'pending'],
@@ -105,7 +117,15 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       break
     case 'skip':
     case 'archive':
-      run.state = ARCHIVED
+      run.state = run.isMoving ? ACKNOWLEDGED : ARCHIVED
+      break
+    case 'leave':
+      leave(run, to.ticket)
+      break
+    case 'stay':
+      if (run.isMoving) run.state = ACQUIRED
+      run.isMoving = false
+      run.ticket = NO_TICKET
       break
     case 'restore':
       restore(run, to.attempt, to.untilMs)
@@ -123,6 +143,12 @@ function lock(run: WritableRun, untilMs: number, isKept: boolean): void {
   run.storedUntilMs = 0
 }
 
+function leave(run: WritableRun, ticket: string): void {
+  run.isMoving = run.state !== ARCHIVING
+  run.state = ARCHIVING
+  run.ticket = ticket
+}
+
 function wait(run: WritableRun, dueAtMs: number): void {
   run.isWaiting = true
   run.dueAtMs = dueAtMs
@@ -135,6 +161,7 @@ function restore(run: WritableRun, attempt: Attempt, untilMs: number | null): vo
   run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
   run.reason = attempt.reason
   if (attempt.reason !== '') run.ending = 'failed'
+  if (attempt.ticket) leave(run, attempt.ticket)
   if (untilMs === null) return
   if (attempt.holderId === NOBODY) wait(run, untilMs)
   else lock(run, untilMs, true)

@@ -10,12 +10,13 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { ACKNOWLEDGED, ARCHIVED, ARCHIVING, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
-import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
+import { ACKNOWLEDGED, ARCHIVED, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { isSubscriber, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
 import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
+import type { Copier } from '../copy/copier.ts'
 import type { Acknowledgement } from './acknowledgement.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { Expiry } from './expiry.ts'
@@ -24,6 +25,7 @@ import type { InFlightRun } from './in-flight-run.ts'
 import { EARLIEST, initialOffset } from './initial-offset.ts'
 import { KeyOrder } from './key-order.ts'
 import { LeaderLease } from './leader-lease.ts'
+import { Outbox } from './outbox.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import type { SnapshotRoom } from './snapshot-room.ts'
 import { queueStateBatches, stateBatches } from './stored-runs.ts'
@@ -45,6 +47,7 @@ export interface SharePartitionOptions {
   readonly partition: Partition
   readonly persister: SharePersister
   readonly deadLetters: DeadLetters
+  readonly copier: Copier
   readonly snapshotRoom: SnapshotRoom
   readonly settings: () => ShareGroupSettings
   /** Called when the share partition is fenced. */
@@ -88,6 +91,8 @@ export class SharePartition {
   #expiry: Expiry | null = null
   #stateEpoch = 0
   #records: InFlightRecords | null = null
+  /** Set together with the records. */
+  outbox: Outbox | null = null
   #keyOrder: KeyOrder | null = null
   /** Set once it is fenced. */
   #errorCode: number = ErrorCode.NONE
@@ -231,7 +236,8 @@ export class SharePartition {
     // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
     if (isSubscriber(this.key.groupId)) this.#keepAlive(this.#records)
-    this.#deadLetter(this.#records.runs)
+    this.outbox = this.#newOutbox(this.#records)
+    this.outbox.writeLetters()
     this.expireLocks()
   }
 
@@ -272,7 +278,10 @@ export class SharePartition {
 
   /** Must be called before anything is read or acquired. */
   followLogStart(): void {
-    this.#records?.moveStart(Math.max(this.partition.log.earliestOffset, this.#expiry?.endOffset ?? 0))
+    const { earliestOffset } = this.partition.log
+    // Only a purge moves a queue's start past a waiting dead letter, and that deletes dead letters too.
+    if (this.#expiry !== null) this.#records?.moveStart(earliestOffset)
+    this.#records?.expireBefore(Math.max(earliestOffset, this.#expiry?.endOffset ?? 0))
   }
 
   /** Called after records were acquired: schedules their lock timeout and, in a queue group, their write. */
@@ -366,7 +375,7 @@ export class SharePartition {
       records.settle(changed, errorCode === ErrorCode.NONE, this.#now())
       for (const { done } of changes) done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
       // After a rollback, a lock may have expired on its last delivery.
-      this.#deadLetter(changed)
+      this.outbox?.writeLetters()
       this.#watchFirstLock(records)
       this.wake()
     })
@@ -425,41 +434,21 @@ export class SharePartition {
     if (FENCING.has(errorCode)) this.fence(clientError(errorCode))
   }
 
-  /** Copies the records that are being archived to the dead letter topic, and then archives them. `runs` ascend. */
-  #deadLetter(runs: readonly InFlightRun[]): void {
-    const archiving = runs.filter(({ state }) => state === ARCHIVING)
-    if (archiving.length === 0) return
-    const { maxDeliveryCount } = this.settings
-    const letters = archiving.map(({ first, last, deliveryCount, ending, reason }) => ({
-      groupId: owningGroup(this.key.groupId),
-      partition: this.partition,
-      firstOffset: first,
-      lastOffset: last,
-      deliveryCount,
-      ending,
-      failureReason: reason,
-      reason:
-        ending === 'rejected' || deliveryCount < maxDeliveryCount
-          ? 'Offset rejected by client.'
-          : 'Offset delivery count exceeded the threshold.',
-    }))
-    // Counts as in flight, because a share partition that reloaded the state would write the letters again.
-    this.#openCount++
-    this.#options.deadLetters
-      .write(letters, () => this.#errorCode !== ErrorCode.NONE)
-      .then(() => this.#archive(archiving))
-      .catch((error: unknown) => this.#onBug('dead letters cannot be archived', error))
-  }
-
-  #archive(runs: readonly InFlightRun[]): void {
-    this.#openCount--
-    const { records } = this
-    if (records === null) return
-    for (const run of runs) records.archive(run)
-    this.#write(records, stateBatches(runs), () => {
-      records.advance()
-      this.wake()
-    })
+  #newOutbox(records: InFlightRecords): Outbox {
+    const write = (batches: readonly StateBatch[]) =>
+      new Promise<number>((resolve) =>
+        this.#write(records, batches, ({ errorCode }) => resolve(clientError(errorCode))),
+      )
+    const track = (work: Promise<unknown>): void => {
+      this.#openCount++
+      work
+        .then(() => {
+          this.#openCount--
+          if (this.#isEvicting) this.evictWhenIdle()
+        })
+        .catch((error: unknown) => this.#onBug('records cannot be copied', error))
+    }
+    return new Outbox({ ...this.#options, share: this, records, write, track })
   }
 
   #armLockTimer(at: number): void {
@@ -486,10 +475,8 @@ export class SharePartition {
   }
 
   #writeExpired(records: InFlightRecords, changed: readonly InFlightRun[]): void {
-    // The other runs may be acquired and part of another change by the time this one is durable.
-    const archiving = changed.filter(({ state }) => state === ARCHIVING)
     this.#write(records, this.#batchesOf(changed), () => {
-      this.#deadLetter(archiving)
+      this.outbox?.writeLetters()
       this.wake()
     })
   }

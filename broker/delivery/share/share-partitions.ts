@@ -9,7 +9,7 @@ import { SharePartition, type SharePartitionOptions } from './share-partition.ts
 import { type ShareSession, ShareSessions } from './share-sessions.ts'
 
 export interface SharePartitionsOptions
-  extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters' | 'snapshotRoom'> {
+  extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters' | 'copier' | 'snapshotRoom'> {
   readonly settingsOf: (groupId: string) => ShareGroupSettings
   readonly maxSessions: () => number
   readonly onLeaderChange: (
@@ -22,6 +22,7 @@ export class SharePartitions {
   readonly #options: SharePartitionsOptions
   /** By group, then by `topicId:index`. */
   readonly #byGroup = new Map<string, Map<string, SharePartition>>()
+  readonly #byPartition = new Map<Partition, Set<SharePartition>>()
 
   constructor(options: SharePartitionsOptions) {
     this.#options = options
@@ -70,21 +71,61 @@ export class SharePartitions {
     const name = `${partition.topicId}:${partition.index}`
     let found = ofGroup.get(name)
     if (found === undefined) {
-      const { host, persister, deadLetters, snapshotRoom, settingsOf } = this.#options
+      const { host, persister, deadLetters, copier, snapshotRoom, settingsOf } = this.#options
       found = new SharePartition({
         host,
         key: { groupId, topicId: partition.topicId, partition: partition.index },
         partition,
         persister,
         deadLetters,
+        copier,
         snapshotRoom,
         settings: () => settingsOf(groupId),
         onFenced: (fenced) => this.#drop(fenced),
       })
       ofGroup.set(name, found)
+      this.#byPartition.set(partition, (this.#byPartition.get(partition) ?? new Set<SharePartition>()).add(found))
     }
     found.cancelEviction()
     return found
+  }
+
+  /** Loads a share partition for as long as it has dead letters to write. */
+  resume(groupId: string, partition: Partition): void {
+    if (this.find(groupId, partition.topicId, partition.index) !== undefined) return
+    const share = this.get(groupId, partition)
+    const waiter = {
+      onShareProgress: () => {
+        if (share.records === null) return
+        share.removeWaiter(waiter)
+        if (!this.sessions.hasAny(groupId)) share.evictWhenIdle()
+      },
+    }
+    share.addWaiter(waiter)
+  }
+
+  /** The oldest record that a loaded group has yet to copy; Infinity if there is none. */
+  firstLeavingOffset(partition: Partition): number {
+    let offset = Number.POSITIVE_INFINITY
+    for (const { records } of this.#byPartition.get(partition) ?? []) {
+      offset = Math.min(offset, records?.firstLeavingOffset() ?? offset)
+    }
+    return offset
+  }
+
+  /** The number of such records, for each topic that has any. */
+  leavingCounts(): Map<string, number> {
+    const counts = new Map<string, number>()
+    for (const [{ topic }, shares] of this.#byPartition) {
+      for (const { count } of [...shares].flatMap(({ records }) => [...(records?.leaving ?? [])])) {
+        counts.set(topic, (counts.get(topic) ?? 0) + count)
+      }
+    }
+    return counts
+  }
+
+  get emptyLetterCount(): number {
+    return this.#options.deadLetters.emptyCount
   }
 
   onConnectionLost(connectionId: number): void {
@@ -126,6 +167,8 @@ export class SharePartitions {
     const name = `${topicId}:${partition}`
     if (ofGroup?.get(name) === fenced) ofGroup.delete(name)
     if (ofGroup?.size === 0) this.#byGroup.delete(groupId)
+    const ofPartition = this.#byPartition.get(fenced.partition)
+    if (ofPartition?.delete(fenced) && ofPartition.size === 0) this.#byPartition.delete(fenced.partition)
   }
 
   #onLeaderChange(topic: string, index: number, isLeader: boolean): void {

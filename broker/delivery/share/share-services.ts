@@ -4,23 +4,21 @@ import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { CreateTopics } from '../../coordinator/runtime/internal-topic.ts'
 import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
-import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
-import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
 import { type NeededSizes, raiseSizeLimits } from '../../data/produce/size-limits.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { RESOURCE } from '../../metadata/image.ts'
-import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Authorizer } from '../../security/acl/authorizer.ts'
 import { deadLetterDenial } from '../../security/acl/dead-letter-access.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
+import { Copier } from '../copy/copier.ts'
+import type { CopyParts } from '../copy/target.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
 import { SharePartitions } from './share-partitions.ts'
 import { SnapshotRoom } from './snapshot-room.ts'
 
-export interface ShareDependencies extends ProduceRoute {
+export interface ShareDependencies extends CopyParts {
   readonly config: BrokerConfig
-  readonly calls: PrivateCalls
   readonly controller: ControllerChannel
   readonly shareState: ShareStateClient
   readonly authorizer: Authorizer
@@ -60,7 +58,6 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     if (topics.byName(topic) === undefined) return undefined
     return config.topicValues(configs.of(RESOURCE.topic, topic))['errors.deadletterqueue.group.enable']
   }
-  const oversized = new OversizedBatches(dependencies, dependencies.calls)
   const raiseLimits = (topic: string, sizes: NeededSizes) =>
     raiseSizeLimits({ logger: host.logger, config, metadata, controller }, topic, sizes)
   const deadLetters = new DeadLetters({
@@ -80,8 +77,6 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
     logConfig: (topic) => config.logConfigFor(topic),
     raiseLimits,
-    produce: (topic, index, batch) => produceToLeader(dependencies, topic, index, batch),
-    produceOversized: (topic, index, batch) => oversized.produce(topic, index, batch),
     inheritEncryption: (source, topic, index) => dependencies.encryption.inherit(source, topic, index),
     createTopics,
   })
@@ -89,6 +84,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     host,
     persister: shareState,
     deadLetters,
+    copier: new Copier(dependencies),
     snapshotRoom: new SnapshotRoom(host, raiseLimits),
     settingsOf,
     maxSessions: () => config.get('group.share.max.share.sessions'),

@@ -31,8 +31,9 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
       untilMs: keepsLock || run.isWaiting ? Math.ceil((keepsLock ? run.lockedUntilMs : run.dueAtMs) + toWallClock) : 0,
       firstDeliveredAtMs: run.firstDeliveredAtMs,
       reason: run.state === state.ARCHIVING ? run.reason : '',
+      ...(run.ticket && { ticket: run.ticket }),
     }
-    return { ...plainBatch(run), deliveryState: isLocked ? state.AVAILABLE : run.state, attempt }
+    return { ...plainBatch(run), deliveryState: isLocked || run.isMoving ? state.AVAILABLE : run.state, attempt }
   })
   return joined(batches)
 }

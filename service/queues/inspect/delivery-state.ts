@@ -14,7 +14,7 @@ import { type MessageRecord, shortText } from '../message-format.ts'
 
 export type DeliveryState = Omit<InFlight, 'errorCode'>
 
-/** `completed`: the state does not say how. `dying`: the dead letter is being written. */
+/** `completed`: the state does not say how. `dying`: the dead letter is being written, or the message moved. */
 export interface Delivery {
   readonly state: 'waiting' | 'locked' | 'dying' | 'acknowledged' | 'completed'
   readonly run?: DeliveryState['runs'][number]

@@ -1,8 +1,9 @@
-// Moves locked records into a queue. A record is appended there and only then acknowledged, so a crash in between
-// repeats it and never loses it. Resends, move tasks and dead letter queues all move records this way.
+// Moves locked records into a queue. Resends, move tasks and dead letter queues all do it this way. This file makes the
+// copies, and the records' leader stores each once (broker/delivery/share/outbox.ts).
 
 import { type LockedRecord, OUTCOME, type Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { buildBatchWithin } from '../../../protocol/records/builder.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
 import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER, SENT_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { type QueueNode, topicImage } from '../context.ts'
@@ -18,7 +19,7 @@ export const MAX_RECORDS_PER_STEP = 500
 export const MAX_CHOSEN_PER_STEP = 10
 /** Records of this size together fit into one batch of any queue. */
 const MAX_STEP_SIZE = 512 * 1024
-/** Leaves room for other sends in the 32 MiB that the broker's producer holds. */
+/** Bounds the time and memory that go into compressing one record. */
 const MAX_RECORD_SIZE = 24 * 1024 * 1024
 /** Longer than an append can take, so that nobody else gets a record that is being appended. */
 export const LOCK_DURATION_MS = 60_000
@@ -67,8 +68,8 @@ export async function transfer(node: QueueNode, how: Transfer, records: readonly
     while (left.length > 0) {
       const destination = how.destinationOf(left[0]!)
       const count = Math.min(maxCount, countForOneAppend(how, destination, left))
-      if (await appendCopies(node, how.from, destination, left.slice(0, count))) {
-        await accept(node, how.from, left.splice(0, count))
+      if (await moveBatch(node, how.from, destination, left.slice(0, count))) {
+        left.splice(0, count)
         how.onMoved?.(count)
       } else if (count > 1) maxCount = 1
       else {
@@ -90,13 +91,13 @@ export async function accept({ services }: QueueNode, from: Subscription, record
   }
 }
 
-/** The number of leading records that have this destination and fit into one batch; at least one. */
+/** The number of leading records of one partition that have this destination and fit into one batch; at least one. */
 function countForOneAppend(how: Transfer, { queue, groupId }: Destination, records: readonly LockedRecord[]): number {
   let size = 0
   const end = records.findIndex((record, at) => {
     size += contentSizeOf(record)
     if (at === 0) return false
-    if (size > MAX_STEP_SIZE) return true
+    if (size > MAX_STEP_SIZE || record.partition !== records[0]!.partition) return true
     const other = how.destinationOf(record)
     return other.queue.id !== queue.id || other.groupId !== groupId
   })
@@ -104,15 +105,26 @@ function countForOneAppend(how: Transfer, { queue, groupId }: Destination, recor
 }
 
 /** Resolves to true once the records are in the queue with all their headers, and to false if they are too large. */
-async function appendCopies(node: QueueNode, from: Subscription, to: Destination, records: readonly LockedRecord[]) {
+async function moveBatch(node: QueueNode, from: Subscription, to: Destination, records: readonly LockedRecord[]) {
   if (contentSizeOf(records[0]!) > MAX_RECORD_SIZE) return false
-  const { encryption, metadata } = node.services
+  const { encryption, metadata, config, host, sessionless } = node.services
   const topic = topicImage(node, topicOf(to.queue))
   const index = choosePartition(node, topic)
   const isOwnLetter = to.queue.groups.some(({ deadLetters }) => deadLetters === from.groupId)
   if (!isOwnLetter) await encryption.inherit(metadata.image.topics.byId(from.topicId)?.name ?? '', topic.name, index)
   const copies = records.map((record) => copyOf(record, to))
+  const { maxMessageBytes } = config.logConfigFor(topic.name)
+  const batch = buildBatchWithin(maxMessageBytes, { records: copies, timestamp: host.clock.now() })
+  if (batch.length > maxMessageBytes) return false
+  const request = { ...from, partition: records[0]!.partition, locks: [...records], topic: topic.name, index, batch }
+  const { errorCode, errorMessage } = await sessionless.move(request)
+  if (errorCode === ErrorCode.NONE) return true
+  if (errorCode === ErrorCode.MESSAGE_TOO_LARGE) return false
+  if (errorCode !== ErrorCode.UNSUPPORTED_VERSION)
+    throw kafkaFailure('The messages cannot be moved', errorCode, errorMessage)
+  // A leader of the release e62d87cf needs two steps, and a crash between them repeats the records.
   const failure = await append(node, topic.name, index, copies)
+  if (failure === null) await accept(node, from, records)
   if (failure !== null && failure.reason !== 'too-large') throw failure
   return failure === null
 }

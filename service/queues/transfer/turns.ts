@@ -1,9 +1,8 @@
-// Shares the catalog's leader among the transfers of all projects. A step holds its records in memory, and then in the
-// buffer of the node's producer, which other sends need too.
+// Shares the catalog's leader among the transfers of all projects. A step holds its records in memory.
 
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 
-/** Steps of 512 KiB each take a quarter of the producer's buffer. */
+/** Steps of 512 KiB each take 8 MiB together. */
 const MAX_STEPS = 16
 const MAX_STEPS_PER_PROJECT = 4
 

@@ -229,7 +229,7 @@ await t.test('behind a message that stays, a move task waits for a locked one an
 })
 
 await t.test("a project's transfers take four turns at a time, and leave the others theirs", async (t) => {
-  const { producer } = cluster.nodes.services(1)
+  const { sessionless } = cluster.nodes.services(1)
   const as = await cluster.admin.addUser('neighbour', 'full', 'next-door')
   const [from, to] = [
     await cluster.createQueue({}, undefined, { as }),
@@ -240,12 +240,12 @@ await t.test("a project's transfers take four turns at a time, and leave the oth
     numbers(3).map((at) => ({ name: `g${at}` })),
   )
   const movers = [await cluster.createQueue({}), await cluster.createQueue({}), await cluster.createQueue({})]
-  const send = producer.send.bind(producer)
+  const move = sessionless.move.bind(sessionless)
   const stall = Promise.withResolvers<void>()
   let stalledCount = 0
-  producer.send = async (topic, ...rest) => {
-    if (topic === target.topic && ++stalledCount) await stall.promise
-    return await send(topic, ...rest)
+  sessionless.move = async (request) => {
+    if (request.topic === target.topic && ++stalledCount) await stall.promise
+    return await move(request)
   }
   await cluster.send(source.queue, ['dead'])
   for (const group of source.groups) await failAll(cluster, group, 1)
@@ -259,7 +259,7 @@ await t.test("a project's transfers take four turns at a time, and leave the oth
   t.equal(stalledCount, 4)
   stall.resolve()
   await simulation.run(1000)
-  producer.send = send
+  sessionless.move = move
   t.match(await cluster.counters(target.queue), [{ produced: 6 }])
 })
 

@@ -2,6 +2,7 @@
 
 const FAILOVERS = ['outage', 'blackout', 'partition']
 const IN_FLIGHT = 'broker/delivery/share/in-flight-records.ts'
+const OUTBOX = 'broker/delivery/share/outbox.ts'
 const RESTORED = 'broker/delivery/share/restored-attempts.ts'
 
 function inQueue(file: string, original: string, broken: string) {
@@ -30,9 +31,9 @@ export const QUEUE_MUTATIONS = {
     '',
   ),
   'queue: a forwarded dead letter is acknowledged only once it is stored': inQueue(
-    'service/queues/transfer/transfer.ts',
-    'await append(node, topic.name, index, copies)',
-    'null',
+    OUTBOX,
+    'await copier.append(ticket, copy)',
+    'runs[0].isMoving ? result : await copier.append(ticket, copy)',
   ),
   'queue: a renewed lock survives its leader': inQueue(
     IN_FLIGHT,

@@ -181,7 +181,7 @@ for (const [name, { configs, isOldLeader }] of Object.entries(LIMITED)) {
       const calls = cluster.services(2).privateCalls
       const attempt = calls.attempt.bind(calls)
       calls.attempt = async (id, call, ...rest) =>
-        call.name === 'AppendOversized' ? UNKNOWN_CALL : attempt(id, call, ...rest)
+        ['AppendOversized', 'IssueTicket'].includes(call.name) ? UNKNOWN_CALL : attempt(id, call, ...rest)
     }
     const client = await cluster.connect(2)
     await simulation.run(500)

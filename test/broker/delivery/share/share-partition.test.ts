@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import type { StateResponse } from '../../../../broker/coordinator/share/share-state-events.ts'
-import type { DeadLetter, DeadLetters } from '../../../../broker/delivery/share/dead-letters.ts'
+import type { DeadLetter, DeadLetters, LetterSource } from '../../../../broker/delivery/share/dead-letters.ts'
 import { SharePartition } from '../../../../broker/delivery/share/share-partition.ts'
 import type { Partition } from '../../../../broker/replication/partition.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
@@ -29,7 +29,10 @@ async function begin(settings: Partial<typeof SETTINGS> = {}) {
   const log = { earliestOffset: 0, highWatermark: 100, lastStableOffset: 100 }
   const partition = { topic: 'topic', index: 0, leaderEpoch: 1, log } as unknown as Partition
   const deadLetters = {
-    write: async (letters: readonly DeadLetter[]) => void buried.push(...letters.map((one) => one.firstOffset)),
+    write: (letters: readonly DeadLetter[], source: LetterSource) => {
+      buried.push(...letters.map((one) => one.firstOffset))
+      return source.drop(letters)
+    },
   } as unknown as DeadLetters
   const share = new SharePartition({
     host,

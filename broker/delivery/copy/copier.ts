@@ -1,0 +1,93 @@
+// Takes copies to their target's leader. Kafka and the release e62d87cf issue no tickets, so where one of them leads, a
+// copy is an ordinary produce, which a crash can repeat.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { Fields } from '../../../protocol/field.ts'
+import { NO_TICKET } from '../../../protocol/share-record-state.ts'
+import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
+import { appendAtLeader, PRODUCE_TIMEOUT_MS } from '../../data/produce/produce-to-leader.ts'
+import { isMilena } from '../../metadata/features.ts'
+import { type Body, type PrivateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import {
+  AppendCopy,
+  CloseTicket,
+  type CopyResult,
+  copyResult,
+  IssueTicket,
+  parseTicket,
+  SEARCH_ENDED,
+} from './calls.ts'
+import { type CopyParts, CopyTarget, WAIT_MS } from './target.ts'
+
+const CALL_TIMEOUT_MS = WAIT_MS + 2000
+
+export interface Copy {
+  readonly topic: string
+  readonly index: number
+  /** Without a producer id. */
+  readonly batch: Uint8Array
+  /** The topic's limits on the size of messages do not apply. */
+  readonly isOversized: boolean
+}
+
+export class Copier {
+  readonly #parts: CopyParts
+  readonly #oversized: OversizedBatches
+
+  constructor(parts: CopyParts) {
+    this.#parts = parts
+    this.#oversized = new OversizedBatches(parts, parts.calls)
+    new CopyTarget(parts)
+  }
+
+  /** Resolves to a ticket, which may be NO_TICKET, or to an error code. */
+  async issue(copy: Copy): Promise<string | number> {
+    const place = this.#placeOf(copy)
+    const response = await this.#call(place, IssueTicket, place)
+    if (response === UNKNOWN_CALL) return NO_TICKET
+    return response === null ? ErrorCode.NOT_LEADER_OR_FOLLOWER : response.errorCode || response.ticket
+  }
+
+  /** After an error, only `close` can tell whether the batch is stored. */
+  async append(ticket: string, copy: Copy): Promise<CopyResult> {
+    const { topic, index, batch, isOversized } = copy
+    if (ticket !== NO_TICKET) {
+      const response = await this.#call(this.#placeOf(copy), AppendCopy, { ticket, batch, isOversized })
+      return response === null || response === UNKNOWN_CALL ? copyResult(ErrorCode.NOT_LEADER_OR_FOLLOWER) : response
+    }
+    if (isOversized) return copyResult(await this.#oversized.produce(topic, index, batch))
+    return await appendAtLeader(this.#parts, { topic, ...this.#placeOf(copy) }, batch, PRODUCE_TIMEOUT_MS)
+  }
+
+  /** Resolves to whether the ticket's batch is stored, or to null if the target cannot tell at present. */
+  async close(text: string): Promise<boolean | null> {
+    const { metadata, host } = this.#parts
+    const ticket = parseTicket(text)
+    if (ticket === null) return false
+    const isDeleted = () => metadata.image.topics.byId(ticket.topicId)?.partitions[ticket.index] === undefined
+    if (isDeleted()) return (await metadata.catchUp(WAIT_MS)) && isDeleted() ? false : null
+    for (let from = ticket.offset; ; ) {
+      const response = await this.#call(ticket, CloseTicket, { ticket: text, from })
+      if (response === UNKNOWN_CALL) return false
+      if (response?.errorCode !== ErrorCode.NONE) return null
+      if (response.next === SEARCH_ENDED) return response.isStored
+      from = response.next
+      await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+    }
+  }
+
+  #placeOf({ topic, index }: Copy) {
+    return { topicId: this.#parts.metadata.image.topics.byName(topic)?.id ?? '', index }
+  }
+
+  async #call<Request extends Fields, Response extends Fields>(
+    { topicId, index }: { readonly topicId: string; readonly index: number },
+    call: PrivateCall<Request, Response>,
+    body: Body<Request>,
+  ): Promise<Body<Response> | null | typeof UNKNOWN_CALL> {
+    const { topics, brokers } = this.#parts.metadata.image
+    const leader = brokers.get(topics.byId(topicId)?.partitions[index]?.leader ?? -1)
+    if (leader === undefined) return null
+    return isMilena(leader) ? await this.#parts.calls.attempt(leader.id, call, body, CALL_TIMEOUT_MS) : UNKNOWN_CALL
+  }
+}

@@ -1,0 +1,183 @@
+// The target's side of a copy. A ticket is good for one append, only at the leader that issued it, and only until it
+// is closed. So once any later leader, or that one, has closed it, its batch is either committed or never will be.
+//
+// A ticket is a producer id and a sequence. The id is used again only after its batch is committed, so the log has a
+// ticket's batch exactly if it has that sequence or a later one. If the producer's state has expired, the log is read.
+
+import { DiskError } from '../../../host/disk.ts'
+import type { Host } from '../../../host/host.ts'
+import { releaseAll } from '../../../host/memory/slab.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { batchBaseSequence, batchProducerId, setProducer, viewOf } from '../../../protocol/records/batch.ts'
+import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import type { Acceptance } from '../../../storage/log/append-validator.ts'
+import { lastSequence } from '../../../storage/producers/producer-entry.ts'
+import type { ProducerIds } from '../../coordinator/transaction/producer-ids.ts'
+import { withoutMessageLimits } from '../../data/produce/oversized-batches.ts'
+import type { ProduceRoute } from '../../data/produce/produce-to-leader.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import type { Partition } from '../../replication/partition.ts'
+import {
+  AppendCopy,
+  CloseTicket,
+  type CopyResult,
+  copyResult,
+  formatTicket,
+  IssueTicket,
+  parseTicket,
+  SEARCH_ENDED,
+  type Ticket,
+} from './calls.ts'
+
+export interface CopyParts extends ProduceRoute {
+  readonly metadata: Pick<MetadataLoader, 'image' | 'catchUp'>
+  readonly calls: PrivateCalls
+  readonly producerIds: ProducerIds
+}
+
+export const WAIT_MS = 5000
+/** A ticket lapses when the log has grown by this many offsets, which bounds the search for its batch. */
+const MAX_SPAN = 1_000_000
+/** Per partition. Beyond it the oldest lapses, which is usually one whose holder has failed. */
+const MAX_OPEN_TICKETS = 1000
+/** A new producer id is taken before the sequence could wrap. */
+const MAX_SEQUENCE = 2 ** 30
+const READ_SIZE = 1024 * 1024
+const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+/** Of one partition in one leader epoch. */
+interface Tickets {
+  readonly leaderEpoch: number
+  readonly open: Set<string>
+  readonly idleProducers: Pick<Ticket, 'producerId' | 'sequence'>[]
+}
+
+const searched = (errorCode: number, isStored = false, next = SEARCH_ENDED) => ({ errorCode, isStored, next })
+
+export class CopyTarget {
+  readonly #parts: CopyParts
+  readonly #tickets = new WeakMap<Partition, Tickets>()
+
+  constructor(parts: CopyParts) {
+    this.#parts = parts
+    const { calls } = parts
+    calls.serve(IssueTicket, ({ topicId, index }) => this.#issue(topicId, index))
+    // The log keeps the bytes and writes into them.
+    calls.serve(AppendCopy, ({ ticket, batch, isOversized }) =>
+      this.#append(ticket, new Uint8Array(batch), isOversized),
+    )
+    calls.serve(CloseTicket, ({ ticket, from }) => this.#close(ticket, from))
+  }
+
+  async #issue(topicId: string, index: number) {
+    const partition = this.#parts.replicas.partitionById(topicId, index)
+    if (!partition?.leader) return { errorCode: NOT_LEADER, ticket: '' }
+    if (partition.leader.isBelowMinIsr) return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, ticket: '' }
+    const { leaderEpoch, open, idleProducers } = this.#ticketsOf(partition)
+    // A failed write takes back what is not committed, so the batch may come to lie below the present end.
+    const offset = Math.max(0, partition.committedOffset)
+    const { producerId, sequence } = idleProducers.pop() ?? {
+      producerId: await this.#parts.producerIds.next(),
+      sequence: 0,
+    }
+    if (typeof producerId === 'number') return { errorCode: producerId, ticket: '' }
+    const ticket = formatTicket({ topicId, index, leaderEpoch, producerId, sequence, offset })
+    if (open.add(ticket).size > MAX_OPEN_TICKETS) open.delete(open.values().next().value!)
+    return { errorCode: ErrorCode.NONE, ticket }
+  }
+
+  async #append(text: string, batch: Uint8Array, isOversized: boolean): Promise<CopyResult> {
+    const { host, replicas, queueStorage } = this.#parts
+    const ticket = parseTicket(text)
+    const partition = ticket && replicas.partitionById(ticket.topicId, ticket.index)
+    if (ticket === null || !partition?.isLeader) return copyResult(NOT_LEADER)
+    const overQuota = queueStorage?.admit(partition.topic, batch.length) ?? null
+    if (overQuota !== null) return { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: overQuota }
+    const { producerId } = ticket
+    setProducer(batch, producerId, ticket.sequence)
+    const accepted = await this.#validate(partition, batch, isOversized)
+    if (!(accepted instanceof Uint8Array)) return accepted
+    const { open, idleProducers } = this.#ticketsOf(partition)
+    if (partition.log.logEndOffset >= ticket.offset + MAX_SPAN || !open.delete(text)) return copyResult(NOT_LEADER)
+    const result = partition.appendAsLeader(accepted, 'validated-client')
+    if (result.errorCode !== ErrorCode.NONE) return result
+    const sequence = ticket.sequence + result.lastOffset - result.baseOffset + 1
+    const errorCode = await whenCommitted(host, partition, result.lastOffset + 1)
+    if (errorCode === ErrorCode.NONE && sequence < MAX_SEQUENCE) idleProducers.push({ producerId, sequence })
+    return copyResult(errorCode)
+  }
+
+  #validate(partition: Partition, batch: Uint8Array, isOversized: boolean): Promise<Acceptance> {
+    const rules = isOversized ? withoutMessageLimits(partition.log.config) : partition.log.config
+    return new Promise((resolve) => {
+      const acceptance = this.#parts.validations.accept(partition, rules, batch, false, null, resolve)
+      if (acceptance !== null) resolve(acceptance)
+    })
+  }
+
+  async #close(text: string, from: number) {
+    const { host, replicas, metadata } = this.#parts
+    const ticket = parseTicket(text)
+    const partition = ticket && replicas.partitionById(ticket.topicId, ticket.index)
+    if (ticket === null || !partition?.isLeader) return searched(NOT_LEADER)
+    const { leaderEpoch, open } = this.#ticketsOf(partition)
+    if (open.delete(text)) return searched(ErrorCode.NONE)
+    // Either this leader has been replaced, or the cluster was restored with lower epochs.
+    if (leaderEpoch < ticket.leaderEpoch && !(await metadata.catchUp(WAIT_MS))) return searched(NOT_LEADER)
+    const end = partition.log.logEndOffset
+    partition.requestSync()
+    const errorCode = await whenCommitted(host, partition, end)
+    if (errorCode !== ErrorCode.NONE) return searched(errorCode)
+    // A follower that has not fetched in this epoch may have the batch beyond this log's end, and may be elected.
+    const isAgreed = (partition.leader?.isr.replicatedOffset(end, partition.log.config.minInsyncReplicas) ?? -1) >= end
+    if (!isAgreed || partition.leaderEpoch !== leaderEpoch) return searched(NOT_LEADER)
+    try {
+      return await search(partition, ticket, from, end)
+    } catch (error) {
+      if (error instanceof DiskError) return searched(ErrorCode.KAFKA_STORAGE_ERROR)
+      throw error
+    }
+  }
+
+  #ticketsOf(partition: Partition): Tickets {
+    const { leaderEpoch } = partition
+    let tickets = this.#tickets.get(partition)
+    if (tickets?.leaderEpoch !== leaderEpoch) tickets = { leaderEpoch, open: new Set(), idleProducers: [] }
+    this.#tickets.set(partition, tickets)
+    return tickets
+  }
+}
+
+/** Makes at most one read. */
+async function search({ log }: Partition, ticket: Ticket, from: number, end: number) {
+  const producer = log.producers.state.find(ticket.producerId)
+  if (producer !== undefined) return searched(ErrorCode.NONE, lastSequence(producer) >= ticket.sequence)
+  const start = Math.max(from, log.earliestOffset)
+  if (start >= Math.min(end, ticket.offset + MAX_SPAN)) return searched(ErrorCode.NONE)
+  return await new Promise<ReturnType<typeof searched>>((resolve) => {
+    log.read(start, READ_SIZE, end, true, (errorCode, slices, _size, next) => {
+      const isStored = slices.some((slice) => hasBatch(slice, ticket))
+      releaseAll(slices)
+      if (isStored) resolve(searched(ErrorCode.NONE, true))
+      else resolve(searched(next > start ? errorCode : ErrorCode.OFFSET_NOT_AVAILABLE, false, next))
+    })
+  })
+}
+
+function hasBatch(bytes: Uint8Array, { producerId, sequence }: Ticket): boolean {
+  const [cursor, view] = [new BatchCursor(), viewOf(bytes)]
+  cursor.reset(bytes, view, 0, bytes.length)
+  while (cursor.next()) {
+    const isOwn = cursor.magic === 2 && batchProducerId(view, cursor.position) === producerId
+    if (isOwn && batchBaseSequence(view, cursor.position) >= sequence) return true
+  }
+  return false
+}
+
+function whenCommitted({ timers }: Host, partition: Partition, end: number): Promise<number> {
+  const { promise, resolve } = Promise.withResolvers<number>()
+  const timer = timers.after(WAIT_MS, () => resolve(ErrorCode.REQUEST_TIMED_OUT))
+  partition.whenCommitted(end, { onOffset: resolve })
+  return promise.finally(() => timer.cancel())
+}

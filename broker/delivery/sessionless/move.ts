@@ -1,0 +1,27 @@
+// Moves locked records to another topic at their leader, which makes that one step (share/outbox.ts).
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { type CopyResult, copyResult } from '../copy/calls.ts'
+import type { MoveRequest } from './calls.ts'
+import type { LeaderContext } from './leader-context.ts'
+
+/** The caller gets a response after this long, and the move goes on. */
+const MOVE_WAIT_MS = 10_000
+
+export async function move({ host, partitions }: LeaderContext, request: MoveRequest): Promise<CopyResult> {
+  const { locks, topic, index } = request
+  const copy = { topic, index, batch: new Uint8Array(request.batch), isOversized: false }
+  const share = await partitions.open(request, request.partition)
+  if (typeof share === 'number') return copyResult(share)
+  const { records, outbox } = share
+  if (records === null || outbox === null) return copyResult(share.errorCode)
+  const isHeld = (): boolean => {
+    share.followLogStart()
+    const nowMs = host.clock.monotonic()
+    return locks.every(({ memberId, offset }) => records.isHeldBy(memberId, offset, nowMs))
+  }
+  const late = Promise.withResolvers<CopyResult>()
+  const timer = host.timers.after(MOVE_WAIT_MS, () => late.resolve(copyResult(ErrorCode.REQUEST_TIMED_OUT)))
+  const offsets = locks.map(({ offset }) => offset)
+  return await Promise.race([outbox.move(offsets, isHeld, copy), late.promise]).finally(() => timer.cancel())
+}

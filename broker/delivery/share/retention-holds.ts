@@ -1,0 +1,141 @@
+// Keeps retention and compaction from removing a record whose dead letter is yet to be written.
+//
+// A leader knows the waiting letters of the groups that it has loaded. The share coordinators know all, so each replica
+// asks them regularly, and removes nothing in a leader epoch before they have responded. The leader also loads the
+// groups that they name, so that their letters are written although nobody consumes.
+
+import type { Host } from '../../../host/host.ts'
+import { Task } from '../../../host/scheduling/task.ts'
+import { isInternalTopic, SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
+import { array, float64, int32, string, uuid, versions } from '../../../protocol/schema.ts'
+import { ARCHIVING } from '../../../protocol/share-record-state.ts'
+import type { LogPlace } from '../../../storage/environment.ts'
+import { coordinatorKey, type ShareCoordinator } from '../../coordinator/share/share-coordinator.ts'
+import { isMilena } from '../../metadata/features.ts'
+import { RESOURCE } from '../../metadata/image.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
+import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import type { SharePartitions } from './share-partitions.ts'
+
+const INTERVAL_MS = 10_000
+const CALL_TIMEOUT_MS = 2000
+const NO_HOLD = Number.POSITIVE_INFINITY
+
+const WAITING = {
+  /** The asked partitions of `__share_group_state` that are not loaded at this broker. */
+  unknown: array(int32()),
+  letters: array({ groupId: string(), topicId: uuid(), partition: int32(), offset: float64() }),
+}
+/** The oldest waiting dead letter of each group, in each partition of which `brokerId` has a replica. */
+const ListWaitingLetters = privateCall(
+  'ListWaitingLetters',
+  versions(0, 0, { flexible: 0 }),
+  { brokerId: int32(), indexes: array(int32()) },
+  WAITING,
+)
+
+export interface RetentionHoldsParts {
+  readonly host: Host
+  readonly nodeId: number
+  readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
+  readonly replicas: ReplicaManager
+  readonly calls: PrivateCalls
+  readonly shareCoordinator: ShareCoordinator
+}
+
+export class RetentionHolds {
+  /** Set once they exist. Retention begins before that. */
+  shares: SharePartitions | null = null
+  readonly #parts: RetentionHoldsParts
+  /** The groups that have a dead letter topic. Without any, nothing is asked or held. */
+  readonly #groupIds = new Set<string>()
+  readonly #stored = new WeakMap<Partition, { readonly leaderEpoch: number; readonly offset: number }>()
+  readonly #task: Task
+
+  constructor(parts: RetentionHoldsParts) {
+    const { host, metadata, calls } = parts
+    this.#parts = parts
+    this.#task = new Task(host, () => this.#refresh(), {
+      retry: { firstMs: INTERVAL_MS, maxMs: INTERVAL_MS },
+      log: (error) => host.logger.warn('share: waiting dead letters cannot be listed', { error: String(error) }),
+    })
+    calls.serve(ListWaitingLetters, ({ brokerId, indexes }) => this.#list(brokerId, indexes))
+    for (const [resource] of metadata.image.configs) this.#notice(resource)
+    metadata.subscribe((_image, { changedConfigs }) => {
+      for (const resource of changedConfigs) this.#notice(resource)
+    })
+  }
+
+  stop(): void {
+    this.#task.stop()
+  }
+
+  /** The records of the log from this offset on have to stay. */
+  heldOffset({ topic, partition: index }: LogPlace): number {
+    if (this.#groupIds.size === 0 || isInternalTopic(topic)) return NO_HOLD
+    const partition = this.#parts.replicas.partition(topic, index)
+    if (partition === undefined) return 0
+    const stored = this.#stored.get(partition)
+    if (stored?.leaderEpoch !== partition.leaderEpoch) return 0
+    return Math.min(stored.offset, this.shares?.firstLeavingOffset(partition) ?? NO_HOLD)
+  }
+
+  #notice({ type, name }: { readonly type: number; readonly name: string }): void {
+    if (type !== RESOURCE.group) return
+    const hasTopic = this.#parts.metadata.image.configs.of(type, name).get('errors.deadletterqueue.topic.name')
+    if (!hasTopic) this.#groupIds.delete(name)
+    else if (this.#groupIds.add(name).size === 1) this.#task.wake()
+  }
+
+  async #refresh(): Promise<number | null> {
+    const { metadata, replicas, shareCoordinator } = this.#parts
+    if (this.#groupIds.size === 0) return null
+    const holds = new Map(
+      [...replicas.partitions()].map((one) => [one, { leaderEpoch: one.leaderEpoch, offset: NO_HOLD }]),
+    )
+    const states = metadata.image.topics.byName(SHARE_TOPIC)?.partitions ?? []
+    const byLeader = Map.groupBy(states.keys(), (index) => states[index]!.leader)
+    const responses = await Promise.all([...byLeader].map(([leaderId, indexes]) => this.#ask(leaderId, indexes)))
+    if (this.#task.isStopped) return null
+    for (const { groupId, topicId, partition: index, offset } of responses.flatMap(({ letters }) => letters)) {
+      const partition = replicas.partitionById(topicId, index)
+      const hold = partition && holds.get(partition)
+      if (hold !== undefined) hold.offset = Math.min(hold.offset, offset)
+      if (partition?.isLeader) this.shares?.resume(groupId, partition)
+    }
+    const unknown = new Set<number | undefined>(responses.flatMap((response) => response.unknown))
+    const groupIds = unknown.size === 0 ? [] : [...this.#groupIds]
+    for (const [partition, hold] of holds) {
+      const keyOf = (groupId: string) =>
+        coordinatorKey({ groupId, topicId: partition.topicId, partition: partition.index })
+      if (!groupIds.some((id) => unknown.has(shareCoordinator.partitionOf(keyOf(id)))))
+        this.#stored.set(partition, hold)
+    }
+    return INTERVAL_MS
+  }
+
+  /** Kafka and the release e62d87cf cannot be asked. Of their groups, only the loaded ones hold records. */
+  async #ask(leaderId: number, indexes: number[]): Promise<Body<typeof WAITING>> {
+    const { calls, metadata, nodeId: brokerId } = this.#parts
+    const leader = metadata.image.brokers.get(leaderId)
+    const isKafka = leader !== undefined && !isMilena(leader)
+    const response = isKafka
+      ? UNKNOWN_CALL
+      : await calls.attempt(leaderId, ListWaitingLetters, { brokerId, indexes }, CALL_TIMEOUT_MS)
+    return response === UNKNOWN_CALL ? { unknown: [], letters: [] } : (response ?? { unknown: indexes, letters: [] })
+  }
+
+  #list(brokerId: number, indexes: readonly number[]): Body<typeof WAITING> {
+    const { metadata, shareCoordinator } = this.#parts
+    const letters = indexes
+      .flatMap((index) => [...(shareCoordinator.machineOf(index)?.states.values() ?? [])])
+      .flatMap(({ key, state }) => {
+        const replicas = metadata.image.topics.byId(key.topicId)?.partitions[key.partition]?.replicas
+        const first = replicas?.includes(brokerId) && state.batches.find((one) => one.deliveryState === ARCHIVING)
+        return first ? { ...key, offset: first.firstOffset } : []
+      })
+    return { unknown: indexes.filter((index) => shareCoordinator.machineOf(index) === undefined), letters }
+  }
+}
