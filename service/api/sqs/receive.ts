@@ -110,9 +110,12 @@ function present(call: SqsCall, queue: Queue, asked: Asked, { record, handle }: 
   }
 }
 
-/** JSON.stringify is several times as fast as the writer of responses, which only a long body needs. */
+/** JSON.stringify is several times as fast as the writer of responses, which only a long value needs. */
 function encoded(messages: readonly ReturnType<typeof present>[]): RawJson {
-  if (messages.some(({ Body }) => Body instanceof RawJson)) return encodedJson(messages)
+  const hasLongValue = (part: object) => Object.values(part).some((value) => value instanceof RawJson)
+  const isLong = ({ Body, MessageAttributes }: (typeof messages)[number]) =>
+    Body instanceof RawJson || (MessageAttributes !== undefined && Object.values(MessageAttributes).some(hasLongValue))
+  if (messages.some(isLong)) return encodedJson(messages)
   return new RawJson(Buffer.from(JSON.stringify(messages)))
 }
 

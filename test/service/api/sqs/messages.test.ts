@@ -261,3 +261,13 @@ await t.test('a queue that was created over REST can be used if it is clear whic
   t.strictSame(await one.bodies(), ['x'])
   t.equal(errorOf(await sqs.call('ReceiveMessage', { QueueUrl: two.url })), '400 UnsupportedOperation')
 })
+
+await t.test('long attributes of a short message come back as they were sent', async (t) => {
+  const queue = await sqs.createQueue('long-attributes')
+  const MessageAttributes = {
+    text: { StringValue: 'x'.repeat(20_000), DataType: 'String' },
+    bytes: { BinaryValue: 'AAAA'.repeat(10_000), DataType: 'Binary' },
+  }
+  await queue.send('short', { MessageAttributes })
+  t.strictSame((await queue.receive({ MessageAttributeNames: ['All'] }))[0].MessageAttributes, MessageAttributes)
+})
