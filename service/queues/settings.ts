@@ -37,6 +37,8 @@ export interface QueueSettings {
   readonly deadLetterQueueId: string | null
   /** The queues that may choose this one as their dead letter queue. null: all queues of the project. */
   readonly allowedSourceIds: readonly string[] | null
+  /** false: the broker's default and the topic's own config decide. */
+  readonly isEncrypted: boolean
   /** What an API stores with the queue and only reads back. */
   readonly attributes: Readonly<Record<string, string>>
 }
@@ -52,6 +54,7 @@ export const DEFAULT_SETTINGS: QueueSettings = {
   deduplicatesByContent: false,
   deadLetterQueueId: null,
   allowedSourceIds: null,
+  isEncrypted: false,
   attributes: {},
 }
 

@@ -77,7 +77,10 @@ export class QueueStore {
       if (byName.has(name)) {
         throw new QueueError('queue-exists', `A queue named ${name} exists already.`)
       }
-      if (byName.size >= quota) throw new CommonError('quota-exceeded', `A project may have ${quota} queues.`)
+      if (byName.size >= quota) {
+        const advice = 'The operator can raise milena.queues.max.per.project.'
+        throw new CommonError('quota-exceeded', `A project may have ${quota} queues. ${advice}`)
+      }
       if (deletedIds.size >= Math.max(quota, MAX_DELETED_QUEUES)) {
         throw new CommonError('quota-exceeded', 'Too many deleted queues of the project still have Kafka consumers.')
       }

@@ -169,6 +169,19 @@ export class Encryption implements LogCiphers {
     return known.ciphers[partition]
   }
 
+  /** Whether every broker has a master key, so that any of them can lead an encrypted topic. */
+  get isAvailable(): boolean {
+    const { master, metadata } = this.#options
+    const brokers = [...metadata.image.brokers.values()]
+    return master.isConfigured && brokers.every((broker) => isListedByAny([broker], MASTER_KEY_FEATURE))
+  }
+
+  /** Whether this node knows that new records of the user topic are encrypted. */
+  isEncrypted(topic: string): boolean {
+    const id = this.#options.metadata.image.topics.byName(topic)?.id
+    return id !== undefined && (this.#topics.has(id) || this.#isConfigured(topic))
+  }
+
   onSealedCopied({ topicId }: CipherOwner): void {
     if (topicId !== null) this.#list(topicId)
   }
@@ -185,7 +198,7 @@ export class Encryption implements LogCiphers {
     const sourceId = idOf(source)
     // The caller may still hold records of a source that was deleted, and nothing says whether it was encrypted.
     if (sourceId === undefined) throw new KeyUnavailable(`the topic ${source} does not exist`)
-    if (!this.#topics.has(sourceId) && !this.#isConfigured(source)) return
+    if (!this.isEncrypted(source)) return
     const topicId = idOf(derived)
     const response = topicId === undefined ? null : await calls.toLeader(derived, index, EncryptTopic, { topicId })
     const problem = response === null ? 'it has no leader that responds' : response.problem

@@ -53,7 +53,9 @@ export const queueOfUrl = (call: SqsCall, action: Action, url: string | undefine
 
 export function projectIdOf({ context, caller }: SqsCall, { project }: QueueAddress): string {
   if (project === undefined || project === caller.project.id) return caller.project.id
-  return context.userStore.project(project) ? project : (context.userStore.projectNamed(project)?.key ?? project)
+  const known = context.userStore.project(project) ?? context.userStore.projectNamed(project)
+  // Files that were written for AWS or an emulator name an account of twelve digits.
+  return known?.key ?? (/^\d{12}$/.test(project) ? caller.project.id : project)
 }
 
 /** The record is written before the call is authorized, so it has the id only of a queue of the caller's project. */

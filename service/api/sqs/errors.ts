@@ -8,8 +8,8 @@ const LEGACY = 'AWS.SimpleQueueService.'
 const MAX_QUOTED_LENGTH = 1024
 
 /**
- * By name, the status, and the code of the XML protocol if that is not the name. SDKs read that code from a header, and
- * applications compare errors with it. A 401 is audited as a failed login, and is sent as the 403 that AWS sends.
+ * By name, the status, and the code of the query protocol if that is not the name. SDKs read that code from a header,
+ * and applications compare errors with it. A 401 is audited as a failed login, and is sent as the 403 that AWS sends.
  */
 const ERRORS = {
   AccessDeniedException: [403, 'AccessDenied'],
@@ -26,7 +26,9 @@ const ERRORS = {
   InvalidClientTokenId: [401],
   InvalidMessageContents: [400],
   InvalidParameterValueException: [400, 'InvalidParameterValue'],
+  MalformedQueryString: [404],
   MessageNotInflight: [400, `${LEGACY}MessageNotInflight`],
+  MissingAction: [400],
   MissingAuthenticationToken: [403],
   MissingRequiredParameterException: [400, 'MissingParameter'],
   OverLimit: [403],
@@ -73,6 +75,12 @@ export const missingParameter = (name: string) =>
   new SqsFailure('MissingRequiredParameterException', `The request must contain the parameter ${name}.`)
 
 export const noSuchQueue = () => new SqsFailure('QueueDoesNotExist', 'The specified queue does not exist.')
+
+export const noIamPolicies = () =>
+  new SqsFailure(
+    'UnsupportedOperation',
+    "IAM policy documents and permissions are not supported. Share the queue with its policies in Milena's REST API.",
+  )
 
 /** SQS takes an empty string for an absent one. */
 export function required<Value>(name: string, value: Value | undefined): Value {

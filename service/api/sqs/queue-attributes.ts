@@ -5,7 +5,8 @@ import { changedAtMsOf, type Queue, topicOf } from '../../queues/definition.ts'
 import type { QueueChange } from '../../queues/manage-queues.ts'
 import { MAX_LOCK_DURATION_MS, MAX_MESSAGE_SIZE, type QueueSettings, settingsOf } from '../../queues/settings.ts'
 import { arnOf, findGroup, isFifo } from './addresses.ts'
-import { quoted, SqsFailure } from './errors.ts'
+import { checkCanEncrypt, encryptionAttributes } from './encryption-attributes.ts'
+import { noIamPolicies, quoted, SqsFailure } from './errors.ts'
 import type { SqsCall } from './operation.ts'
 import { MAX_WAIT_SECONDS } from './receive.ts'
 import { parseAllowPolicy, parseRedrivePolicy, showAllowPolicy, showRedrivePolicy } from './redrive-policies.ts'
@@ -25,8 +26,12 @@ interface Row {
   /** undefined: the queue does not have the attribute. */
   show(queue: Queue, call: SqsCall): string | number | boolean | undefined
   /** Absent if the attribute cannot be set. null: the text is invalid. */
-  parse?(text: string, call: SqsCall, name: string): QueueChange | null
+  parse?(text: string, call: SqsCall): QueueChange | null
+  /** What is stored for `show`, although it does not change the text's meaning. */
+  spelling?(text: string): QueueSettings['attributes']
   readonly isFifoOnly?: true
+  /** Texts that ask for nothing, so that CreateQueue does not compare them with an existing queue. */
+  readonly fitsEveryQueue?: RegExp
 }
 
 type NumericSetting = {
@@ -47,18 +52,19 @@ const choice = (name: string, ...choices: string[]): Row => ({
   isFifoOnly: true,
 })
 
-/** Only the value that asks for nothing is accepted, so that nobody relies on a protection that is not there. */
-const unsupported = (harmless: RegExp, advice: string): Row => ({
-  show: () => undefined,
-  parse(text, _call, name) {
-    if (harmless.test(text)) return {}
-    throw new SqsFailure('UnsupportedOperation', `The attribute ${name} is not supported. ${advice}`)
+/** Its ARNs keep an account of twelve digits, because Terraform waits until it reads back what it has set. */
+const policy = (name: string, show: typeof showRedrivePolicy, parse: typeof parseRedrivePolicy): Row => ({
+  show(queue, call) {
+    const isOwn = queue.projectId === call.caller.project.id
+    const account = (isOwn && settingsOf(queue).attributes[`${name}Account`]) || queue.projectId
+    return show(queue, call)?.replaceAll(`:${queue.projectId}:`, `:${account}:`)
   },
+  parse,
+  spelling: (text) => ({ [`${name}Account`]: /:(\d{12}):/.exec(text)?.[1] ?? '' }),
 })
 
 const isBoolean = (text: string): boolean => /^(true|false)$/i.test(text)
 const isTrue = (text: string): boolean => text.toLowerCase() === 'true'
-const ENCRYPTION = 'The operator encrypts queues with milena.encryption.enable.'
 
 const ATTRIBUTES: ReadonlyMap<string, Row> = new Map(
   Object.entries<Row>({
@@ -70,8 +76,8 @@ const ATTRIBUTES: ReadonlyMap<string, Row> = new Map(
     MessageRetentionPeriod: integer('retentionMs', 60, 14 * DAY_SECONDS),
     DelaySeconds: integer('delayMs', 0, MAX_DELAY_SECONDS),
     ReceiveMessageWaitTimeSeconds: integer('waitMs', 0, MAX_WAIT_SECONDS),
-    RedrivePolicy: { show: showRedrivePolicy, parse: parseRedrivePolicy },
-    RedriveAllowPolicy: { show: showAllowPolicy, parse: parseAllowPolicy },
+    RedrivePolicy: policy('RedrivePolicy', showRedrivePolicy, parseRedrivePolicy),
+    RedriveAllowPolicy: policy('RedriveAllowPolicy', showAllowPolicy, parseAllowPolicy),
     FifoQueue: { show: () => true, parse: (text) => (isBoolean(text) ? {} : null), isFifoOnly: true },
     ContentBasedDeduplication: {
       show: (queue) => settingsOf(queue).deduplicatesByContent,
@@ -80,10 +86,14 @@ const ATTRIBUTES: ReadonlyMap<string, Row> = new Map(
     },
     DeduplicationScope: choice('DeduplicationScope', 'queue', 'messageGroup'),
     FifoThroughputLimit: choice('FifoThroughputLimit', 'perQueue', 'perMessageGroupId'),
-    Policy: unsupported(/^$/, "Share the queue with its policies in Milena's REST API."),
-    KmsMasterKeyId: unsupported(/^$/, ENCRYPTION),
-    KmsDataKeyReusePeriodSeconds: unsupported(/^\d*$/, ENCRYPTION),
-    SqsManagedSseEnabled: { ...unsupported(/^false$/i, ENCRYPTION), show: () => false },
+    Policy: {
+      show: () => undefined,
+      parse(text) {
+        if (text === '') return {}
+        throw noIamPolicies()
+      },
+    },
+    ...encryptionAttributes,
   }),
 )
 
@@ -124,7 +134,7 @@ export function changeOf(
   let change: QueueChange = {}
   let attributes = queue === null ? {} : settingsOf(queue).attributes
   for (const [name, text] of Object.entries(given)) {
-    const { parse, isFifoOnly } = ATTRIBUTES.get(name) ?? {}
+    const { parse, spelling, isFifoOnly } = ATTRIBUTES.get(name) ?? {}
     if (parse === undefined) throw unknownAttribute(name)
     if (isFifoOnly && !isFifoQueue) {
       if (name === 'FifoQueue' || name === 'ContentBasedDeduplication') throw unknownAttribute(name)
@@ -134,19 +144,21 @@ export function changeOf(
       const message = 'Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.'
       throw new SqsFailure('InvalidAttributeValue', message)
     }
-    const parsed = parse(text, call, name)
+    const parsed = parse(text, call)
     if (parsed === null) throw new SqsFailure('InvalidAttributeValue', `Invalid value for the parameter ${name}.`)
-    attributes = { ...attributes, ...parsed.attributes }
-    change = { ...change, ...parsed, ...(parsed.attributes && { attributes }) }
+    attributes = { ...attributes, ...parsed.attributes, ...spelling?.(text) }
+    change = { ...change, ...parsed, ...((parsed.attributes ?? spelling) && { attributes }) }
   }
+  if (change.isEncrypted) checkCanEncrypt(call, given)
   return change
 }
 
 /** Compares what the texts mean, so that neither the spaces in a policy nor the region in an ARN matter. */
 export function checkSameAttributes(call: SqsCall, queue: Queue, given: Readonly<Record<string, string>>): void {
   for (const [name, text] of Object.entries(given)) {
-    const { show, parse } = ATTRIBUTES.get(name)!
-    const meaningOf = (one: string) => (name === 'FifoQueue' ? isTrue(one) : JSON.stringify(parse!(one, call, name)))
+    const { show, parse, fitsEveryQueue } = ATTRIBUTES.get(name)!
+    if (fitsEveryQueue?.test(text)) continue
+    const meaningOf = (one: string) => (name === 'FifoQueue' ? isTrue(one) : JSON.stringify(parse!(one, call)))
     if (meaningOf(text) === meaningOf(String(show(queue, call) ?? ''))) continue
     const message = `A queue already exists with the same name and a different value for attribute ${name}`
     throw new SqsFailure('QueueNameExists', message)

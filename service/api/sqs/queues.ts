@@ -7,7 +7,8 @@ import { changeQueue, createQueue, deleteQueue, listQueues, type NewQueue } from
 import { ACTIONS } from '../../queues/policies.ts'
 import { purgeQueue } from '../../queues/purge.ts'
 import { auditedUrl, GROUP_NAME, isFifo, queueAt, queueOfUrl, urlOf } from './addresses.ts'
-import { checkRange, invalidParameter, missingParameter, quoted, required, SqsFailure } from './errors.ts'
+import { confirmEncryption } from './encryption-attributes.ts'
+import { checkRange, invalidParameter, missingParameter, noIamPolicies, quoted, required } from './errors.ts'
 import { type Input, Integer, operation, type SqsCall, Text, TextMap, Texts } from './operation.ts'
 import { changeOf, checkSameAttributes, NEW_QUEUE, readAttributes } from './queue-attributes.ts'
 import { parseTags } from './tags.ts'
@@ -22,7 +23,7 @@ const permissions = operation({
   input: { QueueUrl: Text },
   async handle(call, { QueueUrl }) {
     await queueOfUrl(call, 'ChangeSettings', QueueUrl)
-    throw new SqsFailure('UnsupportedOperation', "Share the queue with its policies in Milena's REST API instead.")
+    throw noIamPolicies()
   },
 })
 
@@ -78,7 +79,7 @@ export const queueOperations = {
       await call.context.services.catalog.sync()
       const queue = await queueOfUrl(call, 'ChangeSettings', QueueUrl)
       const change = changeOf(call, required('Attributes', Attributes), isFifo(queue), queue)
-      await changeQueue(call.context, call.caller, queue.id, change)
+      confirmEncryption(call, change, await changeQueue(call.context, call.caller, queue.id, change))
       return {}
     },
   }),
@@ -128,7 +129,7 @@ async function create(
     ...changeOf(call, Attributes, isFifoQueue, null),
   }
   try {
-    if (known === undefined) return await createQueue(context, caller, definition)
+    if (known === undefined) return confirmEncryption(call, definition, await createQueue(context, caller, definition))
   } catch (error) {
     if (!(error instanceof QueueError && error.reason === 'queue-exists')) throw error
   }

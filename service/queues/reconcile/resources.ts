@@ -47,6 +47,7 @@ export function wantedTopics(queue: Queue, canBeTiered = false): WantedTopic[] {
     'milena.retention.min.ms':
       canBeTiered || deduplicationWindowMs > retentionMs ? String(deduplicationWindowMs) : null,
     ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
+    ...(settingsOf(queue).isEncrypted && { 'milena.encryption.enable': 'true' }),
   }
   return [
     { name: topicOf(queue), partitionCount: queue.partitionCount, configs },

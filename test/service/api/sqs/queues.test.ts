@@ -157,7 +157,6 @@ await t.test('only a complete, fresh and matching signature is accepted, before 
   t.equal(await sqs.error('PurgeQueue'), '400 MissingParameter')
   const withToken = await admin.call('POST', '/', {}, { headers: { 'x-amz-target': 'AmazonSQS.ListQueues' } })
   t.equal(errorOf(withToken), '403 MissingAuthenticationToken')
-  t.match((await admin.call('GET', '/?Action=ListQueues')).text, /<Code>AWS.SimpleQueueService.UnsupportedOperation</)
   t.ok((await audited('login-failure')).some(({ user }) => user === 'UNKNOWN'))
 })
 
@@ -200,4 +199,16 @@ await t.test('a shared queue does not show the name of a dead letter queue that 
   await cluster.ok('PUT', `/queues/${id}/policies`, { policies })
   t.match((await guest.queue(jobs.url).attributes('RedrivePolicy')).RedrivePolicy, /:[\da-f-]{36}"/)
   t.strictSame(await jobs.attributes('RedrivePolicy'), { RedrivePolicy })
+})
+
+await t.test("an account of twelve digits is the caller's project, and a policy keeps it", async (t) => {
+  const dead = await sqs.createQueue('digits-dead')
+  const policyFor = (deadLetterTargetArn: string) => JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 2 })
+  const RedrivePolicy = policyFor(dead.arn.replace(admin.projectId, '000000000000'))
+  const { url } = await sqs.createQueue('digits', { RedrivePolicy })
+  const QueueUrl = 'http://localhost:4566/123456789012/digits'
+  t.strictSame(await sqs.queue(QueueUrl).attributes('RedrivePolicy'), { RedrivePolicy })
+  t.equal((await sqs.createQueue('digits', { RedrivePolicy: policyFor(dead.arn) })).url, url)
+  const stranger = await SqsClient.of(cluster, await admin.addUser('digits', 'full', 'digits'))
+  t.equal(await stranger.error('ReceiveMessage', { QueueUrl }), NO_QUEUE)
 })
