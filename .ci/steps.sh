@@ -49,6 +49,9 @@ install_clients() {
   command -v ip >/dev/null ||
     step 'iproute2 package' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends iproute2 >/dev/null'
+  [ -x /usr/bin/aws ] ||
+    step 'awscli package' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends awscli >/dev/null'
   command -v chromium >/dev/null ||
     step 'Chromium package' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends chromium fonts-inter >/dev/null'

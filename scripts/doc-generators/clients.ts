@@ -43,6 +43,7 @@ export function clientSections(): Sections {
       "franz-go's sr": go('go/go.mod', 'sr'),
     },
     SQS: {
+      awscli: DEBIAN,
       boto3: pip('sqs', 'boto3'),
       Celery: pip('sqs', 'celery'),
       '@aws-sdk/client-sqs': npm('sqs', '@aws-sdk/client-sqs'),

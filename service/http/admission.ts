@@ -5,7 +5,7 @@ import type { Caller } from '../caller.ts'
 import { networkOf } from '../shares/client-network.ts'
 import type { Holder, Release } from '../shares/pool.ts'
 import type { PoolName, Shares } from '../shares/shares.ts'
-import type { Claimant, Guest } from './route.ts'
+import type { Claimant, Guest, Route } from './route.ts'
 
 /**
  * A body or a response of this size costs less than the headers that any connection may send, so the limit of
@@ -32,16 +32,16 @@ export class Admission {
   #releaseSlot: Release | null = null
   #releaseBody: Release | null = null
   #bodySize = 0
-  #movesMessages = false
+  #isGathered = false
 
   constructor(shares: Shares, request: HttpRequest) {
     this.#shares = shares
     this.#request = request
   }
 
-  /** The request moves messages. Resolves when the others of this turn have arrived, with which it then advances. */
+  /** For a request that may move messages. Resolves when the others of this turn have arrived. */
   gather(): Promise<void> {
-    this.#movesMessages = true
+    this.#isGathered = true
     return this.#shares.scheduler.gather()
   }
 
@@ -69,11 +69,11 @@ export class Admission {
    * null if the handler may run now. Public routes are cheap and do not wait: strangers have no share that would bound
    * their waiting requests, and a login would wait behind all others from its address.
    */
-  turn(): Promise<void> | null {
+  turn({ movesMessages }: Route): Promise<void> | null {
     if (this.#holder === null) return null
     const { scheduler } = this.#shares
-    if (!this.#movesMessages) return scheduler.enter(this.#holder)
-    return scheduler.enqueue(this.#holder, this.#bodySize <= MAX_LIGHT_SIZE)
+    if (!this.#isGathered) return scheduler.enter(this.#holder)
+    return scheduler.enqueue(this.#holder, movesMessages === true && this.#bodySize <= MAX_LIGHT_SIZE)
   }
 
   /** The handler is about to run, and needs a slot of `pool`. Throws ShareExceeded. */
@@ -89,7 +89,7 @@ export class Admission {
     this.#releaseBody?.()
     if (this.#holder === null) return
     const size = bodySize(response)
-    if (this.#movesMessages && size > MAX_LIGHT_SIZE) this.#shares.scheduler.markHeavy(this.#holder.user)
+    if (this.#isGathered && size > MAX_LIGHT_SIZE) this.#shares.scheduler.markHeavy(this.#holder.user)
     const releaseResponse = size > FREE_SIZE ? this.#shares.pool('responses').charge(this.#holder, size) : null
     void this.#request.finished.then(() => {
       releaseResponse?.()

@@ -85,17 +85,23 @@ export class RestDispatcher {
     let response: HttpResponse
     const admission = new Admission(this.#shares, request)
     try {
-      const match = this.#protocol.find(request)
+      let match = this.#protocol.find(request)
       found = match
-      const { route, params } = match
-      if (route.movesMessages) await admission.gather()
+      const { params } = match
+      if (match.route.movesMessages) await admission.gather()
+      const read = async (claimant?: Claimant) => {
+        const bytes = await readBody(admission, match.route, claimant)
+        found = match = match.forBody?.(bytes) ?? match
+        if (bytes.length > maxBodySizeOf(match.route)) throw tooLarge(match.route)
+        return bytes
+      }
       let body: Promise<Uint8Array> | undefined
-      const readOnce = (claimant?: Claimant) => (body ??= readBody(admission, route, claimant))
+      const readOnce = (claimant?: Claimant) => (body ??= read(claimant))
       const isSufficient = (known: Caller) => denialOf(known, match) === null
       const { authentication } = this.#protocol
       const authenticate = () => authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
-      const currentCaller = route.access === 'public' ? null : await authenticate()
-      const guest = route.authenticate === undefined ? null : await route.authenticate(request, params, readOnce)
+      const currentCaller = match.route.access === 'public' ? null : await authenticate()
+      const guest = match.route.authenticate ? await match.route.authenticate(request, params, readOnce) : null
       const conditions: ((current: Caller) => void)[] = []
       const confirm = (): ActiveCaller | null => {
         guest?.confirm()
@@ -110,7 +116,8 @@ export class RestDispatcher {
       if (sender !== null) admission.admit(holderOf(sender))
       else if (guest !== null) admission.admit(guestHolder(guest))
       const rawBody = await readOnce()
-      await admission.turn()
+      const { route } = match
+      await admission.turn(route)
       const call = validCall(match, request, guest, rawBody, confirm)
       admission.start(route.pool)
       response = await this.#run(route, call)
@@ -181,12 +188,16 @@ export class RestDispatcher {
 
 async function readBody(admission: Admission, route: Route, claimant: Claimant | undefined): Promise<Uint8Array> {
   if (route.access === 'public' && route.body === undefined) return new Uint8Array(0)
-  const maxSize = route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
-  const body = await admission.readBody(maxSize, claimant)
-  if (body === 'too-large') throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
+  const body = await admission.readBody(maxBodySizeOf(route), claimant)
+  if (body === 'too-large') throw tooLarge(route)
   if (body === 'aborted') throw clientGone()
   return body
 }
+
+const maxBodySizeOf = (route: Route): number => route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
+
+const tooLarge = (route: Route) =>
+  new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxBodySizeOf(route)} bytes.`)
 
 /** Nobody receives this response; it is only counted. */
 const clientGone = () => new ApiFailure(400, DMS_ERROR.requestFormat, 'The connection was closed.')
@@ -214,7 +225,7 @@ function roleDenial(held: Role | null, needed: Role, where: string): ApiFailure 
 }
 
 function validCall(
-  { route, params }: Match,
+  { route, params, decode }: Match,
   request: HttpRequest,
   guest: Guest | null,
   rawBody: Uint8Array,
@@ -223,7 +234,7 @@ function validCall(
   const caller = confirm()
   if (route.params !== undefined) checkParams(route.params, params)
   const query = route.query && parseQuery(route.query, request.query)
-  const body = route.body && parseBody(route.body, rawBody)
+  const body = decode ? { text: '', value: decode(request, rawBody) } : route.body && parseBody(route.body, rawBody)
   const source = new JsonSource(body?.text ?? '')
   return { caller, guest, params, query, body: body?.value, source, rawBody, request, confirm }
 }

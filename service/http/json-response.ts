@@ -33,7 +33,7 @@ export const NO_CONTENT: HttpResponse = { status: 204, headers: {}, body: [] }
 /** Encodes a part of a response now, so that it takes no heap and retains no batch while other parts are read. */
 export const encodedJson = (value: unknown): RawJson => new RawJson(jsonBytes(value))
 
-function jsonBytes(value: unknown): Uint8Array {
+export function jsonBytes(value: unknown): Uint8Array {
   const writer = new TextWriter()
   writeJson(writer, value)
   return writer.finish()

@@ -16,6 +16,10 @@ export interface Match {
   readonly api: string
   /** The call changes nothing that its handler would check the caller's rights for. */
   readonly isRead: boolean
+  /** If the body names the operation: the match that replaces this one once the body is read. Throws ApiFailure. */
+  forBody?(body: Uint8Array): Match
+  /** If the input is not JSON: reads it as a value of the route's schema. Throws ApiFailure. */
+  decode?(request: HttpRequest, body: Uint8Array): unknown
 }
 
 export class RestRouter {

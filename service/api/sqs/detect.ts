@@ -2,11 +2,18 @@
 
 import type { HttpRequest } from '../../../host/http.ts'
 
-/** Also true of the XML protocol and of other AWS services, so that their clients get an error that they can read. */
-export function isAwsRequest({ headers, query }: HttpRequest): boolean {
+/** The endpoint itself, or the URL of a queue. */
+const SQS_PATH = /^\/($|(\d{12}|[\da-f]{32})\/)/
+
+export const isJsonProtocol = ({ headers }: HttpRequest): boolean => headers['x-amz-target'] !== undefined
+
+/** Also true of unsigned forms and of other AWS services, so that their clients get an error that they can read. */
+export function isAwsRequest(request: HttpRequest): boolean {
+  const { headers, path, query } = request
   return (
-    headers['x-amz-target'] !== undefined ||
+    isJsonProtocol(request) ||
     headers['authorization']?.startsWith('AWS4-') === true ||
-    query.has('Action')
+    query.has('Action') ||
+    (request.method === 'POST' && SQS_PATH.test(path) && /x-www-form-urlencoded/.test(headers['content-type'] ?? ''))
   )
 }

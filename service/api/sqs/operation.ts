@@ -55,6 +55,11 @@ export function operation<Members extends TProperties>(row: Row<Members>): Opera
               resources: ({ caller, request, body }) => audit.resources(typed(body), { context, caller, request }),
             },
       handle: async ({ caller, request, body }) =>
-        resultResponse(context.services.host.random, await handle({ context, caller, request }, typed(body))),
+        resultResponse(
+          context.services.host.random,
+          request,
+          name,
+          await handle({ context, caller, request }, typed(body)),
+        ),
     })
 }

@@ -1,33 +1,61 @@
-// The responses of AWS's JSON protocol, and an error in XML for a client that reads nothing else.
+// Results and errors in the protocol of their request: JSON, or the XML of the query protocol.
 
 import type { Random } from '../../../host/host.ts'
 import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
 import type { ApiFailure } from '../../http/failure.ts'
-import { jsonResponse } from '../../http/json-response.ts'
+import { jsonBytes, jsonResponse } from '../../http/json-response.ts'
 import { newUuid } from '../../uuid.ts'
+import { serviceOf } from './authentication.ts'
+import { isJsonProtocol } from './detect.ts'
 import { sqsFailureOf } from './errors.ts'
+import { WITHOUT_RESULT } from './query/names.ts'
+import { escapeXml, resultXml } from './query/xml.ts'
 
-export const isJsonProtocol = ({ headers }: HttpRequest): boolean => headers['x-amz-target'] !== undefined
+const SQS_NAMESPACE = 'http://queue.amazonaws.com/doc/2012-11-05/'
+const STS_NAMESPACE = 'https://sts.amazonaws.com/doc/2011-06-15/'
+/** Applications look for AWS's words, which differ between the protocols for this error. */
+const NO_QUEUE_IN_XML = 'The specified queue does not exist for this wsdl version.'
 
-const headersOf = (random: Random) => ({
-  'Content-Type': 'application/x-amz-json-1.0',
-  'x-amzn-RequestId': newUuid(random),
+const jsonHeaders = (id: string) => ({ 'Content-Type': 'application/x-amz-json-1.0', 'x-amzn-RequestId': id })
+
+/** A receive can be a GET, whose response no proxy may repeat. */
+const xmlHeaders = (id: string) => ({
+  'Content-Type': 'text/xml',
+  'Cache-Control': 'no-store',
+  'X-Content-Type-Options': 'nosniff',
+  'x-amzn-RequestId': id,
 })
 
-export const resultResponse = (random: Random, result: object): HttpResponse =>
-  jsonResponse(200, result, headersOf(random))
+export function resultResponse(random: Random, request: HttpRequest, operation: string, result: object): HttpResponse {
+  const id = newUuid(random)
+  if (isJsonProtocol(request)) return jsonResponse(200, result, jsonHeaders(id))
+  const content = WITHOUT_RESULT.has(operation) ? [] : [resultXml(operation, jsonBytes(result))]
+  const metadata = `<ResponseMetadata><RequestId>${id}</RequestId></ResponseMetadata>`
+  return {
+    status: 200,
+    headers: xmlHeaders(id),
+    body: xmlDocument(request, `${operation}Response`, ...content, metadata),
+  }
+}
 
 export function errorResponse(random: Random, cause: ApiFailure, request: HttpRequest): HttpResponse {
+  const id = newUuid(random)
   const failure = sqsFailureOf(cause)
   const { type, queryCode, message } = failure
   const status = failure.status === 401 ? 403 : failure.status
   const fault = failure.isSendersFault ? 'Sender' : 'Receiver'
-  const headers = { ...failure.headers, ...headersOf(random), 'x-amzn-query-error': `${queryCode};${fault}` }
-  if (isJsonProtocol(request)) return jsonResponse(status, { __type: `com.amazonaws.sqs#${type}`, message }, headers)
-  const text = message.replace(/[<>&]/g, (character) => `&#${character.charCodeAt(0)};`)
-  const xml =
-    '<?xml version="1.0"?><ErrorResponse xmlns="http://queue.amazonaws.com/doc/2012-11-05/">' +
-    `<Error><Type>${fault}</Type><Code>${queryCode}</Code><Message>${text}</Message><Detail/></Error>` +
-    `<RequestId>${headers['x-amzn-RequestId']}</RequestId></ErrorResponse>`
-  return { status, headers: { ...headers, 'Content-Type': 'text/xml' }, body: [Buffer.from(xml)] }
+  const headers = { ...failure.headers, 'x-amzn-query-error': `${queryCode};${fault}` }
+  if (isJsonProtocol(request)) {
+    return jsonResponse(status, { __type: `com.amazonaws.sqs#${type}`, message }, { ...headers, ...jsonHeaders(id) })
+  }
+  const text = type === 'QueueDoesNotExist' ? NO_QUEUE_IN_XML : escapeXml(message)
+  const error = `<Error><Type>${fault}</Type><Code>${queryCode}</Code><Message>${text}</Message><Detail/></Error>`
+  const body = xmlDocument(request, 'ErrorResponse', error, `<RequestId>${id}</RequestId>`)
+  return { status, headers: { ...headers, ...xmlHeaders(id) }, body }
+}
+
+function xmlDocument(request: HttpRequest, root: string, ...content: (string | Uint8Array)[]): Uint8Array[] {
+  const namespace = serviceOf(request) === 'sts' ? STS_NAMESPACE : SQS_NAMESPACE
+  const parts = [`<?xml version="1.0"?><${root} xmlns="${namespace}">`, ...content, `</${root}>`]
+  return parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part))
 }

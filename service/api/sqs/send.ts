@@ -17,7 +17,7 @@ import { type Input, Integer, operation, optionals, type SqsCall, Text } from '.
 export const MAX_DELAY_SECONDS = 900
 const MAX_TRACE_SIZE = 4096
 /** Some SDKs escape characters such as `<`, which then take six bytes each. */
-const MAX_REQUEST_SIZE = 6 * MAX_MESSAGE_SIZE + 64 * 1024
+export const MAX_REQUEST_SIZE = 6 * MAX_MESSAGE_SIZE + 64 * 1024
 
 const entry = {
   MessageBody: Text,

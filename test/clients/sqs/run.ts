@@ -32,6 +32,7 @@ const python = async (report: Report, source: string) =>
 
 const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   boto3: (report) => python(report, 'boto3_checks.py'),
+  awscli: (report) => report.relay('/usr/bin/python3', ['-u', here('awscli_checks.py')], SUITE_LIMIT_MS),
   celery: (report) => python(report, 'celery_checks.py'),
   'sqs-consumer': (report) => javascript(report, 'consumer.mjs'),
   embedded: (report) => javascript(report, 'embedded.mjs'),

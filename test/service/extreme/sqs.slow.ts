@@ -10,7 +10,7 @@ import { MAX_SHOWN_SIZE } from '../../../service/http/record-text.ts'
 import { DEFAULT_MAX_BODY_SIZE } from '../../../service/http/route.ts'
 import type { QueueContext } from '../../../service/queues/context.ts'
 import { until } from '../../clients/instances/service.ts'
-import { REGION, signedHeaders } from '../api/sqs/sqs-client.ts'
+import { REGION, signedFormHeaders, signedHeaders } from '../api/sqs/sqs-client.ts'
 import type { Schema } from '../generated-requests.ts'
 import { batchOf, EXTREMES, produceBatch } from './batches.ts'
 import { CappedNode } from './node.ts'
@@ -36,6 +36,14 @@ function call(name: string, input: string | object) {
     const headers = signedHeaders(credential, new URL(api.url).host, name, body, Date.now(), {})
     const response = await fetch(api.url, { method: 'POST', headers, body })
     return { status: response.status, body: JSON.parse(await response.text()) }
+  })
+}
+
+function callWithForm(body: string) {
+  return node.timed(body.slice(0, 200), async () => {
+    const headers = signedFormHeaders(credential, 'POST', new URL(api.url), body, Date.now())
+    const response = await fetch(api.url, { method: 'POST', headers, body })
+    return { status: response.status, text: await response.text() }
   })
 }
 
@@ -70,9 +78,20 @@ await t.test('no extreme record blocks a queue', async (t) => {
   for (const [name, recordsOf] of Object.entries(EXTREMES)) {
     const batch = batchOf(recordsOf(MAX_SHOWN_SIZE - 64 * 1024, []), 'zstd')
     t.equal((await produceBatch(kafka, topic, batch)).errorCode, ErrorCode.NONE)
+    const form = 'Action=ReceiveMessage&QueueUrl=known&WaitTimeSeconds=5&VisibilityTimeout=0&MessageAttributeName=All'
+    await until(`${name} in XML`, async () => (await callWithForm(form)).text.includes('</Message></Receive'))
     const { ReceiptHandle } = await until(name, async () => (await call('ReceiveMessage', asked)).body.Messages?.[0])
     t.equal((await call('DeleteMessage', { QueueUrl, ReceiptHandle })).status, 200, name)
     t.equal((await call('PurgeQueue', { QueueUrl })).status, 200)
+  }
+})
+
+await t.test('extreme forms are refused', async (t) => {
+  for (const piece of ['&', '&a=', '%41', '+', '%', '.a', '=']) {
+    for (const start of ['MessageBody=', 'DelaySeconds=', '']) {
+      const { status } = await callWithForm(`Action=SendMessage&QueueUrl=known&${start}`.padEnd(6_000_000, piece))
+      t.ok(status === 400 || status === 404, `${start}${piece}: ${status}`)
+    }
   }
 })
 

@@ -31,6 +31,30 @@ export function signedHeaders(key: AccessKey, host: string, name: string, body: 
   return { ...headers, authorization: authorizationOf(key.access, key.secret, scope, parts) }
 }
 
+/** For the query protocol. */
+export function signedFormHeaders(
+  key: AccessKey,
+  method: string,
+  url: URL,
+  body: string,
+  nowMs: number,
+  service = 'sqs',
+) {
+  const time = formatTime(nowMs)
+  const headers = { host: url.host, 'x-amz-date': time }
+  const parts = {
+    method,
+    path: url.pathname,
+    query: url.searchParams,
+    headers: Object.entries(headers),
+    bodyHash: sha256Hex(body),
+  }
+  return {
+    ...headers,
+    authorization: authorizationOf(key.access, key.secret, { time, region: REGION, service }, parts),
+  }
+}
+
 /** The status, and the code that an SDK reports. */
 export const errorOf = ({ status, headers }: RestResponse): string =>
   `${status} ${headers['x-amzn-query-error']?.replace(/^AWS\.SimpleQueueService\.|;.*/g, '')}`
