@@ -26,6 +26,7 @@ export const STORE_CONTRACT: Readonly<Record<string, (store: ObjectStore) => Pro
     for (const key of [...keys.toReversed(), 'lists/x']) await store.put(key, [Buffer.from('12')])
     assert.deepEqual(await keysOf(store, 'list/'), keys)
     assert.deepEqual(await keysOf(store, 'list/', keys[1]), keys.slice(2))
+    assert.deepEqual(await keysOf(store, 'list/a/1/', 'list/a/1/absent'), [keys[0]])
     assert.deepEqual((await store.list('list/a/1/', '')).objects, [{ key: keys[0], size: 2 }])
     assert.deepEqual(await keysOf(store, 'nothing/'), [])
   },

@@ -125,8 +125,8 @@ async function inCluster(cli: Cli, report: Report): Promise<void> {
       await milena('cluster elect --topic orders --leader 9', '', 1)
       for (const id of [2, 3]) {
         const elect = `cluster elect --topic orders -p 0 --leader ${id}`
-        expect(await milena(elect), /^Moved the leadership of 1 partition/)
-        expect(await milena(elect), /^(Every partition has its preferred leader|Moved the leadership of 0)/)
+        await milena(elect)
+        await eventually(`broker ${id} leads`, async () => /^Every partition/.test(await milena(`${elect} --dry-run`)))
       }
     })
     await report.check('the lost records stay encrypted, and come back exactly', async () => {
