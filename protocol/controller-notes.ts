@@ -33,6 +33,8 @@ export interface Notes {
   readonly vacated?: readonly number[] | undefined
   /** On a topic: a user has lowered its replication factor, or has named its replicas at its creation. */
   readonly hasChosenReplicas?: true | undefined
+  /** On a topic: it comes from a restore point. */
+  readonly isRestored?: true | undefined
   /** On a topic: the replication factor that it had before it was restored on one node. */
   readonly restoredReplicas?: number | undefined
   /** On a topic: it has been given a data key, and stays encrypted whatever its config says. */

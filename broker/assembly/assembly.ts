@@ -9,7 +9,7 @@ import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { Dispatch } from '../api/dispatch.ts'
 import { controllerHandlers } from '../api/handlers/table.ts'
-import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
+import type { LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
 import { usesEtcd } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
@@ -21,6 +21,7 @@ import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
+import type { Restored } from '../tiering/restore/restore.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
 import { createRegistry, openRegistry } from './registry.ts'
@@ -84,6 +85,7 @@ export async function assemble(
   properties: Properties,
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
+  restored: Restored | null = null,
 ): Promise<BrokerFacts> {
   const layout = await planCores(machine, properties)
   const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, signal)
@@ -111,9 +113,9 @@ export async function assemble(
   refuseDuringRestore(node, control)
   await register(storage, control, replication)
   if (restoresState(node, control)) {
-    await restoreState(node, storage, control, replication)
+    const state = await restoreState(node, storage, control, replication)
     await shutDown(machine, shutdownHooks)
-    return await assemble(machine, properties, shutdownHooks, signal)
+    return await assemble(machine, properties, shutdownHooks, signal, state)
   }
   const catalogAndKeys = createCatalog(node, storage, control, replication)
   const tiering = await startTiering(node, storage, control, replication, catalogAndKeys)
@@ -135,11 +137,12 @@ export async function assemble(
   await control.unfence()
   handOverAtStop(node, control, replication, health)
   if (isRestoring) {
-    await restoreGroups(node, storage, control, catalogAndKeys, localClient)
+    await restoreGroups(node, storage, control, { services, localClient }, restored)
     serve(node, ports, control, services)
   }
-  tiering?.keepBucket(localClient.as(BROKER), node.masterKey)
-  startMirrors(node, services, localClient)
+  tiering?.keepBucket(services, node.masterKey)
+  // A rehearsal must not reach the sources of the live cluster's mirrors.
+  if (!node.config.get('milena.remote.read.only')) startMirrors(node, services, localClient)
   // Fetched ahead, so that new idempotent producers can start while etcd is down.
   if (usesEtcd(properties)) void services.producerIds.replenish()
   sendClientsAwayWhenIsolated(node, ports, control, replication)

@@ -1,12 +1,14 @@
 // Starts tiered storage and a restore from its bucket. Only a broker with remote.log.storage.system.enable loads them.
 
 import { StoreError } from '../../host/object-store.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
+import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
-import { RestoreError, restoreProgress } from '../metadata/restore-progress.ts'
-import type { Restore } from '../tiering/restore/restore.ts'
+import { REHEARSAL, RestoreError, restoreProgress, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import type { Restore, Restored } from '../tiering/restore/restore.ts'
 import type { Tiering } from '../tiering/tiering.ts'
 import { type CatalogAndKeys, type Replication, startReplicas } from './replication.ts'
 import type { NodeSetup } from './setup.ts'
@@ -26,21 +28,33 @@ export async function startTiering(
   { config, hostOf, shutdownHooks }: NodeSetup,
   { clusterId }: LogStorage,
   { metadata }: ControlPlane,
-  { replicas }: Replication,
+  { replicas, calls }: Replication,
   { catalog }: CatalogAndKeys,
 ): Promise<Tiering | null> {
   if (!config.get('remote.log.storage.system.enable')) return null
   const { Tiering } = await loadTiering()
-  const tiering = new Tiering({ host: hostOf('tiering'), config, metadata, catalog, clusterId, replicas })
+  const tiering = new Tiering({ host: hostOf('tiering'), config, metadata, catalog, calls, clusterId, replicas })
   shutdownHooks.push(() => tiering.stop())
   replicas.tiers = tiering
   return tiering
 }
 
+const wantsRestore = (config: NodeSetup['config']): boolean =>
+  config.get('milena.remote.restore') || config.get('milena.remote.read.only')
+
 /** Runs before the registration, because a restore cannot go on once a second node has registered. */
 export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, activeController }: ControlPlane): void {
   const { image } = metadata
-  if (restoreProgress(image) === null && !(config.get('milena.remote.restore') && image.topics.size === 0)) return
+  const isRehearsal = unconfirmedRestore(image.configs) === REHEARSAL
+  if (isRehearsal && !config.get('milena.remote.read.only')) {
+    throw new RestoreError(
+      'this data is that of a rehearsal: set milena.remote.read.only=true, or use empty directories',
+    )
+  }
+  if (!isRehearsal && config.get('milena.remote.read.only') && image.topics.size > 0) {
+    throw new RestoreError('milena.remote.read.only needs empty directories, and no cluster to join')
+  }
+  if (restoreProgress(image) === null && !(wantsRestore(config) && image.topics.size === 0)) return
   const isAlone = [...image.brokers.values()].every(({ id }) => id === nodeId)
   if (isAlone && (image.brokers.size > 0 || activeController() !== null)) return
   throw new RestoreError('another node has started first; if it restores the cluster, start this one when it is ready')
@@ -49,7 +63,7 @@ export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, a
 /** Whether this start is to restore the metadata and the catalog. A cluster that has topics is never overwritten. */
 export function restoresState({ host, config }: NodeSetup, { metadata: { image } }: ControlPlane): boolean {
   const progress = restoreProgress(image)
-  if (progress !== null || !config.get('milena.remote.restore')) return progress?.step === 'state'
+  if (progress !== null || !wantsRestore(config)) return progress?.step === 'state'
   if (image.topics.size > 0) host.logger.info('milena.remote.restore is ignored, because the cluster has topics')
   return image.topics.size === 0
 }
@@ -59,10 +73,10 @@ export async function restoreState(node: NodeSetup, storage: LogStorage, control
   const { config, hostOf, shutdownHooks } = node
   const catalog = new Catalog({ host: hostOf('catalog'), config, metadata: control.metadata, ...parts })
   shutdownHooks.push(() => catalog.close())
-  parts.replicas.tiers = { admits: ({ log }) => !log.config.isTiered, onReconfigured() {}, forget() {} }
+  parts.replicas.tiers = { admits: ({ topic }) => topic === CATALOG_TOPIC, onReconfigured() {}, forget() {} }
   await startReplicas(storage, control, parts)
   await control.unfence()
-  await restoring(node, storage, control, catalog, (restore) => restore.writeState())
+  return await restoring(node, storage, control, catalog, (restore) => restore.writeState(parts.replicas))
 }
 
 /** Before the listeners serve, because a client that found no committed offset would reset its position. */
@@ -70,19 +84,21 @@ export function restoreGroups(
   node: NodeSetup,
   storage: LogStorage,
   control: ControlPlane,
-  { catalog }: CatalogAndKeys,
-  client: LocalClient,
+  { services: { catalog, shareState }, localClient }: { services: Services; localClient: LocalClient },
+  restored: Restored | null,
 ): Promise<void> {
-  return restoring(node, storage, control, catalog, (restore) => restore.writeGroups(client.as(BROKER)))
+  return restoring(node, storage, control, catalog, (restore) =>
+    restore.writeGroups({ client: localClient.as(BROKER), shareState }, restored),
+  )
 }
 
-async function restoring(
+async function restoring<Result>(
   { config, hostOf, masterKey: master, startup }: NodeSetup,
   { clusterId }: LogStorage,
   { metadata, activeController }: ControlPlane,
   catalog: Catalog,
-  step: (restore: Restore) => Promise<void>,
-): Promise<void> {
+  step: (restore: Restore) => Promise<Result>,
+): Promise<Result> {
   const controller = activeController()
   if (controller === null || metadata.image.brokers.size > 1 || !config.get('remote.log.storage.system.enable')) {
     throw new RestoreError('a restore needs one node alone, which is the controller and has tiered storage')
@@ -101,7 +117,7 @@ async function restoring(
       clusterId,
       signal: ending.signal,
     })
-    await startup.wait('the restore', () => null, step(restore))
+    return await startup.wait('the restore', () => null, step(restore))
   } catch (error) {
     const isExpected = error instanceof StoreError || error instanceof CatalogUnavailable
     throw isExpected ? new RestoreError(error.message) : error

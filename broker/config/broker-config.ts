@@ -9,9 +9,10 @@ import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
-import { automaticMoves } from '../metadata/controller-notes.ts'
+import { automaticMoves, notesIn } from '../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
+import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { auditLogConfig } from './audit-log-config.ts'
 import {
   type BrokerConfigName,
@@ -22,6 +23,7 @@ import {
   shippedEtcdProperties,
   shippedProperties,
 } from './broker-configs.ts'
+import { usesBucket } from './bucket.ts'
 import { type ConfigRow, configFault, parseConfig, splitList } from './config-row.ts'
 import { isCordoned } from './cordoned-log-dirs.ts'
 import { derivedLogConfig } from './derived-log-config.ts'
@@ -69,6 +71,7 @@ export class BrokerConfig {
     }
     const hasService = splitList(values.get('milena.service.listeners') ?? '').length > 0
     if (hasService && !values.has('milena.audit.enable')) values.set('milena.audit.enable', 'true')
+    if (usesBucket(properties)) values.set('remote.log.storage.system.enable', 'true')
     this.#staticValues = values
     this.#givenNames = new Set(Object.keys(properties))
     this.nodeId = Number(nodeId)
@@ -205,6 +208,9 @@ export class BrokerConfig {
       if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))
       if (isQueueTopic(delayTargetOf(this.#configs, topic) ?? topic)) {
         config = { ...config, maxDecompressedBatchBytes: this.get('milena.queues.max.decompressed.bytes') }
+      }
+      if (notesIn(own).isRestored && unconfirmedRestore(this.#configs) !== null) {
+        config = { ...config, retentionMs: -1, retentionBytes: -1 }
       }
       this.#logConfigs.set(topic, config)
     }

@@ -1,6 +1,7 @@
 // Checks the broker's properties before the start, so that a mistake stops it before anything is written.
 
 import { brokerConfigRow, shippedProperties } from './broker-configs.ts'
+import { bucketErrors } from './bucket.ts'
 import { type ConfigRow, configFault, splitList } from './config-row.ts'
 import { perIpFault } from './connections-per-ip.ts'
 import { roleErrors } from './controllers.ts'
@@ -147,19 +148,7 @@ function* combinations(properties: Properties): Iterable<string> {
   if (cordoned !== null) yield cordoned
   const perIp = perIpFault((name) => properties[name])
   if (perIp !== null) yield perIp
-  const isTiering = properties['remote.log.storage.system.enable']?.trim().toLowerCase() === 'true'
-  if (!isTiering && properties['milena.remote.restore']?.trim().toLowerCase() === 'true') {
-    yield 'milena.remote.restore needs remote.log.storage.system.enable=true'
-  }
-  if (isTiering && properties['milena.remote.url'] === undefined) {
-    yield 'remote.log.storage.system.enable needs milena.remote.url; Java plug-ins for a store cannot be loaded'
-  }
-  if (
-    (properties['milena.remote.access.key'] === undefined) !==
-    (properties['milena.remote.secret.key'] === undefined)
-  ) {
-    yield 'milena.remote.access.key and milena.remote.secret.key must be set together'
-  }
+  yield* bucketErrors(properties)
 }
 
 function* backendErrors(properties: Properties): Iterable<string> {

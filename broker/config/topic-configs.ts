@@ -49,6 +49,7 @@ export const topicConfigs = {
   'message.timestamp.difference.max.ms': inherited('log.message.timestamp.difference.max.ms'),
   'message.timestamp.type': inherited('log.message.timestamp.type'),
   'milena.annotations': annotations,
+  'milena.backup.enable': inherited('milena.backup.enable'),
   'milena.delay.enable': boolean(false, {
     doc: 'Whether records can be delayed by producing them to the inlet TOPIC.delayed, which this creates.',
   }),

@@ -11,7 +11,7 @@ import { type ConfigRow, changedList } from '../config/config-row.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { RESTORING } from '../metadata/restore-progress.ts'
+import { RESTORING, UNCONFIRMED } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { resourceConfigError } from './config-validation.ts'
 import { noteDeadLetterSetters } from './dead-letter-setters.ts'
@@ -45,7 +45,8 @@ export function alterConfigs(
   return alter(state, request.resources, request.validateOnly, (resource) => {
     const changes = new Map<string, string | null>(resource.configs.map(({ name, value }) => [name, value]))
     for (const name of state.image.configs.of(resource.resourceType, resource.resourceName).keys()) {
-      if (!changes.has(name) && !isFixedConfig(name)) changes.set(name, null)
+      // A tool that replaces all of the cluster's configs must not confirm a restore.
+      if (!changes.has(name) && !isFixedConfig(name) && name !== UNCONFIRMED) changes.set(name, null)
     }
     return changes
   })
@@ -158,6 +159,7 @@ const MAX_VALUE_SIZE = 32_767
 function changesError(state: ControllerState, type: number, name: string, changes: Changes): ApiError | null {
   // A broker's configs may have any name. A topic's notes are protected as a fixed config.
   const reserved = type === RESOURCE.broker ? [NOTES, RESTORING] : type === RESOURCE.group ? [NOTES] : []
+  if (type === RESOURCE.broker && changes.get(UNCONFIRMED) !== null) reserved.push(UNCONFIRMED)
   const own = reserved.find((key) => changes.has(key))
   if (own !== undefined) return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${own}.`)
   for (const value of changes.values()) {

@@ -52,8 +52,8 @@ export const FEATURES: readonly Feature[] = [
  */
 export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 2 }
 
-/** Listed in the same way by a broker with remote.log.storage.system.enable. Its level is the bucket's layout. */
-export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 1 }
+/** Listed in the same way by a broker with remote.log.storage.system.enable. From level 2 on, it takes cuts. */
+export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 2 }
 
 /** Listed in the same way by every broker that knows mirrored topics. Its level is the format of their links. */
 export const MIRROR_FEATURE: Feature = { name: 'milena.mirrors', min: 0, max: 1 }
@@ -81,6 +81,12 @@ export function isLeaving(broker: { readonly features: readonly { readonly name:
 
 export function hasTiering(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
   return broker.features.some(({ name }) => name === TIERING_FEATURE.name)
+}
+
+export function takesCuts(broker: {
+  readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
+}): boolean {
+  return broker.features.some((one) => one.name === TIERING_FEATURE.name && one.maxSupportedVersion >= 2)
 }
 
 export function hasMirrors(broker: { readonly features: readonly { readonly name: string }[] }): boolean {

@@ -1,11 +1,20 @@
 // How far a restore from the bucket has come (broker/tiering/restore/). It is a config of the cluster, written before
 // the first restored record and removed after the last, so a half-restored cluster never serves clients.
 
-import { type MetadataImage, RESOURCE } from './image.ts'
+import { type ConfigsImage, type MetadataImage, RESOURCE } from './image.ts'
 
 export const RESTORING = 'milena.remote.restoring'
+/**
+ * While the cluster has this config, it deletes nothing that it has inherited. Its value is the marker with which the
+ * restore took the bucket over, or REHEARSAL. The operator confirms the restore by having it removed.
+ */
+export const UNCONFIRMED = 'milena.remote.unconfirmed'
+export const REHEARSAL = 'rehearsal'
 
-/** What is still to be written: the metadata and the catalog, or only the groups' offsets. */
+export const unconfirmedRestore = (configs: ConfigsImage): string | null =>
+  configs.of(RESOURCE.broker, '').get(UNCONFIRMED) ?? null
+
+/** What is still to be written: the metadata, the catalog and the logs, or only the groups' positions. */
 export type RestoreStep = 'state' | 'groups'
 
 export class RestoreError extends Error {

@@ -50,6 +50,8 @@ export class Leader implements LogListener, IsrProposer {
   #awaitingCommit: OffsetQueue<OffsetWaiter> | null = null
   /** The end of the last append that need not be fsynced to become visible. */
   #visibleOnceWritten: number
+  /** While it is set, the high watermark does not pass this offset. */
+  #heldOffset: number | null = null
 
   /** `isRecovered`: the log was just opened, and no client is served before all of it is on disk. */
   constructor(replica: Replica, assignment: Assignment, isRecovered: boolean) {
@@ -94,6 +96,24 @@ export class Leader implements LogListener, IsrProposer {
   get committedOffset(): number {
     const { log } = this.#replica
     return log.config.flushOnAcksAll ? Math.min(log.durableEndOffset, log.highWatermark) : log.highWatermark
+  }
+
+  /**
+   * An offset above every acknowledged record, for a restore point. With too few replicas in sync, the log's end may
+   * never be committed, and acks=1 promises nothing about it.
+   */
+  get cutOffset(): number {
+    const { highWatermark, logEndOffset } = this.#replica.log
+    return this.isBelowMinIsr && highWatermark >= this.#isr.epochStartOffset ? highWatermark : logEndOffset
+  }
+
+  /** Commits nothing beyond the present `cutOffset` until the returned function is called. Replication goes on. */
+  holdCommits(): () => void {
+    this.#heldOffset = this.cutOffset
+    return () => {
+      this.#heldOffset = null
+      this.#advance()
+    }
   }
 
   /** New metadata, in the same leader epoch or a later one, or a new log or configuration. Waiters keep waiting. */
@@ -283,7 +303,8 @@ export class Leader implements LogListener, IsrProposer {
     if (this.#hasResigned) return
     const { log } = this.#replica
     const own = Math.max(log.durableEndOffset, Math.min(log.undeferredEndOffset, this.#visibleOnceWritten))
-    this.#replica.raiseHighWatermark(this.#isr.replicatedOffset(own, log.config.minInsyncReplicas))
+    const replicated = this.#isr.replicatedOffset(own, log.config.minInsyncReplicas)
+    this.#replica.raiseHighWatermark(Math.min(replicated, this.#heldOffset ?? replicated))
     complete(this.#awaitingCommit, this.committedOffset)
     if (this.#awaitingCommit?.isBare) this.#awaitingCommit = null
   }

@@ -9,7 +9,7 @@ import { type AppendResult, appendError } from '../../storage/log/append-result.
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
-import type { LogListener } from '../../storage/log/log-options.ts'
+import type { BackupHold, LogListener } from '../../storage/log/log-options.ts'
 import type { RemoteTier } from '../../storage/log/remote-tier.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { Follower } from './follower.ts'
@@ -24,7 +24,7 @@ export const NO_LEADER_EPOCH = -1
 
 type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writtenEndOffset' | 'logEndOffset'
 type Tiers = 'remote' | 'earliestOffset' | 'isLoaded'
-type Copies = 'readStored' | 'readStoredToSend'
+type Copies = 'readStored' | 'readStoredToSend' | 'readUndeleted'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
 type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueued' | 'writeFailure'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
@@ -97,6 +97,8 @@ export class Partition implements LogListener {
   bytesOut = 0
   /** Set by broker/tiering/ while this broker leads a tiered partition. */
   remote: RemoteTier | null = null
+  /** Set by broker/tiering/ while the records of a cut are uploaded. */
+  backupHold: BackupHold | null = null
   readonly #replica: LocalReplica
   #leaderEpoch = -1
   #leader: Leader | null = null
@@ -246,11 +248,11 @@ export class Partition implements LogListener {
 
   /**
    * Moves the log start offset up to `offset`, which is not above the high watermark. Followers follow. A tiered log
-   * keeps what is not uploaded, unless RemoteTier.deleteBefore has given it up.
+   * keeps what no restore point has, unless RemoteTier.deleteBefore has given it up.
    */
   deleteRecordsBefore(offset: number): void {
     if (this.#leader === null) throw new Error(`assertion: ${this.topic}-${this.index} deletes without leading`)
-    this.#replica.log.deleteRecordsBefore(Math.min(offset, this.remote?.endOffset ?? offset))
+    this.#replica.log.deleteRecordsBefore(Math.min(offset, this.remote?.evictableOffset ?? offset))
   }
 
   /** For an elected replica without a role, whose log does not continue the bucket's records. Throws DiskError. */

@@ -1,136 +1,224 @@
 // What one node does for the bucket as a whole, as the catalog's leader:
 //
-//   note the cluster's state ──▶ renew the claim ──▶ write that state as a snapshot ──▶ delete what is dead by it
+//   note the manifests ─▶ renew the claim ─▶ take a cut ─▶ write its restore point ─▶ renew the claim
+//                                         ─▶ let its records leave the disks ─▶ delete what nothing refers to
 //
-// In this order, the newest snapshot never refers to a deleted object, and only the bucket's owner deletes. A cluster
-// that has never had a tiered topic leaves the bucket alone.
+// A keeper reads the points after its first renewal. So the second renewal proves that every later keeper, and every
+// restore, will find this point. A cluster without backups that has never had a tiered topic leaves the bucket alone.
 
-import type { KafkaClient } from '../../client/kafka-client.ts'
+import { Task } from '../../host/scheduling/task.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
-import type { MetadataImage } from '../metadata/image.ts'
-import { Collector } from './collector.ts'
+import { unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
-import { CLAIM_KEY, CLAIMS, type Ownership, renewalMs } from './ownership.ts'
-import { type SavedSchemas, SchemaSaver } from './restore/saved-schemas.ts'
-import { type Snapshot, savedGroups, snapshotOf } from './restore/snapshot.ts'
-import { type KeyWrapper, SnapshotStore } from './restore/snapshot-store.ts'
+import { CLAIM_KEY, CLAIMS, NotOwner, renewalMs } from './ownership.ts'
+import { announce, takeCut } from './points/cluster-cut.ts'
+import { compose } from './points/compose.ts'
+import { PointWriter } from './points/point-writer.ts'
+import { References } from './points/references.ts'
+import { scopeOf } from './points/scope.ts'
+import type { RestorePoint, SnapshotStore } from './points/snapshot-store.ts'
+import { topicDefaultsOf } from './points/topic-defaults.ts'
+
+/** Within these bounds, the uploads of a cut may take twice as long as the last ones did. */
+const UPLOAD_LIMIT = { minMs: 5000, maxMs: 600_000 }
+const MAX_NAMED_PROBLEMS = 3
 
 export class BucketKeeper {
-  /** Why the last round has failed; null if it has not, or if another node is the keeper. */
+  /** Why the last round has failed or left partitions out; null if it has not, or if another node is the keeper. */
   problem: string | null = null
-  /** When this node last knew the snapshot in the bucket to be current, on the monotonic clock; null if never. */
-  savedAtMs: number | null = null
+  /** The partitions that the newest point has only as of an earlier time, each with the reason. */
+  lacking: readonly string[] = []
   readonly #context: TieringContext
-  readonly #client: KafkaClient
-  readonly #master: KeyWrapper
   readonly #snapshots: SnapshotStore
-  readonly #schemas: SchemaSaver
   readonly #collector: Collector
   readonly #task: LeaderTask
-  /** The last snapshot that this node has written, and the marker that it has confirmed last. */
-  #saved: { readonly json: string; readonly keyVersion: string } | null = null
+  readonly #creation: Task
+  /** Since this node's markers have followed each other without a break. */
+  #term: { readonly writer: PointWriter; readonly references: References } | null = null
   #marker: string | null = null
-  /** Why the last snapshot may lack schemas. */
-  #schemaProblem: string | null = null
-  #isDue = true
-  #isIdle = true
+  #requests: PromiseWithResolvers<RestorePoint> | null = null
+  #lastingProblem: string | null = null
+  #hasDeletionsLeft = false
+  /** Uploaded transactions wait for a complete cut, so the next one makes all tiered partitions upload. */
+  #areUploadsLeftOut = false
+  /** On the wall clock; null while this node is not the keeper, or the bucket is not used. */
+  #activeSinceMs: number | null = null
+  /** On the monotonic clock. */
+  #renewedAtMs = 0
+  #cutAtMs = Number.NEGATIVE_INFINITY
+  #cutDurationMs = 0
 
-  /** `client` acts as the broker. */
-  constructor(context: TieringContext, client: KafkaClient, master: KeyWrapper, onFailed: (error: unknown) => void) {
-    const { host, config, catalog, store } = context
+  constructor(context: TieringContext, snapshots: SnapshotStore, onFailed: (error: unknown) => void) {
+    const { host, config, catalog } = context
     this.#context = context
-    this.#client = client
-    this.#master = master
-    this.#snapshots = new SnapshotStore(host, store, master)
-    this.#schemas = new SchemaSaver(client, config.get('milena.registry.topic'))
+    this.#snapshots = snapshots
     this.#collector = new Collector(context)
-    this.#task = new LeaderTask(context, {
-      // A restore takes a cluster whose marker is not renewed for dead.
-      retry: { firstMs: config.get('remote.log.manager.task.retry.backoff.ms'), maxMs: renewalMs(config) },
-      step: () =>
-        this.#round().catch((error: unknown) => {
-          this.problem = messageOf(error)
-          throw error
-        }),
-      onDeposed: () => {
-        this.problem = null
-        this.savedAtMs = null
-      },
-      log: onFailed,
-    })
+    // A restore takes a cluster whose marker is not renewed for dead.
+    const retry = { firstMs: config.get('remote.log.manager.task.retry.backoff.ms'), maxMs: renewalMs(config) }
+    const step = () => this.#step()
+    this.#task = new LeaderTask(context, { retry, step, onDeposed: () => this.#resign(), log: onFailed })
+    this.#creation = new Task(host, () => this.#createCatalog(), { retry, log: onFailed })
+    this.#creation.wake()
     catalog.subscribe(MANIFESTS, () => {
-      if (this.#isIdle) this.#task.wake()
+      if (this.#activeSinceMs === null) this.#task.wake()
     })
+  }
+
+  /** Oldest first; null unless this node is the keeper, and has read the bucket. */
+  get points(): readonly RestorePoint[] | null {
+    return this.#term?.writer.points ?? null
+  }
+
+  /** The time of the last complete cut, on the wall clock; null if this node knows none. */
+  get completeMs(): number | null {
+    return this.#term?.writer.completeMs ?? null
+  }
+
+  /** The age of the last complete cut. Without one, it counts from when this node became the keeper. */
+  get ageMs(): number | null {
+    if (this.#activeSinceMs === null) return null
+    return Math.max(0, this.#context.host.clock.now() - (this.completeMs ?? this.#activeSinceMs))
+  }
+
+  /** Resolves to a point whose cut was taken after this call, and which is not thinned out. */
+  takePoint(): Promise<RestorePoint> {
+    if (!this.#task.isActive) return Promise.reject(deposed())
+    this.#requests ??= Promise.withResolvers()
+    const { promise } = this.#requests
+    this.#task.wake()
+    return promise
   }
 
   stop(): void {
     this.#task.stop()
+    this.#creation.stop()
+    this.#resign()
   }
 
-  async #round(): Promise<number | null> {
+  #resign(): void {
+    this.#requests?.reject(deposed())
+    this.#requests = null
+    this.problem = null
+    this.#activeSinceMs = null
+    this.#term = null
+  }
+
+  /** Without a catalog there is no keeper. A cluster without topics stays so, because only that can be restored. */
+  async #createCatalog(): Promise<number | null> {
+    const { catalog, config, metadata } = this.#context
+    if (catalog.exists) return null
+    if (metadata.image.topics.size > 0 && scopeOf(this.#context).isBackup) await catalog.write([])
+    return renewalMs(config)
+  }
+
+  async #step(): Promise<number> {
+    const requests = this.#requests
+    this.#requests = null
+    try {
+      const delayMs = await this.#round(requests)
+      this.problem = this.#lastingProblem
+      return delayMs
+    } catch (error) {
+      requests?.reject(error)
+      this.problem = messageOf(error)
+      throw error
+    }
+  }
+
+  async #round(requests: PromiseWithResolvers<RestorePoint> | null): Promise<number> {
     const { host, config, catalog, metadata } = this.#context
     await catalog.sync()
-    this.#isIdle = catalog.get(CLAIMS, CLAIM_KEY) === undefined && catalog.list(MANIFESTS).length === 0
-    if (this.#isIdle) return null
-    const startMs = host.clock.monotonic()
-    const intervalMs = config.get('remote.log.manager.task.interval.ms')
-    if (!this.#isDue && this.savedAtMs !== null && startMs - this.savedAtMs < intervalMs) {
-      await this.#renew()
-      this.problem = this.#schemaProblem
-      return renewalMs(config)
+    const { isBackup } = scopeOf(this.#context)
+    const isUsed = isBackup || catalog.get(CLAIMS, CLAIM_KEY) !== undefined || catalog.list(MANIFESTS).length > 0
+    if (!isUsed && requests === null) return renewalMs(config)
+    this.#activeSinceMs ??= host.clock.now()
+    const census = censusOf(this.#context)
+    await this.#renew()
+    const { writer, references } = this.#term ?? (await this.#beginTerm())
+    const intervalMs =
+      (isBackup && config.get('milena.backup.interval.ms')) || config.get('remote.log.manager.task.interval.ms')
+    const dueInMs = () => Math.ceil(this.#cutAtMs + intervalMs - host.clock.monotonic())
+    if (requests !== null || !writer.isSettled || dueInMs() <= 0) {
+      await this.#save(writer, isBackup, requests !== null)
+      requests?.resolve(writer.points.at(-1)!)
+      this.#hasDeletionsLeft = true
     }
-    const { image } = metadata
-    const manifests = new Map(catalog.list(MANIFESTS).map((entry) => [entry.key, entry]))
-    const state = snapshotOf(image, catalog, this.#master.isConfigured)
-    const noted = catalog.get(CLAIMS, CLAIM_KEY)?.value.confirmed ?? null
-    const { previous, marker } = await this.#renew()
-    // Another keeper has had a round since the state was noted, and may have deleted objects that it refers to.
-    if (previous !== noted) return 0
-    const groups = await savedGroups(this.#client, image)
-    // The schemas are read after the manifests, so they include that of every record which the snapshot refers to.
-    const schemas = await this.#savedSchemas(image)
-    const json = JSON.stringify({ ...state, groups, schemas } satisfies Snapshot)
-    // After a rotation the old master key is given up, so an unchanged state is written again too.
-    const keyVersion = this.#master.isConfigured ? await this.#master.currentVersion() : ''
-    if (json !== this.#saved?.json || keyVersion !== this.#saved.keyVersion) {
-      // A write that fails may still take effect.
-      this.#saved = null
-      await this.#snapshots.write(marker, json)
-      this.#saved = { json, keyVersion }
-    }
-    this.savedAtMs = startMs
-    this.#isDue = await this.#collector.collect({ image, manifests })
-    this.problem = this.#schemaProblem
-    return this.#isDue ? 0 : renewalMs(config)
+    if (unconfirmedRestore(metadata.image.configs) !== null) this.#hasDeletionsLeft = false
+    this.#hasDeletionsLeft &&= await this.#collector.collect(census, references)
+    return this.#hasDeletionsLeft ? 0 : Math.max(0, Math.min(renewalMs(config), dueInMs()))
   }
 
-  /** While the registry's topic cannot be read, the rest of the state is saved with the last snapshot's schemas. */
-  async #savedSchemas(image: MetadataImage): Promise<SavedSchemas | null> {
-    let schemas: SavedSchemas | null
-    let problem: string | null
-    try {
-      schemas = await this.#schemas.save(image)
-      problem = schemas?.isCut ? 'the schemas are too large for the snapshot' : null
-    } catch (error) {
-      schemas = (await this.#lastSnapshot())?.schemas ?? null
-      problem = `the schemas cannot be read for the snapshot: ${messageOf(error)}`
+  async #beginTerm() {
+    const writer = await PointWriter.open(this.#context, this.#snapshots)
+    this.#term = { writer, references: new References(writer, this.#snapshots, () => this.#keepAlive()) }
+    return this.#term
+  }
+
+  async #save(writer: PointWriter, isBackup: boolean, isManual: boolean): Promise<void> {
+    const { host, config, catalog } = this.#context
+    // A complete cut needs no earlier point, so one that cannot be read, as after a change of keys, does not stop it.
+    const unreadable = await writer.loadNewest().catch((error: unknown) => error)
+    const isForced = isBackup || isManual || unreadable !== undefined || this.#areUploadsLeftOut
+    const uploaded = catalog.list(MANIFESTS).filter(({ value }) => value.size > 0)
+    const limitMs = Math.min(
+      UPLOAD_LIMIT.maxMs,
+      Math.max(UPLOAD_LIMIT.minMs, 2 * this.#cutDurationMs, renewalMs(config) * 3),
+    )
+    this.#cutAtMs = host.clock.monotonic()
+    const plan = {
+      waitedMs: isForced ? null : this.ageMs,
+      limitMs: isManual ? UPLOAD_LIMIT.maxMs : limitMs,
+      isSealed: this.#snapshots.isSealed,
     }
-    if (problem !== null && problem !== this.#schemaProblem) this.#context.host.logger.error(problem)
-    this.#schemaProblem = problem
-    return schemas
+    const cut = await takeCut(this.#context, plan, () => this.#keepAlive())
+    this.#cutDurationMs = host.clock.monotonic() - this.#cutAtMs
+    const tierOf = (key: string) => [catalog.get(MANIFESTS, key)?.value].find((one) => !one?.isDisabled)
+    const settings = { defaults: topicDefaultsOf(config), schemaTopic: config.get('milena.registry.topic') }
+    const { snapshot, isComplete, problems } = compose(cut, { previous: writer.newest, tierOf, ...settings })
+    if (unreadable !== undefined && !isComplete) throw unreadable
+    const isWritten = await writer.write(this.#marker!, {
+      snapshot,
+      isComplete,
+      isBackup,
+      isManual,
+      timeMs: cut.timeMs,
+    })
+    if (isWritten) await this.#renewTerm()
+    announce(this.#context, snapshot)
+    this.#noteLacking(problems)
+    this.#areUploadsLeftOut = uploaded.some(
+      ({ key, value }) => value.endOffset > (snapshot.partitions[key]?.endOffset ?? 0),
+    )
+    if (isWritten) await writer.prune()
   }
 
-  async #lastSnapshot(): Promise<Snapshot | null> {
-    if (this.#saved !== null) return JSON.parse(this.#saved.json)
-    const newest = (await this.#snapshots.list()).at(-1)
-    return newest === undefined ? null : (await this.#snapshots.read(newest)).snapshot
+  /** A change of leader makes a cut miss a partition, so only a second miss in a row is a problem. */
+  #noteLacking(problems: readonly string[]): void {
+    const isLasting = problems.length > 0 && this.lacking.length > 0
+    const named = problems.slice(0, MAX_NAMED_PROBLEMS).join('; ')
+    this.lacking = problems
+    this.#lastingProblem = isLasting ? `restore points lack ${problems.length} of the partitions: ${named}` : null
+    if (this.#lastingProblem !== null) this.#task.report(new Error(this.#lastingProblem))
   }
 
-  async #renew(): ReturnType<Ownership['renew']> {
+  async #keepAlive(): Promise<void> {
+    const { host, config } = this.#context
+    if (!this.#task.isActive) throw deposed()
+    if (host.clock.monotonic() - this.#renewedAtMs >= renewalMs(config)) await this.#renewTerm()
+  }
+
+  async #renewTerm(): Promise<void> {
+    await this.#renew()
+    if (this.#term === null) throw deposed()
+  }
+
+  async #renew(): Promise<void> {
     const { previous, marker } = await this.#context.ownership.renew()
-    // Another node has been the keeper meanwhile, and may have written another snapshot.
-    if (previous !== this.#marker) this.#saved = null
+    if (previous !== this.#marker) this.#term = null
     this.#marker = marker
-    return { previous, marker }
+    this.#renewedAtMs = this.#context.host.clock.monotonic()
   }
 }
+
+const deposed = () => new NotOwner('another node of the cluster keeps the bucket now')

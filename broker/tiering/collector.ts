@@ -1,11 +1,13 @@
-// Deletes the objects that no manifest will ever refer to again: expired segments, those of deleted topics, and what
-// failed or deposed uploaders have left. Nothing else deletes records from the bucket.
+// Deletes the objects that no manifest and no kept restore point refers to: expired segments, those of deleted topics
+// and replaced copies, and what failed or deposed uploaders have left. Nothing else deletes records from the bucket.
 //
-// storage/remote/manifest.ts says why an object that is dead by one manifest is dead by all later ones. So a collector
-// with outdated manifests, and a deletion that arrives late, delete only what is dead.
+// storage/remote/manifest.ts says why an object that is dead by one manifest is dead by all later ones. A new restore
+// point takes its objects from later manifests or from a kept point. So a collector with outdated manifests, and a
+// deletion that arrives late, delete only what is dead.
 
 import { listAll, StoreError } from '../../host/object-store.ts'
 import { mapInWindows } from '../../host/scheduling/in-windows.ts'
+import { COPIES_PREFIX, copyPrefixOf } from '../../storage/remote/backup-copy.ts'
 import {
   FORMAT,
   type Manifest,
@@ -14,33 +16,37 @@ import {
   spanAt,
   TOPICS_PREFIX,
 } from '../../storage/remote/manifest.ts'
-import { type Entry, remove } from '../coordinator/catalog/entries.ts'
-import type { MetadataImage } from '../metadata/image.ts'
-import { MANIFESTS, type TieringContext } from './context.ts'
+import { remove } from '../coordinator/catalog/entries.ts'
+import { COPIES, MANIFESTS, type TieringContext } from './context.ts'
 import { renewalMs } from './ownership.ts'
+import type { References, Trees } from './points/references.ts'
+import { scopeOf } from './points/scope.ts'
 
 const PARALLEL_DELETIONS = 16
 /** A round ends after so many requests, so that the claim to the bucket is renewed in between. */
 const MAX_STEPS_PER_ROUND = 2000
 /** A round also ends after half the period of that renewal, but has at least this long. */
 const MIN_ROUND_MS = 1000
-/** The search for orphans lists the whole bucket. It begins after so many rounds: at the defaults, about every hour. */
+/** The search for orphans lists the whole bucket. It begins so many rounds after the last, an hour by default. */
 const ROUNDS_PER_SEARCH = 120
 /** Listing an object costs about so much of a request. */
 const STEPS_PER_LISTED = 0.05
+const MAX_REMOVALS_PER_WRITE = 1000
+/** In the order of their keys. */
+const ROOTS = [COPIES_PREFIX, TOPICS_PREFIX]
 
-/** The state of the cluster, as it was before the claim to the bucket was last renewed. */
-export interface Census {
-  readonly image: MetadataImage
-  readonly manifests: ReadonlyMap<string, Entry<Manifest>>
+/** The catalog's manifests. They must be noted before the claim to the bucket is renewed. */
+export function censusOf({ catalog }: Pick<TieringContext, 'catalog'>): Trees {
+  return new Map<string, Manifest>([
+    ...catalog.list(MANIFESTS).map(({ key, value }) => [prefixOf(key), value] as const),
+    ...catalog.list(COPIES).map(({ key, value }) => [copyPrefixOf(key, value), value] as const),
+  ])
 }
 
 export class Collector {
   readonly #context: TieringContext
-  /** By partition: the state of its manifest up to which the expired objects are deleted. */
+  /** Every prefix that may have objects, with the state up to which its expired ones are deleted. */
   readonly #collected = new Map<string, string>()
-  /** Partitions that had objects but no manifest. They are orphans if a later round finds none either. */
-  readonly #unknown = new Set<string>()
   /** The key after which the search for orphans goes on; null between two searches. */
   #searchedTo: string | null = null
   #roundCount = 0
@@ -52,58 +58,83 @@ export class Collector {
     this.#context = context
   }
 
-  /** Resolves to whether work is left. Rejects with StoreError or CatalogUnavailable. */
-  async collect(census: Census): Promise<boolean> {
+  /** Resolves to whether work is left. Rejects with StoreError, KeyUnavailable or CatalogUnavailable. */
+  async collect(census: Trees, references: References): Promise<boolean> {
     const { host, config } = this.#context
+    const floors = await references.floors()
     this.#steps = 0
     this.#roundEndMs = host.clock.monotonic() + Math.max(MIN_ROUND_MS, renewalMs(config) / 2)
-    if (++this.#roundCount % ROUNDS_PER_SEARCH === 0) this.#searchedTo ??= ''
-    for (const key of this.#unknown) {
+    for (const prefix of [...census.keys(), ...floors.keys()]) this.#note(prefix)
+    await this.#removeUnusedManifests()
+    for (const prefix of this.#collected.keys()) {
       if (this.#isTimeUp) return true
-      if (this.#isAbandoned(key, census) && !(await this.#deleteWhile(key, () => true))) return true
-      this.#unknown.delete(key)
+      const manifest = census.get(prefix)
+      if (manifest !== undefined) {
+        if (!(await this.#collectExpired(prefix, manifest, floors.get(prefix)))) return true
+      } else if (!floors.has(prefix) && this.#isAbandoned(prefix)) {
+        if (!(await this.#deleteWhile(prefix, () => true))) return true
+        this.#collected.delete(prefix)
+      }
     }
-    for (const entry of census.manifests.values()) {
-      if (this.#isTimeUp) return true
-      if (entry.value.format === FORMAT && !(await this.#collectExpired(entry, census.image))) return true
-    }
-    return this.#searchedTo !== null && !(await this.#searchOrphans(census, this.#searchedTo))
+    if (this.#searchedTo === null && ++this.#roundCount % ROUNDS_PER_SEARCH === 0) this.#searchedTo = ''
+    if (this.#searchedTo !== null) await this.#deleteOrphans(await this.#search(census, floors), references)
+    return false
   }
 
   get #isTimeUp(): boolean {
     return this.#context.host.clock.monotonic() >= this.#roundEndMs
   }
 
-  /** A manifest is written before the first upload, and the catalog has been read since the objects were listed. */
-  #isAbandoned(key: string, { manifests }: Census): boolean {
+  #note(prefix: string): void {
+    if (!this.#collected.has(prefix)) this.#collected.set(prefix, '')
+  }
+
+  /** Removes the manifests of deleted topics, and the copies of topics that are no longer saved. */
+  async #removeUnusedManifests(): Promise<void> {
     const { catalog, metadata } = this.#context
-    const hasManifest = manifests.has(key) || catalog.get(MANIFESTS, key) !== undefined
-    return !hasManifest && metadata.image.topics.byId(topicIdOf(key)) === undefined
+    const { image } = metadata
+    const { copied, tiered } = scopeOf(this.#context)
+    const savedIds = new Set([...copied, ...tiered].map(({ id }) => id))
+    const changes = [MANIFESTS, COPIES].flatMap((kind) =>
+      catalog.list<Manifest>(kind).flatMap(({ key, value, revision }) => {
+        const [topicId = ''] = key.split('/')
+        const isUsed = kind === COPIES ? savedIds.has(topicId) : image.topics.byId(topicId) !== undefined
+        return isUsed || value.format !== FORMAT || image.offset <= value.metadataOffset
+          ? []
+          : remove(kind, key, revision)
+      }),
+    )
+    if (changes.length > 0) await catalog.write(changes.slice(0, MAX_REMOVALS_PER_WRITE))
+  }
+
+  /**
+   * For a prefix that the census lacks. A manifest is written before the first upload, and the catalog has been read
+   * since the prefix became known. A copy's prefix is never used again, but a topic may be tiered at any time.
+   */
+  #isAbandoned(prefix: string): boolean {
+    const { catalog, metadata } = this.#context
+    const [, , topicId = '', index, copyId] = prefix.split('/')
+    const key = `${topicId}/${index}`
+    if (prefix.startsWith(COPIES_PREFIX)) return catalog.get(COPIES, key)?.value.id !== copyId
+    return catalog.get(MANIFESTS, key) === undefined && metadata.image.topics.byId(topicId) === undefined
   }
 
   /** Resolves to false if the round ends first. */
-  async #collectExpired({ key, value: manifest, revision }: Entry<Manifest>, image: MetadataImage): Promise<boolean> {
-    if (image.topics.byId(topicIdOf(key)) === undefined && image.offset > manifest.metadataOffset) {
-      if (!(await this.#deleteWhile(key, () => true))) return false
-      await this.#context.catalog.write([remove(MANIFESTS, key, revision)])
-      this.#collected.delete(key)
-      return true
-    }
-    const { isDisabled, startOffset, generation, metadataOffset } = manifest
-    const state = `${metadataOffset}:${isDisabled}:${startOffset}`
-    if (this.#collected.get(key) === state) return true
+  async #collectExpired(prefix: string, manifest: Manifest, floor = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const offset = Math.min(startOf(manifest), floor)
+    const state = `${manifest.metadataOffset}:${offset}`
+    if (manifest.format !== FORMAT || offset === 0 || this.#collected.get(prefix) === state) return true
     const isDone = await this.#deleteWhile(
-      key,
-      ({ endOffset }) => isDisabled || endOffset <= startOffset,
-      (name) => name.generation < generation,
+      prefix,
+      ({ endOffset }) => endOffset <= offset,
+      ({ generation }) => generation < manifest.generation,
     )
-    if (isDone) this.#collected.set(key, state)
+    if (isDone) this.#collected.set(prefix, state)
     return isDone
   }
 
-  /** Goes through a partition's objects in the order of their offsets. Resolves to false if the round ends first. */
-  async #deleteWhile(key: string, goesOn: IsName, isDead: IsName = () => true): Promise<boolean> {
-    const prefix = prefixOf(key)
+  /** Goes through a prefix's objects in the order of their offsets. Resolves to false if the round ends first. */
+  async #deleteWhile(prefix: string, goesOn: IsName, isDead: IsName = () => true): Promise<boolean> {
     const dead: string[] = []
     this.#steps++
     for await (const object of listAll(this.#context.store, prefix)) {
@@ -116,36 +147,53 @@ export class Collector {
     return this.#steps < MAX_STEPS_PER_ROUND
   }
 
-  /** Resolves to false if the round ends first. */
-  async #searchOrphans({ manifests }: Census, after: string): Promise<boolean> {
-    for await (const { key } of listAll(this.#context.store, TOPICS_PREFIX, after)) {
-      const split = key.lastIndexOf('/')
-      const [partition, name] = [key.slice(TOPICS_PREFIX.length, split), key.slice(split + 1)]
-      const manifest = manifests.get(partition)?.value
-      if (manifest === undefined) this.#unknown.add(partition)
-      else if (await this.#isOrphan(partition, name, manifest)) await this.#delete([key])
-      this.#searchedTo = key
-      this.#steps += STEPS_PER_LISTED
-      if (this.#steps >= MAX_STEPS_PER_ROUND || this.#isTimeUp) return false
+  /** Goes on with the search for one round. Resolves to the keys of objects that are dead by the census. */
+  async #search(census: Trees, floors: ReadonlyMap<string, number>): Promise<string[]> {
+    const dead: string[] = []
+    for (const root of ROOTS) {
+      for await (const { key } of listAll(this.#context.store, root, this.#searchedTo!)) {
+        const { prefix, name } = split(key)
+        const manifest = census.get(prefix)
+        if (name !== null) this.#note(prefix)
+        if (name !== null && manifest?.format === FORMAT && name.generation < manifest.generation) {
+          const isExpired = name.endOffset <= startOf(manifest)
+          const isKept = isExpired
+            ? name.endOffset > (floors.get(prefix) ?? name.endOffset)
+            : await this.#refersTo(census, key)
+          if (!isKept) dead.push(key)
+        }
+        this.#searchedTo = key
+        this.#steps += STEPS_PER_LISTED
+        if (this.#steps + dead.length >= MAX_STEPS_PER_ROUND || this.#isTimeUp) return dead
+      }
     }
     this.#searchedTo = null
-    return true
+    return dead
   }
 
-  async #isOrphan(partition: string, name: string, manifest: Manifest): Promise<boolean> {
-    const parsed = parseObjectName(name)
-    if (parsed === null || manifest.format !== FORMAT || parsed.generation >= manifest.generation) return false
-    if (parsed.endOffset <= manifest.startOffset) return true
+  /** After the restore of an older point, the later points refer to other objects at the same offsets. */
+  async #deleteOrphans(keys: readonly string[], references: References): Promise<void> {
+    const orphans = new Set(keys)
+    for await (const [, trees] of references.trees(() => orphans.size > 0)) {
+      for (const key of orphans) if (await this.#refersTo(trees, key)) orphans.delete(key)
+    }
+    await this.#delete([...orphans])
+  }
+
+  async #refersTo(trees: Trees, key: string): Promise<boolean> {
+    const { prefix, name } = split(key)
+    const offset = name!.endOffset - 1
+    const manifest = trees.get(prefix)
+    if (manifest === undefined || offset < manifest.startOffset) return false
     try {
-      for (let extent = spanAt(manifest.extents, parsed.endOffset - 1); extent !== undefined; ) {
-        if (extent.name === name) return false
-        const children = extent.level === 0 ? [] : await this.#context.reader.extentsIn(prefixOf(partition), extent)
-        extent = spanAt(children, parsed.endOffset - 1)
+      for (let extent = spanAt(manifest.extents, offset); extent !== undefined; ) {
+        if (prefix + extent.name === key) return true
+        extent = spanAt(extent.level === 0 ? [] : await this.#context.reader.extentsIn(prefix, extent), offset)
       }
-      return true
+      return false
     } catch (error) {
       // A page that is lost may have referred to the object. Readers and retention report the loss.
-      if (error instanceof StoreError && error.reason !== 'failed') return false
+      if (error instanceof StoreError && error.reason !== 'failed') return true
       throw error
     }
   }
@@ -158,4 +206,9 @@ export class Collector {
 
 type IsName = (name: { readonly endOffset: number; readonly generation: number }) => boolean
 
-const topicIdOf = (partitionKey: string): string => partitionKey.split('/')[0]!
+const startOf = ({ isDisabled, startOffset }: Manifest): number => (isDisabled ? Number.POSITIVE_INFINITY : startOffset)
+
+function split(key: string) {
+  const prefix = key.slice(0, key.lastIndexOf('/') + 1)
+  return { prefix, name: parseObjectName(key.slice(prefix.length)) }
+}

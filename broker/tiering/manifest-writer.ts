@@ -1,8 +1,8 @@
 // The changes that a partition's leader makes to its manifest. Each is a conditional write to the catalog, and none is
 // made once a leader of a later epoch has written. All methods reject with CatalogUnavailable or Deposed.
 
-import { type Extent, FORMAT, type Manifest, partitionKey, withStart } from '../../storage/remote/manifest.ts'
-import { ABSENT, put } from '../coordinator/catalog/entries.ts'
+import { emptyManifest, FORMAT, type Manifest, partitionKey, withStart } from '../../storage/remote/manifest.ts'
+import { ABSENT, type Entry, put } from '../coordinator/catalog/entries.ts'
 import type { Partition } from '../replication/partition.ts'
 import { MANIFESTS, type TieringContext } from './context.ts'
 
@@ -10,8 +10,6 @@ import { MANIFESTS, type TieringContext } from './context.ts'
 export class Deposed extends Error {
   override readonly name = 'Deposed'
 }
-
-export type Upload = Pick<Manifest, 'endOffset' | 'lastEpoch' | 'size'> & { readonly extents: readonly Extent[] }
 
 export class ManifestWriter {
   readonly key: string
@@ -27,8 +25,12 @@ export class ManifestWriter {
 
   /** As far as this node has followed the catalog. undefined if tiering has not begun, or was turned off. */
   get manifest(): Manifest | undefined {
-    const manifest = this.#context.catalog.get(MANIFESTS, this.key)?.value
-    return manifest?.isDisabled ? undefined : manifest
+    return this.entry?.value
+  }
+
+  get entry(): Entry<Manifest> | undefined {
+    const entry = this.#context.catalog.get(MANIFESTS, this.key)
+    return entry?.value.isDisabled ? undefined : entry
   }
 
   /** The leadership has ended. A write that is in flight may still take effect. */
@@ -65,10 +67,10 @@ export class ManifestWriter {
   }
 
   /** Records the objects that were uploaded after `read`. If it is too late for that, they are orphans. */
-  commit(read: Manifest, upload: Upload): Promise<void> {
+  commit(read: Manifest, upload: Manifest): Promise<void> {
     return this.#update((stored) =>
       stored?.generation === read.generation && stored.startOffset < upload.endOffset
-        ? withStart({ ...read, ...upload, generation: read.generation + 1 }, stored.startOffset)
+        ? withStart({ ...upload, generation: read.generation + 1 }, stored.startOffset)
         : null,
     )
   }
@@ -83,10 +85,7 @@ export class ManifestWriter {
   }
 
   #empty(offset: number): Omit<Manifest, 'generation'> {
-    const { leaderEpoch } = this.#partition
-    const metadataOffset = this.#context.metadata.image.offset
-    const contents = { startOffset: offset, endOffset: offset, lastEpoch: -1, size: 0, extents: [] }
-    return { format: FORMAT, leaderEpoch, metadataOffset, isDisabled: false, ...contents }
+    return emptyManifest(offset, this.#partition.leaderEpoch, this.#context.metadata.image.offset)
   }
 
   /** `change` returns null to leave the entry as it is. It is asked again whenever another write came first. */

@@ -5,7 +5,7 @@ import { parseS3Host } from '../../client/aws/s3-hosts.ts'
 import { S3Store } from '../../client/aws/s3-store.ts'
 import { readConfigFile } from '../../host/config-file.ts'
 import type { Host } from '../../host/host.ts'
-import type { ObjectStore } from '../../host/object-store.ts'
+import { type ObjectStore, StoreError } from '../../host/object-store.ts'
 import { trustingOnly } from '../../host/tls.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 
@@ -13,6 +13,13 @@ const MAX_CA_FILE_SIZE = 1024 * 1024
 
 /** Sends no request. `signal` ends those in flight. Throws DiskError if milena.remote.ca.file cannot be read. */
 export function openStore(host: Host, config: BrokerConfig, signal?: AbortSignal): ObjectStore {
+  const store = namedStore(host, config, signal)
+  if (!config.get('milena.remote.read.only')) return store
+  const refuse = () => Promise.reject(new StoreError('failed', 'milena.remote.read.only forbids changes to the bucket'))
+  return { put: refuse, delete: refuse, get: (...range) => store.get(...range), list: (...page) => store.list(...page) }
+}
+
+function namedStore(host: Host, config: BrokerConfig, signal?: AbortSignal): ObjectStore {
   if (host.bucket !== undefined) return host.bucket
   const url = new URL(config.get('milena.remote.url')!)
   const names = url.pathname.split('/').filter(Boolean).map(decodeURIComponent)

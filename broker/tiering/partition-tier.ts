@@ -14,6 +14,7 @@ import { findByTimestamp, findMaxTimestamp, type SearchedRange } from '../../sto
 import { prefixOf } from '../../storage/remote/manifest.ts'
 import type { AbortedTransaction } from '../../storage/segment/transaction-index.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
+import { takesCuts } from '../metadata/features.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 import { Deposed, type ManifestWriter } from './manifest-writer.ts'
@@ -33,6 +34,10 @@ interface Loaded {
 export class PartitionTier implements RemoteTier {
   /** The last offset that `onExpired` has reported. */
   expiredOffset = 0
+  /** The end of the tier in the newest restore point, as far as this leader has heard. */
+  savedOffset = 0
+  /** Counts the calls of `deleteBefore`. */
+  deletionCount = 0
   readonly #context: TieringContext
   readonly #partition: Partition
   readonly #writer: ManifestWriter
@@ -64,6 +69,12 @@ export class PartitionTier implements RemoteTier {
 
   get endOffset(): number {
     return this.#isCurrent ? (this.#writer.manifest?.endOffset ?? 0) : 0
+  }
+
+  get evictableOffset(): number {
+    // A keeper of release e62d87cf announces no restore points.
+    if (![...this.#context.metadata.image.brokers.values()].every(takesCuts)) return this.endOffset
+    return Math.min(this.endOffset, Math.max(this.savedOffset, this.#writer.manifest?.startOffset ?? 0))
   }
 
   get size(): number {
@@ -130,6 +141,7 @@ export class PartitionTier implements RemoteTier {
   }
 
   async deleteBefore(offset: number): Promise<void> {
+    this.deletionCount++
     await this.whenCurrent()
     if (this.#writer.manifest === undefined) await this.#orDiskError(this.#writer.claim())
     await this.#orDiskError(this.#writer.deleteBefore(offset))

@@ -27,6 +27,6 @@ export interface TieringStatus {
   readonly errorCounts: Readonly<Record<WorkKind, number>>
   /** Why this node, as the catalog's leader, cannot write snapshots or delete objects; null if nothing is wrong. */
   readonly bucketProblem: string | null
-  /** null unless this node writes the snapshots, and has written one. */
+  /** The age of the last complete restore point; null unless this node writes them. */
   readonly snapshotAgeMs: number | null
 }

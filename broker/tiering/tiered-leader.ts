@@ -7,11 +7,12 @@
 //
 // None of this is on the path of a produce or of a fetch from the disk. Leading needs the catalog, never the store.
 
+import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
-import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
+import { CatalogUnavailable, type Entry } from '../coordinator/catalog/entries.ts'
 import { hasTiering } from '../metadata/features.ts'
 import type { Partition } from '../replication/partition.ts'
 import { type Alignment, alignmentOf } from './alignment.ts'
@@ -40,11 +41,23 @@ export interface TieredLeaderEvents {
   onFailed(work: WorkKind, error: unknown): void
 }
 
+/** The tier's part in a cut. Until it ends, no upload goes beyond the cut's offset. */
+export interface TierCut {
+  /** The topic's settings postpone or stop its uploads, which a cut does not override. */
+  readonly isPostponed: boolean
+  /** Resolves to false if records are left, because they may wait longer than `waitedMs`. With null, none may. */
+  upload(waitedMs: number | null, signal: AbortSignal): Promise<boolean>
+  /** Returns the manifest as of the cut. */
+  end(): Entry<Manifest> | undefined
+}
+
 export class TieredLeader {
   readonly partition: Partition
   readonly #context: TieringContext
   readonly #events: TieredLeaderEvents
   readonly #writer: ManifestWriter
+  readonly #turns = new Semaphore(1)
+  #cut: { readonly offset: number } | null = null
   #task: Task
   #tier: PartitionTier | null = null
   #claimedEpoch = -1
@@ -94,6 +107,39 @@ export class TieredLeader {
 
   wake(): void {
     this.#task.wake()
+  }
+
+  onSaved(endOffset: number): void {
+    if (this.#tier !== null) this.#tier.savedOffset = endOffset
+  }
+
+  /** Every transaction that begins below `offset` is decided. Throws if this leader does not know its manifest yet. */
+  beginCut(offset: number): TierCut {
+    const { config } = this.#context
+    const [tier, first] = [this.#tier, this.#writer.entry]
+    if (tier === null || first === undefined || tier.endOffset !== first.value.endOffset) {
+      throw new Error(this.#problem ?? 'its leader has not read its manifest yet')
+    }
+    const values = config.topicValues(config.topicConfigs(this.partition.topic))
+    const hasLag = values['remote.copy.lag.ms'] !== 0 && values['remote.copy.lag.bytes'] !== 0
+    const isPostponed = hasLag || !this.#isCopied(values)
+    const isDone = () => isPostponed || (this.manifest?.endOffset ?? offset) >= offset
+    const { deletionCount } = tier
+    const cut = { offset }
+    this.#cut = cut
+    return {
+      isPostponed,
+      upload: async (waitedMs, signal) => {
+        const isForced = waitedMs === null || waitedMs >= values['milena.remote.max.delay.ms']
+        while (isForced && !isDone() && (await this.#uploadTo(offset, signal)));
+        return isForced || isDone()
+      },
+      end: () => {
+        if (this.#cut === cut) this.#cut = null
+        // Whoever deletes records may have processed them after the cut, so the restore point must still have them.
+        return tier.deletionCount === deletionCount ? (this.#writer.entry ?? first) : first
+      },
+    }
   }
 
   /** For a broker that shuts down. Its readers keep the tier until their partition closes. */
@@ -217,16 +263,18 @@ export class TieredLeader {
     const { manifest } = this
     if (this.#task.isStopped || manifest === undefined) return null
     const localStart = alignmentOf(partition.log, manifest) === 'keeps-tail' ? manifest.endOffset : manifest.startOffset
+    // Records that differ from the bucket's must not be served, so they do not wait for a restore point.
+    tier.savedOffset = Math.max(tier.savedOffset, localStart)
     partition.deleteRecordsBefore(Math.min(localStart, partition.highWatermark))
     return null
   }
 
   async #upload(values: TopicConfigValues): Promise<boolean> {
-    const { host, metadata, uploads } = this.#context
+    const { host } = this.#context
     const { partition } = this
     const endOffset = this.manifest?.endOffset ?? 0
     const settled = settledOffset(partition)
-    const isCopied = partition.log.config.isTiered && !values['remote.log.copy.disable']
+    const isCopied = this.#isCopied(values)
     if (!isCopied || endOffset >= (this.#waiting?.offset ?? 0)) this.#waiting = null
     if (isCopied) this.#watchUnsettled(settled, endOffset)
     if (!isCopied || settled <= endOffset) return false
@@ -234,16 +282,34 @@ export class TieredLeader {
     const lagMs = values['remote.copy.lag.ms'] < 0 ? Number.POSITIVE_INFINITY : values['remote.copy.lag.ms']
     const isOverdue = this.#waitedMs >= Math.max(values['milena.remote.max.delay.ms'], lagMs)
     const limitOffset = isOverdue ? settled : Math.min(settled, dueOffset(partition.log, values, host.clock.now()))
-    if (limitOffset <= endOffset) return false
+    return limitOffset > endOffset && (await this.#uploadTo(limitOffset))
+  }
+
+  #isCopied(values: TopicConfigValues): boolean {
+    const isRehearsal = this.#context.config.get('milena.remote.read.only')
+    return this.partition.log.config.isTiered && !values['remote.log.copy.disable'] && !isRehearsal
+  }
+
+  /** Takes one turn, and resolves to whether it has uploaded anything. */
+  async #uploadTo(limitOffset: number, signal?: AbortSignal): Promise<boolean> {
+    const { metadata, uploads } = this.#context
+    const { partition } = this
     if (alignmentOf(partition.log, this.manifest) !== 'continues') throw new Error('the log differs from the bucket')
     // Kafka's controller admits such a broker. As a leader it would hide the records that have left the disk.
     const unable = [...metadata.image.brokers.values()].find((broker) => !hasTiering(broker))
     if (unable !== undefined) throw new Error(`broker ${unable.id} cannot read the bucket; upgrade or unregister it`)
     try {
-      return await uploads.run(() => this.#uploadLocalSegment(limitOffset))
+      const upload = () => {
+        signal?.throwIfAborted()
+        return this.#uploadLocalSegment(
+          Math.min(limitOffset, settledOffset(partition), this.#cut?.offset ?? limitOffset),
+        )
+      }
+      return await this.#turns.run(() => uploads.run(upload))
     } catch (error) {
       // The search is slow, so other partitions upload meanwhile.
-      if (error instanceof UnreadableLog) await findDamage(this.#context, partition, error.offset)
+      if (error instanceof UnreadableLog && signal === undefined)
+        await findDamage(this.#context, partition, error.offset)
       throw error
     }
   }
@@ -261,18 +327,28 @@ export class TieredLeader {
   }
 
   /**
-   * One turn lasts to the end of a segment on disk. A full disk has room for only so many writes to the catalog, and
-   * partitions that each got a part of a segment uploaded would free nothing.
+   * One turn lasts to the end of a segment on disk, and makes one write to the catalog. A full disk has room for only
+   * so many of those, and partitions that each got a part of a segment uploaded would free nothing.
    */
   async #uploadLocalSegment(limitOffset: number): Promise<boolean> {
-    const { partition } = this
+    const { partition, manifest: read } = this
+    if (read === undefined || read.endOffset >= limitOffset) return false
     const { config, segments } = partition.log
-    const endOffset = () => this.manifest?.endOffset ?? limitOffset
-    const turnEnd = Math.min(limitOffset, segments.find(({ baseOffset }) => baseOffset > endOffset())?.baseOffset ?? 0)
-    do {
-      await this.#context.ownership.verify()
-      if (!(await uploadSegment(this.#context, partition, this.#writer, limitOffset))) return false
-    } while (endOffset() < turnEnd && partition.log.config === config && !this.#task.isStopped)
-    return true
+    const turnEnd = Math.min(
+      limitOffset,
+      segments.find(({ baseOffset }) => baseOffset > read.endOffset)?.baseOffset ?? 0,
+    )
+    let manifest = read
+    try {
+      do {
+        await this.#context.ownership.verify()
+        const longer = await uploadSegment(this.#context, partition, manifest, limitOffset)
+        if (longer === null) break
+        manifest = longer
+      } while (manifest.endOffset < turnEnd && partition.log.config === config && !this.#task.isStopped)
+    } finally {
+      if (manifest !== read) await this.#writer.commit(read, manifest)
+    }
+    return manifest !== read
   }
 }

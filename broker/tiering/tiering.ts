@@ -3,10 +3,10 @@
 //
 //   tiered-leader.ts     for each partition that this broker leads: uploads and retention
 //   partition-tier.ts    reads for that partition's log
-//   bucket-keeper.ts     on one node: the claim to the bucket, snapshots, and all deletions
-//   restore/             brings a cluster back from its snapshot
+//   bucket-keeper.ts     on one node: the claim to the bucket, restore points, and all deletions
+//   points/              takes the cut for a restore point, and copies the records that are not tiered
+//   restore/             brings a cluster back from a restore point
 
-import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { LogFields, Timer } from '../../host/host.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { TokenBucket } from '../../host/metrics/token-bucket.ts'
@@ -18,6 +18,7 @@ import { sharedRuns } from '../../host/scheduling/shared-runs.ts'
 import { BucketReader } from '../../storage/remote/bucket-reader.ts'
 import { partitionKey } from '../../storage/remote/manifest.ts'
 import type { PartitionImage } from '../metadata/image.ts'
+import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { TierGate } from '../replication/tier-gate.ts'
@@ -25,7 +26,10 @@ import { BucketKeeper } from './bucket-keeper.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { openStore } from './open-store.ts'
 import { Ownership } from './ownership.ts'
-import type { KeyWrapper } from './restore/snapshot-store.ts'
+import { Copier } from './points/copier.ts'
+import type { Coordinators } from './points/positions.ts'
+import { serveCuts } from './points/serve-cuts.ts'
+import { type KeyWrapper, SnapshotStore } from './points/snapshot-store.ts'
 import type { PartitionStatus, TieringStatus, WorkKind } from './status.ts'
 import { type Election, TieredLeader } from './tiered-leader.ts'
 
@@ -34,12 +38,16 @@ const PARALLEL_CLAIMS = 16
 /** Heads and pages are kept in memory, so remote.log.index.file.cache.total.size.bytes counts only up to this. */
 const MAX_HEAD_CACHE_SIZE = 32 * 1024 * 1024
 const TRIM_MS = 30_000
+const REMINDER_MS = 3_600_000
 /** The leaderRecoveryState after an unclean election. */
 const RECOVERING = 1
 
-export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog'> {
+export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog' | 'calls'> {
   readonly clusterId: string
-  readonly replicas: Pick<ReplicaManager, 'placement' | 'partitionById' | 'retakeRole' | 'repairs'>
+  readonly replicas: Pick<
+    ReplicaManager,
+    'placement' | 'partition' | 'partitions' | 'partitionById' | 'retakeRole' | 'repairs'
+  >
 }
 
 export class Tiering implements TierGate, TieringStatus {
@@ -55,7 +63,7 @@ export class Tiering implements TierGate, TieringStatus {
   readonly #requests = new AbortController()
   #isStopped = false
 
-  constructor({ host, config, metadata, catalog, clusterId, replicas }: TieringOptions) {
+  constructor({ host, config, metadata, catalog, calls, clusterId, replicas }: TieringOptions) {
     const store = counted(openStore(host, config, this.#requests.signal), this.counts)
     const reader = new BucketReader({
       host,
@@ -65,7 +73,7 @@ export class Tiering implements TierGate, TieringStatus {
       maxBytesPerSecond: () => config.get('remote.log.manager.fetch.max.bytes.per.second'),
     })
     this.#context = {
-      ...{ host, config, metadata, catalog, store, reader },
+      ...{ host, config, metadata, catalog, calls, store, reader },
       syncCatalog: sharedRuns(() => catalog.sync()),
       repairs: replicas.repairs,
       placement: replicas.placement,
@@ -85,9 +93,35 @@ export class Tiering implements TierGate, TieringStatus {
     })
   }
 
-  /** Starts the snapshots and the deletions, whenever this node leads the catalog. `client` acts as the broker. */
-  keepBucket(client: KafkaClient, master: KeyWrapper): void {
-    this.#keeper = new BucketKeeper(this.#context, client, master, (error) => this.#onFailed('maintenance', error, {}))
+  /** Takes part in cuts from now on, and keeps the bucket whenever this node leads the catalog. */
+  keepBucket(coordinators: Coordinators, master: KeyWrapper): void {
+    const context = this.#context
+    const { host, config, metadata, store } = context
+    if (config.get('milena.remote.read.only')) {
+      host.logger.warn('restore: this is a rehearsal, and nothing that clients write here is saved in the bucket')
+      return
+    }
+    const parts = { context, coordinators, replicas: this.#replicas, tieredLeaders: this.#leaders }
+    const endCut = serveCuts({ ...parts, copier: new Copier(context) })
+    const snapshots = new SnapshotStore(host, store, master)
+    this.#keeper = new BucketKeeper(context, snapshots, (error) => this.#onFailed('maintenance', error, {}))
+    const remind = (): void => {
+      if (unconfirmedRestore(metadata.image.configs) === null) return
+      host.logger.warn(
+        'restore: retention and deletions in the bucket are on hold until you run milena backups confirm',
+      )
+    }
+    remind()
+    const reminders = every(host.timers, REMINDER_MS, remind)
+    this.#requests.signal.addEventListener('abort', () => {
+      endCut()
+      reminders.cancel()
+    })
+  }
+
+  /** null until the broker serves, and in a rehearsal. */
+  get keeper(): BucketKeeper | null {
+    return this.#keeper
   }
 
   *partitions(): Iterable<PartitionStatus> {
@@ -99,8 +133,7 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   get snapshotAgeMs(): number | null {
-    const savedAtMs = this.#keeper?.savedAtMs ?? null
-    return savedAtMs === null ? null : this.#context.host.clock.monotonic() - savedAtMs
+    return this.#keeper?.ageMs ?? null
   }
 
   admits(partition: Partition, state: PartitionImage): boolean {

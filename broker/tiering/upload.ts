@@ -2,7 +2,7 @@
 //
 //   read and verify ──▶ PUT with its checksum ──▶ read its end back ──▶ record it in the manifest
 //
-// Only the last step lets the records leave the disk. A failure before it leaves an orphan, which is collected.
+// A failure before the last step leaves an orphan, which is collected.
 
 import { releaseAll } from '../../host/memory/slab.ts'
 import { StoreError } from '../../host/object-store.ts'
@@ -14,15 +14,15 @@ import {
   fullPage,
   type Manifest,
   objectName,
+  partitionKey,
   prefixOf,
   summaryOf,
 } from '../../storage/remote/manifest.ts'
-import { buildSegment } from '../../storage/remote/segment-builder.ts'
+import { type BuiltSegment, buildSegment } from '../../storage/remote/segment-builder.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 import { buildAroundDamage } from './damage.ts'
-import type { ManifestWriter } from './manifest-writer.ts'
 
 /** So much of an object's end is read back, which shows that the store has it at its full length. */
 const VERIFIED_SIZE = 4096
@@ -68,17 +68,19 @@ export function dueOffset({ segments, size, config }: ReadableLog, values: Topic
   return (postponed ?? segments.at(-1)!).baseOffset
 }
 
-/** Uploads records from the manifest's end to at most `limitOffset`. Resolves to false if there are none. */
+/**
+ * Uploads records from the manifest's end to at most `limitOffset`, and resolves to the manifest with them, which the
+ * caller commits. Resolves to null if there are none.
+ */
 export async function uploadSegment(
   context: TieringContext,
   partition: Partition,
-  writer: ManifestWriter,
+  manifest: Manifest,
   limitOffset: number,
-): Promise<boolean> {
-  const { host, config, uploadQuota } = context
-  const { manifest } = writer
-  const { log, leader } = partition
-  if (manifest === undefined || leader === null) return false
+): Promise<Manifest | null> {
+  const { host } = context
+  const { log, leader, topicId, index } = partition
+  if (leader === null) return null
   const range = { baseOffset: Math.max(manifest.endOffset, log.logStartOffset), limitOffset }
   const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
   const known = log.damage
@@ -86,13 +88,29 @@ export async function uploadSegment(
     buildSegment(log, host.slabs, from, to, nextTurn),
   )
   // Only a replica that has ceased to lead truncates its log.
-  if (segment === null || partition.leader !== leader) return false
+  if (segment === null || partition.leader !== leader) return null
   // Damage that a read has found, or a repair has ended, may change which transactions count as aborted.
   const { damage } = log
-  if (damage.length !== known.length || damage.some((found, at) => found.damage !== known[at]!.damage)) return false
+  if (damage.length !== known.length || damage.some((found, at) => found.damage !== known[at]!.damage)) return null
+  const longer = await putSegment(context, prefixOf(partitionKey(topicId, index)), manifest, segment)
+  if (segment.baseOffset > range.baseOffset) {
+    const fields = { partition: `${partition.topic}-${index}`, firstOffset: range.baseOffset }
+    host.logger.error('damaged records are left out of the bucket', { ...fields, lastOffset: segment.baseOffset - 1 })
+  }
+  return longer
+}
+
+/** Puts the segment that follows the manifest's end, and the pages that it fills. The generation stays. */
+export async function putSegment<Extended extends Manifest>(
+  context: TieringContext,
+  prefix: string,
+  manifest: Extended,
+  segment: BuiltSegment,
+): Promise<Extended> {
+  const { host, config, uploadQuota } = context
   const { head, blocks, baseOffset, endOffset, maxTimestamp, size, lastEpoch } = segment
   await payFor(size, uploadQuota, config.get('remote.log.manager.copy.max.bytes.per.second'), host)
-  const put = (summary: Summary, parts: Parts) => putObject(context, writer.key, manifest, summary, parts)
+  const put = (summary: Summary, parts: Parts) => putObject(context, prefix, manifest, summary, parts)
   const timeMs = maxTimestamp < 0 || segment.endsUntimed ? Math.max(maxTimestamp, host.clock.now()) : maxTimestamp
   const uploaded = await put({ level: 0, baseOffset, endOffset, maxTimestamp, timeMs, size }, [head, ...blocks])
   // A failed PUT may still be sending the blocks, so they are then left to the garbage collector.
@@ -101,12 +119,8 @@ export async function uploadSegment(
   for (let full = fullPage(extents); full.length > 0; full = fullPage(extents)) {
     extents.splice(-full.length, full.length, await put(summaryOf(full), [encodeHead({ extents: full })]))
   }
-  await writer.commit(manifest, { extents, endOffset, lastEpoch, size: manifest.size + size })
-  if (baseOffset > range.baseOffset) {
-    const fields = { partition: `${partition.topic}-${partition.index}`, firstOffset: range.baseOffset }
-    host.logger.error('damaged records are left out of the bucket', { ...fields, lastOffset: baseOffset - 1 })
-  }
-  return true
+  const transactionalEnd = Math.max(manifest.transactionalEnd ?? 0, segment.transactionalEnd)
+  return { ...manifest, extents, endOffset, lastEpoch, transactionalEnd, size: manifest.size + size }
 }
 
 type Summary = ReturnType<typeof summaryOf>
@@ -114,13 +128,13 @@ type Parts = readonly [head: Uint8Array, ...rest: Uint8Array[]]
 
 async function putObject(
   { host, store }: TieringContext,
-  partitionKey: string,
+  prefix: string,
   { generation }: Manifest,
   summary: Summary,
   parts: Parts,
 ): Promise<Extent> {
   const name = objectName(summary.level, summary.endOffset, generation, host.random.fill(new Uint8Array(UNIQUE_BYTES)))
-  const key = prefixOf(partitionKey) + name
+  const key = prefix + name
   const size = parts.reduce((all, { length }) => all + length, 0)
   await store.put(key, parts)
   const end = parts.at(-1)!.subarray(-VERIFIED_SIZE)

@@ -30,7 +30,8 @@ export function cleanable(log: Log, now: number): LogToClean | null {
   const { segments, config } = log
   if (segments.length < 2) return null
   const firstDirtyOffset = firstDirty(log)
-  const heldOffset = Math.max(log.heldOffset, segments[0]!.baseOffset)
+  const cutOffset = log.listener.backupHold?.stableOffset ?? Number.POSITIVE_INFINITY
+  const heldOffset = Math.max(Math.min(log.heldOffset, cutOffset), segments[0]!.baseOffset)
   const bound = Math.min(segments.at(-1)!.baseOffset, log.lastStableOffset, log.recoveryPoint, heldOffset)
   const upper =
     firstDirtyOffset >= bound ? segmentIndexFor(segments, bound) : upperIndex(log, firstDirtyOffset, bound, now)

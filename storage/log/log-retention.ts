@@ -48,10 +48,11 @@ function localLimits(config: LogConfig): Limits {
   return isTiered ? { retentionMs, retentionBytes, minRetentionMs, timeOf: localTime } : config
 }
 
-/** The start of the first segment that has to stay on disk, because the bucket does not have all of it. */
+/** The start of the first segment that has to stay on disk, because a restore would not find all of it. */
 function uploadedOffset({ config, listener: { remote }, local: { segments } }: LogState): number {
   if (!remote) return config.isTiered ? 0 : Number.POSITIVE_INFINITY
-  return segments.findLast(({ baseOffset }) => baseOffset <= remote.endOffset)?.baseOffset ?? 0
+  const { evictableOffset } = remote
+  return segments.findLast(({ baseOffset }) => baseOffset <= evictableOffset)?.baseOffset ?? 0
 }
 
 /** The start of the first segment that has a held record. A tiered log holds its records in the bucket instead. */
@@ -73,7 +74,8 @@ function youngOffset({ config: { isTiered, minRetentionMs }, local }: LogState, 
  */
 export function* deleteExpired(log: LogState, checkpointedStart: number): Coroutine {
   const { local, range } = log
-  while (local.isOldestDeletable(Math.min(checkpointedStart, range.logStartOffset))) {
+  const neededOffset = () => log.listener.backupHold?.startOffset ?? range.logStartOffset
+  while (local.isOldestDeletable(Math.min(checkpointedStart, range.logStartOffset, neededOffset()))) {
     local.deleteOldest(log.config.fileDeleteDelayMs)
     log.producers.deletedBelow(local.segments[0]!.baseOffset)
     yield

@@ -337,6 +337,12 @@ export class Log {
     readLog(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
   }
 
+  /** As `readStored`, also below the log start offset, as far as the segments are still there. */
+  readUndeleted(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
+    const firstOffset = Math.min(this.logStartOffset, this.segments[0]!.baseOffset)
+    readLog(this.#state.environment, this.#local, firstOffset, offset, maxSize, endOffset, minOneBatch, done)
+  }
+
   /** As `readStored`, but `done` may receive parts of files instead of bytes. */
   readStoredToSend(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: SendDone): void {
     if (sendPart(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, done)) return

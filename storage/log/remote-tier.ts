@@ -19,8 +19,10 @@ export interface RemoteTier {
    * then Infinity if the bucket has no records.
    */
   readonly startOffset: number
-  /** The records below this offset are recorded as uploaded or as deleted. Only those may be removed from the disk. */
+  /** The records below this offset are recorded as uploaded or as deleted. */
   readonly endOffset: number
+  /** The records below this offset are in a restore point, or deleted. Only those may be removed from the disk. */
+  readonly evictableOffset: number
   /** The bytes of the records below `endOffset`. */
   readonly size: number
   /** A new leader has yet to learn what its predecessor has uploaded. Rejects with DiskError. */

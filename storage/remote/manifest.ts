@@ -14,7 +14,7 @@ import { StoreError } from '../../host/object-store.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 
 export const FORMAT = 1
-export const FANOUT = 64
+export const FANOUT = 16
 /** The digits of the greatest safe integer, so that keys sort by offset. */
 const OFFSET_DIGITS = 16
 const NAME = /^(\d{16})-(\d+)-[0-9a-f]+\.(?:segment|page)$/
@@ -57,6 +57,8 @@ export interface Manifest {
   readonly endOffset: number
   /** The leader epoch of the record before `endOffset`; -1 if it is not known. */
   readonly lastEpoch: number
+  /** The offset after the last uploaded batch that belongs to a transaction. */
+  readonly transactionalEnd?: number
   /** The bytes of the segments that reach `startOffset`. After a DeleteRecords it is too high for a moment. */
   readonly size: number
   /** Ascending, and all end above `startOffset`. They adjoin, unless the disk has lost records before their upload. */
@@ -87,7 +89,16 @@ export function spanAt<Found extends Span>(spans: readonly Found[], offset: numb
   return span !== undefined && span.baseOffset <= offset ? span : undefined
 }
 
-export function withStart(manifest: Manifest, offset: number): Manifest {
+export function emptyManifest(
+  offset: number,
+  leaderEpoch: number,
+  metadataOffset: number,
+): Omit<Manifest, 'generation'> {
+  const contents = { startOffset: offset, endOffset: offset, lastEpoch: -1, size: 0, extents: [] }
+  return { format: FORMAT, leaderEpoch, metadataOffset, isDisabled: false, ...contents }
+}
+
+export function withStart<Trimmed extends Manifest>(manifest: Trimmed, offset: number): Trimmed {
   if (offset <= manifest.startOffset) return manifest
   const extents = manifest.extents.filter(({ endOffset }) => endOffset > offset)
   if (extents.length > 0) return { ...manifest, startOffset: offset, extents }

@@ -3,7 +3,7 @@
 
 import { isExclusive, MAX_CUT_SIZE, releaseAll, retain, type SlabPool } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
+import { isTransactional, viewOf } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
@@ -26,12 +26,14 @@ export interface BuiltSegment extends Span {
   readonly lastEpoch: number
   /** The last records have no timestamp. */
   readonly endsUntimed: boolean
+  /** The offset after the last batch that belongs to a transaction, or 0. */
+  readonly transactionalEnd: number
 }
 
 /**
- * Takes batches from `baseOffset` on that end at or below `limitOffset`, which must not be above the last stable
- * offset. Resolves to null if there are none. Rejects if the log cannot be read, or is damaged there. The caller
- * discards the result if the log may have been truncated meanwhile.
+ * Takes batches from `baseOffset` on that end at or below `limitOffset`. Aborted transactions are known only below
+ * the last stable offset. Resolves to null if there are none. Rejects if the log cannot be read, or is damaged
+ * there. The caller discards the result if the log may have been truncated meanwhile.
  */
 export async function buildSegment(
   log: SourceLog,
@@ -39,18 +41,21 @@ export async function buildSegment(
   baseOffset: number,
   limitOffset: number,
   nextTurn: () => Promise<void>,
+  maxSize = SEGMENT_SIZE,
 ): Promise<BuiltSegment | null> {
   const blocks: Block[] = []
   const contents: Uint8Array[] = []
   let endOffset = baseOffset
   let size = 0
   let endsUntimed = false
-  for (let offset = baseOffset; offset < limitOffset && size < SEGMENT_SIZE; ) {
+  let transactionalEnd = 0
+  for (let offset = baseOffset; offset < limitOffset && size < maxSize; ) {
     const { bytes, nextOffset } = await read(log, slabs, offset, limitOffset)
     if (nextOffset <= offset) break
     offset = nextOffset
     if (bytes.length === 0) continue
-    const { isLastUntimed, ...span } = spanOf(bytes, endOffset)
+    const { isLastUntimed, lastTransactionalEnd, ...span } = spanOf(bytes, endOffset)
+    transactionalEnd = Math.max(transactionalEnd, lastTransactionalEnd)
     endsUntimed = isLastUntimed ?? endsUntimed
     const block = { ...span, position: size, size: bytes.length, crc: crc32c(bytes) }
     blocks.push(block)
@@ -72,6 +77,7 @@ export async function buildSegment(
     blocks: contents,
     size,
     endsUntimed,
+    transactionalEnd,
     lastEpoch: log.epochForOffset(endOffset - 1),
   }
 }
@@ -110,18 +116,21 @@ function ownCopy(slices: readonly Uint8Array[], size: number, slabs: SlabPool): 
   return copy
 }
 
-function spanOf(bytes: Uint8Array, baseOffset: number): Span & { readonly isLastUntimed: boolean | null } {
+function spanOf(bytes: Uint8Array, baseOffset: number) {
   const cursor = new BatchCursor()
   let endOffset = baseOffset
   let maxTimestamp = -1
   let isLastUntimed: boolean | null = null
-  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  let lastTransactionalEnd = 0
+  const view = viewOf(bytes)
+  cursor.reset(bytes, view, 0, bytes.length)
   while (cursor.next()) {
     if (cursor.lastOffset < endOffset) throw new Error(`the batch after offset ${endOffset - 1} is out of order`)
     endOffset = cursor.lastOffset + 1
     maxTimestamp = Math.max(maxTimestamp, cursor.maxTimestamp)
     if (cursor.size !== RECORDS) isLastUntimed = cursor.maxTimestamp < 0
+    if (cursor.magic >= 2 && isTransactional(view, cursor.position)) lastTransactionalEnd = endOffset
   }
   if (cursor.fault !== null) throw new Error(`assertion: a read has ended within the batch at offset ${endOffset}`)
-  return { baseOffset, endOffset, maxTimestamp, isLastUntimed }
+  return { baseOffset, endOffset, maxTimestamp, isLastUntimed, lastTransactionalEnd }
 }

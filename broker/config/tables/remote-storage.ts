@@ -14,6 +14,9 @@ function urlFault(text: string): string | [shown: string, reason: string] | null
   return isValid || isBucketHost ? null : 'Must be http(s)://HOST/BUCKET[/PREFIX] or file:///DIRECTORY'
 }
 
+/** Without a zone, the machine's would decide which point is restored. */
+const isTime = (text: string) => /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text))
+
 export const remoteStorageConfigs = {
   'remote.fetch.max.wait.ms': int(500, {
     min: 1,
@@ -82,7 +85,7 @@ export const remoteStorageConfigs = {
   }),
   'milena.remote.url': string(null, {
     check: urlFault,
-    doc: 'The bucket of tiered storage: https://HOST/BUCKET/PREFIX at an S3-compatible service, or file:///DIRECTORY.',
+    doc: 'The bucket for tiering and backups: https://HOST/BUCKET/PREFIX with the S3 API, or file:///DIRECTORY.',
   }),
   'milena.remote.access.key': string(null, { nonEmpty: true, doc: 'The id of the access key for the bucket.' }),
   'milena.remote.secret.key': password(null, { nonEmpty: true, doc: 'The secret of milena.remote.access.key.' }),
@@ -121,6 +124,33 @@ export const remoteStorageConfigs = {
   }),
   'milena.remote.restore': boolean(false, {
     doc: 'Whether a node that starts a new cluster restores it from the bucket. A cluster that has topics ignores it.',
+  }),
+  'milena.remote.restore.point': string(null, {
+    check: (text) =>
+      /^\d+$/.test(text) || isTime(text) ? null : 'Must be an id, or a time such as 2026-01-31T09:00:00Z',
+    doc: 'The restore point to restore: its id, or a time for the last one before. By default the newest.',
+  }),
+  'milena.remote.restore.topics': list('', {
+    doc: 'The only topics whose records a rehearsal downloads. By default it downloads all.',
+  }),
+  'milena.remote.restore.skip': list('', {
+    doc: 'Topics whose records a restore does not download, as when the bucket has lost some of them.',
+  }),
+  'milena.remote.read.only': boolean(false, {
+    doc: 'Makes an empty node serve a restore point as a rehearsal, without any change to the bucket.',
+  }),
+  'milena.backup.enable': boolean(false, {
+    doc: 'Whether restore points in the bucket of milena.remote.url have the records of a topic that is not tiered.',
+  }),
+  'milena.backup.interval.ms': long(null, {
+    min: 1,
+    dynamic: 'cluster',
+    doc: 'With backups, the time between two restore points; by default remote.log.manager.task.interval.ms.',
+  }),
+  'milena.backup.retention.ms': long(604_800_000, {
+    min: 0,
+    dynamic: 'cluster',
+    doc: 'How long a restore point of a cluster with backups is kept after the next one has been taken.',
   }),
   'milena.remote.adopt': string(null, {
     nonEmpty: true,

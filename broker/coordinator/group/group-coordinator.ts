@@ -114,7 +114,7 @@ export class GroupCoordinator implements GroupShards {
   }
 
   /** Looks at every state that is loaded, without changing it. */
-  forEachMachine(look: (machine: GroupMachine) => void): void {
+  forEachMachine(look: (machine: GroupMachine, index: number) => void): void {
     this.#runtime.forEachMachine(look)
   }
 

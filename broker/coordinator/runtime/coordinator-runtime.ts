@@ -136,9 +136,9 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
   }
 
   /** Visits the state of every loaded shard. */
-  forEachMachine(look: (machine: M) => void): void {
-    for (const shard of this.#shards.values()) {
-      if (shard.machine !== undefined) look(shard.machine)
+  forEachMachine(look: (machine: M, index: number) => void): void {
+    for (const [index, shard] of this.#shards) {
+      if (shard.machine !== undefined) look(shard.machine, index)
     }
   }
 

@@ -109,7 +109,7 @@ export class ShareCoordinator {
   }
 
   /** Looks at every state that is loaded, without changing it. */
-  forEachMachine(look: (machine: ShareMachine) => void): void {
+  forEachMachine(look: (machine: ShareMachine, index: number) => void): void {
     this.#runtime.forEachMachine(look)
   }
 

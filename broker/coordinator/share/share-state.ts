@@ -37,12 +37,14 @@ export interface ShareState {
   openSnapshotOffset?: number
 }
 
+export type ShareProgress = Pick<ShareState, 'startOffset' | 'deliveryCompleteCount' | 'batches'>
+
 export function hasOffsets({ startOffset, batches }: ShareState): boolean {
   return startOffset > 0 || batches.length > 0
 }
 
 /** The state without what it says of the offsets from `endOffset` on; null if it says nothing of them. */
-export function truncated(state: ShareState, endOffset: number): ShareState | null {
+export function truncated<State extends ShareProgress>(state: State, endOffset: number): State | null {
   if (state.startOffset <= endOffset && (state.batches.at(-1)?.lastOffset ?? -1) < endOffset) return null
   const batches = state.batches
     .filter(({ firstOffset }) => firstOffset < endOffset)

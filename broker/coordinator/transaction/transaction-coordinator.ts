@@ -70,7 +70,7 @@ export class TransactionCoordinator {
   }
 
   /** Looks at every state that is loaded, without changing it. */
-  forEachMachine(look: (machine: TransactionMachine) => void): void {
+  forEachMachine(look: (machine: TransactionMachine, index: number) => void): void {
     this.#runtime.forEachMachine(look)
   }
 

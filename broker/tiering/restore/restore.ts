@@ -1,54 +1,45 @@
-// Restores a cluster from its bucket, on one node with empty directories. No record is downloaded: each tiered
-// partition finds its manifest, and goes on after the records that it refers to.
+// Restores a cluster from a restore point, on one node with empty directories. Tiered records stay in the bucket.
 //
-//   first start of the node's parts     read the snapshot ─▶ see that the old cluster is silent ─▶ write the metadata
-//   (nothing that reads the catalog)    ─▶ take the bucket over ─▶ write the catalog
-//   second start                        write the groups' offsets and the schemas ─▶ open the listeners
+//   first start of the node's parts     read the point ─▶ see that the old cluster is silent ─▶ write the metadata
+//   (nothing that reads the catalog)    ─▶ take the bucket over ─▶ write the catalog ─▶ download the other records
+//   second start                        write the groups' positions ─▶ open the listeners
 //
-// The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart resumes it.
+// The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart resumes it. A
+// rehearsal neither waits for silence nor takes the bucket over.
 
-import { type GroupRef, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
-import type { PartitionOffset } from '../../../client/admin/offsets.ts'
 import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Host } from '../../../host/host.ts'
-import { type ObjectStore, type StoredObject, StoreError } from '../../../host/object-store.ts'
-import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
+import type { ObjectStore } from '../../../host/object-store.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
-import { CATALOG_TOPIC, isInternalTopic, isReservedTopic } from '../../../protocol/internal-topics.ts'
-import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
+import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
+import { isMirrored } from '../../../storage/log/mirrored-log.ts'
+import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Controller } from '../../controller/controller.ts'
 import { recordMaker } from '../../controller/decision.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
-import { ANY_REVISION, type Change, put } from '../../coordinator/catalog/entries.ts'
-import { MAX_WRITE_SIZE } from '../../coordinator/catalog/format.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
-import { RESTORING, RestoreError, type RestoreStep, restoreProgress } from '../../metadata/restore-progress.ts'
-import { MANIFESTS } from '../context.ts'
+import { REHEARSAL, RESTORING, RestoreError, restoreProgress, UNCONFIRMED } from '../../metadata/restore-progress.ts'
 import { openStore } from '../open-store.ts'
 import { CLAIM_KEY, CLAIMS, Ownership, RENEWAL_MS } from '../ownership.ts'
-import { restoredRecords } from './restored-metadata.ts'
-import { writeSchemas } from './saved-schemas.ts'
-import type { SavedGroup, Snapshot } from './snapshot.ts'
-import { type KeyWrapper, SnapshotStore } from './snapshot-store.ts'
+import { figuresOf, type Snapshot } from '../points/snapshot.ts'
+import { idOf, type KeyWrapper, type RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
+import { type DownloadOptions, downloadLogs } from './download.ts'
+import { writeCatalog } from './restored-catalog.ts'
+import { inheritedSettings, restoredRecords } from './restored-metadata.ts'
+import { type PositionsOptions, writePositions } from './restored-positions.ts'
+import { SchemaSaver, writeSchemas } from './saved-schemas.ts'
+import { chosenPoint, selected } from './selection.ts'
 
 const RECORDS_PER_APPEND = 500
 /** A marker this old is not from a running cluster, even if the clocks differ by minutes. */
 const STALE_MARKER_MS = 15 * 60_000
 /** Beyond two renewals, for the requests and the snapshot of a round. */
 const SILENCE_MARGIN_MS = 3000
-/** Keeps the restored cluster's objects newer than any manifest of the old one, whose collector then spares them. */
-const GENERATION_GAP = 1_000_000_000
 const CATCH_UP_MS = 30_000
-/** The offsets of one request become one batch, of at most 1 MiB by default. Each record repeats the group's id. */
-const MAX_COMMIT_SIZE = 256 * 1024
-/** The longest topic name, and the other fields of an offset's record. */
-const OFFSET_OVERHEAD = 320
-const GROUP_ATTEMPTS = 30
-const GROUP_RETRY_MS = 1000
 const MAX_NAMES_IN_LOG = 20
 
 export interface RestoreOptions {
@@ -63,6 +54,11 @@ export interface RestoreOptions {
   readonly signal: AbortSignal
 }
 
+export interface Restored {
+  readonly point: RestorePoint
+  readonly snapshot: Snapshot
+}
+
 export class Restore {
   readonly #options: RestoreOptions
   readonly #store: ObjectStore
@@ -74,40 +70,47 @@ export class Restore {
     this.#snapshots = new SnapshotStore(options.host, this.#store, options.master)
   }
 
-  /** The first start. Nothing is written until the snapshot has been read and the old cluster is silent. */
-  async writeState(): Promise<void> {
-    const { metadata, catalog } = this.#options
-    const begun = restoreProgress(metadata.image)
+  /** The first start. Nothing is written until the point has been read and the old cluster is silent. */
+  async writeState(replicas: DownloadOptions['replicas']): Promise<Restored> {
+    const { host, config, metadata, catalog, controller, signal } = this.#options
+    const isRehearsal = config.get('milena.remote.read.only')
     if (metadata.image.topics.byName(CATALOG_TOPIC)?.partitions.length === 1) await catalog.sync()
     const claim = catalog.get(CLAIMS, CLAIM_KEY)?.value
     // Also after an interruption, because a marker of the old cluster may have arrived late.
-    const marker = await this.#ownership(null).newest()
-    const first = await this.#read(begun?.key)
-    if (marker !== null && marker.name !== claim?.confirmed && marker.name !== claim?.next)
-      await this.#awaitSilence(marker)
-    // The old cluster may have written a last snapshot meanwhile, and deleted objects that the first one refers to.
-    const { key, snapshot } = begun === null ? await this.#read(undefined) : first
+    const last = isRehearsal ? null : await this.#ownership(null).newest()
+    let restored = await this.#read()
+    if (last !== null && last.name !== claim?.confirmed && last.name !== claim?.next) {
+      await this.#awaitSilence(last)
+      // The old cluster may have written a last point meanwhile, and deleted objects that the first one refers to.
+      restored = await this.#read()
+    }
+    const { point } = restored
+    const snapshot = selected(restored.snapshot, config)
     if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
-    await this.#note('state', key)
-    await this.#writeMetadata(snapshot)
-    await this.#ownership(marker?.name ?? null).renew()
-    await this.#writeCatalog(snapshot)
-    await this.#note('groups', key)
+    if (restoreProgress(metadata.image) === null) checkSpace(host, replicas, snapshot)
+    if (isRehearsal) await this.#note(UNCONFIRMED, REHEARSAL)
+    await this.#note(RESTORING, `state:${point.key}`)
+    await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId)])
+    await this.#append([...inheritedSettings(snapshot, controller.image, config)])
+    const markerCount = isRehearsal ? 0 : await this.#takeOver(last?.name ?? null, restored)
+    await writeCatalog(catalog, snapshot, { metadataOffset: metadata.image.offset, markerCount })
+    await downloadLogs({ host, store: this.#store, replicas, signal }, snapshot)
+    await this.#note(RESTORING, `groups:${point.key}`)
+    return restored
   }
 
-  /** The second start. `client` acts as the broker. */
-  async writeGroups(client: KafkaClient): Promise<void> {
-    const { host, catalog, metadata } = this.#options
-    const { snapshot, timeMs } = await this.#read(restoreProgress(metadata.image)!.key)
+  /** The second start. `known` is the result of the first, because a live cluster may have dropped the point since. */
+  async writeGroups(parts: Pick<PositionsOptions, 'client' | 'shareState'>, known: Restored | null): Promise<void> {
+    const { host, config, catalog, metadata, signal } = this.#options
+    const { point, snapshot: whole } = known ?? (await this.#read())
+    const snapshot = selected(whole, config)
     await catalog.sync()
-    await mapInWindows(snapshot.groups, (group) => this.#writeGroup(client, group), OUTER_WINDOW_SIZE)
-    try {
-      if (snapshot.schemas) await writeSchemas(client, snapshot.schemas, host.logger)
-    } catch (error) {
+    await writePositions({ ...parts, host, config, image: metadata.image, snapshot, signal })
+    await this.#writeSchemas(parts.client, snapshot).catch((error: unknown) => {
       throw error instanceof ClientError ? new RestoreError(`the schemas cannot be written: ${error.message}`) : error
-    }
-    await this.#note(null, '')
-    this.#report(snapshot, timeMs)
+    })
+    await this.#note(RESTORING, null)
+    this.#report(point, snapshot)
   }
 
   #ownership(adopted: string | null): Ownership {
@@ -115,18 +118,28 @@ export class Restore {
     return new Ownership({ host, config, catalog, clusterId, store: this.#store, adopted })
   }
 
-  /** The snapshot with this key, or else the newest one that is undamaged. */
-  async #read(wantedKey: string | undefined) {
-    const isWanted = ({ key }: StoredObject) => wantedKey === undefined || key === wantedKey
-    for (const object of (await this.#snapshots.list()).filter(isWanted).reverse()) {
-      try {
-        return { key: object.key, ...(await this.#snapshots.read(object)) }
-      } catch (error) {
-        if (!(error instanceof StoreError && error.reason === 'damaged')) throw error
-        this.#options.host.logger.warn('restore: a snapshot is skipped', { error: error.message })
-      }
-    }
-    throw new RestoreError(`${this.#options.config.get('milena.remote.url')} has no usable snapshot of a cluster`)
+  async #read(): Promise<Restored> {
+    const { config, metadata } = this.#options
+    const points = await this.#snapshots.points()
+    const begun = restoreProgress(metadata.image)
+    const point = begun === null ? chosenPoint(points, config) : points.find(({ key }) => key === begun.key)
+    if (point === undefined) throw new RestoreError(`${begun?.key} is gone; begin anew with empty directories`)
+    return { point, snapshot: await this.#snapshots.read(point) }
+  }
+
+  /** Makes the restored state the newest point, on which the next ones build. Resolves to the number of markers. */
+  async #takeOver(lastMarker: string | null, { point, snapshot }: Restored): Promise<number> {
+    const { marker } = await this.#ownership(lastMarker).renew()
+    const timeMs = this.#options.host.clock.now()
+    const others = (await this.#snapshots.points()).filter(({ key }) => key !== point.key)
+    const inherited = [...others, point].toSorted((a, b) => (a.key < b.key ? -1 : 1))
+    const points = [
+      ...inherited.map((one) => ({ ...one, replacedMs: one.replacedMs ?? timeMs })),
+      { ...point, ...figuresOf(snapshot), id: idOf(marker), timeMs, replacedMs: null, pin: null },
+    ]
+    await this.#snapshots.write(marker, points, JSON.stringify(snapshot))
+    await this.#note(UNCONFIRMED, marker)
+    return Number(idOf(marker))
   }
 
   async #awaitSilence(marker: NonNullable<Awaited<ReturnType<Ownership['newest']>>>): Promise<void> {
@@ -140,99 +153,54 @@ export class Restore {
     throw new RestoreError(`the cluster ${marker.clusterId} still uses the bucket; stop all its nodes first`)
   }
 
-  async #note(step: RestoreStep | null, key: string): Promise<void> {
-    const value = step && `${step}:${key}`
+  #note(name: string, value: string | null): Promise<void> {
     const make = recordMaker(this.#options.controller.image)
-    await this.#append([
-      make('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name: RESTORING, value }),
-    ])
+    return this.#append([make('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name, value })])
   }
 
   async #append(records: readonly MetadataRecord[]): Promise<void> {
     const { controller, metadata } = this.#options
-    await controller.appendRestored(records)
-    if (!(await metadata.catchUp(CATCH_UP_MS))) throw new RestoreError('the metadata cannot be read back')
-  }
-
-  async #writeMetadata(snapshot: Snapshot): Promise<void> {
-    const { controller, config } = this.#options
-    const records = [...restoredRecords(snapshot, controller.image, config.nodeId)]
     for (let from = 0; from < records.length; from += RECORDS_PER_APPEND) {
-      await this.#append(records.slice(from, from + RECORDS_PER_APPEND))
+      await controller.appendRestored(records.slice(from, from + RECORDS_PER_APPEND))
+      if (!(await metadata.catchUp(CATCH_UP_MS))) throw new RestoreError('the metadata cannot be read back')
     }
   }
 
-  async #writeCatalog({ entries }: Snapshot): Promise<void> {
-    const { catalog, metadata } = this.#options
-    let changes: Change[] = []
-    let size = 0
-    for (const [name, key, value] of entries) {
-      const change = put({ name }, key, restoredValue(name, value, metadata.image.offset), ANY_REVISION)
-      const ownSize = Buffer.byteLength(`${name}${key}${change.json}`) + ENTRY_OVERHEAD
-      if (changes.length > 0 && size + ownSize > MAX_WRITE_SIZE) {
-        await catalog.write(changes)
-        changes = []
-        size = 0
-      }
-      changes.push(change)
-      size += ownSize
-    }
-    if (changes.length > 0) await catalog.write(changes)
+  async #writeSchemas(client: KafkaClient, { schemas, schemaTopic }: Snapshot): Promise<void> {
+    const { host, config, metadata } = this.#options
+    if (schemas) return await writeSchemas(client, schemas, host.logger)
+    if (schemaTopic === undefined || isMirrored(config.logConfigFor(schemaTopic))) return
+    const found = await new SchemaSaver(client, schemaTopic).save(metadata.image)
+    if (found !== null) await writeSchemas(client, { ...found, records: [] }, host.logger)
   }
 
-  /** An offset beyond the restored records would make its group skip the new ones. */
-  async #writeGroup(client: KafkaClient, { id, type, offsets }: SavedGroup): Promise<void> {
-    const { metadata, catalog } = this.#options
-    const restored = offsets.flatMap(([topic, partition, offset]) => {
-      const found = metadata.image.topics.byName(topic)
-      if (found?.partitions[partition] === undefined) return []
-      const endOffset = catalog.get(MANIFESTS, partitionKey(found.id, partition))?.value.endOffset ?? 0
-      return { topic, partition, offset: BigInt(Math.min(offset, endOffset)) }
-    })
-    const count = Math.floor(MAX_COMMIT_SIZE / (Buffer.byteLength(id) + OFFSET_OVERHEAD))
-    for (let from = 0; from < restored.length; from += count) {
-      await this.#commit(client, { id, type }, restored.slice(from, from + count))
-    }
-  }
-
-  async #commit(client: KafkaClient, group: GroupRef, offsets: readonly PartitionOffset[]): Promise<void> {
-    const { host, signal } = this.#options
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await setGroupOffsets(client, group, offsets)
-      } catch (error) {
-        if (!(error instanceof ClientError)) throw error
-        if (attempt === GROUP_ATTEMPTS) throw new RestoreError(`an offset cannot be written: ${error.message}`)
-        await sleep(host.timers, GROUP_RETRY_MS, signal)
-      }
-    }
-  }
-
-  #report({ topics, groups, schemas, omitted }: Snapshot, timeMs: number): void {
-    const { host, config } = this.#options
+  #report({ id, timeMs, completeMs }: RestorePoint, { topics, groups, partitions, schemas, omitted }: Snapshot): void {
+    const { logger } = this.#options.host
     const empty = topics
+      .filter(({ name }) => name !== schemas?.topic && !isInternalTopic(name))
+      .filter((topic) =>
+        Array.from({ length: topic.partitionCount }).some((_, at) => !partitions[partitionKey(topic.id, at)]),
+      )
       .map(({ name }) => name)
-      .filter((name) => name !== schemas?.topic)
-      .filter((name) => !isInternalTopic(name) && !isReservedTopic(name) && !config.logConfigFor(name).isTiered)
-    const counts = { topics: topics.length, groups: groups.length }
-    host.logger.info('restore: the cluster is restored', { ...counts, asOf: new Date(timeMs).toISOString() })
-    host.logger.warn('restore: records that were not uploaded, open transactions and the audit log are not restored')
+    const counts = { point: id, topics: topics.length, groups: groups.length }
+    logger.info('restore: the cluster is restored', { ...counts, asOf: new Date(timeMs).toISOString() })
+    if (completeMs !== timeMs) {
+      const completeAsOf = completeMs === null ? 'unknown' : new Date(completeMs).toISOString()
+      logger.warn('restore: some records and positions are of an earlier time', { completeAsOf })
+    }
     for (let from = 0; from < empty.length; from += MAX_NAMES_IN_LOG) {
       const names = empty.slice(from, from + MAX_NAMES_IN_LOG).join(',')
-      host.logger.warn('restore: topics that were not tiered are restored without their records', { topics: names })
+      logger.warn('restore: topics that were not saved are restored without their records', { topics: names })
     }
-    if (schemas?.isCut) host.logger.warn('restore: the newest schemas did not fit into the snapshot')
-    if (Object.keys(omitted).length > 0) host.logger.warn('restore: the snapshot has left these out', omitted)
+    if (schemas?.isCut) logger.warn('restore: the newest schemas did not fit into the snapshot')
+    if (Object.keys(omitted).length > 0) logger.warn('restore: the snapshot has left these out', omitted)
   }
 }
 
-/** The headers of a catalog record, and of its batch. */
-const ENTRY_OVERHEAD = 256
-
-/** Offsets of the old metadata log mean nothing in the new one, which has all restored topics at `metadataOffset`. */
-function restoredValue(kind: string, value: unknown, metadataOffset: number): unknown {
-  if (typeof value !== 'object' || value === null || !('metadataOffset' in value)) return value
-  if (kind !== MANIFESTS.name || !('generation' in value)) return { ...value, metadataOffset }
-  const fresh: Partial<Manifest> = { metadataOffset, generation: Number(value.generation) + GENERATION_GAP }
-  return { ...value, ...fresh }
+function checkSpace({ clock }: Host, { directories }: DownloadOptions['replicas'], snapshot: Snapshot): void {
+  const sizes = directories.map(({ space, path }) => space.reserveOf(path)?.recentFreeSize(clock.monotonic()))
+  const freeSize = sizes.reduce((all: number, size) => all + (size ?? Number.POSITIVE_INFINITY), 0)
+  const { downloadSize } = figuresOf(snapshot)
+  if (downloadSize <= freeSize) return
+  throw new RestoreError(`the records that are not tiered take ${downloadSize} bytes, but only ${freeSize} are free`)
 }

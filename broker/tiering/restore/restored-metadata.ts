@@ -1,12 +1,16 @@
 // The metadata records that bring a snapshot's topics, configs, ACLs, users and quotas back, on one broker.
 
 import { NOTES, notesText } from '../../../protocol/controller-notes.ts'
+import { AUDIT_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
+import { partitionKey } from '../../../storage/remote/manifest.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
 import { recordMaker } from '../../controller/decision.ts'
 import { newPartition } from '../../controller/placement.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { isMirrorConfig } from '../../metadata/mirrored-topics.ts'
 import { decodeRecord, type MetadataRecord } from '../../metadata/records.ts'
-import type { SavedTopic, Snapshot } from './snapshot.ts'
+import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
+import { differingDefaults } from '../points/topic-defaults.ts'
 
 /**
  * Clients that outlive the disaster know leader epochs and producer ids from after the snapshot. They ignore a leader
@@ -22,28 +26,44 @@ export function* restoredRecords(snapshot: Snapshot, image: MetadataImage, nodeI
   if (image.nextProducerId < nextProducerId) {
     yield make('ProducerIdsRecord', { brokerId: nodeId, brokerEpoch: image.brokers.get(nodeId)!.epoch, nextProducerId })
   }
-  for (const { name, id } of snapshot.topics) {
+  // The cluster creates these two when it needs them, and gives them the configs of that time.
+  const isLeftOut = ({ name, id }: SavedTopic) =>
+    (name === AUDIT_TOPIC || name === MOVES_TOPIC) && !(partitionKey(id, 0) in snapshot.partitions)
+  const topics = snapshot.topics.filter((topic) => !isLeftOut(topic))
+  const names = new Set(topics.map(({ name }) => name))
+  for (const { name, id } of topics) {
     if (image.topics.byId(id) === undefined) yield make('TopicRecord', { name, topicId: id })
   }
   for (const { type: resourceType, name: resourceName, values } of snapshot.configs) {
+    if (resourceType === RESOURCE.topic && !names.has(resourceName)) continue
     // The saved schemas get other offsets than at a mirror's source, so their topic becomes an ordinary one.
     const isUnlinked = resourceType === RESOURCE.topic && resourceName === snapshot.schemas?.topic
     for (const [name, value] of values) {
       if (!(isUnlinked && isMirrorConfig(name))) yield make('ConfigRecord', { resourceType, resourceName, name, value })
     }
   }
-  for (const topic of snapshot.topics) yield* partitionRecords(topic, image, nodeId)
+  for (const topic of topics) yield* partitionRecords(topic, image, nodeId)
   for (const [key, bytes] of snapshot.records) {
     if (image.keyedRecords.get(key) === undefined) yield decodeRecord(Buffer.from(bytes, 'base64'))
   }
 }
 
+/** Gives each topic the inherited settings that it would lose here. `config` has the restored cluster's configs. */
+export function* inheritedSettings({ defaults }: Snapshot, image: MetadataImage, config: BrokerConfig) {
+  for (const { values, topicIds } of defaults) {
+    const topics = topicIds.flatMap((id) => image.topics.byId(id)?.name ?? []).filter((name) => !isInternalTopic(name))
+    for (const [name, value] of differingDefaults(values, config)) {
+      for (const resourceName of topics.filter((topic) => !image.configs.of(RESOURCE.topic, topic).has(name))) {
+        yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName, name, value })
+      }
+    }
+  }
+}
+
 function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number): Generator<MetadataRecord> {
   const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
-  if (replicationFactor > 1) {
-    const value = notesText({ restoredReplicas: replicationFactor })
-    yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: name, name: NOTES, value })
-  }
+  const value = notesText({ isRestored: true, restoredReplicas: replicationFactor > 1 ? replicationFactor : undefined })
+  yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: name, name: NOTES, value })
   for (let index = image.topics.byId(id)?.partitions.length ?? 0; index < partitionCount; index++) {
     yield newPartition({ image }, id, index, [nodeId], leaderEpoch + EPOCH_GAP)
   }

@@ -109,6 +109,8 @@ t.test('a check changes nothing here, and a whole move changes nothing at the so
 t.test('configs: the check names the share groups, whose configs stay behind', async (t) => {
   const world = await Mirrored.with({ sourceProperties: { 'share.coordinator.state.topic.num.partitions': '1' } })
   await world.source.create('jobs')
-  await world.source.run(setGroupOffsets, { id: 'workers', type: 'share' }, [{ topic: 'jobs', partition: 0, offset: 0n }])
+  await world.source.run(setGroupOffsets, { id: 'workers', type: 'share' }, [
+    { topic: 'jobs', partition: 0, offset: 0n },
+  ])
   t.match(messagesOf(await check(world)), /^warning groups: the configs of share groups .*: workers$/m)
 })

@@ -108,8 +108,8 @@ t.test('a cold read behind a page takes three requests, also after a restart', a
   await cluster.restart(1)
   await cluster.until(() => cluster.partition?.isLeader === true)
   const before = cluster.bucket.counts.get
-  const { read } = await (await cluster.client()).fetch(TOPIC, 41, { maxWaitMs: 0 })
-  t.equal(read.at(-1)?.offset, 41)
+  const { read } = await (await cluster.client()).fetch(TOPIC, 11, { maxWaitMs: 0 })
+  t.equal(read.at(-1)?.offset, 11)
   t.ok(cluster.bucket.counts.get - before <= 3 + 1, 'and the first request of the read-ahead')
   t.strictSame(await cluster.consume(), cluster.written)
 })

@@ -110,7 +110,7 @@ for (const [name, properties] of Object.entries({ with: TIERING, without: WITHOU
       if (some.length > 0) await cluster.ack(group, some)
       received.push(...bodies(some))
     }
-    t.strictSame(received, [2, 3, 4], 'the last acknowledgement lies above the stored start offset')
+    t.strictSame(received, [3, 4])
   })
 }
 

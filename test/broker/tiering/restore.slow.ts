@@ -1,5 +1,6 @@
 // A cluster comes back from its bucket after the loss of every node.
 
+import { gunzipSync } from 'node:zlib'
 import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
@@ -21,13 +22,11 @@ const GROUPS = [
   { id: 'workers', type: 'share' },
 ] as const
 
-/** Three records are tiered, and two more are only on disk. Both groups are past the third. */
+/** Three records are tiered, and two more are only on disk. The second group is set past the third. */
 async function filled(configs = {}, replicas = [1], properties = {}) {
   const cluster = await TieredCluster.start({ ...EAGER, ...configs }, replicas, properties)
   const { simulation } = cluster.nodes
   await cluster.tier(1, 2)
-  await cluster.configure({ 'milena.remote.max.delay.ms': '600000', 'local.retention.ms': '600000' })
-  await cluster.produce(2)
   const client = await cluster.client(1)
   await client.createTopic('plain')
   const credential = { name: 'ada', mechanism: 1, iterations: 4096, salt: Buffer.from('salt') }
@@ -39,6 +38,9 @@ async function filled(configs = {}, replicas = [1], properties = {}) {
     const offsets = [{ topic: TOPIC, partition: 0, offset: BigInt(2 + 2 * index) }]
     await simulation.complete(setGroupOffsets(admin, group, offsets))
   }
+  await cluster.run(2000)
+  await cluster.configure({ 'milena.remote.max.delay.ms': '600000', 'local.retention.ms': '600000' })
+  await cluster.produce(2)
   await cluster.run(2000)
   return cluster
 }
@@ -61,7 +63,12 @@ function schemasOf({ nodes }: TieredCluster) {
 }
 
 const hasInBucket = ({ bucket }: TieredCluster, text: string) =>
-  [...bucket.objects.values()].some((bytes) => Buffer.from(bytes).includes(text))
+  [...bucket.objects.values()]
+    .map((bytes) => Buffer.from(bytes))
+    .some((bytes) => {
+      const isPlainSnapshot = bytes.includes('"key":null')
+      return (isPlainSnapshot ? gunzipSync(bytes.subarray(bytes.indexOf('\n') + 1)) : bytes).includes(text)
+    })
 
 t.test('topics, keys, users and offsets come back, and the replicas grow again as nodes join', async (t) => {
   const properties = { 'offsets.topic.replication.factor': '3' }
@@ -96,7 +103,7 @@ t.test('without a master key, secrets stay out of the bucket, and the restore sa
   t.match(cluster.nodes.log(1), /the snapshot has left these out access-key=1/)
 })
 
-t.test("the registry's topic comes back as compaction would leave it", async (t) => {
+t.test("the registry's topic comes back, and skips the ids that may have been issued since", async (t) => {
   const lost = await TieredCluster.start(EAGER, [1, 2, 3])
   await lost.tier(1)
   const admin = lost.nodes.localClient(1).as(BROKER)
@@ -118,8 +125,15 @@ t.test("the registry's topic comes back as compaction would leave it", async (t)
   const cluster = lost.afterDisaster()
   await cluster.restart(1, RESTORE)
   const ids = [7, 1_000_007].map(highestIdRecord).map(({ key, value }) => `${key}=${value}`)
-  t.strictSame(await schemasOf(cluster), ['c=kept', 'b=null', 'a=second', ...ids])
-  t.match(cluster.nodes.log(1), /a schema is too large for its topic topic=_schemas key=large/)
+  t.strictSame(await schemasOf(cluster), [
+    'a=first',
+    'b=deleted',
+    `large=${'x'.repeat(5000)}`,
+    'c=kept',
+    'b=null',
+    'a=second',
+    ...ids,
+  ])
   t.notMatch(cluster.nodes.log(1), /restored without their records/)
 })
 
@@ -134,7 +148,7 @@ t.test("snapshots go on with the last schemas while the registry's topic has no 
   await lost.run(20_000)
   await lost.tier(1)
   await lost.run(10_000)
-  t.match(lost.nodes.log(1) + lost.nodes.log(2), /the schemas cannot be read for the snapshot/)
+  t.match(lost.nodes.log(1) + lost.nodes.log(2), /restore points lack .*_schemas-0/)
 
   const cluster = lost.afterDisaster()
   await cluster.restart(1, RESTORE)
@@ -198,6 +212,7 @@ t.test('a group comes back whose offsets do not fit into one batch', async (t) =
   const group = { id: 'g'.repeat(30_000), type: 'classic' } as const
   const offsets = Array.from({ length: 40 }, (_, partition) => ({ topic: 'wide', partition, offset: 0n }))
   const asBroker = ({ nodes }: TieredCluster) => nodes.localClient(1).as(BROKER)
+  await lost.configure(EAGER)
   await (await lost.client()).createTopic('wide', offsets.length)
   for (const one of offsets) await lost.nodes.simulation.complete(setGroupOffsets(asBroker(lost), group, [one]))
   await lost.run(2000)

@@ -6,8 +6,8 @@ import { Catalog } from '../../../broker/coordinator/catalog/catalog.ts'
 import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import { MasterKey } from '../../../broker/security/encryption/master-key.ts'
 import { MANIFESTS } from '../../../broker/tiering/context.ts'
-import type { Snapshot } from '../../../broker/tiering/restore/snapshot.ts'
-import { SnapshotStore } from '../../../broker/tiering/restore/snapshot-store.ts'
+import type { Snapshot } from '../../../broker/tiering/points/snapshot.ts'
+import { SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
 import {
   decodeHead,
   type Extent,
@@ -77,8 +77,8 @@ export class BucketAudit {
   }
 
   get #savedManifests(): Map<string, Manifest> {
-    const entries = this.#newest?.snapshot.entries.filter(([kind]) => kind === MANIFESTS.name) ?? []
-    return new Map(entries.map(([, key, value]) => [key, value as Manifest]))
+    const saved = Object.entries(this.#newest?.snapshot.partitions ?? {})
+    return new Map(saved.flatMap(([key, { tier }]) => (tier === undefined ? [] : [[key, tier]])))
   }
 
   async #onManifest(key: string, entry: Entry<Manifest>): Promise<void> {
@@ -94,7 +94,7 @@ export class BucketAudit {
     this.#cluster.note(`the bucket gets ${key}`)
     if (key <= (this.#newest?.key ?? '')) return
     const store = new SnapshotStore(this.#cluster.clientHost, { get: async () => bytes }, this.#master)
-    const { snapshot } = await store.read({ key, size: bytes.length })
+    const snapshot = await store.read({ key, size: bytes.length })
     this.#newest = { key, snapshot }
     this.#checkSnapshot()
   }

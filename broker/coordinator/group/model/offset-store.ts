@@ -74,6 +74,20 @@ export class OffsetStore {
     return this.#openTransactions.has(groupId)
   }
 
+  /** The offsets that would count if their transactions committed now, in the order of the log. */
+  pendingOf(groupId: string): { producerId: bigint; topic: string; partition: number; value: CommittedOffset }[] {
+    const all = [...(this.#openTransactions.get(groupId) ?? [])].flatMap((producerId) =>
+      [...(this.#pending.get(producerId)?.groups.get(groupId) ?? [])].flatMap(([topic, partitions]) =>
+        Array.from(partitions, ([partition, value]) => ({ producerId, topic, partition, value })),
+      ),
+    )
+    return all
+      .filter(
+        ({ topic, partition, value }) => value.recordOffset > (this.get(groupId, topic, partition)?.recordOffset ?? -1),
+      )
+      .sort((one, other) => one.value.recordOffset - other.value.recordOffset)
+  }
+
   /** Whether an open transaction may yet change the offset. */
   isUnstable(groupId: string, topic: string, partition: number): boolean {
     const producers = this.#openTransactions.get(groupId)

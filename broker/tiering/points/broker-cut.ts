@@ -1,0 +1,151 @@
+// One broker's part of a cut. Every broker has taken a step before any takes the next:
+//
+//   positions   read the coordinators' state, and hold back the commit of their later writes
+//   records     note the end of each log
+//   release     let the coordinators go on, and upload
+//
+// No position is then ahead of the records. A transaction that is decided after the first step has no marker below the
+// cut, because its markers follow the commit of its decision. Appends to topics never wait.
+
+import type { Timer } from '../../../host/host.ts'
+import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
+import { partitionKey } from '../../../storage/remote/manifest.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import { messageOf, type TieringContext } from '../context.ts'
+import type { TieredLeader } from '../tiered-leader.ts'
+import { CUT_STEPS, type CutPlan, type CutReport, type PartitionReport } from './calls.ts'
+import type { Copier } from './copier.ts'
+import { PartitionCut } from './partition-cut.ts'
+import { type Coordinators, type CutPositions, readPositions } from './positions.ts'
+import { topicDefaultsOf } from './topic-defaults.ts'
+
+/** If the keeper fails between the steps, the coordinators go on after this time, and the cut is void. */
+export const MAX_HOLD_MS = 2000
+
+export interface BrokerParts {
+  readonly context: TieringContext
+  readonly copier: Copier
+  readonly coordinators: Coordinators
+  readonly replicas: Pick<ReplicaManager, 'partition' | 'partitionById' | 'partitions'>
+  readonly tieredLeaders: ReadonlyMap<Partition, TieredLeader>
+}
+
+export class BrokerCut {
+  readonly #parts: BrokerParts
+  readonly #plan: CutPlan
+  readonly #copied: ReadonlySet<string>
+  /** The partitions of the plan that this broker leads. They are selected before anything is held. */
+  readonly #planned: readonly Partition[]
+  readonly #ending = new AbortController()
+  readonly #report = Promise.withResolvers<Uint8Array | null>()
+  readonly #releases: (() => void)[] = []
+  readonly #cuts: PartitionCut[] = []
+  readonly #partitions: Record<string, PartitionReport> = {}
+  #positions: CutPositions | null = null
+  #stepCount = 0
+  #timer: Timer | null = null
+
+  constructor(parts: BrokerParts, plan: CutPlan) {
+    this.#parts = parts
+    this.#plan = plan
+    this.#copied = new Set(plan.copied)
+    const ids = new Set([...plan.copied, ...plan.tiered])
+    this.#planned = [...parts.replicas.partitions()].filter(({ isLeader, topicId }) => isLeader && ids.has(topicId))
+  }
+
+  /** The encoded `CutReport`, or null if the cut is void. */
+  get report(): Promise<Uint8Array | null> {
+    return this.#report.promise
+  }
+
+  /** Returns false if the cut is void. A repeated step changes nothing. */
+  advance(step: string): boolean {
+    if (step === CUT_STEPS[this.#stepCount - 1]) return !this.#ending.signal.aborted
+    if (this.#ending.signal.aborted || step !== CUT_STEPS[this.#stepCount]) return false
+    this.#stepCount++
+    if (step === 'positions') this.#holdPositions()
+    for (const partition of this.#planned) if (this.#stepOf(partition) === step) this.#cut(partition)
+    if (step === 'release') {
+      this.#release()
+      void this.#upload()
+    }
+    return true
+  }
+
+  end(): void {
+    this.#ending.abort(new Error('its uploads have not caught up'))
+    this.#release()
+    for (const cut of this.#cuts) cut.end()
+    this.#report.resolve(null)
+  }
+
+  /** The movers' progress is a position. The schemas come last, so that they include that of every saved record. */
+  #stepOf({ topic }: Partition): (typeof CUT_STEPS)[number] {
+    if (topic === MOVES_TOPIC) return 'positions'
+    return topic === this.#parts.context.config.get('milena.registry.topic') ? 'release' : 'records'
+  }
+
+  #holdPositions(): void {
+    const { context, coordinators, replicas } = this.#parts
+    this.#timer = context.host.timers.after(MAX_HOLD_MS, () => this.end())
+    const hold = (topic: string, index: number): void => {
+      const partition = replicas.partition(topic, index)
+      if (!partition?.leader) return
+      this.#releases.push(partition.leader.holdCommits())
+      if (isKafkaInternalTopic(topic)) this.#partitions[keyOf(partition)] = { leaderEpoch: partition.leaderEpoch }
+    }
+    hold(MOVES_TOPIC, 0)
+    this.#positions = readPositions(coordinators, hold)
+  }
+
+  #cut(partition: Partition): void {
+    if (!partition.isLeader) return
+    const { context, copier, tieredLeaders } = this.#parts
+    let problem = 'its uploads have not caught up'
+    try {
+      const parts = { context, copier, plan: this.#plan, signal: this.#ending.signal }
+      this.#cuts.push(new PartitionCut(parts, partition, tieredLeaders.get(partition)))
+    } catch (error) {
+      problem = messageOf(error)
+    }
+    this.#partitions[keyOf(partition)] = { leaderEpoch: partition.leaderEpoch, problem }
+  }
+
+  #release(): void {
+    this.#timer?.cancel()
+    for (const release of this.#releases.splice(0)) release()
+  }
+
+  async #upload(): Promise<void> {
+    const { context, copier } = this.#parts
+    const { host, config, metadata, syncCatalog } = context
+    const known = { metadataOffset: metadata.image.offset, defaults: topicDefaultsOf(config) }
+    const finish = (): void => {
+      if (this.#ending.signal.aborted) return
+      const report: CutReport = { ...known, positions: this.#positions!, partitions: this.#partitions }
+      this.#report.resolve(Buffer.from(JSON.stringify(report)))
+      this.end()
+    }
+    this.#timer = host.timers.after(this.#plan.limitMs, finish)
+    // If the time does not suffice for all, the copies that have waited longest come first.
+    const revisionOf = ({ partition }: PartitionCut) => copier.stored(partition)?.revision ?? -1
+    const cuts = this.#cuts.toSorted((a, b) => revisionOf(a) - revisionOf(b))
+    await Promise.all(cuts.map((cut) => this.#save(cut, syncCatalog())))
+    finish()
+  }
+
+  async #save(cut: PartitionCut, catalogSync: Promise<void>): Promise<void> {
+    const key = keyOf(cut.partition)
+    const { leaderEpoch } = this.#partitions[key]!
+    try {
+      await catalogSync
+      this.#partitions[key] = { leaderEpoch, ...(await cut.save(this.#copied.has(cut.partition.topicId))) }
+    } catch (error) {
+      this.#partitions[key] = { leaderEpoch, problem: messageOf(error) }
+    }
+    cut.end()
+  }
+}
+
+const keyOf = ({ topicId, index }: Partition): string => partitionKey(topicId, index)

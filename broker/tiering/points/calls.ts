@@ -1,0 +1,62 @@
+// The calls with which the keeper of the bucket takes a cut through all brokers. Plans and reports are UTF-8 JSON.
+
+import { array, bool, bytes, float64, int32, string, uuid, versions } from '../../../protocol/schema.ts'
+import { privateCall } from '../../network/peers/private-calls.ts'
+import type { CutPositions } from './positions.ts'
+import type { SavedPartition } from './snapshot.ts'
+import type { TopicDefaults } from './topic-defaults.ts'
+
+const V0 = versions(0, 0, { flexible: 0 })
+
+export interface CutPlan {
+  /** The ids of the topics, as in `Scope`. */
+  readonly copied: readonly string[]
+  readonly tiered: readonly string[]
+  /** A tiered partition uploads up to the cut if its milena.remote.max.delay.ms is at most this. null means always. */
+  readonly waitedMs: number | null
+  /** The cluster has a master key, so copies are encrypted. */
+  readonly isSealed: boolean
+  /** How long the uploads may take. */
+  readonly limitMs: number
+}
+
+export interface PartitionReport {
+  readonly leaderEpoch: number
+  /** Absent for a coordinator's partition, and if the records below the cut are not all in the bucket. */
+  readonly saved?: SavedPartition
+  /** The catalog's revisions of the manifests in `saved`. */
+  readonly revisions?: { readonly tier: number; readonly copy: number }
+  /** Why the partition is not saved. Absent if its uploads are merely not due. */
+  readonly problem?: string
+}
+
+export interface CutReport {
+  readonly metadataOffset: number
+  readonly defaults: TopicDefaults
+  readonly positions: CutPositions
+  /** By `partitionKey`. */
+  readonly partitions: Readonly<Record<string, PartitionReport>>
+}
+
+export const CUT_STEPS = ['positions', 'records', 'release'] as const
+
+/** Ends any earlier cut. */
+export const PrepareCut = privateCall('PrepareCut', V0, { id: string(), plan: bytes() }, { isValid: bool() })
+
+export const AdvanceCut = privateCall('AdvanceCut', V0, { id: string(), step: string() }, { isValid: bool() })
+
+/** Waits a moment for the report. Its `size` is 0 until the uploads have ended. */
+export const ReadCut = privateCall(
+  'ReadCut',
+  V0,
+  { id: string(), position: int32() },
+  { isValid: bool(), size: int32(), part: bytes() },
+)
+
+/** The newest restore point has these tiered records, so they may leave the disk. */
+export const NoteSaved = privateCall(
+  'NoteSaved',
+  V0,
+  { partitions: array({ topicId: uuid(), index: int32(), endOffset: float64() }) },
+  {},
+)

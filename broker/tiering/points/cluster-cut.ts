@@ -1,0 +1,90 @@
+// Leads all brokers through the steps of a cut (broker-cut.ts), and gathers their reports. A broker that fails is left
+// out, and the others go on.
+
+import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import { partitionKey } from '../../../storage/remote/manifest.ts'
+import { takesCuts } from '../../metadata/features.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { COPIES, MANIFESTS, type TieringContext } from '../context.ts'
+import { MAX_HOLD_MS } from './broker-cut.ts'
+import { AdvanceCut, CUT_STEPS, type CutPlan, type CutReport, NoteSaved, PrepareCut, ReadCut } from './calls.ts'
+import { type Scope, scopeOf } from './scope.ts'
+import { type ClusterState, type Snapshot, stateOf } from './snapshot.ts'
+
+const CALL_TIMEOUT_MS = 3000
+/** Two steps may time out before the other brokers' holds end. */
+const STEP_TIMEOUT_MS = MAX_HOLD_MS * 0.4
+const POLL_MS = 250
+
+export interface ClusterCut {
+  readonly timeMs: number
+  /** These three were read right after the cut, so they have every topic and key that its records need. */
+  readonly image: MetadataImage
+  readonly scope: Scope
+  readonly state: ClusterState
+  /** By broker. */
+  readonly reports: ReadonlyMap<number, CutReport>
+  /** The manifests' revisions before the cut. Objects that only an earlier one refers to may have been deleted. */
+  readonly minRevisions: Readonly<Record<'tier' | 'copy', ReadonlyMap<string, number>>>
+}
+
+/** `keepAlive` is called while the uploads last. Rejects as it does, and with CatalogUnavailable. */
+export async function takeCut(
+  context: TieringContext,
+  options: Omit<CutPlan, 'copied' | 'tiered'>,
+  keepAlive: () => Promise<void>,
+): Promise<ClusterCut> {
+  const { host, calls, catalog, metadata } = context
+  const revisionsOf = (entries: readonly { key: string; revision: number }[]) =>
+    new Map(entries.map(({ key, revision }) => [key, revision]))
+  const minRevisions = { tier: revisionsOf(catalog.list(MANIFESTS)), copy: revisionsOf(catalog.list(COPIES)) }
+  const { copied, tiered } = scopeOf(context)
+  const plan: CutPlan = { ...options, copied: copied.map(({ id }) => id), tiered: tiered.map(({ id }) => id) }
+  const id = randomUuid(host.random)
+  const running = [...metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
+  let brokerIds = running.filter(takesCuts).map((broker) => broker.id)
+  const askAll = async (ask: (brokerId: number) => Promise<{ isValid: boolean } | null>): Promise<void> => {
+    const responses = await Promise.all(brokerIds.map(ask))
+    brokerIds = brokerIds.filter((_, at) => responses[at]?.isValid)
+  }
+  const encoded = Buffer.from(JSON.stringify(plan))
+  await askAll((to) => calls.toBroker(to, PrepareCut, { id, plan: encoded }, CALL_TIMEOUT_MS))
+  const timeMs = host.clock.now()
+  for (const step of CUT_STEPS) await askAll((to) => calls.toBroker(to, AdvanceCut, { id, step }, STEP_TIMEOUT_MS))
+
+  const [isCurrent] = await Promise.all([metadata.catchUp(CALL_TIMEOUT_MS), catalog.sync()])
+  const { image } = metadata
+  const known = { timeMs, image, scope: scopeOf(context), state: stateOf(image, catalog, plan.isSealed), minRevisions }
+  const reports = new Map<number, CutReport>()
+  const reading = Promise.all(brokerIds.map((from) => readReport(context, from, id)))
+  while ((await Promise.race([reading, sleep(host.timers, POLL_MS)])) === undefined) await keepAlive()
+  for (const [at, report] of (await reading).entries()) if (report !== null) reports.set(brokerIds[at]!, report)
+  // The image must show every election that came before the cut. Without a controller, the brokers vouch for that.
+  const agreeing = [...reports.values()].filter(({ metadataOffset }) => metadataOffset <= image.offset)
+  return { ...known, reports: isCurrent || agreeing.length === running.length ? reports : new Map() }
+}
+
+async function readReport({ calls }: TieringContext, brokerId: number, id: string): Promise<CutReport | null> {
+  const parts: Buffer[] = []
+  for (let position = 0; ; ) {
+    const response = await calls.toBroker(brokerId, ReadCut, { id, position }, CALL_TIMEOUT_MS)
+    if (!response?.isValid) return null
+    parts.push(Buffer.from(response.part))
+    position += response.part.length
+    if (position > 0 && position === response.size) return JSON.parse(Buffer.concat(parts).toString())
+  }
+}
+
+/** Lets the tiered records of the newest restore point leave the disks. A leader that misses it hears the next time. */
+export function announce({ calls, metadata: { image } }: TieringContext, snapshot: Snapshot): void {
+  const saved = [...image.topics.values()].flatMap(({ id: topicId, partitions }) =>
+    partitions.flatMap(({ leader }, index) => {
+      const tier = snapshot.partitions[partitionKey(topicId, index)]?.tier
+      return tier === undefined || leader < 0 ? [] : { leader, topicId, index, endOffset: tier.endOffset }
+    }),
+  )
+  for (const [leader, partitions] of Map.groupBy(saved, (one) => one.leader)) {
+    void calls.toBroker(leader, NoteSaved, { partitions }, CALL_TIMEOUT_MS)
+  }
+}

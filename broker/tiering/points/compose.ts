@@ -1,0 +1,143 @@
+// Makes the next snapshot from a cut and the snapshot before it. If the cut lacks a partition, everything that does not
+// depend on that partition is saved all the same, and the rest stays as it was:
+//
+//   a partition is missing ──▶ partitions with new transactions stay, because those may have records or offsets there
+//   some records stay      ──▶ all positions stay, because a group's output may be among those records
+//
+// So every snapshot has the transactions of one complete cut, and no position that is ahead of its records.
+
+import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
+import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
+import { delayTargetOf } from '../../metadata/derived-topics.ts'
+import { takesCuts } from '../../metadata/features.ts'
+import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
+import type { ClusterCut } from './cluster-cut.ts'
+import { mergedPositions, type Positions, settledPositions } from './positions.ts'
+import { type SavedPartition, type Snapshot, tierAlone } from './snapshot.ts'
+import { longestKeeping, type TopicDefaults } from './topic-defaults.ts'
+
+export interface Composed {
+  readonly snapshot: Snapshot
+  readonly isComplete: boolean
+  /** For each partition that has failed, its name and the reason. */
+  readonly problems: readonly string[]
+}
+
+interface Part {
+  readonly topic: string
+  readonly index: number
+  readonly key: string
+  readonly isMissing: boolean
+  readonly saved?: SavedPartition | undefined
+  readonly problem?: string | undefined
+}
+
+export interface Known {
+  readonly previous: Snapshot | null
+  /** The catalog's present manifest of a tiered partition. */
+  readonly tierOf: (key: string) => Manifest | undefined
+  readonly defaults: TopicDefaults
+  readonly schemaTopic: string
+}
+
+export function compose(cut: ClusterCut, known: Known): Composed {
+  const { image, scope, state } = cut
+  const { previous, schemaTopic } = known
+  const partsOf = (topics: readonly TopicImage[]) =>
+    topics.flatMap((topic) => topic.partitions.map((partition, index) => partOf(cut, topic, index, partition)))
+  const logs = partsOf([...scope.copied, ...scope.tiered])
+  const coordinators = partsOf([...image.topics.values()].filter(({ name }) => isKafkaInternalTopic(name)))
+  const missing = [...logs, ...coordinators].filter(({ isMissing }) => isMissing)
+  const saved = missing.length === 0 ? complete(cut, logs) : partial(cut, logs, known)
+  const hasSchemas = logs.every(({ topic, key }) => topic !== schemaTopic || key in saved.partitions)
+  const schemas = hasSchemas ? null : (previous?.schemas ?? null)
+  return {
+    snapshot: { ...state, ...saved, ...defaultsOf(cut, known), schemaTopic, schemas },
+    isComplete: missing.length === 0,
+    problems: missing.flatMap(({ topic, index, problem }) => (problem ? `${topic}-${index}: ${problem}` : [])),
+  }
+}
+
+function partOf(cut: ClusterCut, { id, name: topic }: TopicImage, index: number, state: PartitionImage): Part {
+  const key = partitionKey(id, index)
+  const failed = (problem: string | undefined): Part => ({ topic, index, key, isMissing: true, problem })
+  const broker = cut.image.brokers.get(state.leader)
+  if (broker === undefined) return failed('it has no leader')
+  if (!takesCuts(broker)) return failed(`broker ${broker.id} runs an earlier release, or has no bucket`)
+  const report = cut.reports.get(broker.id)?.partitions[key]
+  if (report?.leaderEpoch !== state.leaderEpoch) return failed(`broker ${broker.id} has not responded for it`)
+  const { saved, revisions, problem } = report
+  if (saved === undefined && !isKafkaInternalTopic(topic)) return failed(problem)
+  const isOutdated = (kind: 'tier' | 'copy') =>
+    saved?.[kind] && revisions![kind] < (cut.minRevisions[kind].get(key) ?? 0)
+  if (isOutdated('tier') || isOutdated('copy')) return failed(`broker ${broker.id} lags behind the catalog`)
+  return { topic, index, key, isMissing: false, saved }
+}
+
+type Saved = Positions & Pick<Snapshot, 'partitions'>
+
+function complete({ reports }: ClusterCut, logs: readonly Part[]): Saved {
+  const positions = Array.from(reports.values(), (report) => report.positions)
+  const decided = Map.groupBy(
+    positions.flatMap(({ commits }) => commits),
+    ([, topic, index]) => `${topic}/${index}`,
+  )
+  const entries = logs.map(({ topic, index, key, saved }) => {
+    const commits = decided.get(`${topic}/${index}`)?.map(([producerId]) => producerId)
+    return [key, { ...saved!, ...(commits && { commits }) }] as const
+  })
+  return { partitions: Object.fromEntries(entries), ...settledPositions(positions) }
+}
+
+function partial({ image, reports }: ClusterCut, logs: readonly Part[], { previous, tierOf }: Known): Saved {
+  // While a broker of an earlier release is registered, records leave the disk as soon as they are uploaded.
+  const takesAllUploads = ![...image.brokers.values()].every(takesCuts)
+  const partitions: Record<string, SavedPartition> = {}
+  let hasAllRecords = true
+  // An inlet drops the records that have moved on, so its start is a position too.
+  const isPosition = ({ topic }: Part) => topic === MOVES_TOPIC || delayTargetOf(image.configs, topic) !== null
+  const candidates = logs.map((part) => {
+    const before = previous?.partitions[part.key]
+    const tier = tierOf(part.key)
+    const newer = part.saved ?? (tier && tier.endOffset >= (before?.endOffset ?? 0) ? tierAlone(tier) : undefined)
+    const transactionalEnd = Math.max(newer?.tier?.transactionalEnd ?? 0, newer?.copy?.transactionalEnd ?? 0)
+    const hasTransactions = before?.hasOpenTransaction || transactionalEnd > (before?.endOffset ?? 0)
+    const isNewer = newer !== undefined && (!hasTransactions || (takesAllUploads && tier !== undefined))
+    hasAllRecords &&= isNewer && !part.isMissing
+    return { part, before, next: isNewer ? newer : before }
+  })
+  for (const { part, before, next } of candidates) {
+    const chosen = hasAllRecords || !isPosition(part) ? next : before
+    if (chosen !== undefined) partitions[part.key] = chosen
+  }
+  const isSame = new Set(
+    previous?.topics.filter(({ id }) => image.topics.byId(id)).flatMap(({ id, name }) => [id, name]),
+  )
+  const earlier: Positions = {
+    groups: (previous?.groups ?? []).map((one) => ({
+      ...one,
+      offsets: one.offsets.filter(([name]) => isSame.has(name)),
+    })),
+    shares: (previous?.shares ?? []).filter(({ topicId }) => isSame.has(topicId)),
+  }
+  const later = hasAllRecords ? Array.from(reports.values(), ({ positions }) => positions) : []
+  return { partitions, ...mergedPositions([earlier, ...later]) }
+}
+
+function defaultsOf({ image, reports, state }: ClusterCut, known: Known): Pick<Snapshot, 'defaults'> {
+  const earlier = new Map(
+    known.previous?.defaults.flatMap(({ topicIds, values }) => topicIds.map((id) => [id, values])),
+  )
+  const texts = new Map<TopicDefaults, string>()
+  const textOf = ({ id }: { id: string }): string => {
+    const leaders = new Set(image.topics.byId(id)!.partitions.map(({ leader }) => leader))
+    const all = [...leaders].map((leader) => reports.get(leader)?.defaults ?? earlier.get(id) ?? known.defaults)
+    const values = longestKeeping(all) ?? known.defaults
+    if (!texts.has(values)) texts.set(values, JSON.stringify(values))
+    return texts.get(values)!
+  }
+  const groups = [...Map.groupBy(state.topics, textOf)]
+  return {
+    defaults: groups.map(([text, topics]) => ({ values: JSON.parse(text), topicIds: topics.map(({ id }) => id) })),
+  }
+}

@@ -1,0 +1,135 @@
+// Brings the backup copies of the partitions that this broker leads up to a cut (storage/remote/backup-copy.ts).
+//
+// A copy holds only committed records, and each change is a conditional write to the catalog. So it needs no owner: any
+// leader whose log continues the copy extends it, and any other begins a new one. Restore points keep the old copy.
+
+import { KEY_SIZE } from '../../../host/aes-gcm.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
+import { type BackupCopy, copyPrefixOf, sealSegment } from '../../../storage/remote/backup-copy.ts'
+import { emptyManifest, FORMAT, partitionKey, sizeOf, withStart } from '../../../storage/remote/manifest.ts'
+import { buildSegment, type SourceLog } from '../../../storage/remote/segment-builder.ts'
+import { ABSENT, type Entry, put } from '../../coordinator/catalog/entries.ts'
+import type { Partition, ReadableLog } from '../../replication/partition.ts'
+import { COPIES, type TieringContext } from '../context.ts'
+import { putSegment } from '../upload.ts'
+
+/** Most copies grow by little, so more of them upload at once than tiered partitions do, in smaller segments. */
+const PARALLEL_UPLOADS = 16
+const SEGMENT_SIZE = 4 * 1024 * 1024
+/** A compacted log is copied again when its copy is larger than twice the log by this much. */
+const MIN_WASTED_SIZE = 1024 * 1024
+/** After this time it is also copied again if compaction has removed anything, which erases those records. */
+const MAX_COMPACTED_AGE_MS = 7 * 24 * 3_600_000
+const ID_BYTES = 8
+
+export interface CopyRequest {
+  readonly partition: Partition
+  readonly startOffset: number
+  readonly endOffset: number
+  readonly isSealed: boolean
+  /** Throws if the leadership has ended, after which the log may have been truncated. */
+  checkLeader(): void
+  /** Aborts when the cut ends. What has been uploaded by then serves the next cut. */
+  readonly signal: AbortSignal
+}
+
+export class Copier {
+  readonly #context: TieringContext
+  readonly #uploads = new Semaphore(PARALLEL_UPLOADS)
+  readonly #turns = new WeakMap<Partition, Semaphore>()
+  /** The copy that was begun from a log, and the log's `purgedOffset` at that time. */
+  readonly #begun = new WeakMap<ReadableLog, { readonly id: string; readonly purgedOffset: number }>()
+
+  constructor(context: TieringContext) {
+    this.#context = context
+  }
+
+  /** Resolves to undefined for an empty range. */
+  async copy(request: CopyRequest): Promise<Entry<BackupCopy> | undefined> {
+    const { partition, startOffset, endOffset } = request
+    const turns = this.#turns.get(partition) ?? new Semaphore(1)
+    this.#turns.set(partition, turns)
+    return await turns.run(async () => {
+      while (!(await this.#uploads.run(() => this.#step(request))));
+      return startOffset < endOffset ? this.stored(partition) : undefined
+    })
+  }
+
+  stored({ topicId, index }: Partition): Entry<BackupCopy> | undefined {
+    return this.#context.catalog.get(COPIES, partitionKey(topicId, index))
+  }
+
+  /** Makes one write to the catalog, or resolves to true if the copy is complete. */
+  async #step(request: CopyRequest): Promise<boolean> {
+    const { partition, startOffset, endOffset, signal } = request
+    signal.throwIfAborted()
+    request.checkLeader()
+    const entry = this.stored(partition)
+    if (entry !== undefined && entry.value.format !== FORMAT) throw new Error('a later release has written the copy')
+    const isEmpty = startOffset >= endOffset
+    if (isEmpty && !entry?.value.extents.length) return true
+    let copy = entry && withStart(entry.value, startOffset)
+    if (!isEmpty) {
+      if (copy === undefined || !this.#serves(copy, request)) copy = this.#begin(request)
+      else if (copy.endOffset < endOffset) copy = await this.#extended(copy, request)
+    }
+    if (copy === undefined || copy === entry?.value) return true
+    const key = partitionKey(partition.topicId, partition.index)
+    // The oldest page may hold segments that have expired, so the size of the log is the better estimate.
+    const size = Math.min(sizeOf(copy.extents), (isCompacted(partition.log) ? 2 : 1) * partition.log.size)
+    await this.#context.catalog.write([put(COPIES, key, { ...copy, size }, entry?.revision ?? ABSENT)])
+    return false
+  }
+
+  #serves(copy: BackupCopy, { partition: { log }, startOffset, endOffset, isSealed }: CopyRequest): boolean {
+    if (copy.startOffset > startOffset || copy.endOffset > endOffset || isSealed !== (copy.key !== null)) return false
+    const epoch = copy.extents.length === 0 ? -1 : log.epochForOffset(copy.endOffset - 1)
+    if (epoch >= 0 && copy.lastEpoch >= 0 && epoch !== copy.lastEpoch) return false
+    if (!isCompacted(log)) return true
+    const wastedSize = sizeOf(copy.extents) - log.size
+    const isOld = this.#context.host.clock.now() - copy.createdMs > MAX_COMPACTED_AGE_MS
+    if (wastedSize > log.size + MIN_WASTED_SIZE || (isOld && log.cleanedOffset !== null && wastedSize > 0)) return false
+    return !this.#lacksTombstones(copy, log)
+  }
+
+  /** The log may have lost a tombstone or a transaction's marker that belongs to a record of the copy. */
+  #lacksTombstones({ id, endOffset }: BackupCopy, log: ReadableLog): boolean {
+    if (!isCompacted(log) || log.purgedOffset <= endOffset) return false
+    const begun = this.#begun.get(log)
+    return begun?.id !== id || begun.purgedOffset !== log.purgedOffset
+  }
+
+  /** The catalog has a copy before its first upload, so that the collector does not take its objects for abandoned. */
+  #begin({ partition: { log, leaderEpoch }, startOffset, isSealed }: CopyRequest): BackupCopy {
+    const { host, metadata } = this.#context
+    const randomBytes = (size: number) => Buffer.from(host.random.fill(new Uint8Array(size)))
+    const id = randomBytes(ID_BYTES).toString('hex')
+    if (isCompacted(log)) this.#begun.set(log, { id, purgedOffset: log.purgedOffset })
+    const key = isSealed ? randomBytes(KEY_SIZE).toString('base64') : null
+    const empty = emptyManifest(startOffset, leaderEpoch, metadata.image.offset)
+    return { ...empty, generation: 1, id, key, createdMs: host.clock.now() }
+  }
+
+  async #extended(copy: BackupCopy, request: CopyRequest): Promise<BackupCopy> {
+    const { host, ownership } = this.#context
+    const { log, topicId, index } = request.partition
+    await ownership.verify()
+    // A restore replays the markers, so the copy lists no aborted transactions.
+    const source: SourceLog = {
+      readStored: (...read) => log.readUndeleted(...read),
+      abortedTransactions: () => [],
+      epochForOffset: (offset) => log.epochForOffset(offset),
+    }
+    const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+    const segment = await buildSegment(source, host.slabs, copy.endOffset, request.endOffset, nextTurn, SEGMENT_SIZE)
+    request.checkLeader()
+    if (segment === null) throw new Error(`the log has no batch at offset ${copy.endOffset}`)
+    if (this.#lacksTombstones(copy, log)) return this.#begin(request)
+    const prefix = copyPrefixOf(partitionKey(topicId, index), copy)
+    const longer = await putSegment(this.#context, prefix, copy, sealSegment(copy, segment, host.random))
+    return { ...longer, generation: copy.generation + 1 }
+  }
+}
+
+const isCompacted = ({ config, cleanedOffset }: ReadableLog): boolean =>
+  cleanedOffset !== null || config.cleanupPolicy.includes('compact')

@@ -1,0 +1,108 @@
+// One partition's part of a cut: its offsets at one moment, and the uploads that put those records into the bucket.
+//
+//   tiered         ├── the tier's objects ──┼── copy: open transactions ──┤
+//   not tiered                              ├──────────── copy ───────────┤
+//                                      startOffset                    endOffset
+//
+// Until the uploads end, the log neither deletes those records nor compacts them against later ones.
+
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { ABSENT } from '../../coordinator/catalog/entries.ts'
+import type { Leader } from '../../replication/leader.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { TieringContext } from '../context.ts'
+import type { TierCut, TieredLeader } from '../tiered-leader.ts'
+import type { CutPlan, PartitionReport } from './calls.ts'
+import type { Copier } from './copier.ts'
+
+const COMMIT_WAIT_MS = 3000
+/** A copy that takes several cuts must find the tombstones still there after the pause between two of them. */
+const PURGE_HOLD_MS = 600_000
+
+export interface CutParts {
+  readonly context: TieringContext
+  readonly copier: Copier
+  readonly plan: CutPlan
+  /** Aborts when the cut ends. */
+  readonly signal: AbortSignal
+}
+
+export class PartitionCut {
+  readonly partition: Partition
+  readonly #parts: CutParts
+  readonly #leader: Leader
+  readonly #startOffset: number
+  readonly #endOffset: number
+  readonly #unstableOffset: number
+  readonly #tier: TierCut | undefined
+  readonly #hold: NonNullable<Partition['backupHold']>
+
+  /** Takes the cut, of a partition that this broker leads. Throws DiskError. */
+  constructor(parts: CutParts, partition: Partition, tiered: TieredLeader | undefined) {
+    const { log } = partition
+    const { cutOffset } = partition.leader!
+    this.#unstableOffset = log.producers.state.firstUnstableOffset()
+    const stableOffset = Math.min(cutOffset, this.#unstableOffset)
+    this.#parts = parts
+    this.partition = partition
+    this.#leader = partition.leader!
+    this.#startOffset = log.logStartOffset
+    this.#endOffset = cutOffset
+    this.#tier = tiered?.beginCut(stableOffset)
+    this.#hold = { startOffset: this.#startOffset, stableOffset }
+    partition.backupHold = this.#hold
+  }
+
+  /** `isCopied`: as in `Scope`. Resolves to nothing saved if the partition's uploads are not due. */
+  async save(isCopied: boolean): Promise<Pick<PartitionReport, 'saved' | 'revisions'>> {
+    const { plan, signal } = this.#parts
+    await this.#whenCommitted()
+    if (this.#tier !== undefined && !(await this.#tier.upload(plan.waitedMs, signal))) return {}
+    const tier = this.#tier?.end()
+    const startOffset = Math.max(this.#startOffset, tier?.value.endOffset ?? 0)
+    const isWhole = isCopied || (tier !== undefined && !this.#tier!.isPostponed)
+    const endOffset = isWhole ? Math.max(startOffset, this.#endOffset) : startOffset
+    const copy = await this.#copy(startOffset, endOffset)
+    const open = copy && this.#unstableOffset < endOffset ? { hasOpenTransaction: true as const } : {}
+    const saved = {
+      startOffset,
+      endOffset,
+      ...open,
+      ...(tier && { tier: tier.value }),
+      ...(copy && { copy: copy.value }),
+    }
+    return { saved, revisions: { tier: tier?.revision ?? ABSENT, copy: copy?.revision ?? ABSENT } }
+  }
+
+  end(): void {
+    this.#tier?.end()
+    if (this.partition.backupHold === this.#hold) this.partition.backupHold = null
+  }
+
+  async #copy(startOffset: number, endOffset: number) {
+    const { context, copier, plan, signal } = this.#parts
+    const { partition } = this
+    const checkLeader = (): void => {
+      if (partition.leader !== this.#leader) throw new Error('its leader has changed')
+    }
+    try {
+      return await copier.copy({ partition, startOffset, endOffset, isSealed: plan.isSealed, checkLeader, signal })
+    } catch (error) {
+      if (signal.aborted) context.host.timers.after(PURGE_HOLD_MS, partition.holdPurging())
+      throw error
+    }
+  }
+
+  async #whenCommitted(): Promise<void> {
+    const { context, signal } = this.#parts
+    const { partition } = this
+    if (partition.log.durableEndOffset < this.#endOffset) partition.requestSync()
+    if (partition.committedOffset >= this.#endOffset) return
+    const committed = new Promise<number>((onOffset) => partition.whenCommitted(this.#endOffset, { onOffset }))
+    const late = sleep(context.host.timers, COMMIT_WAIT_MS).then(() => ErrorCode.REQUEST_TIMED_OUT)
+    const errorCode = await Promise.race([committed, late])
+    signal.throwIfAborted()
+    if (errorCode !== ErrorCode.NONE) throw new Error(`its last records are not committed: ${errorName(errorCode)}`)
+  }
+}

@@ -1,0 +1,123 @@
+// The restore points as one keeper knows and extends them. It is valid while that keeper's markers follow each other
+// without a break, because only then can nobody else have written a point.
+
+import { earliestTime } from '../../../host/earliest-time.ts'
+import { StoreError } from '../../../host/object-store.ts'
+import { unconfirmedRestore } from '../../metadata/restore-progress.ts'
+import { messageOf, type TieringContext } from '../context.ts'
+import { keptPoints } from './kept-points.ts'
+import { figuresOf, type Snapshot } from './snapshot.ts'
+import { idOf, keyOf, type RestorePoint, type SnapshotStore } from './snapshot-store.ts'
+
+/** A cluster that only tiers keeps a replaced point for so many intervals. */
+const GRACE_INTERVALS = 6
+
+export interface NewPoint extends Pick<RestorePoint, 'timeMs' | 'isBackup'> {
+  readonly snapshot: Snapshot
+  readonly isComplete: boolean
+  readonly isManual: boolean
+}
+
+export class PointWriter {
+  /** Oldest first. */
+  points: readonly RestorePoint[] = []
+  /** null if there is no point, or none that this node can read. */
+  newest: Snapshot | null = null
+  /** The time of the last complete cut. An idle cluster writes no points, so it may be later than the newest says. */
+  completeMs: number | null = null
+  readonly #context: TieringContext
+  readonly #snapshots: SnapshotStore
+  /** The keys of all snapshots that the bucket may have, oldest first. */
+  #keys: string[] = []
+  /** null unless the newest object is known to be this keeper's. */
+  #written: { readonly json: string; readonly keyVersion: string } | null = null
+
+  private constructor(context: TieringContext, snapshots: SnapshotStore) {
+    this.#context = context
+    this.#snapshots = snapshots
+  }
+
+  /** Rejects with StoreError or KeyUnavailable. */
+  static async open(context: TieringContext, snapshots: SnapshotStore): Promise<PointWriter> {
+    const writer = new PointWriter(context, snapshots)
+    writer.#keys = (await snapshots.list()).map(({ key }) => key)
+    writer.points = await snapshots.points()
+    writer.completeMs = writer.points.at(-1)?.completeMs ?? null
+    return writer
+  }
+
+  /** Objects may be deleted only then: a write whose outcome is unknown may yet become the newest point. */
+  get isSettled(): boolean {
+    return this.#written !== null
+  }
+
+  /** For a cut that is not complete, whose snapshot takes the missing parts from there. Rejects as `open`. */
+  async loadNewest(): Promise<void> {
+    for (const point of this.points.toReversed()) {
+      try {
+        this.newest ??= await this.#snapshots.read(point)
+      } catch (error) {
+        if (!(error instanceof StoreError) || error.reason === 'failed') throw error
+        this.#context.host.logger.warn('a restore point is skipped', { error: messageOf(error) })
+      }
+    }
+  }
+
+  /** Resolves to false if the bucket has that state already. Rejects as `open`. */
+  async write(marker: string, point: NewPoint): Promise<boolean> {
+    const { snapshot, timeMs, isComplete } = point
+    const json = JSON.stringify(snapshot)
+    // After a rotation the old master key is given up, so an unchanged state is written again too.
+    const keyVersion = await this.#snapshots.keyVersion()
+    const last = this.points.at(-1)
+    const isSame = json === this.#written?.json && !point.isManual && point.isBackup === last?.isBackup
+    const isWhole = !isComplete || last?.completeMs === last?.timeMs
+    const points = this.#kept(isSame && isWhole ? this.points : this.#followedBy(marker, point))
+    const isNeeded =
+      points.at(-1) !== last || points.length < this.points.length || keyVersion !== this.#written?.keyVersion
+    if (isNeeded) {
+      this.#written = null
+      this.#keys.push(keyOf(marker))
+      this.points = await this.#snapshots.write(marker, points, json)
+      this.#written = { json, keyVersion }
+    }
+    this.newest = snapshot
+    if (isComplete) this.completeMs = timeMs
+    return isNeeded
+  }
+
+  /** Deletes the snapshots that are not kept. The last but one stays in case the newest is damaged. */
+  async prune(): Promise<void> {
+    const kept = new Set(this.points.map(({ key }) => key))
+    for (const key of this.#keys.slice(0, -2).filter((one) => !kept.has(one) && one > this.#inheritedKey)) {
+      await this.#context.store.delete(key)
+      this.#keys = this.#keys.filter((one) => one !== key)
+    }
+  }
+
+  get #inheritedKey(): string {
+    const marker = unconfirmedRestore(this.#context.metadata.image.configs)
+    return marker === null ? '' : keyOf(marker)
+  }
+
+  #followedBy(marker: string, { snapshot, timeMs, isBackup, isComplete, isManual }: NewPoint): RestorePoint[] {
+    const ids = new Set(snapshot.topics.map(({ id }) => id))
+    const pin = this.newest?.topics.some(({ id }) => !ids.has(id)) ? ('deletion' as const) : null
+    const replaced = this.points.map((one) =>
+      one.replacedMs === null ? { ...one, replacedMs: timeMs, pin: one.pin ?? pin } : one,
+    )
+    const times = { timeMs, completeMs: isComplete ? timeMs : this.completeMs, replacedMs: null }
+    const place = { id: idOf(marker), key: keyOf(marker), size: 0 }
+    return [...replaced, { ...place, ...times, isBackup, pin: isManual ? 'manual' : null, ...figuresOf(snapshot) }]
+  }
+
+  #kept(points: readonly RestorePoint[]): RestorePoint[] {
+    const { host, config } = this.#context
+    return keptPoints(points, {
+      nowMs: earliestTime(host.clock),
+      backupRetentionMs: config.get('milena.backup.retention.ms'),
+      graceMs: GRACE_INTERVALS * config.get('remote.log.manager.task.interval.ms'),
+      inheritedKey: this.#inheritedKey,
+    })
+  }
+}

@@ -1,0 +1,166 @@
+// The contents of a restore point: topics, configs, ACLs, users, the catalog with its keys, the groups' positions, and
+// where the bucket has each partition's records.
+
+import { NOTES } from '../../../protocol/controller-notes.ts'
+import type { GroupType } from '../../../protocol/group-types.ts'
+import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
+import { type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
+import { brokerConfigRow } from '../../config/broker-configs.ts'
+import { finalReplicas } from '../../controller/balance/assignments.ts'
+import type { Catalog } from '../../coordinator/catalog/catalog.ts'
+import type { ShareKey } from '../../coordinator/share/share-machine.ts'
+import type { ShareProgress } from '../../coordinator/share/share-state.ts'
+import { topicNotes } from '../../metadata/controller-notes.ts'
+import { type ConfigResource, type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
+import { UNCONFIRMED } from '../../metadata/restore-progress.ts'
+import type { SavedSchemas } from '../restore/saved-schemas.ts'
+import type { TopicDefaults } from './topic-defaults.ts'
+
+/** These describe processes and work in progress, which end with the cluster. */
+const UNRESTORED_KINDS = /^(instance(-.*)?|queue-move-tasks|reassignment-throttle)$/
+/** A snapshot has the manifests as of its cut, and a restored cluster makes its own claim. */
+const BUCKET_KINDS = /^(tiered-bucket|tiered-partition|backup-copy)$/
+/** Without a master key only these are kept. They hold no secret but salted hashes of passwords. */
+const CLEAR_KINDS = /^(data-keys|project|project-name|user|user-name|queue|queue-status)$/
+const RESTORED_RECORDS = /^(acl|scram|quota)\//
+
+export interface SavedTopic {
+  readonly name: string
+  readonly id: string
+  readonly replicationFactor: number
+  readonly partitionCount: number
+  /** The highest of its partitions. */
+  readonly leaderEpoch: number
+}
+
+export type SavedOffset = readonly [topic: string, partition: number, offset: number, metadata?: string]
+
+export interface SavedGroup {
+  readonly id: string
+  readonly type: GroupType
+  readonly offsets: readonly SavedOffset[]
+}
+
+export type SavedShare = ShareKey & ShareProgress
+
+export interface SavedPartition {
+  /** The bounds of the restored log on disk. */
+  readonly startOffset: number
+  readonly endOffset: number
+  /** The records before that log. */
+  readonly tier?: Manifest
+  /** The records of that log; absent if it is empty. */
+  readonly copy?: BackupCopy
+  readonly hasOpenTransaction?: true
+  /** The producers whose open transaction a restore commits, in decimal. It aborts all others. */
+  readonly commits?: readonly string[]
+}
+
+/** What the metadata and the catalog contribute. */
+export interface ClusterState {
+  readonly topics: readonly SavedTopic[]
+  readonly configs: readonly (ConfigResource & { readonly values: readonly (readonly [string, string])[] })[]
+  /** Metadata records by their key in the image, in base64. */
+  readonly records: readonly (readonly [key: string, bytes: string])[]
+  /** In decimal. */
+  readonly nextProducerId: string
+  readonly entries: readonly (readonly [kind: string, key: string, value: unknown])[]
+  /** How many things of each kind were left out. */
+  readonly omitted: Readonly<Record<string, number>>
+}
+
+export interface Snapshot extends ClusterState {
+  /** By `partitionKey`. A partition that is absent is restored empty. */
+  readonly partitions: Readonly<Record<string, SavedPartition>>
+  readonly groups: readonly SavedGroup[]
+  readonly shares: readonly SavedShare[]
+  readonly defaults: readonly { readonly values: TopicDefaults; readonly topicIds: readonly string[] }[]
+  readonly schemaTopic?: string
+  /** The registry's records as format 1 holds them, until `partitions` has its topic. */
+  readonly schemas?: SavedSchemas | null
+}
+
+export const tierAlone = (tier: Manifest): SavedPartition => ({
+  startOffset: tier.endOffset,
+  endOffset: tier.endOffset,
+  tier,
+})
+
+/** Format 1 has the manifests among the catalog's entries, and only the start offsets of share groups. */
+export function fromFormat1(saved: Omit<Snapshot, 'partitions' | 'shares' | 'defaults'>): Snapshot {
+  const tiers = saved.entries.flatMap(([kind, key, value]) => {
+    // The kind says what the value is.
+    const manifest = value as Manifest
+    return kind === 'tiered-partition' && !manifest.isDisabled ? [[key, tierAlone(manifest)] as const] : []
+  })
+  const ids = new Set(saved.topics.map(({ id }) => id))
+  const partitions = Object.fromEntries(tiers.filter(([key]) => ids.has(key.split('/')[0]!)))
+  const entries = saved.entries.filter(([kind]) => !BUCKET_KINDS.test(kind))
+  return { ...saved, entries, partitions, shares: [], defaults: [] }
+}
+
+/** The snapshot's manifests, by the prefix of their objects. */
+export function treesOf({ partitions }: Snapshot): Map<string, Manifest> {
+  const trees = new Map<string, Manifest>()
+  for (const [key, { tier, copy }] of Object.entries(partitions)) {
+    if (tier !== undefined) trees.set(prefixOf(key), tier)
+    if (copy !== undefined) trees.set(copyPrefixOf(key, copy), copy)
+  }
+  return trees
+}
+
+export interface Figures {
+  readonly topicCount: number
+  /** The bytes that a restore leaves in the bucket, and those that it downloads. */
+  readonly tieredSize: number
+  readonly downloadSize: number
+}
+
+export function figuresOf({ topics, partitions }: Snapshot): Figures {
+  const sizeOf = (kind: 'tier' | 'copy') =>
+    Object.values(partitions).reduce((all, one) => all + (one[kind]?.size ?? 0), 0)
+  return { topicCount: topics.length, tieredSize: sizeOf('tier'), downloadSize: sizeOf('copy') }
+}
+
+/** `isSealed`: the snapshot will be encrypted, so it may hold secrets. */
+export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolean): ClusterState {
+  const omitted: Record<string, number> = {}
+  const keeps = (what: string, isKept: boolean): boolean => {
+    if (!isKept) omitted[what] = (omitted[what] ?? 0) + 1
+    return isKept
+  }
+  const topics = [...image.topics.values()].map(({ name, id, partitions }) => ({
+    name,
+    id,
+    replicationFactor: replicationFactorOf(image, name, partitions[0]!),
+    partitionCount: partitions.length,
+    leaderEpoch: partitions.reduce((highest, { leaderEpoch }) => Math.max(highest, leaderEpoch), 0),
+  }))
+  const configs = [...image.configs].flatMap(([{ type, name }, all]) => {
+    const values = [...all].filter(([key]) => {
+      if ((key === NOTES && type !== RESOURCE.group) || key.includes('.replication.throttled.')) return false
+      if (type !== RESOURCE.broker) return true
+      if (key === UNCONFIRMED) return false
+      const isClear = (brokerConfigRow(key)?.type ?? 'PASSWORD') !== 'PASSWORD'
+      return keeps('broker-config', name === '' && (isSealed || isClear))
+    })
+    return values.length === 0 ? [] : { type, name, values }
+  })
+  const records = [...image.keyedRecords]
+    .filter(([key]) => (key.startsWith('token/') ? keeps('delegation-token', false) : RESTORED_RECORDS.test(key)))
+    .map(([key, { bytes }]) => [key, Buffer.from(bytes).toString('base64')] as const)
+  const entries = catalog.kinds().flatMap((kind) => {
+    if (BUCKET_KINDS.test(kind.name)) return []
+    const isKept = !UNRESTORED_KINDS.test(kind.name) && (isSealed || CLEAR_KINDS.test(kind.name))
+    return catalog
+      .list(kind)
+      .flatMap(({ key, value }) => (keeps(kind.name, isKept) ? [[kind.name, key, value] as const] : []))
+  })
+  return { topics, configs, records, nextProducerId: String(image.nextProducerId), entries, omitted }
+}
+
+/** A topic that has not regained its replicas since an earlier restore is still owed them. */
+function replicationFactorOf({ configs }: MetadataImage, name: string, partition: PartitionImage): number {
+  const { restoredReplicas = 0, hasChosenReplicas } = topicNotes(configs, name)
+  return Math.max(finalReplicas(partition).length, hasChosenReplicas ? 0 : restoredReplicas)
+}

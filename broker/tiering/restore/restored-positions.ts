@@ -1,0 +1,104 @@
+// Writes the groups' offsets and acknowledgements of a snapshot through the coordinators of the restored node. Each
+// position is lowered to the end of its log, because one beyond that would make its group skip new records.
+
+import { type GroupRef, type NewGroupOffset, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { ClientError, checked } from '../../../client/errors.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { Host } from '../../../host/host.ts'
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
+import { partitionKey } from '../../../storage/remote/manifest.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { truncated } from '../../coordinator/share/share-state.ts'
+import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { RestoreError } from '../../metadata/restore-progress.ts'
+import { mergedPositions } from '../points/positions.ts'
+import type { SavedGroup, SavedShare, Snapshot } from '../points/snapshot.ts'
+
+/** The offsets of one request become one batch, of at most 1 MiB by default. Each record repeats the group's id. */
+const MAX_COMMIT_SIZE = 256 * 1024
+/** The longest topic name, and the other fields of an offset's record. */
+const OFFSET_OVERHEAD = 320
+const RETRY = { attempts: 30, delayMs: 1000 }
+
+export interface PositionsOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly image: MetadataImage
+  /** Acts as the broker. */
+  readonly client: KafkaClient
+  readonly shareState: Pick<ShareStateClient, 'read' | 'write'>
+  readonly snapshot: Snapshot
+  readonly signal: AbortSignal
+}
+
+/** Can be repeated. Rejects with RestoreError. */
+export async function writePositions(options: PositionsOptions): Promise<void> {
+  const { image, snapshot } = options
+  const consumerIds = new Set(snapshot.groups.filter(({ type }) => type !== 'share').map(({ id }) => id))
+  const shares = snapshot.shares.filter(
+    ({ groupId, topicId, partition }) =>
+      image.topics.byId(topicId)?.partitions[partition] && !consumerIds.has(owningGroup(groupId)),
+  )
+  // A subscriber begins with a copy of its group's state, and a start offset can only rise. So a group begins at the
+  // lowest start offset of its subscribers, and gets its own state after them.
+  const starts = shares
+    .toSorted((a, b) => b.startOffset - a.startOffset)
+    .map(({ groupId, topicId, partition, startOffset }): SavedGroup => {
+      return {
+        id: owningGroup(groupId),
+        type: 'share',
+        offsets: [[image.topics.byId(topicId)!.name, partition, startOffset]],
+      }
+    })
+  const { groups } = mergedPositions([snapshot, { groups: starts, shares: [] }])
+  await mapInWindows(groups, (group) => writeGroup(options, group), OUTER_WINDOW_SIZE)
+  for (const ofSubscribers of [true, false]) {
+    const states = shares.filter(({ groupId }) => isSubscriber(groupId) === ofSubscribers)
+    await mapInWindows(states, (share) => withRetries(options, () => writeShare(options, share)))
+  }
+}
+
+const endOf = ({ partitions }: Snapshot, topicId: string, index: number): number =>
+  partitions[partitionKey(topicId, index)]?.endOffset ?? 0
+
+async function writeGroup(options: PositionsOptions, { offsets, ...group }: SavedGroup & GroupRef): Promise<void> {
+  const { host, config, image, client, snapshot } = options
+  const restored = offsets.flatMap(([topic, partition, offset, text = '']): NewGroupOffset[] => {
+    const found = image.topics.byName(topic)
+    if (found?.partitions[partition] === undefined) return []
+    const fits = text.length <= config.get('offset.metadata.max.bytes')
+    if (!fits)
+      host.logger.warn('restore: the text of an offset exceeds offset.metadata.max.bytes', { group: group.id, topic })
+    const lowered = BigInt(Math.min(offset, endOf(snapshot, found.id, partition)))
+    return [{ topic, partition, offset: lowered, metadata: fits ? text : '' }]
+  })
+  const textSize = restored.reduce((longest, { metadata }) => Math.max(longest, Buffer.byteLength(metadata!)), 0)
+  const count = Math.ceil(MAX_COMMIT_SIZE / (Buffer.byteLength(group.id) + textSize + OFFSET_OVERHEAD))
+  for (let from = 0; from < restored.length; from += count) {
+    await withRetries(options, () => setGroupOffsets(client, group, restored.slice(from, from + count)))
+  }
+}
+
+async function writeShare({ image, shareState, snapshot }: PositionsOptions, share: SavedShare): Promise<void> {
+  const { groupId, topicId, partition, ...saved } = share
+  const key = { groupId, topicId, partition }
+  const { leaderEpoch } = image.topics.byId(topicId)!.partitions[partition]!
+  const state = truncated(saved, endOf(snapshot, topicId, partition)) ?? saved
+  const { stateEpoch } = checked(await shareState.read(key, leaderEpoch), `group ${groupId}`)
+  checked(await shareState.write(key, { ...state, stateEpoch, leaderEpoch }), `group ${groupId}`)
+}
+
+async function withRetries({ host, signal }: PositionsOptions, write: () => Promise<void>): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await write()
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      if (attempt === RETRY.attempts) throw new RestoreError(`an offset cannot be written: ${error.message}`)
+      await sleep(host.timers, RETRY.delayMs, signal)
+    }
+  }
+}

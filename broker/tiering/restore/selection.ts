@@ -1,0 +1,40 @@
+// Which restore point a restore takes, and which of its records.
+
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { RestoreError } from '../../metadata/restore-progress.ts'
+import { type Snapshot, tierAlone } from '../points/snapshot.ts'
+import type { RestorePoint } from '../points/snapshot-store.ts'
+
+/** `name` is an id, or a time for the last point that is not later. null means the newest. */
+export function findPoint(points: readonly RestorePoint[], name: string | null): RestorePoint | undefined {
+  if (name === null) return points.at(-1)
+  return points.findLast(({ id, timeMs }) => (/^\d+$/.test(name) ? id === name : timeMs <= Date.parse(name)))
+}
+
+export function chosenPoint(points: readonly RestorePoint[], config: BrokerConfig): RestorePoint {
+  const name = config.get('milena.remote.restore.point')
+  const point = findPoint(points, name)
+  if (point !== undefined) return point
+  const url = config.get('milena.remote.url')
+  if (points.length === 0) throw new RestoreError(`${url} has no usable snapshot of a cluster`)
+  const [oldest, newest] = [points[0]!, points.at(-1)!].map(
+    (one) => `${one.id} (${new Date(one.timeMs).toISOString()})`,
+  )
+  throw new RestoreError(`${url} has no restore point ${name}; the oldest is ${oldest}, and the newest ${newest}`)
+}
+
+/** The snapshot without the downloads that the operator has left out. Those logs go on at their old end. */
+export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
+  const [only, skipped] = [config.get('milena.remote.restore.topics'), config.get('milena.remote.restore.skip')]
+  const unknown = [...only, ...skipped].find((name) => !snapshot.topics.some((topic) => topic.name === name))
+  if (unknown !== undefined) throw new RestoreError(`the restore point has no topic ${unknown}`)
+  const isLeftOut = ({ name }: { name: string }) =>
+    skipped.includes(name) || (only.length > 0 && !only.includes(name) && name !== snapshot.schemaTopic)
+  const ids = new Set(snapshot.topics.filter(isLeftOut).map(({ id }) => id))
+  const partitions = Object.entries(snapshot.partitions).map(([key, saved]) => {
+    const { tier, endOffset } = saved
+    if (!ids.has(key.split('/')[0]!)) return [key, saved]
+    return [key, tier === undefined ? { startOffset: endOffset, endOffset } : tierAlone(tier)]
+  })
+  return { ...snapshot, partitions: Object.fromEntries(partitions) }
+}
