@@ -44,6 +44,7 @@ const PAGES = [
   'docs/guides/schema-registry.md',
   'docs/guides/security.md',
   'docs/guides/tiered-storage.md',
+  'docs/guides/backups.md',
 ]
 
 const checkout = join(import.meta.dirname, '..', '..')
