@@ -14,12 +14,14 @@ export interface SchemaSource {
 /** Every method does a bounded amount of work (see limits.ts), and throws a SchemaError for bad input. */
 export interface Schema {
   readonly type: SchemaType
-  /** The canonical text. Two schemas are identical if their types, these texts and their references are equal. */
+  /** The canonical text, which a registry stores. */
   readonly text: string
   /** For Protobuf, the full names of the messages that `encode` can write, the default first. Otherwise empty. */
   readonly messages: readonly string[]
-  /** The canonical text, with everything sorted whose order has no meaning. */
-  normalized(): string
+  /** The canonical text, with everything sorted whose order has no meaning. `isRequested`: by the schema's sender. */
+  normalized(isRequested?: boolean): string
+  /** Equal for all forms of one schema, with its references resolved (docs/reference/schemas.md). */
+  fingerprint(): string
   /** For Protobuf, the FileDescriptorProto in base64. Otherwise the canonical text. */
   serialized(): string
   /** Why this schema cannot read what `writer` wrote. Each sentence starts with the path of the field at fault. */

@@ -1,7 +1,9 @@
 // The records of the registry's topic, in the format that other registries read and write (docs/reference/formats.md).
 // Keys and values are JSON. Compaction compares the bytes of keys, so their members have a fixed order.
 
-import { hash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
+import { contextOf, qualified } from './contexts.ts'
+import { type Contract, hashedText, isObject, type Members } from './contracts.ts'
 import { SCHEMA_TYPES, type SchemaType } from './schema.ts'
 
 /** Ids and versions are 32-bit integers. */
@@ -9,24 +11,21 @@ export const MAX_ID = 2 ** 31 - 1
 /** Other registries skip every NOOP record. The subject keeps their own NOOP records from replacing this one. */
 const HIGHEST_ID_SUBJECT = '_milena_highest_id'
 
-export type Members = Readonly<Record<string, unknown>>
-
 export interface Reference {
   readonly name: string
   readonly subject: string
   readonly version: number
 }
 
-/** What makes two schemas identical. The registry stores `metadata` and `ruleSet` for clients, which interpret them. */
-export interface SchemaContent {
+export interface SchemaContent extends Contract {
   readonly schemaType: SchemaType
   readonly schema: string
   readonly references: readonly Reference[]
-  readonly metadata?: unknown
-  readonly ruleSet?: unknown
 }
 
 export interface StoredSchema extends SchemaContent {
+  /** The id and the subjects of the references belong to it. */
+  readonly context: string
   readonly id: number
   readonly guid: string
 }
@@ -37,6 +36,8 @@ export interface StoredVersion extends StoredSchema {
   readonly deleted: boolean
   /** Of the content. */
   readonly digest: string
+  /** All that clients may have been given as its GUID. The digest is always one of them. */
+  readonly hashes: readonly string[]
 }
 
 export interface TopicRecord {
@@ -53,8 +54,9 @@ export type Event =
   | { kind: SettingKind; subject: string | null; members: Members | null }
   | { kind: 'DELETE_SUBJECT'; subject: string; version: number }
   | { kind: 'HIGHEST_ID'; id: number }
-  | { kind: 'OTHER_FORMAT'; subject: string; version: number; id: number }
-  | { kind: 'OTHER_CONTEXT'; subject: string }
+  | { kind: 'OTHER_FORMAT'; subject: string; version: number; id: number; format: string; deleted: boolean }
+  | { kind: 'ASSOC'; subject: string | null; members: Members | null }
+  | { kind: 'UNKNOWN'; keytype: unknown }
   | { kind: 'OTHER' | 'MALFORMED' }
 
 const record = (key: Members, value: Members | null): TopicRecord => ({
@@ -72,7 +74,7 @@ export const settingRecord = (keytype: SettingKind, subject: string | null, memb
 export const deleteSubjectRecord = (subject: string, version: number | null) =>
   record({ keytype: 'DELETE_SUBJECT', subject, magic: 0 }, version === null ? null : { subject, version })
 
-/** Keeps the ids of permanently deleted schemas from being issued again once compaction has removed them. */
+/** No context issues an id up to this one, also when compaction has removed the schemas that had them. */
 export const highestIdRecord = (highestId: number) =>
   record({ keytype: 'NOOP', subject: HIGHEST_ID_SUBJECT, magic: 0 }, { version: 1, highestId })
 
@@ -87,27 +89,40 @@ export function contentMembers({ schemaType, references, metadata, ruleSet, sche
   }
 }
 
-/** A hash of all the content, in the form of a UUID. */
-export function digestOf({ schemaType, schema, references, metadata, ruleSet }: SchemaContent): string {
-  return uuidOf(hash('sha256', JSON.stringify([schemaType, references, metadata, ruleSet]) + schema))
+/** The references, with subjects that mean the same outside the context. */
+export const referencesIn = ({ references }: SchemaContent, context: string): Reference[] =>
+  references.map((one) => ({ ...one, subject: qualified(one.subject, context) }))
+
+/** A hash of all the content as it is stored, in the form of a UUID. */
+export function digestOf(content: SchemaContent, context: string): string {
+  const { schemaType, schema, metadata, ruleSet } = content
+  return uuidOf(
+    hash('sha256', JSON.stringify([schemaType, referencesIn(content, context), metadata, ruleSet]) + schema),
+  )
 }
 
-/**
- * The GUID of a schema whose record names none. Records can carry it in place of the id. For a schema that is only a
- * text, Confluent's registry gives the same one, so such records stay readable when a topic changes hands.
- */
-export function guidOf({ schema, references, metadata, ruleSet }: SchemaContent, digest: string): string {
-  const isOnlyText = references.length === 0 && metadata === undefined && ruleSet === undefined
-  return isOnlyText ? uuidOf(hash('md5', schema)) : digest
+/** Records can carry a GUID in place of the id. Confluent's registry derives the same one, and does not store it. */
+export function guidOf(content: SchemaContent): string {
+  if (isOnlyText(content)) return uuidOf(hash('md5', content.schema))
+  const md5 = createHash('md5').update(content.schema)
+  for (const { name, subject, version } of content.references) {
+    md5.update(name + subject).update(Uint8Array.of(version >> 24, version >> 16, version >> 8, version))
+  }
+  return uuidOf(md5.update(hashedText(content)).digest('hex'))
 }
+
+/** For any other schema, an earlier release takes the digest as the GUID unless the record names one. */
+export const isOnlyText = ({ references, metadata, ruleSet }: SchemaContent): boolean =>
+  references.length === 0 && metadata === undefined && ruleSet === undefined
 
 const uuidOf = (hex: string): string =>
   `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20, 32)}`
 
-/** Each context has ids of its own, which would be mistaken for those of the default context. */
-export const isInOtherContext = (subject: string): boolean => /^:\.[^:]+:/.test(subject)
+/** A context exists by its subjects. CLEAR_SUBJECT lets a registry forget soft-deleted versions, which do no harm. */
+const NEEDLESS_TYPES: readonly unknown[] = ['NOOP', 'CONTEXT', 'CLEAR_SUBJECT']
 
-export function eventOf({ key: keyText, value }: TopicRecord): Event {
+/** `isOwn`: a Milena node has written the record. */
+export function eventOf({ key: keyText, value }: TopicRecord, isOwn = false): Event {
   const key = objectOf(keyText)
   const members = value === null ? null : objectOf(value)
   if (key === null) return { kind: 'MALFORMED' }
@@ -115,11 +130,18 @@ export function eventOf({ key: keyText, value }: TopicRecord): Event {
   if (kind === 'NOOP' && subject === HIGHEST_ID_SUBJECT && isId(members?.['highestId'])) {
     return { kind: 'HIGHEST_ID', id: members['highestId'] }
   }
-  if (kind !== 'SCHEMA' && kind !== 'CONFIG' && kind !== 'MODE' && kind !== 'DELETE_SUBJECT') return { kind: 'OTHER' }
+  if (kind === 'ASSOC') {
+    if (value === null) return { kind, subject: null, members: null }
+    const { subject: associated, resourceName } = members ?? {}
+    if (typeof associated === 'string' && typeof resourceName === 'string')
+      return { kind, subject: associated, members }
+  }
+  if (kind !== 'SCHEMA' && kind !== 'CONFIG' && kind !== 'MODE' && kind !== 'DELETE_SUBJECT') {
+    return NEEDLESS_TYPES.includes(kind) ? { kind: 'OTHER' } : { kind: 'UNKNOWN', keytype: kind }
+  }
   if ((value !== null && members === null) || (subject !== null && typeof subject !== 'string')) {
     return { kind: 'MALFORMED' }
   }
-  if (subject !== null && isInOtherContext(subject)) return { kind: 'OTHER_CONTEXT', subject }
   if (kind === 'CONFIG' || kind === 'MODE') return { kind, subject, members }
   if (subject === null) return { kind: 'MALFORMED' }
   if (kind === 'DELETE_SUBJECT') {
@@ -127,14 +149,16 @@ export function eventOf({ key: keyText, value }: TopicRecord): Event {
     return isId(members['version']) ? { kind, subject, version: members['version'] } : { kind: 'MALFORMED' }
   }
   if (!isId(version)) return { kind: 'MALFORMED' }
-  const stored = members && versionOf(subject, version, members)
+  const stored = members && versionOf(subject, version, members, isOwn)
   if (members === null || stored !== null) return { kind, subject, version, stored, members }
   // Other registries have plug-ins for further formats, and records in use carry the ids of those schemas.
-  const { id, schema } = members
-  return isId(id) && typeof schema === 'string' ? { kind: 'OTHER_FORMAT', subject, version, id } : { kind: 'MALFORMED' }
+  const { id, schema, schemaType, deleted } = members
+  if (!isId(id) || typeof schema !== 'string') return { kind: 'MALFORMED' }
+  const format = typeof schemaType === 'string' ? schemaType : 'unknown'
+  return { kind: 'OTHER_FORMAT', subject, version, id, format, deleted: deleted === true }
 }
 
-function versionOf(subject: string, version: number, members: Members): StoredVersion | null {
+function versionOf(subject: string, version: number, members: Members, isOwn: boolean): StoredVersion | null {
   const { id, schema, guid, deleted } = members
   const schemaType = SCHEMA_TYPES.find((type) => type === (members['schemaType'] ?? 'AVRO'))
   const listed = members['references'] ?? []
@@ -143,12 +167,16 @@ function versionOf(subject: string, version: number, members: Members): StoredVe
   const references = listed.map(({ name, subject, version }) => ({ name, subject, version }))
   const [metadata, ruleSet] = [members['metadata'] ?? undefined, members['ruleSet'] ?? undefined]
   const content = { schemaType, schema, references, metadata, ruleSet }
-  const digest = digestOf(content)
+  const context = contextOf(subject)
+  const digest = digestOf(content, context)
+  const usual = typeof guid === 'string' ? guid : guidOf(content)
   return {
     subject,
     version,
     id,
-    guid: typeof guid === 'string' ? guid : guidOf(content, digest),
+    context,
+    guid: isOwn && guid === undefined && !isOnlyText(content) ? digest : usual,
+    hashes: usual === digest ? [digest] : [digest, usual],
     digest,
     schemaType,
     schema,
@@ -161,9 +189,6 @@ function versionOf(subject: string, version: number, members: Members): StoredVe
 
 const isId = (value: unknown): value is number =>
   typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= MAX_ID
-
-const isObject = (value: unknown): value is Members =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 const isReference = (value: unknown): value is Reference =>
   isObject(value) &&

@@ -32,6 +32,7 @@ export const CAUSES = {
   'set-aside-records': ExitCode.FAILED,
   'unconfirmed-clock': ExitCode.FAILED,
   mirror: ExitCode.FAILED,
+  'unsupported-schemas': ExitCode.FAILED,
   unexplained: ExitCode.FAILED,
   // Those of --bucket.
   'bucket-keys': ExitCode.DENIED,

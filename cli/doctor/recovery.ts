@@ -1,5 +1,5 @@
 // Examines what the metadata does not show: elected replicas that wait, damage, set-aside records, a lagging clock,
-// and mirrors.
+// mirrors and schemas.
 
 import { confirmClock } from '../../client/admin/clock.ts'
 import { describeConfigs } from '../../client/admin/configs.ts'
@@ -12,6 +12,7 @@ import { DescribeWaits } from '../../protocol/messages/cluster/recovery-calls.ts
 import type { Finding } from './finding.ts'
 import { examineMirrors } from './mirrors.ts'
 import { attempt, ok, onEach, problem, someOf, warning } from './review/verdicts.ts'
+import { examineSchemas } from './schemas.ts'
 
 export const END_WAIT_CURE =
   'Start the brokers that hold their replicas. milena cluster elect --unclean --dry-run names them and says what ' +
@@ -28,7 +29,10 @@ export async function examineRecovery(client: KafkaClient, brokerIds: readonly n
     ({ id }) => attempt('recovery', () => examineBroker(client, id, fault)),
   )
   const [first] = brokerIds
-  if (first !== undefined) findings.push(...(await attempt('mirrors', () => examineMirrors(client, first, fault))))
+  if (first !== undefined) {
+    findings.push(...(await attempt('mirrors', () => examineMirrors(client, first, fault))))
+    findings.push(...(await attempt('schemas', () => examineSchemas(client, first))))
+  }
   return findings.filter(({ status }) => isReview || status !== 'unknown')
 }
 

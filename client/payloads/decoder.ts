@@ -7,7 +7,7 @@ import type { ConsumedRecord } from '../records/record.ts'
 import { BoundedCache } from '../registry/bounded-cache.ts'
 import { RegistryError } from '../registry/registry-client.ts'
 import { type SchemaFinder, sizeOfSource } from '../registry/schema-finder.ts'
-import { type SchemaWorker, WorkerUnavailable } from '../registry/schema-worker.ts'
+import { type TaskRunner, WorkerUnavailable } from '../registry/schema-worker.ts'
 import { type Part, type ReadFormat, schemaHeaderOf, type WriteFormat } from './formats.ts'
 import { decodePlain, onOneLine, uuidOf } from './plain.ts'
 
@@ -40,7 +40,7 @@ type Reference = { readonly id: number } | { readonly guid: string }
 interface Usable {
   readonly id: number | null
   readonly source: SchemaSource
-  readonly worker: SchemaWorker
+  readonly worker: TaskRunner
 }
 type Loaded = Usable | { readonly error: string }
 type Parts = Record<Part, Decoded | undefined>
@@ -94,7 +94,9 @@ export class Decoder {
         }
         const { reference, body } = found
         const name = `schema ${'id' in reference ? reference.id : reference.guid}`
-        const loaded = this.#loaded.get(name) ?? (await this.#load(name, reference))
+        const usedIn = `${record.topic}-${part}`
+        const key = `${name} ${usedIn}`
+        const loaded = this.#loaded.get(key) ?? (await this.#load(key, { ...reference, usedIn }))
         if ('error' in loaded) parts[part] = { error: `the ${part} names ${name}, but ${loaded.error}` }
         else pending.push({ ...loaded, index: piece.length, parts, part, name, body })
       }
@@ -125,7 +127,7 @@ export class Decoder {
     return typeof text === 'string' ? { format, text } : { error: `the ${part} ${text.error}` }
   }
 
-  async #load(name: string, reference: Reference): Promise<Loaded> {
+  async #load(key: string, reference: Reference & { usedIn: string }): Promise<Loaded> {
     const { schemas } = this.#options
     if (typeof schemas === 'string') return { error: schemas }
     try {
@@ -133,11 +135,11 @@ export class Decoder {
       const { worker } = schemas
       await worker.run({ kind: 'parse', schema: source })
       const loaded = { id, source, worker }
-      this.#loaded.set(name, loaded, sizeOfSource(source))
+      this.#loaded.set(key, loaded, sizeOfSource(source))
       return loaded
     } catch (error) {
       const failure = { error: reasonOf(error) }
-      this.#loaded.set(name, failure, failure.error.length, FAILURE_LIFETIME_MS)
+      this.#loaded.set(key, failure, failure.error.length, FAILURE_LIFETIME_MS)
       return failure
     }
   }

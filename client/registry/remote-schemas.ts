@@ -2,6 +2,7 @@
 // topic full of unknown ids does not flood the registry, and a registry that is down costs one timeout.
 
 import type { Clock } from '../../host/host.ts'
+import { contextOf, qualified } from '../../schemas/contexts.ts'
 import { MAX_REFERENCES, MAX_TOTAL_SCHEMA_SIZE } from '../../schemas/limits.ts'
 import { SCHEMA_TYPES, SchemaError } from '../../schemas/schema.ts'
 import { BoundedCache } from './bounded-cache.ts'
@@ -19,6 +20,8 @@ interface Reference {
   readonly subject: string
   readonly version: number
 }
+
+type IdName = Extract<SchemaName, { id: number }>
 
 /** The registry is another program, so any member may be missing or of another type. */
 type Body = Readonly<Record<string, unknown>> | null
@@ -39,7 +42,7 @@ export class RemoteSchemas {
   async find(name: SchemaName, signal?: AbortSignal): Promise<FoundSchema> {
     const body = await ('subject' in name
       ? this.#call(versionPath(name), signal)
-      : this.#cached('id' in name ? `/schemas/ids/${name.id}` : `/schemas/guids/${name.guid}`, signal))
+      : this.#cached('id' in name ? idPath(name) : `/schemas/guids/${name.guid}`, signal))
     const { id, version, type, text, references: pending } = this.#schemaIn(body)
     const references = new Map<string, string>()
     let size = text.length
@@ -58,31 +61,32 @@ export class RemoteSchemas {
 
   /** The subjects in which a schema is registered. Rejects as `find` does. */
   async subjectsOf(name: Exclude<SchemaName, { subject: string }>, signal?: AbortSignal): Promise<string[]> {
-    const id = 'id' in name ? name.id : await this.#idOfGuid(name.guid, signal)
-    const subjects = await this.#cached(`/schemas/ids/${id}/subjects?deleted=true`, signal)
+    const byId = 'id' in name ? name : await this.#idOfGuid(name.guid, signal)
+    const subjects = await this.#cached(idPath(byId, '/subjects', { deleted: 'true' }), signal)
     if (Array.isArray(subjects) && subjects.every((subject) => typeof subject === 'string')) return subjects
     throw this.#malformed()
   }
 
-  async #idOfGuid(guid: string, signal: AbortSignal | undefined): Promise<number> {
-    const { id } = this.#schemaIn(await this.#cached(`/schemas/guids/${guid}`, signal))
-    if (id !== null) return id
+  async #idOfGuid(guid: string, signal: AbortSignal | undefined): Promise<IdName> {
+    const { id, context } = this.#schemaIn(await this.#cached(`/schemas/guids/${guid}`, signal))
+    if (id !== null) return { id, usedIn: context }
     const ids = await this.#cached(`/schemas/guids/${guid}/ids`, signal)
-    // An id of another context would name another schema in the default one, which is ".".
-    const found = Array.isArray(ids) ? ids.find((one) => (one?.context ?? '.') === '.')?.id : undefined
-    if (Number.isInteger(found)) return found
+    const found = Array.isArray(ids) ? (ids.find((one) => (one?.context ?? '.') === '.') ?? ids[0]) : undefined
+    if (Number.isInteger(found?.id)) return { id: found.id, usedIn: contextOf(`:${found.context}:`) }
     throw new RegistryError('not-found', 'Schema not found')
   }
 
   #schemaIn(body: unknown) {
-    const { id, version, schema: text, schemaType, references } = (body as Body) ?? {}
+    const { id, subject, version, schema: text, schemaType, references } = (body as Body) ?? {}
     const type = SCHEMA_TYPES.find((one) => one === (schemaType ?? 'AVRO'))
     const listed = references ?? []
     if (typeof text !== 'string' || type === undefined || !Array.isArray(listed)) throw this.#malformed()
     if (listed.length > MAX_REFERENCES) throw new SchemaError('limit', 'The schema has too many references.')
     if (!listed.every(isReference)) throw this.#malformed()
     const integerOf = (value: unknown) => (typeof value === 'number' && value === (value | 0) ? value : null)
-    return { id: integerOf(id), version: integerOf(version), type, text, references: [...listed] }
+    const context = typeof subject === 'string' ? contextOf(subject) : ''
+    const inContext = listed.map((one) => ({ ...one, subject: qualified(one.subject, context) }))
+    return { id: integerOf(id), context, version: integerOf(version), type, text, references: inContext }
   }
 
   #malformed(): RegistryError {
@@ -119,6 +123,11 @@ export class RemoteSchemas {
 
 const isReference = (one: Body): one is Body & Reference =>
   typeof one?.['name'] === 'string' && typeof one['subject'] === 'string' && Number.isInteger(one['version'])
+
+function idPath({ id, usedIn }: IdName, rest = '', query: Record<string, string> = {}): string {
+  const search = String(new URLSearchParams({ ...query, ...(usedIn && { subject: usedIn }) }))
+  return `/schemas/ids/${id}${rest}${search && `?${search}`}`
+}
 
 function versionPath({ subject, version }: { readonly subject: string; readonly version: number | 'latest' }): string {
   // A URL takes these for steps between directories, however they are encoded.

@@ -1,10 +1,11 @@
 // How the readers and writers of records get a schema, wherever the registry is.
 
 import type { SchemaSource } from '../../schemas/schema.ts'
-import type { SchemaWorker } from './schema-worker.ts'
+import type { TaskRunner } from './schema-worker.ts'
 
 export type SchemaName =
-  | { readonly id: number }
+  // `usedIn` is the subject of the record's topic, by which a registry finds the id's context.
+  | { readonly id: number; readonly usedIn?: string }
   | { readonly guid: string }
   | { readonly subject: string; readonly version: number | 'latest' }
 
@@ -19,7 +20,7 @@ export interface FoundSchema {
 export interface SchemaFinder {
   /** Rejects with RegistryError or SchemaError. */
   find(name: SchemaName): Promise<FoundSchema>
-  readonly worker: SchemaWorker
+  readonly worker: TaskRunner
 }
 
 /** In characters. */

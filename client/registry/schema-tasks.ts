@@ -12,7 +12,8 @@ export interface TaskSchema extends SchemaSource {
 }
 
 export type Task = { readonly schema: TaskSchema } & (
-  | { readonly kind: 'parse' | 'normalize' | 'serialize' }
+  | { readonly kind: 'parse' | 'fingerprint' | 'serialize' }
+  | { readonly kind: 'normalize'; readonly isRequested?: boolean }
   | { readonly kind: 'compare'; readonly writer: TaskSchema }
   | { readonly kind: 'decode'; readonly body: Uint8Array }
   | { readonly kind: 'encode'; readonly text: string; readonly message: string | undefined }
@@ -22,6 +23,7 @@ export type Task = { readonly schema: TaskSchema } & (
 export interface Results {
   readonly parse: Pick<Schema, 'type' | 'text' | 'messages'>
   readonly normalize: string
+  readonly fingerprint: string
   readonly serialize: string
   readonly compare: string[]
   readonly decode: string
@@ -82,7 +84,9 @@ async function perform(task: Task, parsed: (source: TaskSchema) => Promise<Schem
     case 'parse':
       return { type: schema.type, text: schema.text, messages: schema.messages }
     case 'normalize':
-      return schema.normalized()
+      return schema.normalized(task.isRequested)
+    case 'fingerprint':
+      return schema.fingerprint()
     case 'serialize':
       return schema.serialized()
     case 'compare':

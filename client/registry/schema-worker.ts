@@ -3,7 +3,7 @@
 // next job gets a new one. On a host without threads the tasks run inline.
 
 import type { Host, Timer } from '../../host/host.ts'
-import { Semaphore } from '../../host/scheduling/semaphore.ts'
+import { FairQueue } from '../../host/scheduling/fair-queue.ts'
 import type { Thread } from '../../host/thread.ts'
 import { SchemaError } from '../../schemas/schema.ts'
 import { type Outcome, type Results, SLICE_SIZE, serve, type Task } from './schema-tasks.ts'
@@ -30,9 +30,11 @@ export class WorkerUnavailable extends Error {
   override readonly name = 'WorkerUnavailable'
 }
 
+export type TaskRunner = Pick<SchemaWorker, 'run' | 'runSome'>
+
 export class SchemaWorker {
   readonly #host: WorkerHost
-  readonly #queue = new Semaphore(1)
+  readonly #queue: FairQueue
   #inline: ReturnType<typeof serve> | undefined
   #thread: SchemaThread | undefined
   #idle: Timer | undefined
@@ -40,28 +42,37 @@ export class SchemaWorker {
 
   constructor(host: WorkerHost) {
     this.#host = host
+    this.#queue = new FairQueue(host)
+  }
+
+  /** Users share the thread's time equally. */
+  as(user: string): TaskRunner {
+    return { run: (task) => this.run(task, user), runSome: (tasks) => this.runSome(tasks, user) }
   }
 
   /** Rejects with SchemaError or WorkerUnavailable. */
-  async run<Given extends Task>(task: Given): Promise<Results[Given['kind']]> {
-    const [result] = await this.runSome([task])
+  async run<Given extends Task>(task: Given, user = ''): Promise<Results[Given['kind']]> {
+    const [result] = await this.runSome([task], user)
     if (result instanceof SchemaError) throw result
     return result!
   }
 
   /** Returns the results of the first tasks, and at least one. Rejects with WorkerUnavailable. */
-  async runSome<Given extends Task>(tasks: readonly Given[]): Promise<(Results[Given['kind']] | SchemaError)[]> {
+  async runSome<Given extends Task>(
+    tasks: readonly Given[],
+    user = '',
+  ): Promise<(Results[Given['kind']] | SchemaError)[]> {
     if (this.#queue.pendingCount >= MAX_PENDING_JOBS) {
       throw new WorkerUnavailable('Too many requests are waiting for work on schemas.')
     }
-    const outcomes = await this.#queue.run(() => this.#runJob(tasks))
+    const outcomes = await this.#queue.run(user, () => this.#runJob(tasks))
     if (outcomes instanceof SchemaError) {
       if (tasks.length === 1) return [outcomes]
       // Any of the tasks may have ended the thread. Running them singly finds it, and spares the others.
       const results: (Results[Given['kind']] | SchemaError)[] = []
       let size = 0
       for (const task of tasks) {
-        const [result] = await this.runSome([task])
+        const [result] = await this.runSome([task], user)
         results.push(result!)
         if (typeof result === 'string') size += result.length
         if (size >= SLICE_SIZE || (result instanceof SchemaError && result.reason === 'limit')) break

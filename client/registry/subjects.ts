@@ -128,8 +128,9 @@ export class Subjects {
     return draftOf(await this.#transport.call('GET', `/schemas/ids/${id}`))
   }
 
-  usesOf(id: number): Promise<{ subject: string; version: number }[]> {
-    return this.#transport.call('GET', `/schemas/ids/${id}/versions`)
+  /** `context` is the prefix of its subjects. */
+  usesOf(id: number, context = ''): Promise<{ subject: string; version: number }[]> {
+    return this.#transport.call('GET', `/schemas/ids/${id}/versions`, { query: { subject: context || undefined } })
   }
 
   /** The ids of the schemas that refer to a version. */

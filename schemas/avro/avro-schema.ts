@@ -1,12 +1,13 @@
 // An Avro schema behind the interface that all formats share.
 
+import { fingerprintOf } from '../fingerprint.ts'
 import { decodeRecord, encodeRecord } from '../json.ts'
 import { differentTypes, type Schema } from '../schema.ts'
 import { avroProblems } from './compatibility.ts'
 import { decodeAvro } from './decoder.ts'
 import { encodeAvro } from './encoder.ts'
 import { parseAvro } from './parser.ts'
-import { printAvro } from './printer.ts'
+import { avroParts, printAvro } from './printer.ts'
 import type { AvroType } from './types.ts'
 
 export class AvroSchema implements Schema {
@@ -22,6 +23,10 @@ export class AvroSchema implements Schema {
 
   normalized(): string {
     return printAvro(this.#root, true)
+  }
+
+  fingerprint(): string {
+    return fingerprintOf(this.type, avroParts(this.#root))
   }
 
   serialized(): string {

@@ -2,12 +2,25 @@
 // that is what registries store. Unlike the specification's Parsing Canonical Form, it keeps every attribute.
 
 import { type Json, JsonNumber, type JsonObject, printJson, sortedJson } from '../json.ts'
-import type { AvroType, Field, NamedType, TypeOrLink } from './types.ts'
+import { type AvroType, type Field, follow, type NamedType, type TypeOrLink } from './types.ts'
 
 type Member = readonly [string, Json | undefined]
 
 /** With `normalize`, custom attributes, aliases and the members of defaults are sorted. */
 export function printAvro(root: AvroType, normalize: boolean): string {
+  return printJson(avroJson(root, normalize))
+}
+
+/** The root, then each named type that it uses. These do not depend on where a type is declared. */
+export function avroParts(root: AvroType): Json[] {
+  const used = new Set<AvroType>([root])
+  const parts: Json[] = []
+  for (const type of used) parts.push(avroJson(type, true, used))
+  return parts
+}
+
+/** With `used`, the named types below the root are added to it, and printed as their full names. */
+function avroJson(root: AvroType, normalize: boolean, used?: Set<AvroType>): Json {
   const ordered = (json: Json) => (normalize ? sortedJson(json) : json)
 
   /** The standard members in their order, then the custom attributes, then the standard members in `last`. */
@@ -49,6 +62,11 @@ export function printAvro(root: AvroType, normalize: boolean): string {
   }
 
   function print(type: TypeOrLink, namespace: string): Json {
+    const target = follow(type)
+    if (used !== undefined && type !== root && 'fullName' in target) {
+      used.add(target)
+      return target.fullName
+    }
     switch (type.kind) {
       case 'link':
         return type.target!.namespace === namespace ? type.target!.name : type.target!.fullName
@@ -74,7 +92,7 @@ export function printAvro(root: AvroType, normalize: boolean): string {
     }
   }
 
-  return printJson(print(root, ''))
+  return print(root, '')
 }
 
 /** An alias without a namespace needs a leading dot, or it would be read as part of the type's namespace. */

@@ -1,5 +1,6 @@
 // A JSON Schema behind the interface that all formats share. Its records are JSON text in UTF-8.
 
+import { fingerprintOf } from '../fingerprint.ts'
 import { decodeRecord, encodeRecord, parseJson, printJson, sortedJson } from '../json.ts'
 import { Place } from '../place.ts'
 import { textToJson } from '../scalars.ts'
@@ -15,6 +16,7 @@ export class JsonSchema implements Schema {
   readonly text: string
   readonly messages = []
   readonly #rules: Rules
+  readonly #references: ReadonlyMap<string, string>
   readonly #hasPatterns: boolean
 
   constructor(text: string, references: ReadonlyMap<string, string>, stored: boolean) {
@@ -23,11 +25,18 @@ export class JsonSchema implements Schema {
     const { rules, hasPatterns } = parseRules(json, references, stored, root)
     this.#rules = rules
     this.#hasPatterns = hasPatterns
+    this.#references = references
     this.text = printJson(json)
   }
 
   normalized(): string {
     return printJson(sortedJson(parseDocument(this.text, Place.start('invalid-schema'))))
+  }
+
+  fingerprint(): string {
+    const root = Place.start('invalid-schema')
+    const referenced = new Map([...this.#references].map(([name, text]) => [name, parseDocument(text, root)]))
+    return fingerprintOf(this.type, [parseDocument(this.text, root), referenced])
   }
 
   serialized(): string {

@@ -4,6 +4,7 @@
 import { WireType } from '@bufbuild/protobuf/wire'
 import { listOf, Place, Problems, quote, shorten } from '../place.ts'
 import { allMessages, type Field, type Message, messageOf, type ProtoFile, type Scalar } from './model.ts'
+import { isPlaceholder } from './numbering.ts'
 import { scalarOf, traitsOf, wireTypeOf } from './wire.ts'
 
 /** The types within a family read each other's values. An enum counts as int32. */
@@ -78,7 +79,7 @@ export function protobufProblems(readerFile: ProtoFile, writerFile: ProtoFile): 
     }
   }
 
-  for (const writer of allMessages(writerFile).filter(({ isMapEntry }) => !isMapEntry)) {
+  for (const writer of allMessages(writerFile).filter((one) => !one.isMapEntry && !isPlaceholder(one))) {
     const reader = readerFile.visible.get(writer.fullName)
     if (reader?.kind === 'message') pairs.set(writer, reader)
     else problems.add(root.at(writer.fullName), 'the reader lacks the message (MESSAGE_REMOVED)')

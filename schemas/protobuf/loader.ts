@@ -8,6 +8,7 @@ import { checkFile } from './checks.ts'
 import { fromDescriptor } from './from-descriptor.ts'
 import { link } from './linker.ts'
 import type { ProtoFile } from './model.ts'
+import { numberText } from './numbering.ts'
 import { OptionDecoder } from './options.ts'
 import { parseProto } from './parser.ts'
 import { printProto } from './printer.ts'
@@ -16,9 +17,14 @@ import { toDescriptor } from './to-descriptor.ts'
 /** The library decodes a descriptor without counting steps, and may allocate a message for every two bytes. */
 const STEPS_PER_DESCRIPTOR_BYTE = 2
 
-export function loadProto(text: string, references: ReadonlyMap<string, string>, stored: boolean): ProtoFile {
+/** Adds all imported files to `files`, by path. */
+export function loadProto(
+  text: string,
+  references: ReadonlyMap<string, string>,
+  stored: boolean,
+  files: Map<string, ProtoFile>,
+): ProtoFile {
   const root = Place.start('invalid-schema')
-  const files = new Map<string, ProtoFile>()
   const loading = new Set<string>()
 
   function load(source: string, isNew: boolean, place: Place): ProtoFile {
@@ -29,6 +35,7 @@ export function loadProto(text: string, references: ReadonlyMap<string, string>,
       if (imported !== undefined) files.set(path, imported)
     }
     link(file, files, isNew, place)
+    if (!isBase64(source)) numberText(file)
     const decoder = encodedOptions.length === 0 ? undefined : new OptionDecoder(file, place)
     for (const { typeName, bytes, target } of encodedOptions) {
       for (const option of decoder!.options(optionsType(typeName), bytes, place)) target.push(option)
@@ -48,14 +55,14 @@ export function loadProto(text: string, references: ReadonlyMap<string, string>,
   if (stored) return load(text, false, root)
   if (text.trim() === '') throw root.error('the schema is empty')
   // The text is what gets stored, so that is what must pass the checks.
-  const file = load(isBase64(text) ? printProto(load(text, true, root), false) : text, true, root)
+  const file = load(isBase64(text) ? printProto(load(text, true, root)) : text, true, root)
   checkFile(file, root)
   toDescriptor(file, root) // This checks the values of options and defaults.
   return file
 }
 
 /** Every declaration in .proto text has a character that base64 lacks. */
-function isBase64(text: string): boolean {
+export function isBase64(text: string): boolean {
   return /^[A-Za-z\d+/]+={0,2}$/.test(text.trim())
 }
 

@@ -69,7 +69,7 @@ export interface Extend {
 
 /** What a file and a message have in common. */
 export interface Container extends Declaration {
-  /** In the order that message indexes count: a map's entry type is at the position of its field. */
+  /** In the order that message indexes count, once the file is loaded (numbering.ts). */
   readonly messages: Message[]
   readonly enums: Enum[]
   readonly extends: Extend[]
@@ -98,6 +98,8 @@ export interface Message extends Container, Type {
   readonly byNumber: Map<number, Field>
   readonly byName: Map<string, Field>
   isMapEntry: boolean
+  /** Among the messages of its container, in the text that it came from. */
+  position?: number
 }
 
 export interface Enum extends Type {

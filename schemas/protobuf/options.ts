@@ -10,7 +10,7 @@ import { enumOf, type Field, type Message, messageOf, type Option, type OptionVa
 import { integerLiteral } from './tokens.ts'
 import { effectiveValues, rangeOf, readMessage, scalarOf, type WireValue, writeField } from './wire.ts'
 
-const NAME_PART = /\([^)]*\)|\[[^\]]*\]|[^.]+/g
+export const NAME_PART = /\([^)]*\)|\[[^\]]*\]|[^.]+/g
 
 /**
  * An option whose name the file cannot resolve is left out, and stays only in the text. Registries accept such
@@ -134,6 +134,6 @@ export class OptionDecoder {
   }
 }
 
-function isAggregate(value: OptionValue): value is { readonly entries: readonly Option[] } {
+export function isAggregate(value: OptionValue): value is { readonly entries: readonly Option[] } {
   return typeof value !== 'string' && !Array.isArray(value) && !Buffer.isBuffer(value)
 }

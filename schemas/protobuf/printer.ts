@@ -1,5 +1,5 @@
 // The canonical text of a .proto file, without comments. Messages keep their order, because records refer to them by
-// index. With `normalize`, type names are full, and imports, options, fields, values and reservations are sorted.
+// index (numbering.ts).
 
 import { MAX_SCHEMA_SIZE } from '../limits.ts'
 import { SchemaError } from '../schema.ts'
@@ -14,20 +14,31 @@ import {
   MAX_FIELD_NUMBER,
   type Message,
   type MethodPart,
-  mapEntryName,
   mapEntryOf,
   messageOf,
   type Option,
   type OptionValue,
   type ProtoFile,
-  qualify,
   type Range,
   type Service,
 } from './model.ts'
+import { declaredOf, mapFieldsOf } from './numbering.ts'
 import { escaped, isIdentifier } from './tokens.ts'
 
-export function printProto(file: ProtoFile, normalize: boolean): string {
-  return new Printer(file, normalize).file()
+/** Full names make a text longer than the one that is stored. */
+const MAX_FINGERPRINTED_SIZE = 4 * MAX_SCHEMA_SIZE
+
+export interface Style {
+  /** Type names are full, and imports, options, fields, values and reservations are sorted. */
+  readonly normalize?: boolean
+  /** With `normalize`: no map's entry takes an index, even if that changes the indexes of other messages. */
+  readonly renumber?: boolean
+  /** With `normalize`, for the text of a fingerprint: what to print in place of each list of options. */
+  readonly canonical?: ReadonlyMap<readonly Option[], readonly Option[]>
+}
+
+export function printProto(file: ProtoFile, style: Style = {}): string {
+  return new Printer(file, style).file()
 }
 
 const quoted = (text: string) => `"${escaped(Buffer.from(text))}"`
@@ -36,26 +47,31 @@ const withVisibility = ({ visibility }: Message | Enum, head: string) => (visibi
 class Printer {
   readonly #file: ProtoFile
   readonly #normalize: boolean
+  readonly #style: Style
+  /** The fields that are printed as `map<…>`. */
+  readonly #maps = new Set<Field>()
   #text = ''
   #indent = ''
   /** Whether the current block has a line yet, and whether a blank line is due before its next one. */
   #state: 'empty' | 'open' | 'gap' = 'empty'
 
-  constructor(file: ProtoFile, normalize: boolean) {
+  constructor(file: ProtoFile, style: Style) {
     this.#file = file
-    this.#normalize = normalize
+    this.#normalize = style.normalize ?? false
+    this.#style = style
   }
 
   file(): string {
     const file = this.#file
-    if (file.syntax !== '') this.#line(`${EDITIONS.has(file.syntax) ? 'edition' : 'syntax'} = "${file.syntax}";`)
+    const syntax = this.#style.canonical ? file.syntax || 'proto2' : file.syntax
+    if (syntax !== '') this.#line(`${EDITIONS.has(syntax) ? 'edition' : 'syntax'} = "${syntax}";`)
     if (file.package !== '') this.#line(`package ${file.package};`)
     this.#section(
       this.#sorted(file.imports, ({ path, modifier }) => `${Number(modifier === 'option')}${path}`),
       ({ path, modifier }) => this.#line(`import ${modifier === '' ? '' : `${modifier} `}${quoted(path)};`),
     )
     this.#options(file)
-    this.#definitions(file, this.#spelledOut(file, [], file.package))
+    this.#definitions(file, this.#spelledOut(file, []))
     this.#section(file.services, (service) => this.#service(service))
     return this.#text
   }
@@ -64,33 +80,44 @@ class Printer {
     this.#section([...messages, ...this.#sorted(container.enums, ({ name }) => name)], (type) =>
       type.kind === 'message' ? this.#message(type, `message ${type.name}`) : this.#enum(type),
     )
-    this.#section(container.extends, (extend) => this.#extend(extend))
+    // A descriptor does not say which extensions were declared in one block.
+    const blocks = Map.groupBy(container.extends, (extend) => (this.#normalize ? this.#typeName(extend) : extend))
+    const joined = [...blocks.values()].map((all) => ({ ...all[0]!, fields: all.flatMap(({ fields }) => fields) }))
+    this.#section(
+      this.#sorted(joined, (extend) => this.#typeName(extend)),
+      (extend) => this.#extend(extend),
+    )
   }
 
   /** The nested messages that are not declared by a map or group field. */
-  #spelledOut(container: Container, fields: readonly Field[], scope: string): Message[] {
+  #spelledOut(container: Container, fields: readonly Field[]): Message[] {
     const all = [...fields, ...container.extends.flatMap((extend) => extend.fields)]
-    const implied = new Set(all.filter((field) => this.#shorthandOf(field, scope) !== undefined).map(messageOf))
-    return container.messages.filter((message) => !implied.has(message))
+    const implied = new Set(all.filter((field) => this.#impliesType(field)).map(messageOf))
+    const counts = (message: Message) => !(this.#style.renumber && message.isMapEntry && implied.has(message))
+    return declaredOf(container.messages.filter(counts), implied)
   }
 
-  #shorthandOf(field: Field, scope: string): Field['shorthand'] {
-    if (!this.#normalize || mapEntryOf(field) === undefined) return field.shorthand
-    return messageOf(field)!.fullName === qualify(scope, mapEntryName(field.name)) ? 'map' : undefined
+  #impliesType(field: Field): boolean {
+    return field.shorthand === 'group' || this.#maps.has(field)
   }
 
   #message(message: Message, head: string): void {
-    const scope = message.fullName
-    const spelledOut = new Set(this.#spelledOut(message, message.fields, scope))
+    for (const field of mapFieldsOf(message)) {
+      if (this.#normalize || field.shorthand === 'map') this.#maps.add(field)
+    }
+    const spelledOut = this.#spelledOut(message, message.fields)
     const fields = Map.groupBy(
       this.#sorted(message.fields, ({ number }) => number),
       ({ oneof }) => oneof,
     )
-    // A map or a group takes an index among the nested messages, so those before it must be printed before it.
-    let index = 0
+    // Go's client counts an implied type at its field, as protoc does. A text therefore keeps the order in which it was
+    // written, and otherwise the declared messages come first, which all clients count alike.
+    let printed = 0
     const makeRoomFor = (field: Field) => {
-      if (this.#shorthandOf(field, scope) === undefined) return
-      for (let next = message.messages[index++]; next && spelledOut.delete(next); next = message.messages[index++]) {
+      if (!this.#impliesType(field)) return
+      const end = field.shorthand && !this.#style.canonical ? messageOf(field)!.position : undefined
+      for (let next = spelledOut[printed]; next !== undefined; next = spelledOut[++printed]) {
+        if (end !== undefined && (next.position ?? 0) > end) return
         this.#message(next, `message ${next.name}`)
       }
     }
@@ -99,7 +126,7 @@ class Printer {
       this.#options(message)
       this.#section(fields.get(undefined) ?? [], (field) => {
         makeRoomFor(field)
-        this.#field(field, scope)
+        this.#field(field)
       })
       this.#section(
         this.#sorted(message.oneofs, (oneof) => fields.get(oneof)?.[0]?.number ?? 0),
@@ -108,25 +135,25 @@ class Printer {
           members.forEach(makeRoomFor)
           this.#block(`oneof ${oneof.name}`, () => {
             this.#options(oneof)
-            this.#section(members, (field) => this.#field(field, scope))
+            this.#section(members, (field) => this.#field(field))
           })
         },
       )
-      this.#section(message.extensionRanges, (range) =>
-        this.#line(`extensions ${rangeText(range, MAX_FIELD_NUMBER)}${this.#shortOptions(range.options)};`),
+      this.#section(
+        this.#sorted(message.extensionRanges, ({ first }) => first),
+        (range) => this.#line(`extensions ${rangeText(range, MAX_FIELD_NUMBER)}${this.#shortOptions(range.options)};`),
       )
-      this.#definitions(message, [...spelledOut])
+      this.#definitions(message, spelledOut.slice(printed))
     })
   }
 
-  #field(field: Field, scope: string): void {
+  #field(field: Field): void {
     const label = field.label === '' ? '' : `${field.label} `
     const rest = ` = ${field.number}${this.#shortOptions(field.options)}`
-    const shorthand = this.#shorthandOf(field, scope)
-    if (shorthand === 'group') {
+    if (field.shorthand === 'group') {
       const group = messageOf(field)!
       this.#message(group, `${label}group ${group.name}${rest}`)
-    } else if (shorthand === 'map') {
+    } else if (this.#maps.has(field)) {
       const types = mapEntryOf(field)!.map((part) => this.#typeName(part))
       this.#line(`map<${types.join(', ')}> ${field.name}${rest};`)
     } else {
@@ -159,7 +186,7 @@ class Printer {
 
   #extend(extend: Extend): void {
     this.#block(`extend ${this.#typeName(extend)}`, () => {
-      for (const field of this.#sorted(extend.fields, ({ number }) => number)) this.#field(field, '')
+      for (const field of this.#sorted(extend.fields, ({ number }) => number)) this.#field(field)
     })
   }
 
@@ -180,10 +207,12 @@ class Printer {
   }
 
   #shortOptions(options: readonly Option[]): string {
-    return options.length === 0 ? '' : ` [${this.#assignments(options, ' = ').join(', ')}]`
+    const assignments = this.#assignments(options, ' = ')
+    return assignments.length === 0 ? '' : ` [${assignments.join(', ')}]`
   }
 
-  #assignments(options: readonly Option[], sign: string): string[] {
+  #assignments(written: readonly Option[], sign: string): string[] {
+    const options = this.#style.canonical?.get(written) ?? written
     return this.#sorted(options, ({ name }) => name).map(({ name, value }) => `${name}${sign}${this.#value(value)}`)
   }
 
@@ -222,8 +251,9 @@ class Printer {
     const needsBreak = this.#state === 'gap' || (this.#state === 'empty' && this.#indent !== '')
     this.#text += `${needsBreak ? '\n' : ''}${this.#indent}${line}${end}`
     this.#state = 'open'
-    if (this.#text.length > MAX_SCHEMA_SIZE) {
-      throw new SchemaError('limit', `The schema's canonical text has more than ${MAX_SCHEMA_SIZE} characters.`)
+    const maxSize = this.#style.canonical ? MAX_FINGERPRINTED_SIZE : MAX_SCHEMA_SIZE
+    if (this.#text.length > maxSize) {
+      throw new SchemaError('limit', `The schema's canonical text has more than ${maxSize} characters.`)
     }
   }
 }

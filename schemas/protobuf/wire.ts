@@ -54,7 +54,7 @@ export function traitsOf(field: Field, file: ProtoFile, place: Place): Traits {
   const isMessage = messageOf(field) !== undefined
   const isImplicit = field.label === '' && (file.syntax === 'proto3' || presence === 'IMPLICIT')
   const packsByDefault = isEdition ? feature('repeated_field_encoding') !== 'EXPANDED' : file.syntax === 'proto3'
-  const isDelimited = isMessage && field.shorthand !== 'map' && feature('message_encoding') === 'DELIMITED'
+  const isDelimited = isMessage && !messageOf(field)!.isMapEntry && feature('message_encoding') === 'DELIMITED'
   const traits = {
     isRequired: field.label === 'required' || presence === 'LEGACY_REQUIRED',
     hasPresence: field.label !== 'repeated' && (!isImplicit || isMessage || field.oneof !== undefined),

@@ -1,21 +1,25 @@
 // Who may do what with a subject. A subject has the ACLs of its topic: that of `orders-key` and `orders-value` is
-// `orders`. Any other subject has the ACLs that a topic of its own name would have.
+// `orders`. Any other subject has the ACLs that a topic of its own name would have. A context makes no difference.
 
 import { Access, type Requester, type ServicePort } from '../../broker/api/service-port.ts'
+import { withoutContext } from '../../schemas/contexts.ts'
 import type { StoredVersion } from '../../schemas/topic-records.ts'
 import { CommonError } from '../errors.ts'
 import type { RegistryState } from './state.ts'
 
-type Operation = 'describe' | 'write' | 'delete' | 'alterConfigs'
+export type Operation = 'describe' | 'write' | 'delete' | 'alterConfigs'
 
-const topicOf = (subject: string): string => subject.replace(/(?<=.)-(key|value)$/s, '')
+const topicOf = (subject: string): string => withoutContext(subject).replace(/(?<=.)-(key|value)$/s, '')
 
 export class SubjectAccess {
+  /** Whose share of the node's time the caller's work counts for. */
+  readonly user: string
   readonly #access: Access
   readonly #principal: string
 
   constructor(services: ServicePort, caller: Requester) {
     this.#access = new Access(services, caller, 'Registry')
+    this.user = caller.principal === 'User:ANONYMOUS' ? caller.clientHost : caller.principal
     this.#principal = caller.principal
   }
 
@@ -44,9 +48,9 @@ export class SubjectAccess {
     return false
   }
 
-  /** Throws CommonError, and audits the denial. A null subject stands for the whole registry. */
+  /** Throws CommonError, and audits the denial. A context, also the default one (null), has the cluster's ACLs. */
   check(operation: Operation, subject: string | null): void {
-    const topic = subject === null ? null : topicOf(subject)
+    const topic = subject === null ? null : topicOf(subject) || null
     if (topic === null ? this.#access.checkCluster(operation) : this.#access.check(operation, 'topic', topic)) return
     const right = operation[0]!.toUpperCase() + operation.slice(1)
     const resource = topic === null ? 'the cluster' : `the topic ${topic}`

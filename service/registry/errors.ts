@@ -37,3 +37,6 @@ export const unknownSchema = (id?: number | string) =>
 export const invalidSchema = (message: string) => new RegistryError('invalid-schema', message)
 
 export const notPermitted = (message: string) => new RegistryError('not-permitted', message)
+
+export const unknownFormat = ({ id, format }: { id: number; format: string }) =>
+  invalidSchema(`Schema ${id} has the format ${format}, which is not supported.`)

@@ -12,7 +12,7 @@ import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { type Event, eventOf, type TopicRecord } from '../../schemas/topic-records.ts'
 import { unavailable } from '../errors.ts'
 import { RegistryState } from './state.ts'
-import type { SchemasTopic, Term } from './topic.ts'
+import { ownOffsets, type SchemasTopic, type Term } from './topic.ts'
 import { nextTurn } from './turns.ts'
 
 /** Sees each record before `state` does. */
@@ -128,6 +128,7 @@ export class Follower {
     const { host, config } = this.#services
     const { name } = this.#topic
     const pause = () => nextTurn(host)
+    const own = ownOffsets(fetched)
     const chunks = decodeChunks({ topic: name, partition: 0 }, fetched, BigInt(state.endOffset), null, pause)
     try {
       for await (const { records, nextOffset } of chunks) {
@@ -137,7 +138,7 @@ export class Follower {
         }
         for (const { key, value, offset } of records) {
           const record = { key: key === null ? '' : utf8.decode(key), value: value && utf8.decode(value) }
-          this.#applyRecord(state, record, Number(offset))
+          this.#applyRecord(state, record, Number(offset), own.has(Number(offset)))
         }
         state.endOffset = Number(nextOffset)
         if (records.length > 100) await pause()
@@ -148,14 +149,14 @@ export class Follower {
     }
   }
 
-  #applyRecord(state: RegistryState, record: TopicRecord, offset: number): void {
-    const event = eventOf(record)
+  #applyRecord(state: RegistryState, record: TopicRecord, offset: number, isOwn: boolean): void {
+    const event = eventOf(record, isOwn)
     this.watcher?.(record, offset, event, state)
     if (event.kind === 'MALFORMED') this.#warn('a malformed record is skipped', { offset })
     if (event.kind === 'OTHER_FORMAT') this.#warn('a schema of an unknown format is not served', { offset })
-    if (event.kind === 'OTHER_CONTEXT') this.#warn('only the subjects of the default context are served', { offset })
+    if (event.kind === 'UNKNOWN') this.#warn('a record of an unknown type is skipped', { offset })
     const stored = event.kind === 'SCHEMA' ? event.stored : null
-    const holder = stored === null || stored.deleted ? undefined : state.schemaOf(stored.id)
+    const holder = stored === null || stored.deleted ? undefined : state.schemaOf(stored.id, stored.context)
     if (holder !== undefined && holder.schema !== stored?.schema) {
       this.#warn('an id has two schemas; is another registry writing to the topic?', { id: holder.id, offset })
     }

@@ -3,12 +3,15 @@
 
 import type { AuditedResource, LocalClient, Outcome, Requester, ServicePort } from '../../broker/api/service-port.ts'
 import type { SchemaWorker } from '../../client/registry/schema-worker.ts'
-import type { Members, SettingKind, StoredSchema, StoredVersion } from '../../schemas/topic-records.ts'
+import { contextName, contextOf, subjectIn, withoutContext } from '../../schemas/contexts.ts'
+import { isObject, type Members } from '../../schemas/contracts.ts'
+import type { SettingKind, StoredSchema, StoredVersion } from '../../schemas/topic-records.ts'
 import { ResourceError, ServiceError } from '../errors.ts'
-import { SubjectAccess } from './access.ts'
+import { type Operation, SubjectAccess } from './access.ts'
 import { Candidate, type Submission } from './candidate.ts'
 import { planSubjectDeletion, planVersionDeletion } from './deletion.ts'
-import { RegistryError, unknownSchema, unknownSubject, unknownVersion } from './errors.ts'
+import { notPermitted, RegistryError, unknownFormat, unknownSchema, unknownSubject, unknownVersion } from './errors.ts'
+import { contextOfId, targetOfVersion } from './names.ts'
 import { Parser, type Resolved, referencesOf } from './parser.ts'
 import * as settings from './settings.ts'
 import type { RegistryState, Version } from './state.ts'
@@ -18,13 +21,13 @@ import { type Plan, RegistryStore } from './store.ts'
 export interface RegistryParts {
   readonly services: ServicePort
   readonly store: RegistryStore
-  readonly parser: Parser
+  readonly worker: SchemaWorker
 }
 
 export const createParts = (services: ServicePort, client: LocalClient, worker: SchemaWorker): RegistryParts => ({
   services,
   store: new RegistryStore(services, client),
-  parser: new Parser(worker),
+  worker,
 })
 
 /** `confirm` throws if the caller's credentials have ended. */
@@ -34,6 +37,9 @@ export type VersionName = number | 'latest'
 
 /** Which versions a list has: those in use, the soft-deleted ones too, or only those. */
 export type Deleted = 'without' | 'with' | 'only'
+
+/** A prefix of subjects that begins with this selects them in all contexts. */
+export const ANY_CONTEXT = ':*:'
 
 const selects = (deleted: Deleted, isDeleted: boolean) => deleted === 'with' || isDeleted === (deleted === 'only')
 
@@ -51,29 +57,51 @@ export class Registry {
   }
 
   /** Does no I/O; undefined if `schemaById` has to ask the partition's leader. */
-  knownSchema(id: number): StoredSchema | undefined {
+  knownSchema(id: number, subject: string): StoredSchema | undefined {
     const state = this.#store.recent
-    return state !== null && this.#access.showsAny(state, state.withId(id)) ? state.schemaOf(id) : undefined
+    const context = state && contextOfId(state, id, subject)
+    if (state === null || context === null) return undefined
+    return this.#access.showsAny(state, state.withId(id, context)) ? state.schemaOf(id, context) : undefined
   }
 
-  /** A schema that the caller may not see counts as unknown. */
-  async schemaById(id: number): Promise<StoredSchema> {
-    return this.knownSchema(id) ?? (await this.#store.read((state) => this.#schemaOf(state, id)))
+  /** The subject, which may be empty, chooses the context. A schema that the caller may not see counts as unknown. */
+  async schemaById(id: number, subject: string): Promise<StoredSchema> {
+    return this.knownSchema(id, subject) ?? (await this.#store.read((state) => this.#schemaOf(state, id, subject)))
   }
 
   async schemaByGuid(guid: string): Promise<StoredSchema> {
-    const find = (state: RegistryState | null) => {
-      const versions = state?.withHash(guid) ?? []
-      return state !== null && this.#access.showsAny(state, versions) ? versions[0] : undefined
-    }
-    return find(this.#store.recent) ?? (await this.#store.read((state) => find(state) ?? fail(unknownSchema(guid))))
+    const { recent } = this.#store
+    return (recent && this.#withGuid(recent, guid)[0]) ?? (await this.schemasByGuid(guid))[0]!
+  }
+
+  /** One for each context that has the GUID. */
+  schemasByGuid(guid: string): Promise<StoredSchema[]> {
+    return this.#store.read((state) => {
+      const found = this.#withGuid(state, guid)
+      return found.length > 0 ? found : fail(unknownSchema(guid))
+    })
   }
 
   /** The versions that have this id. */
-  usesOf(id: number, deleted: Deleted): Promise<StoredVersion[]> {
+  usesOf(id: number, subject: string, deleted: Deleted): Promise<StoredVersion[]> {
     return this.#store.read((state) => {
-      this.#schemaOf(state, id)
-      return state.withId(id).filter((one) => selects(deleted, one.deleted) && this.#access.shows(one.subject))
+      const { context } = this.#schemaOf(state, id, subject)
+      return state.withId(id, context).filter((one) => selects(deleted, one.deleted) && this.#access.shows(one.subject))
+    })
+  }
+
+  contexts(): Promise<string[]> {
+    return this.#store.read((state) =>
+      [...new Set(['', ...this.#subjectsOf(state, ANY_CONTEXT).map(contextOf)])].map(contextName),
+    )
+  }
+
+  /** Hiding one would make a serializer fall back to another subject, so a missing right is an error. */
+  associations(matches: (association: Members) => boolean): Promise<Members[]> {
+    return this.#store.read((state) => {
+      const found = state.associations().filter(matches)
+      for (const { subject } of found) this.#access.check('describe', String(subject))
+      return found
     })
   }
 
@@ -90,10 +118,10 @@ export class Registry {
   /** For a schema that this registry has returned: a Protobuf schema as a base64 FileDescriptorProto. */
   async serialized(schema: StoredSchema): Promise<string> {
     if (schema.schemaType !== 'PROTOBUF') return schema.schema
-    return await this.#parts.parser.serialized(await this.#anyState(), schema)
+    return await this.#parser().serialized(await this.#anyState(), schema)
   }
 
-  subjects(prefix = '', deleted: Deleted = 'without'): Promise<string[]> {
+  subjects(prefix = ANY_CONTEXT, deleted: Deleted = 'without'): Promise<string[]> {
     return this.#store.read((state) =>
       this.#subjectsOf(state, prefix).filter((subject) => selects(deleted, state.versionsOf(subject).length === 0)),
     )
@@ -108,9 +136,9 @@ export class Registry {
     )
   }
 
-  versions(subject: string, deleted: Deleted): Promise<StoredVersion[]> {
+  versions(name: string, deleted: Deleted): Promise<StoredVersion[]> {
     return this.#store.read((state) => {
-      this.#access.check('describe', subject)
+      const subject = this.#resolve(state, 'describe', name)
       return existingVersions(state, subject, deleted !== 'without').filter((one) => selects(deleted, one.deleted))
     })
   }
@@ -120,23 +148,20 @@ export class Registry {
   }
 
   /** The latest version whose metadata has all these properties. */
-  latestWith(
-    subject: string,
-    properties: readonly [string, string][],
-    includesDeleted: boolean,
-  ): Promise<StoredVersion> {
+  latestWith(name: string, properties: readonly [string, string][], includesDeleted: boolean): Promise<StoredVersion> {
     const matches = ({ metadata }: StoredVersion) =>
-      properties.every(([name, value]) => Object(metadata).properties?.[name] === value)
+      properties.every(([key, value]) => Object(metadata).properties?.[key] === value)
     return this.#store.read((state) => {
-      this.#access.check('describe', subject)
+      const subject = this.#resolve(state, 'describe', name)
       return existingVersions(state, subject, includesDeleted).findLast(matches) ?? fail(unknownSchema())
     })
   }
 
-  /** The ids of the schemas that refer to a version. */
+  /** The ids of the schemas that refer to a version from its own context. */
   referrers(subject: string, version: VersionName): Promise<number[]> {
     return this.#store.read((state) => {
-      const referrers = state.referrersOf(this.#versionOf(state, subject, version, version !== 'latest'))
+      const found = this.#versionOf(state, subject, version, version !== 'latest')
+      const referrers = state.referrersOf(found).filter(({ context }) => context === found.context)
       const shown = referrers.filter((one) => !one.deleted && this.#access.shows(one.subject))
       return [...new Set(shown.map(({ id }) => id))].sort((a, b) => a - b)
     })
@@ -144,19 +169,20 @@ export class Registry {
 
   lookUp(given: Submission, includesDeleted: boolean): Promise<StoredVersion> {
     return this.#store.read(async (state) => {
-      this.#access.check('describe', given.subject)
-      existingVersions(state, given.subject, includesDeleted)
-      return (await this.#candidate(given).find(state, includesDeleted)) ?? fail(unknownSchema())
+      const subject = this.#resolve(state, 'describe', given.subject)
+      existingVersions(state, subject, includesDeleted)
+      const candidate = this.#candidate({ ...given, subject })
+      return (await candidate.find(state, includesDeleted)) ?? fail(await candidate.absence(state))
     })
   }
 
   /** Why the schema could not follow this version or, without one, why it could not be registered. */
   problems(given: Submission, version?: VersionName): Promise<string[]> {
     return this.#store.read((state) => {
-      this.#access.check('describe', given.subject)
-      const candidate = this.#candidate(given)
+      const subject = this.#resolve(state, 'describe', given.subject)
+      const candidate = this.#candidate({ ...given, subject })
       if (version === undefined) return candidate.problems(state)
-      const versions = state.versionsOf(given.subject)
+      const versions = state.versionsOf(subject)
       if (version === 'latest') return candidate.problems(state, versions.slice(-1))
       const found = versions.find((one) => one.version === version) ?? fail(unknownVersion(version))
       return candidate.problems(state, [found])
@@ -165,14 +191,16 @@ export class Registry {
 
   /** Adds no version if the subject has the schema. Producers ask for that at every start, also during an outage. */
   async register(given: Submission): Promise<StoredVersion> {
-    const { subject, id, version } = given
+    const { id, version } = given
+    this.#access.check('write', given.subject)
+    const { subject, candidate, existing } = await this.#store.read(async (state) => {
+      const subject = this.#resolve(state, 'write', given.subject)
+      const candidate = this.#candidate({ ...given, subject })
+      const existing = (id ?? version) === undefined ? await candidate.findRegistered(state) : undefined
+      return { subject, candidate, existing }
+    })
+    if (existing !== undefined) return existing
     const authorize = () => this.#access.check('write', subject)
-    const candidate = this.#candidate(given)
-    authorize()
-    if (id === undefined && version === undefined) {
-      const existing = await this.#store.read((state) => candidate.find(state, false))
-      if (existing !== undefined) return existing
-    }
     // The audit record is written first, when the id that the schema gets is not certain. Its GUID is.
     const details = ({ guid, schemaType }: StoredVersion) => ({ guid, schemaType, ...(id !== undefined && { id }) })
     return await this.#change('RegisterSchema', subject, details, authorize, async (state) => {
@@ -182,7 +210,8 @@ export class Registry {
     })
   }
 
-  deleteVersion(subject: string, version: VersionName, permanent: boolean): Promise<number> {
+  async deleteVersion(name: string, version: VersionName, permanent: boolean): Promise<number> {
+    const subject = await this.#store.read((state) => this.#resolve(state, 'delete', name, version))
     const authorize = () => this.#access.check('delete', subject)
     // A repeated plan keeps to the version that was the latest at first, which the audit record names.
     let wanted = version
@@ -194,16 +223,17 @@ export class Registry {
     return this.#change('DeleteSchemaVersion', subject, (version) => ({ version, permanent }), authorize, plan)
   }
 
-  deleteSubject(subject: string, permanent: boolean): Promise<number[]> {
+  async deleteSubject(name: string, permanent: boolean): Promise<number[]> {
+    const subject = await this.#store.read((state) => this.#resolve(state, 'delete', name))
     const authorize = () => this.#access.check('delete', subject)
     const plan: Plan<number[]> = (state) => planSubjectDeletion(state, subject, permanent)
     return this.#change('DeleteSubject', subject, () => ({ permanent }), authorize, plan)
   }
 
-  /** A null subject stands for the whole registry, here and below. Every caller may read its settings. */
+  /** Here and below, the subject may be a context, or null for the default one. Anyone may read their settings. */
   config(subject: string | null, isInherited: boolean): Promise<Members> {
     return this.#store.read((state) => {
-      if (subject !== null) this.#access.check('describe', subject)
+      if (settings.isSubject(subject)) this.#access.check('describe', subject)
       if (subject === null || isInherited) return settings.configOf(state, subject)
       const message = `Subject '${subject}' does not have subject-level compatibility configured`
       return settings.ownConfig(state, subject) ?? fail(new RegistryError('no-config', message))
@@ -212,17 +242,27 @@ export class Registry {
 
   mode(subject: string | null, isInherited: boolean): Promise<settings.Mode> {
     return this.#store.read((state) => {
-      if (subject !== null) this.#access.check('describe', subject)
+      if (settings.isSubject(subject)) this.#access.check('describe', subject)
       if (subject === null || isInherited) return settings.modeOf(state, subject)
       const message = `Subject '${subject}' does not have subject-level mode configured`
       return settings.ownMode(state, subject) ?? fail(new RegistryError('no-mode', message))
     })
   }
 
-  setConfig(subject: string | null, change: settings.ConfigChange): Promise<void> {
-    return this.#set('AlterSchemaConfig', subject, { ...change }, (state) =>
-      settings.planConfig(state, subject, change),
-    )
+  /** An undefined member is removed. */
+  setConfig(subject: string | null, change: Members): Promise<void> {
+    // Metadata and rules can be large, and can hold secrets.
+    const shown = (value: unknown) =>
+      typeof value === 'string' || typeof value === 'boolean' ? value : value ? 'changed' : 'removed'
+    const details = Object.fromEntries(Object.entries(change).map(([name, value]) => [name, shown(value)]))
+    const { alias } = change
+    return this.#set('AlterSchemaConfig', subject, details, (state) => {
+      // An alias sends the registrations and deletions of other users to its target.
+      if (typeof alias === 'string') this.#access.check('alterConfigs', subjectIn(alias, contextOf(subject ?? '')))
+      const planned = settings.planConfig(state, subject, change)
+      if (Object.values(change).some(isObject)) for (const one of planned.records) this.#store.checkRoom(state, one)
+      return planned
+    })
   }
 
   setMode(subject: string | null, mode: settings.Mode, isForced: boolean): Promise<void> {
@@ -266,32 +306,66 @@ export class Registry {
     if (first.records.length === 0) return first.result
     const resource: AuditedResource = subject === null ? { type: 'registry' } : { type: 'subject', name: subject }
     const operation = { api, resources: [{ ...resource, ...detailsOf(first.result) }] }
-    const run = async () => (await Promise.allSettled([this.#store.change(authorized)]))[0]
+    const run = async () => (await Promise.allSettled([this.#store.change(this.#access.user, authorized)]))[0]
     const ended = await this.#parts.services.audit.operation(this.#caller, operation, run, outcomeOf)
     if (ended.status === 'rejected') throw ended.reason
     return ended.value
   }
 
+  #parser(): Parser {
+    return new Parser(this.#parts.worker.as(this.#access.user))
+  }
+
+  /** Follows an alias. The caller needs the right for both names. */
+  #resolve(state: RegistryState, operation: Operation, name: string, version: VersionName = 'latest'): string {
+    const subject = targetOfVersion(state, name, version)
+    for (const one of new Set([name, subject])) this.#access.check(operation, one)
+    return subject
+  }
+
   #candidate(given: Submission): Candidate {
-    return new Candidate(this.#parts.parser, this.#access, given)
+    return new Candidate(this.#parser(), this.#access, given)
   }
 
   async #anyState(): Promise<RegistryState> {
     return this.#store.recent ?? (await this.#store.read((state) => state))
   }
 
-  #schemaOf(state: RegistryState, id: number): Version {
-    return this.#access.showsAny(state, state.withId(id)) ? state.schemaOf(id)! : fail(unknownSchema(id))
+  #schemaOf(state: RegistryState, id: number, subject: string): Version {
+    const context = contextOfId(state, id, subject)
+    if (context === null) {
+      this.#access.check('describe', subject)
+      throw notPermitted(`Schema ${id} of subject ${subject} differs between contexts; name the context.`)
+    }
+    if (this.#access.showsAny(state, state.withId(id, context))) return state.schemaOf(id, context)!
+    const unserved = state.unserved().find((one) => one.id === id && contextOf(one.subject) === context)
+    throw unserved !== undefined && this.#access.shows(unserved.subject) ? unknownFormat(unserved) : unknownSchema(id)
+  }
+
+  #withGuid(state: RegistryState, guid: string): Version[] {
+    const byContext = Map.groupBy(state.withHash(guid), ({ context }) => context)
+    return [...byContext.values()].filter((all) => this.#access.showsAny(state, all)).map((all) => all[0]!)
   }
 
   #subjectsOf(state: RegistryState, prefix: string): string[] {
-    return state.subjects().filter((subject) => subject.startsWith(prefix) && this.#access.shows(subject))
+    const start = subjectIn(prefix, '')
+    const matches = (subject: string) =>
+      prefix.startsWith(ANY_CONTEXT)
+        ? (ANY_CONTEXT + withoutContext(subject)).startsWith(prefix)
+        : subject.startsWith(start) && (start !== '' || contextOf(subject) === '')
+    return state.subjects().filter((subject) => matches(subject) && this.#access.shows(subject))
   }
 
-  #versionOf(state: RegistryState, subject: string, version: VersionName, includesDeleted: boolean): Version {
+  #versionOf(state: RegistryState, name: string, version: VersionName, includesDeleted: boolean): Version {
+    const subject = targetOfVersion(state, name, version)
+    if (subject !== name) this.#access.check('describe', name)
     const numbered = version === 'latest' ? undefined : state.version(subject, version)
     if (numbered === undefined || !this.#access.showsAny(state, [numbered])) this.#access.check('describe', subject)
     if (numbered !== undefined && (includesDeleted || !numbered.deleted)) return numbered
+    const isMeant = (number: number) =>
+      version === 'latest' ? state.versionsOf(subject).every((one) => one.version < number) : number === version
+    const unserved = state.unserved(subject).find((one) => !one.deleted && isMeant(one.version))
+    if (unserved !== undefined) throw unknownFormat(unserved)
     const versions = existingVersions(state, subject, includesDeleted)
     return version === 'latest' ? versions.at(-1)! : fail(unknownVersion(version))
   }

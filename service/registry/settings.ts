@@ -1,29 +1,20 @@
-// The compatibility level and the mode, of the whole registry (the subject null) and of each subject.
+// The config and the mode of a subject, of a context, and of the default context (the subject null).
 
-import { type Members, type SettingKind, settingRecord } from '../../schemas/topic-records.ts'
+import { contextOf, GLOBAL_CONTEXT, withoutContext } from '../../schemas/contexts.ts'
+import type { Members } from '../../schemas/contracts.ts'
+import { CONTRACT_CONFIGS, configIn, LEVELS, MODES } from '../../schemas/registry-settings.ts'
+import { type SettingKind, settingRecord } from '../../schemas/topic-records.ts'
 import { notPermitted, RegistryError, unknownSubject } from './errors.ts'
 import { type RegistryState, tombstonesOf } from './state.ts'
 import type { Planned } from './store.ts'
 
-const LEVELS = [
-  'NONE',
-  'BACKWARD',
-  'BACKWARD_TRANSITIVE',
-  'FORWARD',
-  'FORWARD_TRANSITIVE',
-  'FULL',
-  'FULL_TRANSITIVE',
-] as const
 export type Level = (typeof LEVELS)[number]
-
-/** READONLY_OVERRIDE, set for the whole registry, also applies to subjects with a mode of their own. */
-const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
 export type Mode = (typeof MODES)[number]
 
-export interface ConfigChange {
-  readonly compatibilityLevel?: Level
-  readonly normalize?: boolean
-}
+/** Where settings come from, the nearest first. */
+const scopesOf = (subject: string | null) => [subject, contextOf(subject ?? '') || null, GLOBAL_CONTEXT]
+
+export const isSubject = (scope: string | null): scope is string => withoutContext(scope ?? '') !== ''
 
 export function parseLevel(text: string): Level {
   const level = LEVELS.find((one) => one === text.toUpperCase())
@@ -38,17 +29,18 @@ export function parseMode(text: string): Mode {
   throw new RegistryError('invalid-mode', `Invalid mode. Valid values are ${MODES.join(', ')}`)
 }
 
-/** The config that was set at this level, without the members that only describe its record. */
+/** The config that was set at this level. */
 export function ownConfig(state: RegistryState, subject: string | null): Members | undefined {
   const members = state.setting('CONFIG', subject)?.members
-  if (members === undefined) return undefined
-  const isShown = ([name, value]: [string, unknown]) => value !== null && !['subject', 'offset', 'ts'].includes(name)
-  return Object.fromEntries(Object.entries(members).filter(isShown))
+  return members && configIn(members)
 }
 
-/** The config that is in force: the subject's members over the registry's. */
+/** The config that is in force: each member comes from the nearest level that sets it. */
 export function configOf(state: RegistryState, subject: string | null): Members & { compatibilityLevel: Level } {
-  const members = { ...ownConfig(state, null), ...ownConfig(state, subject) }
+  const configs = scopesOf(subject).map((scope) => ownConfig(state, scope))
+  const nearest = configs.find((one) => one !== undefined)
+  const members = Object.assign({}, ...configs.toReversed(), { alias: configs[0]?.['alias'] })
+  for (const name of CONTRACT_CONFIGS) members[name] = nearest?.[name]
   return { ...members, compatibilityLevel: LEVELS.find((one) => one === members['compatibilityLevel']) ?? 'BACKWARD' }
 }
 
@@ -59,24 +51,30 @@ export function ownMode(state: RegistryState, subject: string | null): Mode | un
 }
 
 export function modeOf(state: RegistryState, subject: string | null): Mode {
-  const common = ownMode(state, null) ?? 'READWRITE'
-  return common === 'READONLY_OVERRIDE' ? common : (ownMode(state, subject) ?? common)
+  const modes = scopesOf(subject).map((scope) => ownMode(state, scope))
+  if ([...modes, ownMode(state, null)].includes('READONLY_OVERRIDE')) return 'READONLY_OVERRIDE'
+  return modes.find((mode) => mode !== undefined) ?? 'READWRITE'
 }
 
 export function checkWritable(state: RegistryState, subject: string | null): void {
   if (!modeOf(state, subject).startsWith('READONLY')) return
-  throw notPermitted(`${subject === null ? 'The registry' : `Subject ${subject}`} is in read-only mode`)
+  const set = scopesOf(subject)
+    .map((scope) => state.setting('MODE', scope)?.members['mode'])
+    .find(Boolean)
+  const isForeign = typeof set === 'string' && !MODES.some((mode) => mode === set)
+  const reason = isForeign ? `, because the mode ${set} is not supported` : ''
+  throw notPermitted(`${subject === null ? 'The registry' : `Subject ${subject}`} is in read-only mode${reason}`)
 }
 
-export function planConfig(state: RegistryState, subject: string | null, change: ConfigChange): Planned<void> {
+export function planConfig(state: RegistryState, subject: string | null, change: Members): Planned<void> {
   checkWritable(state, subject)
-  return planSetting(state, 'CONFIG', subject, { ...change })
+  return planSetting(state, 'CONFIG', subject, change)
 }
 
 export function planMode(state: RegistryState, subject: string | null, mode: Mode, isForced: boolean): Planned<void> {
   const isInUse = (name: string) => state.versionsOf(name).length > 0
   if (mode === 'IMPORT' && !isForced && modeOf(state, subject) !== 'IMPORT') {
-    const subjects = subject === null ? state.subjects() : [subject]
+    const subjects = state.subjects().filter((name) => scopesOf(name).includes(subject))
     if (subjects.some(isInUse)) throw notPermitted('Cannot import since found existing subjects')
   }
   return planSetting(state, 'MODE', subject, { mode })
@@ -84,7 +82,9 @@ export function planMode(state: RegistryState, subject: string | null, mode: Mod
 
 function planSetting(state: RegistryState, kind: SettingKind, subject: string | null, change: Members): Planned<void> {
   const members = state.setting(kind, subject)?.members
-  const isChanged = Object.entries(change).some(([name, value]) => members?.[name] !== value)
+  const isChanged = Object.entries(change).some(
+    ([name, value]) => JSON.stringify(members?.[name]) !== JSON.stringify(value),
+  )
   return { records: isChanged ? [settingRecord(kind, subject, { ...members, ...change })] : [], result: undefined }
 }
 

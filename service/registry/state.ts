@@ -1,6 +1,8 @@
 // What the registry holds: a fold over the records of its topic, with indexes. No schema is parsed here.
 
-import type { Event, Members, SettingKind, StoredVersion, TopicRecord } from '../../schemas/topic-records.ts'
+import { subjectIn } from '../../schemas/contexts.ts'
+import type { Members } from '../../schemas/contracts.ts'
+import type { Event, SettingKind, StoredVersion, TopicRecord } from '../../schemas/topic-records.ts'
 
 /** The memory of an entry beyond its text: its objects, and its places in the indexes. */
 const ENTRY_OVERHEAD = 1024
@@ -22,6 +24,8 @@ export const sizeOf = ({ key, value }: TopicRecord): number => key.length + (val
 
 export const tombstonesOf = (entry: Entry | undefined): TopicRecord[] =>
   entry?.keys.map((key) => ({ key, value: null })) ?? []
+
+type Unserved = Extract<Event, { kind: 'OTHER_FORMAT' }>
 
 /** Lists by key, each in the order of insertion. */
 class Index<Key> {
@@ -49,7 +53,7 @@ const referenceKey = ({ subject, version }: { subject: string; version: number }
 export class RegistryState {
   /** The offset after the last record that was applied. */
   endOffset = 0
-  /** The highest id that was ever issued. */
+  /** The highest id that was ever issued in any context. A new id is above it, and so has only one meaning. */
   highestId = 0
   /** An estimate of the memory, in bytes. */
   size = 0
@@ -58,8 +62,10 @@ export class RegistryState {
   /** By digest, and by GUID where that differs. */
   readonly #byHash = new Index<string>()
   readonly #referrers = new Index<string>()
-  /** By subject, the last version whose format this registry does not know. */
-  readonly #lastUnserved = new Map<string, number>()
+  /** By subject and version, the schemas whose format this registry does not know. */
+  readonly #unserved = new Map<string, Map<number, Unserved>>()
+  /** By the record's key. */
+  readonly #associations = new Map<string | null, Entry>()
   readonly #settings = { CONFIG: new Map<string | null, Entry>(), MODE: new Map<string | null, Entry>() }
 
   /** Sorted, and with those that have only soft-deleted versions. */
@@ -78,11 +84,25 @@ export class RegistryState {
   }
 
   nextVersion(subject: string): number {
-    return Math.max(this.versionsOf(subject, true).at(-1)?.version ?? 0, this.#lastUnserved.get(subject) ?? 0) + 1
+    const all = [...this.versionsOf(subject, true), ...this.unserved(subject)]
+    return all.reduce((last, { version }) => Math.max(last, version), 0) + 1
   }
 
-  withId(id: number): readonly Version[] {
-    return this.#byId.get(id)
+  /** By default, those of all subjects. */
+  unserved(subject?: string): Unserved[] {
+    const lists = subject === undefined ? [...this.#unserved.values()] : [this.#unserved.get(subject)]
+    return lists.flatMap((versions) => [...(versions?.values() ?? [])])
+  }
+
+  /** Each ties a subject to a topic. */
+  associations(): Members[] {
+    return Array.from(this.#associations.values(), ({ members }) => members)
+  }
+
+  /** By default, in all contexts. */
+  withId(id: number, context?: string): readonly Version[] {
+    const all = this.#byId.get(id)
+    return context === undefined ? all : all.filter((one) => one.context === context)
   }
 
   withHash(digestOrGuid: string): readonly Version[] {
@@ -90,14 +110,15 @@ export class RegistryState {
   }
 
   /** If another registry has issued an id a second time, the id means the schema that was written last. */
-  schemaOf(id: number): Version | undefined {
+  schemaOf(id: number, context: string): Version | undefined {
     const versions = this.#byId.get(id)
-    return versions.findLast(({ deleted }) => !deleted) ?? versions.at(-1)
+    const isIn = (one: Version) => one.context === context
+    return versions.findLast((one) => isIn(one) && !one.deleted) ?? versions.findLast(isIn)
   }
 
   /** False if the version's id means another schema, so that it must not be given to a producer. */
-  ownsId({ id, digest }: StoredVersion): boolean {
-    return this.schemaOf(id)?.digest === digest
+  ownsId({ id, context, digest }: StoredVersion): boolean {
+    return this.schemaOf(id, context)?.digest === digest
   }
 
   /** The versions that refer directly to this one. */
@@ -114,27 +135,31 @@ export class RegistryState {
       case 'SCHEMA': {
         const previous = this.version(event.subject, event.version)
         if (previous !== undefined) this.#remove(previous)
+        if (this.#unserved.get(event.subject)?.delete(event.version)) this.size -= ENTRY_OVERHEAD
         if (event.stored === null || event.members === null) return
         this.#add(Object.assign(event.stored, entryOf(event.members, record, offset, previous)))
         return
       }
+      case 'ASSOC':
       case 'CONFIG':
       case 'MODE': {
-        const settings = this.#settings[event.kind]
-        const previous = settings.get(event.subject)
+        const [settings, key] =
+          event.kind === 'ASSOC' ? [this.#associations, record.key] : [this.#settings[event.kind], event.subject]
+        const previous = settings.get(key)
         const entry = event.members && entryOf(event.members, record, offset, previous)
         this.size += (entry?.size ?? 0) - (previous?.size ?? 0)
-        if (entry === null) settings.delete(event.subject)
-        else settings.set(event.subject, entry)
+        if (entry === null) settings.delete(key)
+        else settings.set(key, entry)
         return
       }
       case 'DELETE_SUBJECT':
         for (const one of this.versionsOf(event.subject)) one.deleted = one.version <= event.version
+        for (const one of this.unserved(event.subject)) one.deleted ||= one.version <= event.version
         return
       case 'OTHER_FORMAT': {
-        const last = this.#lastUnserved.get(event.subject)
-        if (last === undefined) this.size += sizeOf({ key: record.key, value: null })
-        this.#lastUnserved.set(event.subject, Math.max(last ?? 0, event.version))
+        const versions = this.#unserved.get(event.subject) ?? new Map<number, Unserved>()
+        if (!versions.has(event.version)) this.size += sizeOf({ key: record.key + event.format, value: null })
+        this.#unserved.set(event.subject, versions.set(event.version, event))
         this.highestId = Math.max(this.highestId, event.id)
         return
       }
@@ -161,9 +186,10 @@ export class RegistryState {
 
   #index(change: 'add' | 'remove', version: Version): void {
     this.#byId[change](version.id, version)
-    this.#byHash[change](version.digest, version)
-    if (version.guid !== version.digest) this.#byHash[change](version.guid, version)
-    for (const reference of version.references) this.#referrers[change](referenceKey(reference), version)
+    for (const hash of version.hashes) this.#byHash[change](hash, version)
+    for (const one of version.references) {
+      this.#referrers[change](referenceKey({ ...one, subject: subjectIn(one.subject, version.context) }), version)
+    }
   }
 }
 

@@ -12,12 +12,13 @@
 
 import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
-import { Semaphore } from '../../host/scheduling/semaphore.ts'
+import { FairQueue } from '../../host/scheduling/fair-queue.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { type StoredVersion, schemaRecord, type TopicRecord } from '../../schemas/topic-records.ts'
 import { CommonError, throttled, unavailable } from '../errors.ts'
 import { RegistryError } from './errors.ts'
 import { Follower } from './follower.ts'
+import { reserveIds } from './reserved-ids.ts'
 import { type RegistryState, sizeOf } from './state.ts'
 import { SchemasTopic } from './topic.ts'
 
@@ -27,6 +28,8 @@ const TIMEOUT_MS = 20_000
 const READ_TIMEOUT_MS = 4_000
 /** An id never changes its schema, so only a permanent deletion can be missed for this long. */
 const MAX_AGE_BY_ID_MS = 1_000
+/** Reads reserve the ids that another registry has issued, at most this often. */
+const RESERVATION_INTERVAL_MS = 10_000
 const RETRY = { firstMs: 5, maxMs: 250 }
 const MAX_PENDING_CHANGES = 1_000
 /** A node that writes without a pause would always be ahead of the others, which need a round trip more. */
@@ -58,12 +61,14 @@ export class RegistryStore {
   readonly #services: ServicePort
   readonly #topic: SchemasTopic
   readonly #follower: Follower
-  readonly #changes = new Semaphore(1)
+  readonly #changes: FairQueue
+  #nextReservationMs = 0
   #turn = { startMs: 0, lastWriteMs: Number.NEGATIVE_INFINITY }
   #isClosed = false
 
   constructor(services: ServicePort, client: LocalClient) {
     this.#services = services
+    this.#changes = new FairQueue(services.host)
     this.#topic = new SchemasTopic(services, client)
     this.#follower = new Follower(services, this.#topic)
   }
@@ -109,10 +114,10 @@ export class RegistryStore {
   }
 
   /** Resolves once the planned records are committed, and in this node's state. `plan` may run several times. */
-  async change<Result>(plan: Plan<Result>): Promise<Result> {
+  async change<Result>(user: string, plan: Plan<Result>): Promise<Result> {
     if (this.#changes.pendingCount >= MAX_PENDING_CHANGES) throw throttled('Too many changes of schemas are waiting.')
     const deadline = this.#nowMs() + TIMEOUT_MS
-    return await this.#changes.run(async () => {
+    return await this.#changes.run(user, async () => {
       await this.#letOthersWrite()
       return await this.#commit(plan, deadline)
     })
@@ -125,6 +130,7 @@ export class RegistryStore {
 
   async #lookAtCurrent<Result>(look: Look<Result>): Promise<Result> {
     const state = await this.#follower.pull()
+    if (state.highestId > 0 && this.#nowMs() >= this.#nextReservationMs) this.#reserveInBackground(state)
     try {
       return await look(state)
     } catch (error) {
@@ -133,18 +139,36 @@ export class RegistryStore {
     }
   }
 
+  async #reserve(state: RegistryState): Promise<RegistryState> {
+    const { term } = this.#follower
+    const lastId = term === null ? 0 : await reserveIds(this.#services, this.#topic.name, term.topicId, state.highestId)
+    state.highestId = Math.max(state.highestId, lastId)
+    return state
+  }
+
+  #reserveInBackground(state: RegistryState): void {
+    this.#nextReservationMs = this.#nowMs() + RESERVATION_INTERVAL_MS
+    this.#reserve(state).catch((error: unknown) => {
+      this.#services.host.logger.info('registry: the ids in use are reserved later', { error })
+    })
+  }
+
   async #commit<Result>(plan: Plan<Result>, deadline: number): Promise<Result> {
     const { timers, random, logger } = this.#services.host
     while (this.#nowMs() < deadline && !this.#isClosed) {
       await this.#retry(deadline, () => this.#topic.prepare())
-      const state = await this.#retry(deadline, () => this.#follower.pull())
+      const state = await this.#retry(deadline, async () => this.#reserve(await this.#follower.pull()))
       const { endOffset } = state
       const { records, result } = await plan(state)
       if (records.length === 0) return result
       // A read has pulled more records while the plan waited.
       if (state !== this.#follower.state || state.endOffset !== endOffset) continue
       const outcome = await this.#write(records, endOffset, deadline)
-      if (outcome === 'written') return result
+      if (outcome === 'written') {
+        // An import brings an id of its own.
+        this.#reserveInBackground(state)
+        return result
+      }
       if (outcome === 'lost') await sleep(timers, 1 + random.below(RETRY.firstMs))
       else {
         logger.warn('registry: another registry has taken the same id or version; the change is repeated', {
@@ -216,9 +240,9 @@ export class RegistryStore {
 
 /** `state` is the one just before `written`, whose plan has seen the records below `plannedAt`. */
 function collisionOf(written: StoredVersion, state: RegistryState, plannedAt: number): Collision | null {
-  const { subject, version, id, digest } = written
+  const { subject, version, id, context, digest } = written
   const replaced = state.version(subject, version)
-  const collides = [replaced, state.schemaOf(id)].some(
+  const collides = [replaced, state.schemaOf(id, context)].some(
     (other) => other !== undefined && other.offset >= plannedAt && (other.id !== id || other.digest !== digest),
   )
   return collides ? { written, undo: schemaRecord(subject, version, replaced?.members ?? null) } : null

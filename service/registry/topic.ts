@@ -9,7 +9,9 @@ import type { FetchedPartition } from '../../client/records/decode.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { batchProducerId, viewOf } from '../../protocol/records/batch.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
 import type { TopicRecord } from '../../schemas/topic-records.ts'
 import { unavailable } from '../errors.ts'
 import { notPermitted, RegistryError } from './errors.ts'
@@ -41,6 +43,17 @@ export interface Term {
   readonly leader: number
   readonly leaderEpoch: number
   readonly isr: readonly number[]
+}
+
+/** The last offsets of the batches that Milena's nodes have written. A new version is alone in its batch. */
+export function ownOffsets({ records }: FetchedPartition): Set<number> {
+  const [cursor, offsets] = [new BatchCursor(), new Set<number>()]
+  if (records === null) return offsets
+  for (cursor.reset(records, viewOf(records), 0, records.length); cursor.next(); ) {
+    const { magic, view, position, lastOffset } = cursor
+    if (magic === 2 && batchProducerId(view, position) >= FIRST_PRODUCER_ID) offsets.add(lastOffset)
+  }
+  return offsets
 }
 
 /** Its methods make one attempt, and reject with the CommonError `unavailable` if that fails. */

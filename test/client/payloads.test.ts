@@ -20,9 +20,9 @@ const ORDER = {
   references: [{ name: 'Money', subject: 'shop/money', version: 1 }],
 }
 const BODIES = {
-  '/schemas/ids/7': ORDER,
+  '/schemas/ids/7?subject=t-value': ORDER,
   [`/schemas/guids/${GUID}`]: ORDER,
-  '/schemas/ids/8': { schema: 5 },
+  '/schemas/ids/8?subject=t-value': { schema: 5 },
   '/subjects/shop%2Fmoney/versions/1?deleted=true': { schema: JSON.stringify(MONEY) },
   '/subjects/orders-value/versions/latest': { ...ORDER, id: 7, version: 2 },
   '/subjects/orders-key/versions/latest': { schema: '"string"', id: 9, version: 1 },

@@ -26,16 +26,15 @@ message Order {
   int64 id = 1 [json_name = "ID", deprecated = true];
   optional string note = 2 [(confluent.field_meta) = { doc: "é\\n", tags: "PII" }];
   message Line {}
+  message Last {
+    bool b = 1;
+  }
   map<string, .shop.Order.Line> lines = 3;
   .google.protobuf.Timestamp time = 4;
 
   oneof payment {
     string card = 5;
     .shop.State state = 6;
-  }
-
-  message Last {
-    bool b = 1;
   }
 }
 enum State {
@@ -89,7 +88,7 @@ t.test('text and descriptor convert into each other without loss', async (t) => 
   t.same(
     [order.nestedType, order.oneofDecl].map((list) => list.map(({ name }) => name)),
     [
-      ['Line', 'LinesEntry', 'Last'],
+      ['Line', 'Last', 'LinesEntry'],
       ['payment', '_note'],
     ],
   )
@@ -175,7 +174,7 @@ t.test('records decode to readable JSON, and encode to the same bytes', async (t
     [wellKnown('duration', 'google.protobuf.Duration a = 1;'), '00 0a02 083c', '{"a":"60s"}'],
     [wellKnown('wrappers', 'google.protobuf.Int32Value a = 1;'), '00 0a00', '{"a":0}'],
     [wellKnown('struct', 'google.protobuf.Struct a = 1;'), '00 0a09 0a07 0a0178 12020800', '{"a":{"x":null}}'],
-    [SHOP, '04 00 04 0801', '{"@type":"shop.Order.Last","b":true}'],
+    [SHOP, '04 00 02 0801', '{"@type":"shop.Order.Last","b":true}'],
     [LEGACY, '00 0a00 1b 220101 1c', '{"a":"","part":[{"n":[1]}]}'],
     [EDITION, '00 1000', '{"a":0,"b":0}'],
   ]) {

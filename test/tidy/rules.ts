@@ -116,6 +116,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'broker/metadata/delegation-tokens.ts',
     'broker/controller',
     'broker/security',
+    'schemas/fingerprint.ts',
     'schemas/topic-records.ts',
     'service',
     'host',

@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks'
 import { layOut } from '../../../client/registry/schema-text.ts'
 import { FORMAT_NAMES, type Setting } from '../../../client/registry/subjects.ts'
+import { contextOf, subjectIn } from '../../../schemas/contexts.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { useList } from '../../core/list.ts'
 import { href, navigate, queryParam, setQuery } from '../../core/location.ts'
@@ -148,7 +149,9 @@ const VersionLink = ({ subject, version }: { subject: string; version: number })
 async function loadSchema(subject: string, version: number, signal: AbortSignal) {
   const subjects = registry(signal)
   const [found, ids] = await Promise.all([subjects.version(subject, version), subjects.referrers(subject, version)])
-  const uses = await Promise.all(ids.slice(0, MAX_SHOWN_REFERRERS).map((id) => subjects.usesOf(id)))
+  const uses = await Promise.all(
+    ids.slice(0, MAX_SHOWN_REFERRERS).map((id) => subjects.usesOf(id, contextOf(found.subject))),
+  )
   return { ...found, text: layOut(found), referrers: uses.flat(), moreCount: ids.length - uses.length }
 }
 
@@ -180,7 +183,7 @@ function Schema({ subject, versions, level }: TabProps & { level: Setting }) {
                     references.map((one) => (
                       <div key={one.name}>
                         <div>
-                          <VersionLink {...one} />
+                          <VersionLink {...one} subject={subjectIn(one.subject, contextOf(subject))} />
                         </div>
                         <div class="muted">as {one.name}</div>
                       </div>

@@ -2,6 +2,7 @@
 
 import type { HttpLogins, ServicePort } from '../../../broker/api/service-port.ts'
 import type { HttpRequest, HttpResponse, HttpService } from '../../../host/http.ts'
+import { subjectIn } from '../../../schemas/contexts.ts'
 import type { StoredSchema } from '../../../schemas/topic-records.ts'
 import { CallCounts } from '../../http/call-counts.ts'
 import { ApiFailure } from '../../http/failure.ts'
@@ -64,7 +65,8 @@ function directResponse(request: HttpRequest, logins: RegistryLogins, registryOf
   const { query } = request
   if (id === undefined || query.has('format') || query.get('fetchMaxId')?.match(/^(?!false$)/i)) return null
   const caller = responseTypeOf(request) === MEDIA_TYPE ? logins.anonymous(request) : null
-  const stored = caller === null ? undefined : registryOf(caller).knownSchema(Number(id))
+  const subject = subjectIn(query.get('subject') ?? '', '')
+  const stored = caller === null ? undefined : registryOf(caller).knownSchema(Number(id), subject)
   if (stored === undefined || stored.schema.length > MAX_DIRECT_SIZE || stored.metadata || stored.ruleSet) return null
   const hasGuid = acceptsNewMembers(request)
   const encoded = hasGuid ? responses.withGuid : responses.withoutGuid

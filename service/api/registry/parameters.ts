@@ -1,11 +1,13 @@
 // What the registry's routes take from a path, a query and a body.
 
 import { type Static, Type } from 'typebox'
+import { contextOf, GLOBAL_CONTEXT, subjectIn, withoutContext } from '../../../schemas/contexts.ts'
+import { unlessEmpty } from '../../../schemas/contracts.ts'
 import { MAX_REFERENCES, MAX_SCHEMA_SIZE } from '../../../schemas/limits.ts'
 import { SCHEMA_TYPES } from '../../../schemas/schema.ts'
-import { isInOtherContext, MAX_ID } from '../../../schemas/topic-records.ts'
+import { MAX_ID } from '../../../schemas/topic-records.ts'
 import type { Submission } from '../../registry/candidate.ts'
-import { invalidSchema, RegistryError } from '../../registry/errors.ts'
+import { invalidSchema, notPermitted, RegistryError } from '../../registry/errors.ts'
 import type { Deleted, VersionName } from '../../registry/registry.ts'
 import { notFound } from './responses.ts'
 
@@ -35,6 +37,9 @@ export const SchemaBody = Type.Object({
   references: Type.Optional(Type.Array(Reference, { maxItems: MAX_REFERENCES })),
   metadata: AnyObject,
   ruleSet: AnyObject,
+  schemaTagsToAdd: Type.Optional(Type.Array(Type.Object({}))),
+  schemaTagsToRemove: Type.Optional(Type.Array(Type.Object({}))),
+  propagateSchemaTags: Flag,
   id: Type.Optional(Int32),
   version: Type.Optional(Int32),
 })
@@ -46,17 +51,21 @@ export const pageOf = <Item>(items: Item[], { offset = 0, limit = -1 }: { offset
 export const deletedOf = (query: { deleted?: boolean; deletedOnly?: boolean }): Deleted =>
   query.deletedOnly ? 'only' : query.deleted ? 'with' : 'without'
 
-/** `:.:` names the default context, and `:*:` all contexts. */
-export const prefixOf = (text = ''): string => text.replace(/^:[.*]:/, '')
+const invalidSubject = (text: string, rule: string) =>
+  new RegistryError('invalid-subject', `The specified subject '${text.slice(0, 100)}' is not valid: ${rule}.`)
+
+/** A subject or a context; empty for the default context. */
+export function scopeOf(text = ''): string {
+  const scope = subjectIn(text, '')
+  if (scope.length <= MAX_NAME_LENGTH && !/[\p{Cc}\p{Cs}]/u.test(scope)) return scope
+  throw invalidSubject(text, `it must have at most ${MAX_NAME_LENGTH} characters, and no control characters`)
+}
 
 export function subjectOf(text: string): string {
-  const subject = text.replace(/^:\.:/, '')
-  const refuse = (rule: string) =>
-    new RegistryError('invalid-subject', `The specified subject '${text.slice(0, 100)}' is not valid: ${rule}.`)
-  if (isInOtherContext(subject)) throw refuse('only the default context is supported')
-  if (subject === '' || subject.length > MAX_NAME_LENGTH || /[\p{Cc}\p{Cs}]/u.test(subject)) {
-    throw refuse(`it must have 1 to ${MAX_NAME_LENGTH} characters, and no control characters`)
-  }
+  const subject = scopeOf(text)
+  const name = withoutContext(subject)
+  if (name === '' || /^:\.[^:]*:/.test(name)) throw invalidSubject(text, 'it must have a name, and at most one context')
+  if (contextOf(subject) === GLOBAL_CONTEXT) throw invalidSubject(text, 'that context holds only settings')
   return subject
 }
 
@@ -77,23 +86,21 @@ export function submissionOf(subject: string, body: Static<typeof SchemaBody>, n
   const { schema = '', references = [], id = 0, version = 0 } = body
   const schemaType = SCHEMA_TYPES.find((type) => type === (body.schemaType || 'AVRO'))
   if (schemaType === undefined) throw invalidSchema(`Invalid schema type. Valid values are ${SCHEMA_TYPES.join(', ')}`)
+  if (body.schemaTagsToAdd?.length || body.schemaTagsToRemove?.length) {
+    throw notPermitted('schemaTagsToAdd and schemaTagsToRemove are not supported; write the tags into the schema.')
+  }
+  for (const one of references) subjectOf(one.subject)
   return {
     subject: subjectOf(subject),
     schemaType,
     schema,
-    references: references.map(({ name, subject, version }) => ({ name, subject: subjectOf(subject), version })),
+    references,
     metadata: unlessEmpty(body.metadata),
     ruleSet: unlessEmpty(body.ruleSet),
     normalize,
+    propagatesTags: body.propagateSchemaTags,
     // Clients send 0 or -1 for a number that they leave to the registry.
     id: id > 0 ? id : undefined,
     version: version > 0 ? version : undefined,
   }
-}
-
-/** Some clients send an object without content for what they do not use. */
-export function unlessEmpty(value: unknown): unknown {
-  const isEmpty = (one: unknown): boolean =>
-    one == null || (typeof one === 'object' && Object.values(one).every(isEmpty))
-  return isEmpty(value) ? undefined : value
 }

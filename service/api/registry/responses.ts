@@ -1,7 +1,7 @@
 // The responses and errors of the registry's API. An error's code begins with the digits of its status.
 
 import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
-import { contentMembers, type StoredVersion } from '../../../schemas/topic-records.ts'
+import { contentMembers, referencesIn, type StoredSchema, type StoredVersion } from '../../../schemas/topic-records.ts'
 import { ApiFailure, DMS_ERROR, errorTable } from '../../http/failure.ts'
 import { RegistryError } from '../../registry/errors.ts'
 
@@ -61,10 +61,14 @@ export const ok = (value: unknown): HttpResponse => okText(JSON.stringify(value)
 export const acceptsNewMembers = ({ headers }: HttpRequest): boolean =>
   (headers['confluent-accept-unknown-properties'] ?? headers['confluent-client-version']) !== undefined
 
+/** Clients look for a reference in the context that they asked in, which need not be that of the schema. */
+export const contentView = (stored: StoredSchema) =>
+  contentMembers({ ...stored, references: referencesIn(stored, stored.context) })
+
 export function versionView(request: HttpRequest, stored: StoredVersion, schema = stored.schema) {
   const { subject, version, id, guid, deleted } = stored
   const added = acceptsNewMembers(request) ? { guid, deleted } : {}
-  return { subject, version, id, ...added, ...contentMembers(stored), schema }
+  return { subject, version, id, ...added, ...contentView(stored), schema }
 }
 
 export function checkListSize(versions: readonly StoredVersion[]): void {

@@ -1,22 +1,24 @@
 // Schemas by id and by GUID, and what clients ask about the registry itself.
 
 import { Type } from 'typebox'
+import { contextName } from '../../../schemas/contexts.ts'
+import type { Members } from '../../../schemas/contracts.ts'
 import { SCHEMA_TYPES } from '../../../schemas/schema.ts'
-import { contentMembers, type StoredSchema } from '../../../schemas/topic-records.ts'
+import type { StoredSchema } from '../../../schemas/topic-records.ts'
 import { type Route, route } from '../../http/route.ts'
 import type { RegistryOf } from '../../registry/on-demand.ts'
-import { deletedOf, Flag, idOf, PAGE, pageOf, prefixOf, Text } from './parameters.ts'
-import { acceptsNewMembers, checkListSize, ok, okText, versionView } from './responses.ts'
+import { ANY_CONTEXT } from '../../registry/registry.ts'
+import { deletedOf, Flag, idOf, PAGE, pageOf, scopeOf, Text } from './parameters.ts'
+import { acceptsNewMembers, checkListSize, contentView, ok, okText, versionView } from './responses.ts'
 import { READ, schemaText } from './rows.ts'
 
 const IdPath = Type.Object({ id: Type.String() })
 const GuidPath = Type.Object({ guid: Type.String() })
-const UsesQuery = Type.Object({ deleted: Flag, ...PAGE })
-const DEFAULT_CONTEXT = '.'
+const UsesQuery = Type.Object({ subject: Text, deleted: Flag, ...PAGE })
 
 export const schemaView = (stored: StoredSchema, hasGuid: boolean) => ({
   guid: hasGuid ? stored.guid : undefined,
-  ...contentMembers(stored),
+  ...contentView(stored),
 })
 
 const constant = (path: string, summary: string, value: unknown): Route =>
@@ -25,18 +27,43 @@ const constant = (path: string, summary: string, value: unknown): Route =>
 export const schemaRoutes = (registryOf: RegistryOf, clusterId: string): Route[] => [
   constant('/', 'Shows that the registry is served', {}),
   constant('/schemas/types', 'Lists the formats', SCHEMA_TYPES.toSorted()),
-  constant('/contexts', 'Lists the contexts', [DEFAULT_CONTEXT]),
   constant('/v1/metadata/id', 'Names the cluster', { scope: { path: [], clusters: { 'kafka-cluster': clusterId } } }),
   // Serializers ask which subject a topic has. Without an association they use TOPIC-key and TOPIC-value.
-  constant('/associations/resources/*', 'Lists the subjects that are associated with a topic', []),
+  route({
+    ...READ,
+    paths: ['/associations/resources/{resource}', '/associations/resources/{resource}/{name}'],
+    summary: "Lists a topic's associations, by its id or by its cluster and name",
+    params: Type.Object({ resource: Type.String(), name: Text }),
+    query: Type.Object(PAGE),
+    handle: async ({ caller, params: { resource, name }, query, request }) => {
+      // The associations of a mirrored registry name the cluster that it came from.
+      const isIn = (one: Members) => ['-', clusterId, one['resourceNamespace']].includes(resource)
+      const matches = (one: Members) =>
+        (name === undefined ? one['resourceId'] === resource : one['resourceName'] === name && isIn(one)) &&
+        ['resourceType', 'associationType', 'lifecycle'].every(
+          (key) => !request.query.get(key) || request.query.getAll(key).some((value) => value === one[key]),
+        )
+      return ok(pageOf(await registryOf(caller).associations(matches), query))
+    },
+  }),
+  route({
+    ...READ,
+    paths: ['/contexts'],
+    summary: 'Lists the contexts',
+    query: Type.Object({ contextPrefix: Text, ...PAGE }),
+    handle: async ({ caller, query }) => {
+      const names = (await registryOf(caller).contexts()).filter((name) => name.startsWith(query.contextPrefix ?? ''))
+      return ok(pageOf(names, query))
+    },
+  }),
   route({
     ...READ,
     paths: ['/schemas'],
     summary: 'Lists the versions of all subjects',
     query: Type.Object({ subjectPrefix: Text, deleted: Flag, latestOnly: Flag, ...PAGE }),
     handle: async ({ caller, query, request }) => {
-      const { subjectPrefix, deleted = false, latestOnly = false } = query
-      const versions = pageOf(await registryOf(caller).schemas(prefixOf(subjectPrefix), deleted, latestOnly), query)
+      const { subjectPrefix = ANY_CONTEXT, deleted = false, latestOnly = false } = query
+      const versions = pageOf(await registryOf(caller).schemas(subjectPrefix, deleted, latestOnly), query)
       checkListSize(versions)
       return ok(versions.map((one) => versionView(request, one)))
     },
@@ -46,10 +73,10 @@ export const schemaRoutes = (registryOf: RegistryOf, clusterId: string): Route[]
     paths: ['/schemas/ids/{id}'],
     summary: 'Returns the schema with an id',
     params: IdPath,
-    query: Type.Object({ format: Text, fetchMaxId: Flag }),
+    query: Type.Object({ subject: Text, format: Text, fetchMaxId: Flag }),
     handle: async ({ caller, params, query, request }) => {
       const registry = registryOf(caller)
-      const found = await registry.schemaById(idOf(params.id))
+      const found = await registry.schemaById(idOf(params.id), scopeOf(query.subject))
       const schema = await schemaText(registry, found, query.format)
       const maxId = query.fetchMaxId ? await registry.highestId() : undefined
       return ok({ ...schemaView(found, acceptsNewMembers(request)), schema, maxId })
@@ -60,10 +87,11 @@ export const schemaRoutes = (registryOf: RegistryOf, clusterId: string): Route[]
     paths: ['/schemas/ids/{id}/schema'],
     summary: 'Returns the text of the schema with an id',
     params: IdPath,
-    query: Type.Object({ format: Text }),
+    query: Type.Object({ subject: Text, format: Text }),
     handle: async ({ caller, params, query }) => {
       const registry = registryOf(caller)
-      return okText(await schemaText(registry, await registry.schemaById(idOf(params.id)), query.format))
+      const found = await registry.schemaById(idOf(params.id), scopeOf(query.subject))
+      return okText(await schemaText(registry, found, query.format))
     },
   }),
   route({
@@ -73,7 +101,7 @@ export const schemaRoutes = (registryOf: RegistryOf, clusterId: string): Route[]
     params: IdPath,
     query: UsesQuery,
     handle: async ({ caller, params, query }) => {
-      const uses = await registryOf(caller).usesOf(idOf(params.id), deletedOf(query))
+      const uses = await registryOf(caller).usesOf(idOf(params.id), scopeOf(query.subject), deletedOf(query))
       return ok(pageOf(uses, query).map(({ subject, version }) => ({ subject, version })))
     },
   }),
@@ -84,7 +112,7 @@ export const schemaRoutes = (registryOf: RegistryOf, clusterId: string): Route[]
     params: IdPath,
     query: UsesQuery,
     handle: async ({ caller, params, query }) => {
-      const uses = await registryOf(caller).usesOf(idOf(params.id), deletedOf(query))
+      const uses = await registryOf(caller).usesOf(idOf(params.id), scopeOf(query.subject), deletedOf(query))
       return ok(pageOf([...new Set(uses.map(({ subject }) => subject))].sort(), query))
     },
   }),
@@ -97,17 +125,21 @@ export const schemaRoutes = (registryOf: RegistryOf, clusterId: string): Route[]
     handle: async ({ caller, params, query }) => {
       const registry = registryOf(caller)
       const found = await registry.schemaByGuid(params.guid.toLowerCase())
-      return ok({ ...schemaView(found, true), schema: await schemaText(registry, found, query.format) })
+      return ok({
+        ...schemaView(found, true),
+        guid: params.guid.toLowerCase(),
+        schema: await schemaText(registry, found, query.format),
+      })
     },
   }),
   route({
     ...READ,
     paths: ['/schemas/guids/{guid}/ids'],
-    summary: 'Returns the id of the schema with a GUID',
+    summary: 'Lists the ids of the schema with a GUID',
     params: GuidPath,
     handle: async ({ caller, params }) => {
-      const { id } = await registryOf(caller).schemaByGuid(params.guid.toLowerCase())
-      return ok([{ context: DEFAULT_CONTEXT, id }])
+      const found = await registryOf(caller).schemasByGuid(params.guid.toLowerCase())
+      return ok(found.map(({ context, id }) => ({ context: contextName(context), id })))
     },
   }),
 ]

@@ -1,11 +1,12 @@
-// The config and the mode, of the whole registry and of a subject.
+// The config and the mode, of a context and of a subject.
 
 import { Type } from 'typebox'
+import { unlessEmpty } from '../../../schemas/contracts.ts'
 import { type Route, route } from '../../http/route.ts'
 import { notPermitted } from '../../registry/errors.ts'
 import type { RegistryOf } from '../../registry/on-demand.ts'
-import { parseLevel, parseMode } from '../../registry/settings.ts'
-import { AnyObject, Flag, prefixOf, subjectOf, Text, unlessEmpty } from './parameters.ts'
+import { isSubject, parseLevel, parseMode } from '../../registry/settings.ts'
+import { AnyObject, Flag, scopeOf, subjectOf, Text } from './parameters.ts'
 import { ok } from './responses.ts'
 import { READ, ROW } from './rows.ts'
 
@@ -15,18 +16,25 @@ const MODE = { paths: ['/mode', '/mode/{subject}'], params: ScopePath }
 const CHANGE = { ...ROW, access: 'domain:full' } as const
 const Inherited = Type.Object({ defaultToGlobal: Flag })
 
-/** These would change what is registered. They are refused, so that nobody relies on them. */
-const UNSUPPORTED = {
-  alias: Text,
-  compatibilityGroup: Text,
+const Name = Type.Optional(Type.String({ maxLength: 1024 }))
+/** All that a config holds beside the level. An empty text or object removes the member. */
+const MEMBERS = {
+  alias: Name,
+  aliasForDeks: Name,
+  normalize: Flag,
+  validateNewSchemas: Flag,
+  validateFields: Flag,
+  validateRules: Flag,
+  compatibilityPolicy: Name,
+  compatibilityGroup: Name,
   defaultMetadata: AnyObject,
   overrideMetadata: AnyObject,
   defaultRuleSet: AnyObject,
   overrideRuleSet: AnyObject,
 }
 
-/** null for the whole registry. */
-const scopeOf = ({ subject = '' }: { subject?: string }) => (prefixOf(subject) === '' ? null : subjectOf(subject))
+/** null for the default context. */
+const ownerOf = ({ subject }: { subject?: string }) => (subject === ':*:' ? null : scopeOf(subject) || null)
 
 export const settingRoutes = (registryOf: RegistryOf): Route[] => [
   route({
@@ -35,23 +43,28 @@ export const settingRoutes = (registryOf: RegistryOf): Route[] => [
     summary: 'Returns a config',
     query: Inherited,
     handle: async ({ caller, params, query }) =>
-      ok(await registryOf(caller).config(scopeOf(params), query.defaultToGlobal === true)),
+      ok(await registryOf(caller).config(ownerOf(params), query.defaultToGlobal === true)),
   }),
   route({
     ...CHANGE,
     ...CONFIG,
     method: 'PUT',
     summary: 'Changes a config',
-    body: Type.Object({ compatibility: Text, compatibilityLevel: Text, normalize: Flag, ...UNSUPPORTED }),
+    body: Type.Object({ compatibility: Text, compatibilityLevel: Text, ...MEMBERS }),
     handle: async ({ caller, params, body }) => {
-      const refused = Object.keys(UNSUPPORTED).find((name) => unlessEmpty(Reflect.get(body, name) || null))
-      if (refused !== undefined) throw notPermitted(`The config ${refused} is not supported.`)
-      const { normalize } = body
+      const owner = ownerOf(params)
+      if (body.alias && !isSubject(owner)) throw notPermitted('Only a subject can be an alias.')
+      if (body.alias) subjectOf(body.alias)
+      const sent = Object.entries({ ...body, compatibilityPolicy: body.compatibilityPolicy?.toUpperCase() }).filter(
+        ([name, value]) => Object.hasOwn(MEMBERS, name) && value != null,
+      )
+      const change = Object.fromEntries(
+        sent.map(([name, value]) => [name, value === '' ? undefined : unlessEmpty(value)]),
+      )
       const text = body.compatibility || body.compatibilityLevel
-      const level = !text && normalize !== undefined ? undefined : parseLevel(text ?? '')
-      const change = { ...(level && { compatibilityLevel: level }), ...(normalize !== undefined && { normalize }) }
-      await registryOf(caller).setConfig(scopeOf(params), change)
-      return ok({ compatibility: level, normalize })
+      const level = !text && sent.length > 0 ? undefined : parseLevel(text ?? '')
+      await registryOf(caller).setConfig(owner, { ...(level && { compatibilityLevel: level }), ...change })
+      return ok({ compatibility: level, ...change })
     },
   }),
   route({
@@ -59,7 +72,7 @@ export const settingRoutes = (registryOf: RegistryOf): Route[] => [
     ...CONFIG,
     method: 'DELETE',
     summary: 'Removes a config, and returns it',
-    handle: async ({ caller, params }) => ok(await registryOf(caller).removeSetting('CONFIG', scopeOf(params))),
+    handle: async ({ caller, params }) => ok(await registryOf(caller).removeSetting('CONFIG', ownerOf(params))),
   }),
   route({
     ...READ,
@@ -67,7 +80,7 @@ export const settingRoutes = (registryOf: RegistryOf): Route[] => [
     summary: 'Returns a mode',
     query: Inherited,
     handle: async ({ caller, params, query }) =>
-      ok({ mode: await registryOf(caller).mode(scopeOf(params), query.defaultToGlobal === true) }),
+      ok({ mode: await registryOf(caller).mode(ownerOf(params), query.defaultToGlobal === true) }),
   }),
   route({
     ...CHANGE,
@@ -78,7 +91,7 @@ export const settingRoutes = (registryOf: RegistryOf): Route[] => [
     body: Type.Object({ mode: Text }),
     handle: async ({ caller, params, query, body }) => {
       const mode = parseMode(body.mode ?? '')
-      await registryOf(caller).setMode(scopeOf(params), mode, query.force === true)
+      await registryOf(caller).setMode(ownerOf(params), mode, query.force === true)
       return ok({ mode })
     },
   }),
@@ -87,6 +100,6 @@ export const settingRoutes = (registryOf: RegistryOf): Route[] => [
     ...MODE,
     method: 'DELETE',
     summary: 'Removes a mode, and returns it',
-    handle: async ({ caller, params }) => ok(await registryOf(caller).removeSetting('MODE', scopeOf(params))),
+    handle: async ({ caller, params }) => ok(await registryOf(caller).removeSetting('MODE', ownerOf(params))),
   }),
 ]

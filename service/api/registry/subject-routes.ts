@@ -9,7 +9,6 @@ import {
   MAX_BODY_SIZE,
   PAGE,
   pageOf,
-  prefixOf,
   SchemaBody,
   SubjectPath,
   subjectOf,
@@ -32,7 +31,7 @@ export const subjectRoutes = (registryOf: RegistryOf): Route[] => [
     summary: 'Lists subjects',
     query: Type.Object({ subjectPrefix: Text, deleted: Flag, deletedOnly: Flag, ...PAGE }),
     handle: async ({ caller, query }) =>
-      ok(pageOf(await registryOf(caller).subjects(prefixOf(query.subjectPrefix), deletedOf(query)), query)),
+      ok(pageOf(await registryOf(caller).subjects(query.subjectPrefix, deletedOf(query)), query)),
   }),
   route({
     ...READ,

@@ -40,7 +40,7 @@ t.test('schemas: a registry that has its own is an error', async (t) => {
 
 t.test('schemas: a check lists those that will not be served as they were', async (t) => {
   const { world, check } = await withRegistries()
-  const gone = foreignVersion(':.old:gone', 1, 1, record('A'))
+  const gone = foreignVersion(':.old:gone', 1, 1, { schemaType: 'XSD', schema: '<a/>' })
   const written = [
     foreignVersion(':.test:a', 1, 1, record('A')),
     ...[gone, [gone[0], null]],
@@ -49,14 +49,14 @@ t.test('schemas: a check lists those that will not be served as they were', asyn
       ...record('B'),
       references: [{ name: 'First', subject: 'first', version: 1 }],
     }),
-    [{ keytype: 'CONFIG', subject: 'nickname', magic: 0 }, { alias: 'first' }],
+    [
+      { keytype: 'CONFIG', subject: 'nickname', magic: 0 },
+      { alias: 'first', validateFields: true },
+    ],
   ]
   await world.source.produce(
     '_schemas',
     written.map((pair) => pair.map((one) => one && JSON.stringify(one))),
   )
-  t.match(
-    messagesOf(await check()),
-    /^.*contexts.*served: :.test:a\n.*formats.*: xml\n.*GUIDs.*: referring\n.*aliases.*: nickname$/,
-  )
+  t.match(messagesOf(await check()), /^.*XSD.*: xml\n.*validateFields.*: nickname$/)
 })

@@ -79,6 +79,36 @@ t.test('a subject has the ACLs of its topic, also in lists and by id', async (t)
   await writer.ok('DELETE', '/mode/orders-key')
 })
 
+t.test('neither a context nor an alias gives a right', async (t) => {
+  const id = await admin.register(':.west:secret-value', record('Hidden'))
+  await writer.register(':.east:orders-value', record('Order'))
+  t.strictSame(await reader.get('/contexts'), ['.', '.east'])
+  await allow('writer', 'all', 'mine')
+  await admin.ok('PUT', '/config/mine', { alias: ':.west:secret-value' })
+  await admin.ok('PUT', '/config/theirs', { alias: 'orders-value' })
+  for (const subject of ['mine', 'secret-value', ':.west:orders-value']) {
+    t.equal(await writer.code('GET', `/schemas/ids/${id}?subject=${subject}`), 40403)
+  }
+  const referring = { schema: '"Hidden"', references: [{ name: 'Hidden', subject: 'mine', version: 1 }] }
+  const refused: [string, string, unknown?][] = [
+    ['GET', '/contexts/.west/subjects/secret-value/versions/1'],
+    ['GET', '/subjects/mine/versions'],
+    ['GET', '/subjects/mine/versions/1'],
+    ['GET', '/subjects/mine/metadata'],
+    ['GET', '/subjects/theirs/versions/1'],
+    ['POST', '/subjects/mine', record('Hidden')],
+    ['POST', '/subjects/mine/versions', record('Hidden')],
+    ['POST', '/compatibility/subjects/mine/versions', record('Hidden')],
+    ['POST', '/subjects/mine-key/versions', referring],
+    ['DELETE', '/subjects/mine'],
+    ['DELETE', '/subjects/mine/versions/1'],
+    ['PUT', '/config/mine-key', { alias: 'secret-value' }],
+    ['PUT', '/config/:.east:', { compatibility: 'NONE' }],
+  ]
+  for (const request of refused) t.equal(await writer.code(...request), 40301, request[1])
+  for (const subject of ['mine', ':.east:orders-value']) await admin.ok('DELETE', `/subjects/${subject}`)
+})
+
 t.test('whoever may read a schema may read its references, and no other version', async (t) => {
   await admin.register('money', record('Money'))
   await admin.register('money', record('Money', 'cents'))

@@ -86,9 +86,9 @@ t.test('each mistake has its code', async (t) => {
     [42203, 'PUT', '/config', { compatibility: 'SIDEWAYS' }],
     [42204, 'PUT', '/mode', {}],
     [42205, 'POST', '/subjects/x/versions', { ...valid, id: 7 }],
-    [42205, 'PUT', '/config', { compatibility: 'NONE', overrideRuleSet: { domainRules: [{ name: 'encrypt' }] } }],
+    [42205, 'PUT', '/config', { alias: 'orders-value' }],
     [42208, 'POST', '/subjects/a%00/versions', valid],
-    [42208, 'POST', '/subjects/:.team:a/versions', valid],
+    [42208, 'POST', '/subjects/:.team::.:a/versions', valid],
   ]
   for (const [code, ...request] of cases) t.equal(await registry.code(...request), code, request.slice(0, 2).join(' '))
   t.equal(await registry.with({ accept: 'text/*' }).code('GET', '/subjects'), 406)
@@ -130,13 +130,13 @@ t.test('each level compares the right versions in the right direction, and names
   t.strictSame(await registry.get('/config/levels?defaultToGlobal=true'), { compatibilityLevel: 'BACKWARD' })
 })
 
-t.test('normalization makes schemas identical, by the query or by the config', async (t) => {
-  const [one, other] = ['{"type":"int","b":1,"a":2}', '{"type":"int","a":2,"b":1}'].map((schema) => ({ schema }))
-  const id = await registry.register('normal', one!)
-  t.equal(await registry.code('POST', '/subjects/normal', other), 40403)
-  t.equal((await registry.ok('POST', '/subjects/normal/versions?normalize=true', other)).id, id)
+t.test('normalization chooses the stored text, by the query or by the config', async (t) => {
+  const [one, sorted] = ['{"type":"int","b":1,"a":2}', '{"type":"int","a":2,"b":1}'].map((schema) => ({ schema }))
+  t.equal(await registry.register('plain', one!), await registry.register('plain', sorted!))
+  const { id } = await registry.ok('POST', '/subjects/asked/versions?normalize=true', one)
+  t.strictSame(await registry.get(`/schemas/ids/${id}`), sorted)
   await registry.ok('PUT', '/config/normal', { normalize: true })
-  t.equal(await registry.register('normal', other!), id)
+  t.equal(await registry.register('normal', one!), id)
 })
 
 t.test('a soft deletion keeps the id, and a permanent one never frees it', async (t) => {

@@ -40,11 +40,11 @@ t.test("another registry's topic is served with its ids, and written in its form
     foreignVersion('bad', 1, 40, { schema: 7 }),
   )
   await kafka.produce('_schemas', batch)
-  t.strictSame(await registry.get('/subjects?deleted=true'), ['old', 'soft'])
+  t.strictSame(await registry.get('/subjects?deleted=true'), [':.team:old', 'old', 'soft'])
   t.strictSame(await registry.get('/schemas/ids/21'), { schema: spaced })
   t.strictSame(await registry.get('/schemas/ids/22'), record('Soft'))
   t.equal(await registry.register('old', record('Old')), 21)
-  t.match(nodes.log(1), /only the subjects of the default context.*malformed record is skipped/s)
+  t.match(nodes.log(1), /an unknown type is skipped.*malformed record is skipped/s)
 
   t.equal(await registry.register('new', record('New')), 31)
   await registry.ok('PUT', '/config', { compatibility: 'NONE' })
@@ -159,10 +159,10 @@ t.test('a topic that is replaced during a write frees no id, and takes further w
     await kafka.send('CreateTopics', 7, { topics, timeoutMs: 10_000 })
     return null
   }
-  t.strictSame([await registry.register('b', record('B')), await registry.register('c', record('C'))], [2, 3])
+  t.strictSame([await registry.register('b', record('B')), await registry.register('c', record('C'))], [1001, 1002])
   t.match(nodes.log(1), 'the topic has been deleted')
   await kafka.request('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
-  t.equal(await registry.register('d', record('D')), 4)
+  t.equal(await registry.register('d', record('D')), 2001)
 })
 
 t.test('without a leader, known schemas are served and unknown ones are not denied', async (t) => {

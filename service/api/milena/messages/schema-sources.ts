@@ -35,7 +35,8 @@ export class SchemaSources {
     const url = this.#services.config.get('milena.service.registry.url')
     const find = async (name: SchemaName) =>
       url === null ? findOwn(await this.#own.as(caller), name) : this.#findExternal(url, caller, name, signal)
-    return { find: (name) => find(name).catch(asRegistryError), worker: this.#own.worker }
+    const worker = this.#own.worker.as(new SubjectAccess(this.#services, caller).user)
+    return { find: (name) => find(name).catch(asRegistryError), worker }
   }
 
   /** That registry sees the operator's login and not the caller, so the caller's ACLs are applied here. */
@@ -52,7 +53,7 @@ export class SchemaSources {
 
 async function findOwn(registry: Registry, name: SchemaName): Promise<FoundSchema> {
   const stored = await ('id' in name
-    ? registry.schemaById(name.id)
+    ? registry.schemaById(name.id, name.usedIn ?? '')
     : 'guid' in name
       ? registry.schemaByGuid(name.guid)
       : registry.version(name.subject, name.version))
