@@ -1,0 +1,101 @@
+// Backups of topics that are not tiered: older points, rehearsals, and what a restored cluster may delete.
+
+import t from 'tap'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
+import { alterConfigs } from '../../../client/admin/configs.ts'
+import { TieredCluster, TOPIC } from './harness.ts'
+
+const BACKUP = { 'milena.backup.enable': 'true' }
+const RESTORE = { ...BACKUP, 'milena.remote.restore': 'true' }
+const MONTH_MS = 30 * 86_400_000
+
+async function backedUp(properties = {}, ageMs = 0) {
+  const cluster = await TieredCluster.start({ 'remote.storage.enable': 'false' }, [1], { ...BACKUP, ...properties })
+  await cluster.produce(3, { timestamp: cluster.nodes.node(1).wallClockMs() - ageMs, size: 40 })
+  await cluster.run(2000)
+  return cluster
+}
+
+async function restored(lost: TieredCluster, properties: object) {
+  const cluster = lost.afterDisaster()
+  await cluster.restart(1, properties)
+  await cluster.run(3000)
+  return cluster
+}
+
+const keeperOf = ({ nodes }: TieredCluster) => nodes.services(1).tiering.keeper
+const configureCluster = ({ nodes }: TieredCluster, changes: object) =>
+  nodes.simulation.complete(alterConfigs(nodes.localClient(1).as(BROKER), { type: 'broker', name: '' }, changes))
+const deleteTopic = async (cluster: TieredCluster) =>
+  (await cluster.client(1)).request('DeleteTopics', 5, { topicNames: [TOPIC], timeoutMs: 5000 })
+
+t.test('the records come back from an encrypted copy, which the restored cluster goes on with', async (t) => {
+  const lost = await backedUp()
+  await lost.deleteRecords(1)
+  await lost.run(2000)
+  t.notOk([...lost.bucket.objects.values()].some((bytes) => Buffer.from(bytes).includes(lost.written[1]!)))
+  const cluster = await restored(lost, RESTORE)
+  t.equal(cluster.partition?.log.logStartOffset, 1)
+  await cluster.produce(2)
+  await cluster.run(2000)
+  t.equal(cluster.keys.length, 2)
+  t.strictSame(await (await restored(cluster, RESTORE)).consume(1), cluster.written.slice(1))
+})
+
+t.test('a rehearsal serves a deleted topic, until the last point with it has expired', async (t) => {
+  const live = await backedUp()
+  await deleteTopic(live)
+  await live.run(6000)
+  const { id } = keeperOf(live).points.find(({ pin }) => pin === 'deletion')
+  const properties = { ...BACKUP, 'milena.remote.read.only': 'true', 'milena.remote.restore.point': id }
+  const trial = await restored(live, properties)
+  t.strictSame(await trial.consume(), live.written)
+  await deleteTopic(trial)
+  await trial.run(3000)
+  t.match(trial.bucket.counts, { put: 0, delete: 0 })
+  await t.rejects(trial.restart(1, RESTORE), /this data is that of a rehearsal/)
+  await configureCluster(live, { 'milena.backup.retention.ms': '0' })
+  await live.until(() => live.keys.length === 0)
+  await t.rejects(restored(live, properties), /has no restore point \d+; the oldest is/)
+  await t.rejects(live.restart(1, properties), /needs empty directories/)
+})
+
+t.test('a topic keeps the retention of a lost file, and nothing expires before the confirmation', async (t) => {
+  const lost = await backedUp({ 'log.retention.hours': '-1' }, MONTH_MS)
+  const cluster = await restored(lost, { ...RESTORE, 'milena.backup.retention.ms': '0' })
+  t.equal(cluster.nodes.services(1).config.topicConfigs(TOPIC).get('retention.ms'), '-1')
+  await cluster.configure({ 'retention.ms': '1000' })
+  const resources = [{ resourceType: 4, resourceName: '', configs: [{ name: 'min.insync.replicas', value: '1' }] }]
+  const { responses } = await (await cluster.client()).request('AlterConfigs', 2, { resources, validateOnly: false })
+  t.equal(responses[0]!.errorMessage, null, 'replacing all configs is no confirmation')
+  await cluster.run(6000)
+  t.strictSame(await cluster.consume(), lost.written)
+  const inherited = [...lost.bucket.objects.keys()].filter((key) => !key.includes('/owner/'))
+  t.ok(inherited.every((key) => cluster.bucket.objects.has(key)))
+  t.match(cluster.nodes.log(1), /until you run milena backups confirm/)
+  await configureCluster(cluster, { [UNCONFIRMED]: null })
+  await cluster.until(() => cluster.keys.length === 0)
+  t.equal(cluster.partition?.log.logStartOffset, 3)
+})
+
+t.test('a damaged copy stops the restore, which can go on without that topic', async (t) => {
+  const cluster = (await backedUp()).afterDisaster()
+  const bytes = cluster.bucket.objects.get(cluster.keys[0]!)!
+  bytes[bytes.length - 1]! ^= 1
+  await t.rejects(cluster.restart(1, RESTORE), /events-0 cannot be restored: .* is damaged/)
+  await cluster.restart(1, { ...RESTORE, 'milena.remote.restore.skip': TOPIC })
+  await cluster.until(() => cluster.partition?.isLeader === true)
+  t.match(cluster.partition?.log, { logStartOffset: 3, logEndOffset: 3 })
+})
+
+t.test('a topic that opts out is not uploaded, and an idle cluster writes no points', async (t) => {
+  const cluster = await backedUp()
+  await cluster.configure({ 'milena.backup.enable': 'false' })
+  await cluster.run(2000)
+  const [keys, points] = [cluster.keys, keeperOf(cluster).points]
+  await cluster.produce(1)
+  await cluster.run(5000)
+  t.strictSame([cluster.keys, keeperOf(cluster).points], [keys, points])
+  t.match((await restored(cluster, RESTORE)).nodes.log(1), /restored without their records topics=events/)
+})
