@@ -95,7 +95,7 @@ export interface ServicePort {
   /** Reads a share group's stored progress in a partition. */
   readonly shareState: Pick<ShareStateClient, 'summarise'>
   /** Counts and discards the messages that are not due yet. */
-  readonly delay: Pick<Delay, 'countWaiting' | 'discard'>
+  readonly delay: Pick<Delay, 'countWaiting' | 'discard' | 'order'>
   /** Measures the bytes that a project's queues take on all nodes. */
   readonly queueStorage: { usedBy(projectId: string): Promise<number> }
 

@@ -13,7 +13,7 @@ import type { Replica } from './role.ts'
 
 const PAUSE_MS = 1000
 /** Covers the controller's wait for other leaders, its commit, and the way of the metadata to this broker. */
-const LIFETIME_MS = 3 * HAND_OVER_LIMIT_MS
+export const LIFETIME_MS = 3 * HAND_OVER_LIMIT_MS
 
 export class HandOver {
   readonly #replica: Replica

@@ -16,7 +16,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
-import { HandOver } from './hand-over.ts'
+import { HandOver, LIFETIME_MS } from './hand-over.ts'
 import { type Assignment, type EligibleEpoch, type FollowerFetch, Isr, type IsrProposal } from './isr.ts'
 import { OffsetQueue } from './offset-queue.ts'
 import type { IsrProposer, Replica } from './role.ts'
@@ -43,6 +43,8 @@ export class Leader implements LogListener, IsrProposer {
   #epoch: number
   #hasResigned = false
   #handOver: HandOver | null = null
+  #handOverSteps: Set<() => boolean> | null = null
+  #leavingUntilMs = Number.NEGATIVE_INFINITY
   /** Followers that have copied a part of what a repair has since replaced. */
   #outdated: Set<number> | null = null
   /** Each is null while nothing waits, which saves memory with thousands of idle partitions. */
@@ -160,8 +162,27 @@ export class Leader implements LogListener, IsrProposer {
     return false
   }
 
-  /** Begins or prolongs a hand-over. Returns whether these replicas, if electable, have every acknowledged record. */
+  /** A hand-over or a stop calls `step` until it returns true. Returns the function that removes it. */
+  beforeHandOver(step: () => boolean): () => void {
+    this.#handOverSteps ??= new Set()
+    this.#handOverSteps.add(step)
+    return () => void this.#handOverSteps?.delete(step)
+  }
+
+  /** A hand-over or a stop has begun, so the leadership may end at any moment. */
+  get isLeaving(): boolean {
+    return this.#replica.broker.clock.monotonic() < this.#leavingUntilMs
+  }
+
+  /** Begins or prolongs a hand-over. Returns whether it can take place. */
   prepareHandOver(successorIds: readonly number[]): boolean {
+    this.#leavingUntilMs = this.#replica.broker.clock.monotonic() + LIFETIME_MS
+    const areDone = [...(this.#handOverSteps ?? [])].map((step) => step())
+    return this.#handOverRecords(successorIds) && !areDone.includes(false)
+  }
+
+  /** Returns whether these replicas, if electable, have every acknowledged record. */
+  #handOverRecords(successorIds: readonly number[]): boolean {
     if (!this.#isr.followers.some(({ brokerId }) => this.#isr.maySucceed(brokerId, this.#eligibleEpoch))) return true
     this.#handOver ??= new HandOver(this.#replica, this.#isr, this.#eligibleEpoch)
     return this.#handOver.request(successorIds)

@@ -1,11 +1,12 @@
 // Reads the header that delays a record (queue-headers.ts), and removes it from a record that is released.
 
 import { editHeaders, isNextHeader, readHeaderValue, skipHeader } from './headers.ts'
-import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_DELAY_MS } from './queue-headers.ts'
+import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_DELAY_MS, ORDERED_HEADER } from './queue-headers.ts'
 import type { RecordReader } from './varint.ts'
 
 const DELAY = Buffer.from(DELAY_HEADER)
 const DELIVER_AT = Buffer.from(DELIVER_AT_HEADER)
+const ORDERED = Buffer.from(ORDERED_HEADER)
 const MAX_DIGITS = 15
 const ZERO = 0x30
 
@@ -38,8 +39,18 @@ export function readDueTime(headers: RecordReader, appendTime: number, maxDelayM
   return typeof due === 'number' && due - appendTime > maxDelayMs ? 'too long' : due
 }
 
+/** The reader stays at the record's header count. */
+export function isOrdered(headers: RecordReader): boolean {
+  const { position } = headers
+  let left = headers.varint()
+  for (; left > 0 && !isNextHeader(headers, ORDERED); left--) skipHeader(headers)
+  headers.position = position
+  return left > 0
+}
+
 /** Takes and returns a record's encoded headers, including their count. */
-export const withoutDelayHeaders = (encoded: Uint8Array): Uint8Array => editHeaders(encoded, [DELAY, DELIVER_AT])
+export const withoutDelayHeaders = (encoded: Uint8Array): Uint8Array =>
+  editHeaders(encoded, [DELAY, DELIVER_AT, ORDERED])
 
 function parseDecimal(text: Uint8Array | null): number | null {
   if (text === null || text.length === 0 || text.length > MAX_DIGITS) return null

@@ -33,4 +33,6 @@ export const DEAD_LETTER_HEADERS = [ONLY_GROUP_HEADER, CAUSE_HEADER, '__dlq.erro
 export const DELAY_HEADER = 'dms.delay.ms'
 /** Instead of DELAY_HEADER: the time of release in milliseconds since the Unix epoch, in decimal. */
 export const DELIVER_AT_HEADER = 'dms.deliver.at'
+/** For a record in a FIFO queue's inlet: later messages of its key wait for it. */
+export const ORDERED_HEADER = 'dms.delay.ordered'
 export const MAX_DELAY_MS = 7 * 24 * 60 * 60 * 1000

@@ -16,6 +16,7 @@ import type { ProjectCaller } from '../caller.ts'
 import { CommonError, unavailable } from '../errors.ts'
 import type { GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
+import { judgeLateDeletions } from './dead-letter-search.ts'
 import { type Group, type LabelRule, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
 import { decodeHandle, encodeHandle, HANDLE_KEY, type Handle } from './handles.ts'
@@ -36,7 +37,7 @@ export function deadLettersOf(context: QueueContext, { group }: QueueGroup): Sub
   return { groupId: group.deadLetters, topicId: topicImage(context, group.deadLetters).id }
 }
 
-export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal'> {
+export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal' | 'mayOverrun'> {
   /** Both are the queue's settings by default. */
   readonly waitMs?: number | undefined
   readonly lockDurationMs?: number | undefined
@@ -142,7 +143,7 @@ export type Acknowledgement = {
 /**
  * `not-in-flight`: the message was acknowledged or received again, or the group was reset. `invalid-handle`: the group
  * has not issued the handle. After `unavailable`, the entry may or may not have been applied. With `followsMessage`,
- * `not-in-flight` means that the message is gone, and `expired` that it is not.
+ * `not-in-flight` means that the message is gone, and `expired` that it is in the queue or may be a dead letter.
  */
 export type AcknowledgementOutcome = 'done' | 'not-in-flight' | 'expired' | 'invalid-handle' | 'unavailable'
 
@@ -189,7 +190,8 @@ export async function acknowledgeEach(
   caller.confirm()
   const expected = messagesOf(context, found)
   const valid: { at: number; groupId: string; settlement: Settlement }[] = []
-  for (const [at, handle] of handlesOf(context, entries).entries()) {
+  const handles = handlesOf(context, entries)
+  for (const [at, handle] of handles.entries()) {
     if (handle === null || !isOf(expected, handle)) continue
     valid.push({
       at,
@@ -206,6 +208,15 @@ export async function acknowledgeEach(
     for (const [index, { at }] of members.entries()) outcomes[at] = outcomeOf(results[index]!)
   })
   await Promise.all(calls)
+  const late = valid.filter(
+    ({ at, settlement }) =>
+      outcomes[at] === 'not-in-flight' && settlement.followsRecord && settlement.status === 'success',
+  )
+  if (late.length > 0 && found.group.deadLetters !== null) {
+    const lateHandles = late.map(({ at }) => handles[at]!)
+    const judged = await judgeLateDeletions(context, found.group.deadLetters, lateHandles)
+    for (const [index, { at }] of late.entries()) outcomes[at] = judged[index]!
+  }
   return outcomes
 }
 

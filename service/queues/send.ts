@@ -16,6 +16,7 @@ import { kafkaFailure, QueueError } from './errors.ts'
 import { headerText, type MessageRecord, payloadSize, textHeader } from './message-format.ts'
 import type { Outgoing, Prepared, SendOutcome } from './outgoing.ts'
 import { recordSecret } from './secret.ts'
+import { sendInOrder } from './send-in-order.ts'
 import { sendUnique } from './send-unique.ts'
 import { type QueueSettings, settingsOf } from './settings.ts'
 
@@ -41,6 +42,19 @@ export async function send(
   if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) throw new QueueError('delay-not-allowed')
   await context.access.whenReady(queue)
   const secret = messages.some(hasDeduplicationId) ? await recordSecret(context) : ''
+  const store = (placed: readonly Prepared[]) => storeAll(context, caller, queue, secret, placed)
+  return queue.mode === 'FIFO'
+    ? sendInOrder(context, topicOf(queue), settings.delayMs, messages, store)
+    : store(messages)
+}
+
+function storeAll(
+  context: QueueContext,
+  caller: ProjectCaller,
+  queue: Queue,
+  secret: string,
+  messages: readonly Prepared[],
+) {
   caller.confirm()
   const topic = topicImage(context, topicOf(queue))
   const sticky = choosePartition(context, topic)

@@ -1,7 +1,7 @@
 // The calls of movers and their counters to other nodes.
 
-import { array, bool, bytes, int16, int32, int64, string, uuid, versions } from '../../../protocol/schema.ts'
-import { privateCall } from '../../network/peers/private-calls.ts'
+import { array, bool, bytes, float64, int16, int32, int64, string, uuid, versions } from '../../../protocol/schema.ts'
+import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
 
@@ -37,3 +37,29 @@ export const CountWaiting = privateCall(
   { inletId: uuid(), partitions: array(int32()), bucketMinutes: int32() },
   { count: int64(), isExact: bool(), buckets: array({ startMs: int64(), count: int64() }) },
 )
+
+const waitingKeys = {
+  errorCode: int16(),
+  /** For each key, when the last of its waiting records is due; 0 if it has none. */
+  dueTimes: array(float64()),
+  /** On the leader's wall clock, as the due times are. */
+  nowMs: float64(),
+  isLeased: bool(),
+  /** Until the last lease of any sender ends. */
+  leasedForMs: int32(),
+}
+export type WaitingKeysResult = Body<typeof waitingKeys>
+
+export function waitingKeysResult(errorCode: number): WaitingKeysResult {
+  return { errorCode, dueTimes: [], nowMs: 0, isLeased: false, leasedForMs: 0 }
+}
+
+/** This call and the next are for partition 0 of an inlet: see send-order.ts. */
+export const ReadWaitingKeys = privateCall(
+  'ReadWaitingKeys',
+  V0,
+  { inletId: uuid(), keyHashes: array(float64()), wantsLease: bool() },
+  waitingKeys,
+)
+
+export const ReadInletEpoch = privateCall('ReadInletEpoch', V0, { inletId: uuid() }, { leaderEpoch: int32() })

@@ -3,9 +3,10 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
-import { CountWaiting, DiscardWaiting } from './calls.ts'
+import { CountWaiting, DiscardWaiting, ReadInletEpoch, ReadWaitingKeys, waitingKeysResult } from './calls.ts'
 import type { Movers } from './movers.ts'
 import type { DelayParts } from './parts.ts'
+import { SendOrder } from './send-order.ts'
 
 const CALL_TIMEOUT_MS = 2_000
 
@@ -29,13 +30,25 @@ export interface WaitingCount {
 
 export class Delay {
   movers: Movers | null = null
+  readonly order: SendOrder
   readonly #parts: DelayParts
   #isUsed = false
   #isClosed = false
 
   constructor(parts: DelayParts) {
-    const { metadata } = parts
+    const { metadata, calls } = parts
     this.#parts = parts
+    this.order = new SendOrder(parts)
+    // Both are served before the movers are loaded, because an unknown call stands for an earlier release.
+    calls.serve(
+      ReadWaitingKeys,
+      ({ inletId, keyHashes, wantsLease }) =>
+        this.movers?.inletMover(inletId, 0)?.findWaiting(keyHashes, wantsLease) ??
+        waitingKeysResult(ErrorCode.NOT_LEADER_OR_FOLLOWER),
+    )
+    calls.serve(ReadInletEpoch, ({ inletId }) => ({
+      leaderEpoch: metadata.image.topics.byId(inletId)?.partitions[0]?.leaderEpoch ?? -1,
+    }))
     for (const [, values] of metadata.image.configs) this.#notice(values)
     metadata.subscribe(({ configs }, { changedConfigs }) => {
       for (const { type, name } of changedConfigs) this.#notice(configs.of(type, name))
@@ -78,6 +91,7 @@ export class Delay {
 
   close(): void {
     this.#isClosed = true
+    this.order.close()
     this.movers?.close()
   }
 

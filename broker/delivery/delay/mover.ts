@@ -20,11 +20,12 @@ import { RECORDS } from '../../../protocol/records/layout.ts'
 import type { InternalTopic } from '../../coordinator/runtime/internal-topic.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { PartitionWatcher } from '../../replication/watchers.ts'
-import { AppendMoved, ClaimMove, WriteMove } from './calls.ts'
+import { AppendMoved, ClaimMove, type WaitingKeysResult, WriteMove, waitingKeysResult } from './calls.ts'
 import type { DelayParts } from './parts.ts'
 import { decodeProgress, encodeProgress, type Intent, moveKey, NO_PROGRESS, type Progress } from './progress.ts'
 import { type Selector, Step } from './selector.ts'
 import { recordsAt } from './source-log.ts'
+import { WaitingKeys } from './waiting-keys.ts'
 
 const MAX_BATCH_SIZE = 1024 * 1024
 /** How often a cursor that has moved is stored without an intent, which allows trimming. */
@@ -54,6 +55,7 @@ export class Mover implements PartitionWatcher {
   readonly #movesTopic: InternalTopic
   readonly #key: string
   readonly #warnings: LogRateLimiter
+  readonly #keys: WaitingKeys
   #progress = NO_PROGRESS
   /** The latest progress that is known to be committed. */
   #committed = NO_PROGRESS
@@ -74,6 +76,7 @@ export class Mover implements PartitionWatcher {
     this.selector = move.newSelector()
     this.#key = moveKey(source.topicId, source.index, target.id)
     this.#warnings = new LogRateLimiter(parts.host.clock)
+    this.#keys = new WaitingKeys(parts, source)
     source.watch(this)
     void this.#run()
   }
@@ -95,6 +98,16 @@ export class Mover implements PartitionWatcher {
     this.#discardEnd = Math.max(this.#discardEnd, Math.min(endOffset, this.move.source.committedOffset))
     this.onProgress()
     return false
+  }
+
+  findWaiting(keyHashes: readonly number[], wantsLease: boolean): Promise<WaitingKeysResult> {
+    return this.#keys.find(keyHashes, wantsLease).catch((error: unknown) => {
+      if (this.#warnings.take()) {
+        const fields = { source: this.move.source.topic, error: String(error) }
+        this.#parts.host.logger.warn('delay: the keys of waiting records cannot be read', fields)
+      }
+      return waitingKeysResult(ErrorCode.KAFKA_STORAGE_ERROR)
+    })
   }
 
   /** After a failure the selector may be ahead of what is stored, so the mover starts again from the claim. */
@@ -148,6 +161,7 @@ export class Mover implements PartitionWatcher {
       this.#hasNews = false
       this.#awaitSync()
       if (this.#discardEnd > this.#committed.cursor.floor) await this.#discard()
+      this.#keys.moved = this.selector.cursor
       const { maxMessageBytes } = config.logConfigFor(this.move.target.name)
       const step = new Step(Math.min(MAX_BATCH_SIZE, maxMessageBytes) - RECORDS)
       await this.selector.select(step)

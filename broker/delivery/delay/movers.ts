@@ -63,7 +63,7 @@ export class Movers implements DelayReport {
       this.#count(inletId, partitions, bucketMinutes),
     )
     calls.serve(DiscardWaiting, ({ inletId, index, endOffset }) => {
-      const mover = this.#inletMover(inletId, index)
+      const mover = this.inletMover(inletId, index)
       if (mover === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
       return { errorCode: mover.discardBefore(Number(endOffset)) ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT }
     })
@@ -178,7 +178,7 @@ export class Movers implements DelayReport {
     return { source, target: { name, id, index: source.index % partitions.length }, newSelector, onMoved: () => {} }
   }
 
-  #inletMover(inletId: string, index: number): Mover | undefined {
+  inletMover(inletId: string, index: number): Mover | undefined {
     const { configs, topics } = this.#parts.metadata.image
     const name = topics.byId(inletId)?.name ?? ''
     const targetId = configs.of(RESOURCE.topic, name).get(DELAY_TARGET_ID) ?? ''
@@ -187,7 +187,7 @@ export class Movers implements DelayReport {
 
   #count(inletId: string, indexes: readonly number[], bucketMinutes: number) {
     const selectors = indexes
-      .map((index) => this.#inletMover(inletId, index)?.selector)
+      .map((index) => this.inletMover(inletId, index)?.selector)
       .filter((selector) => selector instanceof InletSelector)
     const buckets = new Map<number, number>()
     for (const { index } of bucketMinutes > 0 ? selectors : []) {

@@ -59,6 +59,7 @@ const acquireRequest = {
   /** Who asks, for people who look at the locks. May be empty. */
   holder: string(),
   ...caller,
+  mayOverrun: bool({ tag: 1 }),
 }
 export type AcquireRequest = Body<typeof acquireRequest>
 export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquired)
@@ -77,7 +78,8 @@ export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, acquir
 
 /**
  * What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. EXPIRED
- * takes the place of INVALID for an entry with `followsRecord` whose record is still in the queue.
+ * takes the place of INVALID for an entry with `followsRecord` whose record is still in the queue, or is becoming a
+ * dead letter.
  */
 export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3, EXPIRED: 4 } as const
 
@@ -211,8 +213,10 @@ export interface ReceiveOptions {
   readonly maxPayloadSize: number
   readonly lockDurationMs: number
   readonly waitMs: number
-  /** Names the consumer to people who look at the locks. */
+  /** Names the consumer to people who look at the locks. The next leader restores the locks of a named consumer. */
   readonly holder?: string
+  /** A last attempt that outlasts its lock ends only at the group's next receive, and can succeed until then. */
+  readonly mayOverrun?: boolean
   /** Records that are acquired after the abort are given back. */
   readonly signal?: AbortSignal | undefined
 }

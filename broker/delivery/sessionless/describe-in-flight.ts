@@ -39,7 +39,12 @@ export async function countInFlight(context: LeaderContext, of: Subscription, in
   if (records === null) return countsError(share.errorCode)
   if (readableEnd === UNREADABLE) return countsError(ErrorCode.KAFKA_STORAGE_ERROR)
   share.followLogStart()
-  const { available, locked, finishing, other, waiting } = records.counts
+  const { available, locked, finishing, other, waiting, overrun } = records.counts
   const unread = Math.max(0, readableEnd - records.nextOffset)
-  return { errorCode: ErrorCode.NONE, available: available + unread, locked: locked + finishing + other, waiting }
+  return {
+    errorCode: ErrorCode.NONE,
+    available: available + overrun + unread,
+    locked: locked + finishing + other,
+    waiting,
+  }
 }

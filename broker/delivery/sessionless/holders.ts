@@ -1,15 +1,17 @@
 // The member id of a lock: random, so that each call's locks are its own, and followed by the name of its holder, so
-// that the locks themselves say who has them.
+// that the locks themselves say who has them. The id is stored with the lock, so every leader reads the same from it.
 
 import type { Random } from '../../../host/host.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 
 const SEPARATOR = ' by '
+/** No UUID begins with it. */
+const MAY_OVERRUN = '+'
 /** Every handle contains the member id. */
 const MAX_HOLDER_LENGTH = 80
 
-export function newMemberId(random: Random, holder: string): string {
-  const id = randomUuid(random)
+export function newMemberId(random: Random, holder: string, mayOverrun = false): string {
+  const id = (mayOverrun ? MAY_OVERRUN : '') + randomUuid(random)
   return holder === '' ? id : `${id}${SEPARATOR}${holder.slice(0, MAX_HOLDER_LENGTH).toWellFormed()}`
 }
 
@@ -18,3 +20,9 @@ export function holderOf(memberId: string): string | null {
   const at = memberId.indexOf(SEPARATOR)
   return at < 0 ? null : memberId.slice(at + SEPARATOR.length)
 }
+
+/** Whether the holder is a client of the service, whose job goes on. A node's own tasks have no name. */
+export const outlivesLeader = (memberId: string): boolean => memberId.includes(SEPARATOR)
+
+/** See ReceiveOptions. */
+export const mayOverrun = (memberId: string): boolean => memberId.startsWith(MAY_OVERRUN)

@@ -1,5 +1,9 @@
-// Decides which deliveries of a queue group are persisted before their consumer gets them. The others are first
-// deliveries with short locks. Those are persisted a moment later unless they are acknowledged by then, so a quick
+// Decides which deliveries of a queue group are persisted before their consumer gets them:
+//
+//   always        long locks, a FIFO group's, and those of a leader that is about to be replaced
+//   if possible   repeated deliveries, and the first ones after a load
+//
+// The others are persisted a moment later unless they are acknowledged by then (share/delivery-writes.ts), so a quick
 // consumer pays for no extra write.
 
 import type { Timers } from '../../../host/host.ts'
@@ -7,6 +11,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import type { LockedRecord } from './calls.ts'
+import { outlivesLeader } from './holders.ts'
 
 /**
  * This many deliveries after a load are persisted first. A record whose delivery kills the broker comes again after
@@ -27,15 +32,17 @@ export async function saveDeliveries(
   const isCautious = share.deliveredCount < CAUTIOUS_DELIVERIES
   share.deliveredCount += delivered.length
   const offsets = delivered.map(({ offset }) => offset)
-  if (lockDurationMs > MAX_VOLATILE_LOCK_MS) {
-    const errorCode = await share.saveLocks(offsets, true)
+  const isPromised =
+    (share.settings.isFifo || share.partition.leader?.isLeaving) && outlivesLeader(delivered[0]!.memberId)
+  if (isPromised || lockDurationMs > MAX_VOLATILE_LOCK_MS) {
+    const errorCode = await share.saveLocks(offsets)
     if (errorCode !== ErrorCode.NONE) giveBack(share, delivered)
     return errorCode
   }
   if (!isCautious && delivered.every(({ deliveryCount }) => deliveryCount === 1)) return ErrorCode.NONE
   const { promise: isLate, resolve } = Promise.withResolvers<void>()
   const timer = timers.after(MAX_WAIT_MS, resolve)
-  await Promise.race([share.saveLocks(offsets, false), isLate])
+  await Promise.race([share.trySaving(offsets), isLate])
   timer.cancel()
   return share.errorCode
 }
@@ -46,6 +53,6 @@ function giveBack(share: SharePartition, delivered: readonly LockedRecord[]): vo
   if (records === null) return
   const offsets = delivered.flatMap(({ memberId, offset }) => (records.reclaim(memberId, offset) ? offset : []))
   for (const offset of offsets) records.giveBack(offset)
-  void share.saveLocks(offsets, false)
+  void share.trySaving(offsets)
   share.wake()
 }

@@ -142,6 +142,7 @@ export class SessionlessDelivery {
       metadataOffset: metadata.image.offset,
       watcherId: nodeId,
       holder: options.holder ?? '',
+      mayOverrun: options.mayOverrun ?? false,
       readsEncodedHeaders: true,
     }
     let errorCode: number = ErrorCode.NONE

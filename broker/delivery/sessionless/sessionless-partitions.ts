@@ -98,7 +98,8 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     const share = this.#share
     const { records, readableEnd } = share
     if (records === null || share.isReading) return false
-    if (readableEnd === UNREADABLE) return true
+    // A receive that is still waiting asks again, and that ends the overruns.
+    if (readableEnd === UNREADABLE || records.counts.overrun > 0) return true
     share.followLogStart()
     const order = share.keyOrder ?? records
     order.endRoundIfIdle(readableEnd)
@@ -117,6 +118,9 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
 
   #onIdleTimer(): void {
     const share = this.#share
+    // An overrun or a restored lock can outlast the time that was asked for, and its end may make a dead letter.
+    const counts = share.records?.counts
+    if (counts && counts.locked + counts.overrun > 0) share.retain(IDLE_MS)
     if (share.retainedMs > 0) {
       this.#idleTimer = this.#options.host.timers.after(Math.ceil(share.retainedMs), () => this.#onIdleTimer())
       return

@@ -3,7 +3,7 @@
 // released without being counted, so that one bad record does not take its neighbours to the dead letters.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { ACCEPT, ACQUIRED, AVAILABLE, RELEASE } from '../../../protocol/share-record-state.ts'
+import { ACCEPT, ACQUIRED, ARCHIVING, AVAILABLE, RELEASE } from '../../../protocol/share-record-state.ts'
 import type { Acknowledgement } from '../share/acknowledgement.ts'
 import { type InFlightRecords, MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
@@ -48,6 +48,7 @@ export async function settle(context: LeaderContext, request: ChangeRequest): Pr
     if (!holdsLock(context, share, share.records, entry)) {
       if (isUndecided(share, share.records, entry)) return OUTCOME.UNAVAILABLE
       if (!entry.followsRecord) return OUTCOME.INVALID
+      if (status === 'success' && share.records.runAt(offset)?.state === ARCHIVING) return OUTCOME.EXPIRED
       if (!isOpen(share, share.records, entry)) {
         if (status === 'success') changesOf(changes, share).gone.push({ at, entry })
         return OUTCOME.INVALID
@@ -168,7 +169,9 @@ function persist(share: SharePartition, changes: Changes, outcomes: number[]): P
   })
   // A lock that was renewed for no time ends here, so that the next receive finds its record.
   share.expireLocks()
-  if (relocked.length > 0) writes.push(share.saveLocks(relocked.map(offsetOf), true).then(note(relocked)))
+  // Its holder has given up, so a last attempt need not wait for that receive.
+  if (relocked.length > 0) share.endOverruns(({ first }) => relocked.some((one) => offsetOf(one) === first))
+  if (relocked.length > 0) writes.push(share.saveLocks(relocked.map(offsetOf)).then(note(relocked)))
   if (gone.length > 0) writes.push(share.saveEnded(gone.map(offsetOf)).then(note(gone)))
   return writes
 }

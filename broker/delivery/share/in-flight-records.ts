@@ -13,14 +13,15 @@
 //
 // Queue groups differ from Kafka's share groups so that one record cannot stall the others. Their lock limit counts
 // open records, not the span from the start offset. A record that has failed repeatedly is a suspect: it is delivered
-// alone, and once per round; a round ends when new records are delivered or nothing else is left. A failed record
-// can wait for its retry; meanwhile it is neither available nor counted as a lock. Deliveries are persisted too
+// alone, in turn with the other suspects, and in every other response at most while there are other records. A failed
+// record can wait for its retry; meanwhile it is neither available nor counted as a lock. Deliveries are persisted too
 // (stored-runs.ts), and the last holder of a record may acknowledge it after its lock has ended.
 
 import type { Host } from '../../../host/host.ts'
 import type { ApiError } from '../../../protocol/api-error.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import * as state from '../../../protocol/share-record-state.ts'
+import { mayOverrun, outlivesLeader } from '../sessionless/holders.ts'
 import { type Acknowledgement, acknowledgementFault } from './acknowledgement.ts'
 import type { AcquiredRecords, Acquisition, FetchedBatches, Lock, Selection } from './acquisition.ts'
 import { acquireAgain, acquiredRanges, newRuns, type Span } from './batch-acquisition.ts'
@@ -44,7 +45,7 @@ export interface DeliverySettings {
   readonly retryPolicy: RetryPolicy | null
 }
 
-/** A lock that is longer than this survives its leader. */
+/** A lock that is longer than this survives even a crash right after its delivery. */
 export const MAX_VOLATILE_LOCK_MS = 300_000
 
 const NOTHING: AcquiredRecords[] = []
@@ -60,6 +61,9 @@ export class InFlightRecords {
   #acquisitions = 0
   /** The suspects below this offset have been delivered in the current round. */
   #roundOffset = 0
+  /** The next offset when the round began. New suspects would otherwise keep it from ending. */
+  #roundEnd = 0
+  #isSuspectsTurn = true
 
   /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
   constructor(
@@ -127,13 +131,24 @@ export class InFlightRecords {
 
   /** Where to read on: the first record that is available again, or else what was never fetched. */
   nextFetchOffset(): number {
+    if (this.counts.available === 0) return this.#nextOffset
+    const first = this.#firstAvailable(false, 0)
+    return this.#isSuspectsTurn ? Math.min(first, this.#nextSuspect()) : first
+  }
+
+  /** The first available suspect, or other record, from an offset on; the next offset if there is none. */
+  #firstAvailable(isSuspect: boolean, from: number): number {
     let first = this.#nextOffset
-    if (this.counts.available === 0) return first
     for (let deliveryCount = 0; deliveryCount <= MAX_LISTED_DELIVERIES; deliveryCount++) {
-      const from = this.isSuspect({ deliveryCount }) ? this.#roundOffset : 0
+      if (this.isSuspect({ deliveryCount }) !== isSuspect) continue
       first = Math.min(first, this.#runs.firstAvailable(deliveryCount, from))
     }
     return first
+  }
+
+  #nextSuspect(): number {
+    const next = this.#firstAvailable(true, this.#roundOffset)
+    return next < this.#roundEnd ? next : this.#firstAvailable(true, 0)
   }
 
   /** False if the group has reached its limit of record locks. */
@@ -147,14 +162,9 @@ export class InFlightRecords {
     return this.#settings().maxRecordLocks - this.#inFlightCount()
   }
 
-  /** Starts the next round of suspects if nothing else below `readableEnd` can be acquired. */
+  /** Gives the suspects their turn if nothing else below `readableEnd` can be acquired. */
   endRoundIfIdle(readableEnd: number): void {
-    if (this.#roundOffset > 0 && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) this.#roundOffset = 0
-  }
-
-  /** The first offset of an available run that may be delivered in this round; past its end if there is none. */
-  #firstDue(run: InFlightRun): number {
-    return run.first < this.#roundOffset && this.isSuspect(run) ? this.#roundOffset : run.first
+    this.#isSuspectsTurn ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
   }
 
   /** A record is a suspect after two deliveries, and in any case before its last one. */
@@ -199,22 +209,26 @@ export class InFlightRecords {
   acquireSelected(ask: Acquisition, { lastOffset, skipped }: Selection): AcquiredRecords[] {
     // The state may have changed during a read from disk.
     if (!this.canAcquire()) return NOTHING
-    if (ask.fetchOffset >= this.#nextOffset) this.#roundOffset = 0
     if (this.freeLocks() > 0) this.#extendTo(lastOffset)
     this.#archiveSkipped(skipped)
+    const suspect = this.#isSuspectsTurn ? this.#nextSuspect() : -1
+    this.#isSuspectsTurn = true
     const acquired: AcquiredRecords[] = []
     const { runs } = this.#runs
     for (let index = this.#runs.indexFrom(ask.fetchOffset); index < runs.length; index++) {
       const run = runs[index]!
       if (run.first > lastOffset) break
-      const first = Math.max(ask.fetchOffset, this.#firstDue(run))
-      if (!isAvailable(run) || first > Math.min(run.last, lastOffset)) continue
       const isSuspect = this.isSuspect(run)
+      const from = Math.max(ask.fetchOffset, run.first)
+      const first = isSuspect ? suspect : from
+      if (!isAvailable(run) || first < from || first > Math.min(run.last, lastOffset)) continue
       if (isSuspect && acquired.length > 0) break
       index = this.#acquireRange(index, first, isSuspect ? first : lastOffset, ask)
       acquired.push({ firstOffset: first, lastOffset: runs[index]!.last, deliveryCount: runs[index]!.deliveryCount })
       if (!isSuspect) continue
+      if (first < this.#roundOffset || first >= this.#roundEnd) this.#roundEnd = this.#nextOffset
       this.#roundOffset = first + 1
+      this.#isSuspectsTurn = false
       break
     }
     this.#advance()
@@ -296,7 +310,7 @@ export class InFlightRecords {
       kind: 'deliver',
       holderId: ask.memberId,
       untilMs: ask.nowMs + lockDurationMs,
-      isLockKept: lockDurationMs > MAX_VOLATILE_LOCK_MS,
+      isLockKept: outlivesLeader(ask.memberId) || lockDurationMs > MAX_VOLATILE_LOCK_MS,
       atMs: settings.isQueue ? this.#host.clock.now() : 0,
     })
   }
@@ -472,9 +486,13 @@ export class InFlightRecords {
    */
   takeUnsaved(offsets?: readonly number[]): InFlightRun[] {
     const { unsaved } = this.#runs
-    const runs = [...(offsets === undefined ? unsaved : new Set(offsets.flatMap((one) => this.#runs.at(one) ?? [])))]
+    const runs = [...(offsets === undefined ? unsaved : this.#runsAt(offsets))]
     for (const run of runs) unsaved.delete(run)
     return runs.filter((run) => run.state === state.ACQUIRED || isAvailable(run)).sort(byOffset)
+  }
+
+  #runsAt(offsets: readonly number[]): Set<InFlightRun> {
+    return new Set(offsets.map((offset) => this.#runs.at(offset)).filter((run) => run !== undefined))
   }
 
   /** The member is gone: all that it has acquired is released, and pending. */
@@ -490,8 +508,10 @@ export class InFlightRecords {
   /** Completes the pending change if it is durable, and rolls it back otherwise. */
   settle(changed: readonly InFlightRun[], isKept: boolean, nowMs: number): void {
     for (const run of changed) {
-      this.#runs.move(run, { kind: isKept ? 'commit' : 'roll-back' })
-      if (!isKept && nowMs >= run.lockedUntilMs) this.#timeOut(run)
+      // A failed write may have taken effect, and no success could replace ARCHIVING in the stored state.
+      const stands = isKept || (run.state === state.ARCHIVING && this.#settings().isQueue)
+      this.#runs.move(run, { kind: stands ? 'commit' : 'roll-back' })
+      if (!stands && nowMs >= run.lockedUntilMs && !this.#mayOverrun(run)) this.#timeOut(run)
     }
     this.#dropBelowStart()
     this.#advance()
@@ -501,12 +521,25 @@ export class InFlightRecords {
     this.#runs.move(run, { kind: 'time-out', state: this.#releasedState(run) })
   }
 
+  #mayOverrun(run: InFlightRun): boolean {
+    return mayOverrun(run.holderId) && this.#releasedState(run) === state.ARCHIVING && this.#settings().isQueue
+  }
+
+  /** Ends the last attempts that have outlasted their locks, as `expire` does with others. Returns their runs. */
+  endOverruns(isMeant: (run: InFlightRun) => boolean): InFlightRun[] {
+    const runs = [...this.#runs.overruns].filter(isMeant).sort(byOffset)
+    for (const run of runs) this.#timeOut(run)
+    this.#advance()
+    return runs
+  }
+
   /** Ends locks and retry delays. The runs whose lock has ended are added to `changed`, but do not become pending. */
   expire(nowMs: number, changed: InFlightRun[]): void {
     const runs = this.#runs
     this.#restored?.followClock(runs)
     for (let run = runs.firstToEnd; run !== undefined && run.deadlineMs <= nowMs; run = runs.firstToEnd) {
       if (run.isWaiting) runs.move(run, { kind: 'due' })
+      else if (!run.isOverrun && this.#mayOverrun(run)) runs.move(run, { kind: 'overrun' })
       else {
         this.#timeOut(run)
         changed.push(run)

@@ -18,10 +18,13 @@ import {
 
 export const NOBODY = ''
 
+/** Without a receive, a last attempt ends this long after its lock, so that a job whose worker has died is noticed. */
+export const MAX_OVERRUN_MS = 15 * 60_000
+
 export type Ending = 'rejected' | 'failed' | 'timeout' | 'unknown'
 
 /** `finishing`: completed, but not durably. `other`: being released, or becoming a dead letter. */
-export type RunKind = 'available' | 'waiting' | 'locked' | 'finishing' | 'completed' | 'other'
+export type RunKind = 'available' | 'waiting' | 'locked' | 'overrun' | 'finishing' | 'completed' | 'other'
 
 /** Only for run-transitions.ts, and for cutting and merging runs. */
 export type WritableRun = { -readonly [Name in keyof InFlightRun]: InFlightRun[Name] }
@@ -56,8 +59,10 @@ export class InFlightRun {
 
   // Only queue groups use the following fields, and persist them (stored-runs.ts).
 
-  /** The lock is long or was renewed, so the next leader restores it. */
+  /** The next leader restores the lock. */
   readonly isLockKept: boolean = false
+  /** The lock of the last attempt has ended, but the run stays acquired until the group's next receive. */
+  readonly isOverrun: boolean = false
   /** The run is in the state AVAILABLE, but its retry is not due before `dueAtMs` on the monotonic clock. */
   readonly isWaiting: boolean = false
   readonly dueAtMs: number = 0
@@ -115,6 +120,7 @@ export class InFlightRun {
     rest.acquisition = this.acquisition
     rest.holderId = this.holderId
     rest.isLockKept = this.isLockKept
+    rest.isOverrun = this.isOverrun
     rest.isWaiting = this.isWaiting
     rest.dueAtMs = this.dueAtMs
     rest.storedUntilMs = this.storedUntilMs
@@ -129,7 +135,7 @@ export class InFlightRun {
 
 export function kindOf(run: InFlightRun): RunKind {
   if (isTerminal(run.state)) return run.isPending ? 'finishing' : 'completed'
-  if (run.state === ACQUIRED) return 'locked'
+  if (run.state === ACQUIRED) return run.isOverrun ? 'overrun' : 'locked'
   if (run.state !== AVAILABLE || run.isPending) return 'other'
   return run.isWaiting ? 'waiting' : 'available'
 }

@@ -2,7 +2,7 @@
 // queue group can have hundreds of thousands.
 
 import { ACQUIRED, ARCHIVING } from '../../../protocol/share-record-state.ts'
-import { type InFlightRun, indexFrom, isCompleted, kindOf, type RunKind } from './in-flight-run.ts'
+import { type InFlightRun, indexFrom, isCompleted, kindOf, MAX_OVERRUN_MS, type RunKind } from './in-flight-run.ts'
 import { RunDeadlines } from './run-deadlines.ts'
 import { applyTransition, type Transition } from './run-transitions.ts'
 
@@ -19,6 +19,7 @@ export class InFlightRuns {
     available: 0,
     waiting: 0,
     locked: 0,
+    overrun: 0,
     finishing: 0,
     completed: 0,
     other: 0,
@@ -27,6 +28,7 @@ export class InFlightRuns {
   readonly unsaved = new Set<InFlightRun>()
   /** The runs in the state ARCHIVING. */
   readonly leaving = new Set<InFlightRun>()
+  readonly overruns = new Set<InFlightRun>()
   /** Runs that have absorbed completed neighbours, and are not persisted in this form yet. */
   readonly merged = new Set<InFlightRun>()
   /** Called with the offsets of a run that has become another kind. It must not change any run. */
@@ -164,6 +166,7 @@ export class InFlightRuns {
       newList?.splice(indexFrom(newList, run.first), 0, run)
     }
     if (kind === 'locked') this.#deadlines.set(run, run.lockedUntilMs)
+    else if (kind === 'overrun') this.#deadlines.set(run, run.lockedUntilMs + MAX_OVERRUN_MS)
     else if (kind === 'waiting') this.#deadlines.set(run, run.dueAtMs)
     else this.#deadlines.delete(run)
     if (kind === 'other' && run.state === ARCHIVING) this.leaving.add(run)
@@ -172,6 +175,8 @@ export class InFlightRuns {
     run.indexedCount = run.count
     run.indexedDeliveryCount = run.deliveryCount
     if (kind === before) return
+    if (before === 'overrun') this.overruns.delete(run)
+    if (kind === 'overrun') this.overruns.add(run)
     if (kind === 'completed') this.#newlyCompleted.push(run)
     if (kind !== null && before !== null) this.onChange?.(run.first, run.last)
   }

@@ -32,8 +32,6 @@ export class Lane {
   readonly keyHash: number
   head: Stretch | null = null
   tail: Stretch | null = null
-  /** No record of the lane above this offset is locked, waits for a retry or is being archived. */
-  busyUpTo = -1
   /** Identifies the lane's entry among those that wait for a consumer; 0 if it has none. */
   ticket = 0
 
@@ -121,6 +119,10 @@ export function keyHashOf(headers: RecordReader): number {
     else skipHeader(headers)
   }
   headers.position = position
+  return hashOfKey(key)
+}
+
+export function hashOfKey(key: Uint8Array | null): number {
   if (key === null) return NO_KEY
   // The low half is FNV-1a. The high half rotates, so that the two do not collide together.
   let low = 0x811c9dc5

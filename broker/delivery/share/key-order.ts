@@ -1,12 +1,12 @@
 // Chooses the records that a FIFO group delivers next. The records of one key go out in order, and none of them while
-// another is busy: locked, pending, waiting for a retry, or on its way to the dead letters. Other keys go on.
+// an earlier one is busy: locked, pending, waiting for a retry, or on its way to the dead letters. Other keys go on.
 //
 //    startOffset                   indexedTo
 //   ──────┼────────────────────────────┼───────────────────▶  log
 //         │ open records, by key       │ keys not known yet; read when no known key is free
 //
 // Nothing here is persisted. Whether a record is busy is always asked of InFlightRecords, and the keys are read from
-// the log again after the state is loaded. A busy record whose key is not known yet holds back every key.
+// the log again after the state is loaded.
 //
 // Free keys are served by the age of their first record. A suspect (in-flight-records.ts) is delivered alone, and
 // suspects get every other response at most, so that a record that always fails does not starve the other keys.
@@ -34,8 +34,6 @@ export class KeyOrder {
   #indexedTo: number
   /** The start offset that the index has followed. */
   #startOffset: number
-  /** The last busy offset from #indexedTo on, or -1; null if it has to be looked for again. */
-  #lastBusyAhead: number | null = null
   /** The lanes whose records have changed since they were last looked at. */
   readonly #changed = new Set<Lane>()
   /** An entry has a free lane's first offset, and its ticket as `size`. It is void if the lane has another ticket. */
@@ -86,12 +84,7 @@ export class KeyOrder {
   // Following the records
 
   #onChange(first: number, last: number): void {
-    if (last >= this.#indexedTo) this.#lastBusyAhead = null
-    this.#index.forEach(first, last, (stretch) => {
-      const { lane } = stretch
-      lane.busyUpTo = Math.max(lane.busyUpTo, Math.min(last, stretch.last))
-      this.#changed.add(lane)
-    })
+    this.#index.forEach(first, last, ({ lane }) => this.#changed.add(lane))
   }
 
   #update(): void {
@@ -113,27 +106,11 @@ export class KeyOrder {
       this.#index.trim(lane, this.#firstOpen(head.first))
       if (lane.head === head) break
     }
-    if (lane.head === null || this.#isBlocked(lane)) return
-    lane.busyUpTo = -1
+    if (lane.head === null || !isAvailable(this.#records.runFrom(lane.head.first)!)) return
     lane.ticket = ++this.#lastTicket
     const { first } = lane.head
     if (this.#records.isSuspect(this.#records.runFrom(first)!)) this.#suspects.push(lane.ticket, first, lane.ticket)
     else this.#free.push(first, first, lane.ticket)
-  }
-
-  #isBlocked({ head, busyUpTo }: Lane): boolean {
-    for (let stretch = head; stretch !== null && stretch.first <= busyUpTo; stretch = stretch.next) {
-      for (const run of this.#runsIn(stretch.first, Math.min(stretch.last, busyUpTo))) if (isBusy(run)) return true
-    }
-    return false
-  }
-
-  #isBusyAhead(): boolean {
-    if (this.#lastBusyAhead === null) {
-      this.#lastBusyAhead = -1
-      for (const run of this.#runsIn(this.#indexedTo, Infinity)) if (isBusy(run)) this.#lastBusyAhead = run.last
-    }
-    return this.#lastBusyAhead >= this.#indexedTo
   }
 
   /** The first offset from `offset` on that is not completed. */
@@ -173,8 +150,7 @@ export class KeyOrder {
       if (isCompleted(run)) continue
       for (let offset = Math.max(from, run.first); offset <= Math.min(lastOffset, run.last); offset++) {
         const lane = this.#index.add(offset, keyHashes.get(offset) ?? NO_KEY)
-        if (isBusy(run)) lane.busyUpTo = offset
-        if (isBusy(run) || lane.head!.first === offset) this.#changed.add(lane)
+        if (lane.head!.first === offset) this.#changed.add(lane)
       }
     }
     this.#indexedTo = lastOffset + 1
@@ -184,7 +160,6 @@ export class KeyOrder {
   // Choosing
 
   #nextLane(): Lane | undefined {
-    if (this.#isBusyAhead()) return undefined
     return (this.#isSuspectsTurn ? this.#firstOf(this.#suspects) : undefined) ?? this.#firstOf(this.#free)
   }
 
@@ -200,7 +175,7 @@ export class KeyOrder {
   /** The offsets for one response, ascending. Of each lane they are the first ones, and all are within `batches`. */
   #plan(ask: Acquisition, batches: FetchedBatches): number[] {
     const limit = Math.min(ask.maxRecords, this.#records.freeLocks())
-    if (limit <= 0 || this.#isBusyAhead()) return []
+    if (limit <= 0) return []
     const lastRead = batches.lasts[batches.count - 1] ?? -1
     const suspect = this.#firstOf(this.#suspects)?.head?.first ?? -1
     const hasSuspect = suspect >= ask.fetchOffset && suspect <= lastRead
@@ -222,12 +197,12 @@ export class KeyOrder {
     return this.#isSuspectsTurn ? offsets.sort((a, b) => a - b) : [suspect]
   }
 
-  /** The open offsets of a free lane, up to its first suspect. */
+  /** The open offsets of a free lane, up to the first that is busy or a suspect. */
   *#deliverable(lane: Lane): Generator<number> {
     for (let stretch = lane.head; stretch !== null; stretch = stretch.next) {
       for (const run of this.#runsIn(stretch.first, stretch.last)) {
         if (isCompleted(run)) continue
-        if (this.#records.isSuspect(run)) return
+        if (!isAvailable(run) || this.#records.isSuspect(run)) return
         const last = Math.min(stretch.last, run.last)
         for (let offset = Math.max(stretch.first, run.first); offset <= last; offset++) yield offset
       }
@@ -266,5 +241,3 @@ export class KeyOrder {
 }
 
 const ANY_SIZE = { maxPayloadSize: Number.POSITIVE_INFINITY, needsOne: true }
-
-const isBusy = (run: InFlightRun): boolean => !isAvailable(run) && !isCompleted(run)

@@ -33,7 +33,7 @@ export type Transition = Readonly<
   /** Ends a restored lock or retry delay sooner. */
   | { kind: 'shorten'; untilMs: number }
   | { kind: 'leave'; ticket: string }
-  | { kind: 'stay' | 'reclaim' | 'give-back' | 'commit' | 'roll-back' | 'due' | 'skip' | 'archive' }
+  | { kind: 'stay' | 'reclaim' | 'overrun' | 'give-back' | 'commit' | 'roll-back' | 'due' | 'skip' | 'archive' }
 >
 
 type Phase = 'available' | 'waiting' | 'locked' | 'pending' | 'archiving' | 'completed'
@@ -41,6 +41,7 @@ type Phase = 'available' | 'waiting' | 'locked' | 'pending' | 'archiving' | 'com
 const LEGAL_IN: Record<Transition['kind'], readonly Phase[]> = {
   deliver: ['available'],
   reclaim: ['available'],
+  overrun: ['locked'],
   renew: ['locked'],
   'give-back': ['locked'],
   acknowledge: ['locked'],
@@ -73,6 +74,7 @@ export function applyTransition(run: WritableRun, to: Transition): void {
   if (!isLegal(run, to.kind)) {
     throw new Error(`assertion: ${to.kind} of ${run.first}-${run.last}, which is ${phaseOf(run)}`)
   }
+  run.isOverrun = to.kind === 'overrun'
   switch (to.kind) {
     case 'deliver':
       run.deliveryCount = Math.min(MAX_COUNTED_DELIVERIES, run.deliveryCount + 1)

@@ -49,7 +49,7 @@ export interface FetchedShare
       SharePartition,
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     >,
-    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder'> {
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder' | 'endOverruns'> {
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
   readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'isLoaded' | 'abortedTransactions' | 'segments'>
@@ -238,6 +238,7 @@ export class ShareFetch extends Deadline {
     if (records === null || share.isReading || target.acquired !== NOTHING) return DONE
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
     share.followLogStart()
+    share.endOverruns()
     const end = share.readableEnd
     const { partition, keyOrder } = share
     const order = keyOrder ?? records

@@ -19,6 +19,7 @@ import type { Partition } from '../../replication/partition.ts'
 import type { Copier } from '../copy/copier.ts'
 import type { Acknowledgement } from './acknowledgement.ts'
 import type { DeadLetters } from './dead-letters.ts'
+import { DeliveryWrites } from './delivery-writes.ts'
 import { Expiry } from './expiry.ts'
 import { InFlightRecords } from './in-flight-records.ts'
 import type { InFlightRun } from './in-flight-run.ts'
@@ -68,9 +69,6 @@ const RECORD_SIZE = 1024
 /** How soon the start offset is persisted after it has passed records that were not for the group. */
 const SKIPPED_WRITE_MS = 1000
 
-/** How soon a delivery is persisted that nobody waits for. One that is acknowledged sooner needs no write. */
-const DELIVERY_WRITE_MS = 100
-
 /** A coordinator on another broker refuses more than 20,000. */
 const MAX_WRITE_BATCHES = 5000
 
@@ -109,12 +107,15 @@ export class SharePartition {
   #openCount = 0
   /** Changes that will share one write. Together they count as one in `#openCount`. */
   #unwritten: PendingChange[] = []
+  /** The offsets whose locks that write persists too. */
+  readonly #unwrittenLocks: number[] = []
   /** The group has no session left. The share partition is evicted once no write is in flight. */
   #isEvicting = false
   #lockTimer: Timer | null = null
   #lockTimerAt = 0
   #skippedTimer: Timer | null = null
-  #deliveryTimer: Timer | null = null
+  #deliveries: DeliveryWrites | null = null
+  #leaveHandOvers: (() => void) | undefined
   #keepAliveTimer: Timer | null = null
   /** Postpones the eviction while consumers without a session may hold locks. */
   #retainedUntilMs = 0
@@ -233,12 +234,21 @@ export class SharePartition {
       return
     }
     this.#records = new InFlightRecords(start, batches, settings, this.#options.host)
+    this.#persistDeliveries(this.#records)
     // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
     if (isSubscriber(this.key.groupId)) this.#keepAlive(this.#records)
     this.outbox = this.#newOutbox(this.#records)
     this.outbox.writeLetters()
     this.expireLocks()
+  }
+
+  #persistDeliveries(records: InFlightRecords): void {
+    const deliveries = new DeliveryWrites(this.#options.host.timers, records, (runs, done) =>
+      this.#write(records, this.#batchesOf(runs), ({ errorCode }) => done(errorCode === ErrorCode.NONE), false),
+    )
+    this.#deliveries = deliveries
+    this.#leaveHandOvers = this.partition.leader?.beforeHandOver(() => deliveries.flush())
   }
 
   #followExpiry(startOffset: number, batches: readonly StateBatch[]): Promise<void> {
@@ -250,6 +260,8 @@ export class SharePartition {
     }
     this.#expiry = new Expiry(this.#options.host, this.partition, neededOffset, {
       onMoved: () => {
+        // A job that has failed for good becomes a dead letter instead of expiring.
+        this.endOverruns(({ first }) => first < this.#expiry!.endOffset)
         this.followLogStart()
         this.wake()
       },
@@ -289,25 +301,24 @@ export class SharePartition {
     const { records } = this
     if (records === null) return
     this.#watchFirstLock(records)
-    if (!records.hasUnsaved) return
-    this.#deliveryTimer ??= this.#options.host.timers.after(DELIVERY_WRITE_MS, () => {
-      this.#deliveryTimer = null
-      const runs = records.takeUnsaved()
-      if (runs.length > 0) this.#write(records, this.#batchesOf(runs), () => {})
-    })
+    this.#deliveries?.saveSoon()
   }
 
-  /**
-   * Persists the deliveries and locks of these records, and resolves to an error code. With `isPromise`, that is only
-   * once no earlier leader can deliver them, as for an acknowledgement.
-   */
-  saveLocks(offsets: readonly number[], isPromise: boolean): Promise<number> {
+  /** Persists the locks of these records. Resolves to an error code, once no earlier leader can deliver them. */
+  saveLocks(offsets: readonly number[]): Promise<number> {
     const { records } = this
     if (records === null) return Promise.resolve(this.#errorCode)
     return new Promise((resolve) => {
-      const batches = this.#batchesOf(records.takeUnsaved(offsets))
-      this.#write(records, batches, ({ errorCode }) => resolve(clientError(errorCode)), isPromise)
+      for (const offset of offsets) this.#unwrittenLocks.push(offset)
+      this.#keep(records, [], resolve)
     })
+  }
+
+  /** As `saveLocks`, for a caller that promises nothing. */
+  trySaving(offsets: readonly number[]): Promise<void> {
+    const { records } = this
+    if (records === null) return Promise.resolve()
+    return new Promise((resolve) => this.#deliveries!.save(records.takeUnsaved(offsets), resolve))
   }
 
   /**
@@ -371,14 +382,16 @@ export class SharePartition {
     this.#unwritten = []
     this.#openCount--
     const changed = changes.flatMap((change) => change.changed).sort((a, b) => a.first - b.first)
-    this.#write(records, this.#batchesOf(changed), ({ errorCode, errorMessage }) => {
+    const locked = this.#unwrittenLocks.length === 0 ? [] : records.takeUnsaved(this.#unwrittenLocks.splice(0))
+    const onWritten = ({ errorCode, errorMessage }: StateResponse): void => {
       records.settle(changed, errorCode === ErrorCode.NONE, this.#now())
       for (const { done } of changes) done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
       // After a rollback, a lock may have expired on its last delivery.
       this.outbox?.writeLetters()
       this.#watchFirstLock(records)
-      this.wake()
-    })
+      if (changed.length > 0) this.wake()
+    }
+    this.#write(records, this.#batchesOf([...changed, ...locked].sort((a, b) => a.first - b.first)), onWritten, true)
   }
 
   #batchesOf(runs: readonly InFlightRun[]): StateBatch[] {
@@ -474,6 +487,14 @@ export class SharePartition {
     this.wake()
   }
 
+  /** Ends the last attempts that have outlasted their locks. A receive ends all of them. */
+  endOverruns(isMeant?: (run: InFlightRun) => boolean): void {
+    const { records } = this
+    if (records === null || records.counts.overrun === 0) return
+    const ended = records.endOverruns(isMeant ?? (() => true))
+    if (ended.length > 0) this.#writeExpired(records, ended)
+  }
+
   #writeExpired(records: InFlightRecords, changed: readonly InFlightRun[]): void {
     this.#write(records, this.#batchesOf(changed), () => {
       this.outbox?.writeLetters()
@@ -495,7 +516,8 @@ export class SharePartition {
     this.#lockTimer?.cancel()
     this.#lockTimer = null
     this.#skippedTimer?.cancel()
-    this.#deliveryTimer?.cancel()
+    this.#deliveries?.stop()
+    this.#leaveHandOvers?.()
     this.#keepAliveTimer?.cancel()
     this.#expiry?.stop()
     this.#options.onFenced(this)

@@ -132,7 +132,7 @@ export class SharePartitions {
     this.sessions.onConnectionLost(connectionId)
   }
 
-  /** Nothing is released, since locks do not outlive the broker. Unwritten dead letters are the next leader's. */
+  /** Nothing is released. Stored locks and unwritten dead letters are the next leader's. */
   close(): void {
     for (const ofGroup of [...this.#byGroup.values()]) {
       for (const partition of [...ofGroup.values()]) partition.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -154,7 +154,7 @@ export class SharePartitions {
     end()
   }
 
-  /** All state but the locks is persisted, and no member is left to hold a lock. */
+  /** No member is left to hold a lock, and the rest of the state is persisted. */
   #forget(groupId: string): void {
     for (const partition of [...(this.#byGroup.get(groupId)?.values() ?? [])]) {
       partition.evictWhenIdle()

@@ -1,22 +1,17 @@
 // What has become of one message in a group. The delivery state forgets how a message was completed, so that is
 // inferred: from the group's label rule, and from a search of its dead letters.
 
-import { BROKER } from '../../../broker/api/service-port.ts'
 import { ClientError } from '../../../client/errors.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { ServiceError } from '../../errors.ts'
-import { scan } from '../../messages/scan.ts'
 import type { QueueGroup } from '../access.ts'
 import type { QueueContext } from '../context.ts'
+import { findDeadLetters } from '../dead-letter-search.ts'
 import { deadLettersOf } from '../delivery.ts'
-import { originOf } from '../message-format.ts'
 import { deliveryOf, groupState, isOpen, shareState, skipReason } from './delivery-state.ts'
 import { holderNames } from './locks.ts'
 
 export const FATES = ['waiting', 'locked', 'acknowledged', 'filtered', 'dead_letter', 'unknown'] as const
-
-/** Between the clocks of the message's leader and of the dead letters' leader. */
-const MAX_CLOCK_SKEW_MS = 60_000
 
 export interface Fate {
   readonly state: (typeof FATES)[number]
@@ -74,20 +69,11 @@ async function findFate(context: QueueContext, target: QueueGroup, record: Consu
 /** null if the message has certainly not become a dead letter. */
 async function amongDeadLetters(context: QueueContext, target: QueueGroup, record: ConsumedRecord) {
   const letters = deadLettersOf(context, target)
-  const accepts = (letter: ConsumedRecord) => {
-    const { partition, message_offset: offset } = originOf(letter)
-    return partition === record.partition && offset === Number(record.offset)
-  }
-  const present = (letter: ConsumedRecord) => ({ ...originOf(letter), offset: Number(letter.offset) })
-  const since = Math.max(0, Number(record.timestamp) - MAX_CLOCK_SKEW_MS)
-  const request = { order: 'oldest', from_time: since, limit: 1 } as const
-  const { messages, cursor } = await scan(context.localClient.as(BROKER), letters.groupId, request, {
-    accepts,
-    present,
-  })
-  const [letter] = messages
+  const position = { partition: record.partition, offset: Number(record.offset) }
+  const found = await findDeadLetters(context, letters.groupId, [position], Number(record.timestamp))
+  const [letter] = found.letters
   if (letter === undefined) {
-    return cursor === null ? null : fate('unknown', 'There are too many dead letters to search them all for it.')
+    return found.isComplete ? null : fate('unknown', 'There are too many dead letters to search them all for it.')
   }
   const { cause, delivery_count: count, offset } = letter
   const history = `Cause: ${cause}, on attempt ${count}.`

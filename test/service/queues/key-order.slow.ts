@@ -113,7 +113,7 @@ await t.test('a key waits for its retry, and stays with a message through the de
   t.match(await receive(group), [{ message: { body: 'a1', key: 'a' } }])
 })
 
-await t.test('after a restart or a reset, each key begins again with its oldest open message', async (t) => {
+await t.test('a key stays blocked through a restart, and begins again after a reset', async (t) => {
   const { queue, group } = await cluster.createQueue(FIFO)
   await send(queue, 'a1 b1 a2 b2')
   await receive(group, 1)
@@ -121,9 +121,22 @@ await t.test('after a restart or a reset, each key begins again with its oldest 
   await cluster.startNode(1)
   await cluster.nodes.simulation.run(3000)
   const two = async () => bodies([...(await receive(group, 1)), ...(await receive(group, 1))])
-  t.strictSame(await two(), ['a1', 'b2'])
+  t.strictSame(await two(), ['b2'])
   await cluster.ok('POST', `${group}/reset-message-offset`, { position: 'begin' })
   t.strictSame(await two(), ['a1', 'b1'])
+})
+
+await t.test('a sender that has not learned of a new delay finds the messages that wait', async (t) => {
+  const { queue, topic } = await cluster.createQueue({ ...FIFO, delay_time: 5000 })
+  const { order } = cluster.nodes.services(1).delay
+  const ask = () => cluster.complete(order.before(topic, [Buffer.from('a'), Buffer.from('b')], 0))
+  await ask()
+  t.ok(order.hasLease(topic))
+  await send(queue, 'a1')
+  t.strictSame((await ask()).dueTimes.map(Boolean), [true, false])
+  t.notOk(order.hasLease(topic))
+  await cluster.nodes.simulation.run(5000)
+  t.has(await ask(), { dueTimes: [0, 0], isLeased: true })
 })
 
 await t.test('keys work with labels, broadcast and delay', async (t) => {

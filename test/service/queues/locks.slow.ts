@@ -117,7 +117,7 @@ await t.test('one node', async (t) => {
   })
 })
 
-await t.test('delays, attempts, long and renewed locks and their handles survive a change of leader', async (t) => {
+await t.test('delays, attempts, locks and their handles survive a change of leader', async (t) => {
   const cluster = await QueueCluster.start(3, {
     'milena.queues.partitions': '1',
     'share.coordinator.state.topic.replication.factor': '3',
@@ -143,9 +143,8 @@ await t.test('delays, attempts, long and renewed locks and their handles survive
   const after = workerOf(cluster, group)
   t.strictSame((await after.settle(late, 'success')).body, CONFIRMED)
   t.strictSame(failure(await after.settle(taken, 'success')), INVALID_HANDLE)
-  const returned = [...(await after.receive('lock_seconds=300')), ...(await after.receive('lock_seconds=300'))]
-  t.strictSame(attempts(returned), ['taken:3', 'short:2'])
-  t.strictSame(await after.receive('', 10), [])
+  t.strictSame(attempts(await after.receive('lock_seconds=300', 15)), ['taken:3'])
+  t.strictSame(await after.receive('', 5), [])
   const due = await after.receive('', 20)
   t.strictSame([attempts(due), due[0].first_delivered_at], [['delayed:2'], delayed.first_delivered_at])
   t.strictSame((await after.settle(renewed, 'renew')).body, CONFIRMED)

@@ -72,7 +72,8 @@ await t.test('one node', async (t) => {
     await cluster.send(queue, [1, 2, 3])
     t.strictSame(await cluster.counters(queue), [{ produced: 5, consumed: 1, available: 4, dead: 0, availableDead: 0 }])
     t.strictSame(failure(await cluster.ack(group, received.slice(4))), [400, 10542209])
-    t.strictSame(await consume(cluster, group), ['open', 1, 2, 3])
+    t.strictSame(await consume(cluster, group), [1, 2, 3])
+    t.equal((await cluster.ack(group, received.slice(0, 1))).body.success, 1)
   })
 
   await t.test("a reset holds across a restart, and is cut like a consumer's position", async (t) => {

@@ -41,10 +41,20 @@ export const QUEUE_MUTATIONS = {
     'untilMs, isLockKept: false',
   ),
   'queue: a retry delay survives its leader': inQueue(RESTORED, 'isLocked || endMs > nowMs', 'isLocked'),
-  'queue: a long lock survives its leader': inQueue(
-    IN_FLIGHT,
-    'isLockKept: lockDurationMs > MAX_VOLATILE_LOCK_MS',
-    'isLockKept: false',
+  'queue: a short lock survives its leader': inQueue(IN_FLIGHT, 'outlivesLeader(ask.memberId) || ', ''),
+  'queue: a FIFO lock is stored before its delivery': {
+    ...inQueue('broker/delivery/sessionless/save-deliveries.ts', 'share.settings.isFifo || ', ''),
+    test: 'test/service/queues/visibility.slow.ts',
+  },
+  'queue: a hand-over waits until the locks are stored': {
+    ...inQueue('broker/delivery/share/share-partition.ts', '() => deliveries.flush()', '() => true'),
+    test: 'test/service/queues/visibility.slow.ts',
+  },
+  'queue: the deletion of a dead letter is refused': inQueue('service/queues/delivery.ts', 'late.length > 0', 'false'),
+  'queue: a changed delay keeps the order of a key': inQueue(
+    'service/queues/send-in-order.ts',
+    'dueTimes[at] ?? 0',
+    '0',
   ),
   'queue: the count of attempts survives its leader': inQueue(
     'broker/delivery/share/run-transitions.ts',

@@ -7,6 +7,7 @@ import type { HttpResponse } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
 import '../../service/preload.ts'
 import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
+import { signedHeaders } from '../../service/api/sqs/sqs-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 import { QueueWorkload } from '../queues/workload.ts'
 import type { Stage, StartWorkload, Workload } from './workload.ts'
@@ -30,12 +31,15 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
   for (let attempt = 0; login?.status !== 201; attempt++) {
     assert.ok(attempt < 20, `the administrator logs in: ${login?.status}`)
     await simulation.run(200)
-    login = await cluster.runUntilSettled(send(cluster, 1, 'POST', '/v3/auth/tokens', '', LOGIN))
+    login = await cluster.runUntilSettled(send(cluster, 1, 'POST', '/v3/auth/tokens', {}, LOGIN))
   }
-  const token = login.headers['X-Subject-Token']!
-  const base = `/v1.0/${parse(login).token.project.id}`
+  const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
+  const created = send(cluster, 1, 'POST', '/v3.0/OS-CREDENTIAL/credentials', token, { credential: {} })
+  const key = parse((await cluster.runUntilSettled(created))!).credential
+  const projectId = parse(login).token.project.id
   const queue = new QueueWorkload({
     async call(method, path, body) {
+      const base = `/${method === 'PATCH' ? 'v2' : 'v1.0'}/${projectId}`
       const response = await send(cluster, random.pick(cluster.nodeIds), method, base + path, token, body)
       return response && { status: response.status, body: parse(response) }
     },
@@ -49,6 +53,13 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
       keys: random.pick([[undefined], ['a', 'b'], ['a', 'b', 'c', 'd', undefined]]),
       hasDeadLetterQueue: random.chance(0.3),
       hasLongJobs: random.chance(0.5),
+      async callSqs(name, input) {
+        const id = random.pick(cluster.nodeIds)
+        const nowMs = cluster.clientHost.clock.now()
+        const headers = signedHeaders(key, `node${id}:${PORT}`, name, JSON.stringify(input), nowMs, {})
+        const response = await send(cluster, id, 'POST', '/', headers, input)
+        return response && { status: response.status, body: parse(response) }
+      },
     },
   })
   await cluster.runUntilSettled(queue.start())
@@ -75,13 +86,13 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
 }
 
 /** Resolves to null if the node refuses the connection, or does not respond in time. */
-function send(cluster: FaultyCluster, id: number, method: string, target: string, token: string, body: unknown) {
+function send(cluster: FaultyCluster, id: number, method: string, target: string, headers: object, body: unknown) {
   const { host, http } = cluster.node(id)
   const closing = new AbortController()
   const request = {
     method,
     target,
-    headers: { Host: `node${id}:${PORT}`, ...(token === '' ? {} : { 'X-Auth-Token': token }) },
+    headers: { host: `node${id}:${PORT}`, ...headers },
     body: Buffer.from(JSON.stringify(body) ?? ''),
     signal: closing.signal,
   }

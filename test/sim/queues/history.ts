@@ -5,6 +5,7 @@ interface Message {
   readonly key: string | undefined
   /** On the client's clock. */
   readonly notBeforeMs: number
+  /** It has a delay of its own, in place of the queue's. */
   readonly isDelayed: boolean
   isSent: boolean
   /** The partition and offset of its first delivery. */
@@ -50,6 +51,8 @@ export class QueueHistory {
   readonly #holds: Hold[] = []
   /** In the order of their first arrival. A dead letter may be written twice. */
   readonly #deadLetters = new Set<number>()
+  /** The messages whose success was confirmed over REST, which happens once. A deletion can be repeated. */
+  readonly #acknowledged = new Set<number>()
   #duplicateCount = 0
   #events = 0
 
@@ -101,7 +104,8 @@ export class QueueHistory {
   /** A retry delay does not hold back the key if the failure was the last attempt. The order is checked anyway. */
   #covers({ kind, number: held }: Hold, number: number): boolean {
     const hasSameKey = this.#messages[held]!.key === this.#messages[number]!.key
-    return number === held || (this.#isFifo && kind === 'lock' && hasSameKey)
+    const offsetOf = (one: number) => Number(this.#messages[one]!.position!.split(':')[1])
+    return number === held || (this.#isFifo && kind === 'lock' && hasSameKey && offsetOf(number) > offsetOf(held))
   }
 
   onHeld(kind: Hold['kind'], number: number, untilMs: number): Hold {
@@ -115,14 +119,19 @@ export class QueueHistory {
     return this.#messages[number]!.failedAt.push(this.tick())
   }
 
-  onSuccess(number: number): void {
+  onSuccess(number: number, submittedAt = this.tick()): void {
     const message = this.#messages[number]!
-    message.succeededAt = Math.min(message.succeededAt, this.tick())
+    message.succeededAt = Math.min(message.succeededAt, submittedAt)
   }
 
   onConfirmed(number: number): void {
+    if (this.#acknowledged.has(number)) this.faults.push(`the success of ${number} is confirmed twice`)
+    this.#acknowledged.add(number)
+    this.onDeleted(number)
+  }
+
+  onDeleted(number: number): void {
     const message = this.#messages[number]!
-    if (message.confirmedAt !== NEVER) this.faults.push(`the success of ${number} is confirmed twice`)
     message.confirmedAt = Math.min(message.confirmedAt, this.tick())
   }
 
@@ -157,7 +166,7 @@ export class QueueHistory {
     if (this.#isFifo) for (const key of new Set(this.#messages.map(({ key }) => key))) this.#verifyKey(key)
   }
 
-  /** A message that is delayed, or whose send has failed, has no place in the order: it may be appended later. */
+  /** A message with its own delay, or whose send has failed, has no place in the order: it may be appended later. */
   #verifyKey(key: string | undefined): void {
     const isInOrder = (number: number) => {
       const message = this.#messages[number]!

@@ -12,15 +12,17 @@ export interface Reply {
   readonly body: any
 }
 
+type Method = 'GET' | 'POST' | 'PATCH'
+
 export interface QueueSetting {
   /** Calls some node, with a path below the project. Resolves to null if there is no response. */
-  readonly call: (method: 'GET' | 'POST', path: string, body?: unknown) => Promise<Reply | null>
+  readonly call: (method: Method, path: string, body?: unknown) => Promise<Reply | null>
   /** The time between two operations of a client. */
   readonly pause: () => Promise<void>
   readonly now: () => number
   readonly random: SeededRandom
   readonly mode: 'NORMAL' | 'FIFO'
-  /** Half of the messages are delayed by up to this. A delay takes a message out of the FIFO order. */
+  /** Half of the messages have a delay of their own, up to this. With `jobs`, the queue's delay changes too. */
   readonly maxDelayMs: number
   /** How often a worker drops its messages, which then return after 15 s. */
   readonly dropChance: number
@@ -35,12 +37,14 @@ interface JobSetting {
   readonly hasDeadLetterQueue: boolean
   /** Some messages stay locked for the whole run, which also keeps the group's start offset from moving. */
   readonly hasLongJobs: boolean
+  /** As `call`, for an operation of SQS. */
+  readonly callSqs: (name: string, input: object) => Promise<Reply | null>
 }
 
 interface Sent {
   readonly body: number
   readonly key: string | undefined
-  readonly delayTime: number
+  readonly delayTime: number | undefined
   readonly deduplication_id: string | undefined
 }
 
@@ -52,15 +56,16 @@ interface Consumed {
   readonly delivery_count: number
 }
 
-type Job = Delivered & { readonly handler: string }
+type Job = Delivered & { readonly handler: string; readonly hold: Hold | null }
 
 interface Outcome {
   readonly status: 'success' | 'fail'
   readonly delay_time?: number | undefined
 }
 
-/** One more renews its locks. */
+/** One more renews its locks, and one outlasts them. */
 const WORKERS = 2
+const LOCK_SECONDS = 15
 const RENEWAL_SECONDS = 20
 /** About as long as the faults of a simulated run last. */
 const LONG_RETRY_DELAY_MS = 15_000
@@ -84,6 +89,8 @@ export class QueueWorkload {
   #group = ''
   #deadLetterQueue: { readonly queue: string; readonly group: string } | null = null
   readonly #longJobs: { readonly job: Job; readonly hold: Hold }[] = []
+  /** The messages for which a deletion was sent. Unless the queue is FIFO, that ends the lock of any holder. */
+  readonly #deleting = new Set<number>()
   #isSending = true
   #isOver = false
   #sender: Promise<void> = Promise.resolve()
@@ -119,6 +126,7 @@ export class QueueWorkload {
     const isOn = () => !this.#isOver
     this.#consumers = Array.from({ length: WORKERS }, () => this.#repeat(isOn, () => this.#work()))
     if (jobs) this.#consumers.push(this.#repeat(isOn, () => this.#workAndRenew()))
+    if (jobs) this.#consumers.push(this.#repeat(isOn, () => this.#deleteLate(jobs)))
     this.#consumers.push(this.#repeat(isOn, () => this.#readDeadLetters()))
   }
 
@@ -162,13 +170,13 @@ export class QueueWorkload {
   }
 
   /** Resolves to the body, or to null after a failure that a fault explains. Any other failure is thrown. */
-  async #call(method: 'GET' | 'POST', path: string, body?: unknown) {
+  async #call(method: Method, path: string, body?: unknown) {
     const reply = await this.#reply(method, path, body)
     return reply === null || reply.body.code === STALE_HANDLE ? null : reply.body
   }
 
   /** Resolves to null if the call may or may not have taken effect. */
-  async #reply(method: 'GET' | 'POST', path: string, body?: unknown): Promise<Reply | null> {
+  async #reply(method: Method, path: string, body?: unknown): Promise<Reply | null> {
     const reply = await this.#setting.call(method, path, body)
     if (reply === null || reply.status > 500 || reply.body.code === BEING_CREATED) return null
     if (reply.status < 300 || reply.body.code === STALE_HANDLE) return reply
@@ -179,13 +187,16 @@ export class QueueWorkload {
   async #send(): Promise<void> {
     const { random, now, maxDelayMs, pause, jobs } = this.#setting
     const { history } = this
+    if (jobs && maxDelayMs > 0 && random.chance(0.15)) {
+      await this.#call('PATCH', this.#queue, { delay_time: random.pick([0, 0, 500, maxDelayMs]) })
+    }
     const hasIds = jobs !== undefined && random.chance(0.6)
     const count = history.open.length >= MAX_OPEN ? 0 : random.between(1, 4)
     let messages = Array.from({ length: count }, (): Sent => {
       const delayTime = random.chance(0.5) ? random.between(0, maxDelayMs) : 0
       const key = jobs && random.pick(jobs.keys)
       const body = history.add(key, now(), delayTime)
-      return { body, key, delayTime, deduplication_id: hasIds ? `id-${body}` : undefined }
+      return { body, key, delayTime: delayTime || undefined, deduplication_id: hasIds ? `id-${body}` : undefined }
     })
     if (hasIds && this.#repeatable.length > 0 && random.chance(0.5)) {
       messages.splice(random.between(0, count), 0, random.pick(this.#repeatable))
@@ -202,7 +213,11 @@ export class QueueWorkload {
     }
   }
 
-  async #receive(query: string): Promise<Job[]> {
+  /** In a FIFO queue, every lock has to hold through every fault. */
+  async #receive(count: number, lockSeconds = LOCK_SECONDS): Promise<Job[]> {
+    const query = `max_msgs=${count}&${this.#setting.jobs ? 'lock_seconds' : 'ack_wait'}=${lockSeconds}`
+    const untilMs = this.#setting.now() + lockSeconds * 1000
+    const isHeld = this.#setting.jobs !== undefined && this.#setting.mode === 'FIFO'
     const requestedAt = this.history.tick()
     const consumed: Consumed[] = (await this.#call('GET', `${this.#group}/messages?time_wait=1&${query}`)) ?? []
     const jobs = consumed.map(({ message, handler, partition, message_offset, delivery_count }) => {
@@ -210,15 +225,32 @@ export class QueueWorkload {
       return { number: message.body, key: message.key, position, deliveryCount: delivery_count, handler }
     })
     if (jobs.length > 0) this.history.onDelivered(jobs, requestedAt, this.#setting.now())
-    return jobs
+    return jobs.map((job) => ({ ...job, hold: isHeld ? this.history.onHeld('lock', job.number, untilMs) : null }))
   }
 
   async #work(): Promise<void> {
     const { random, dropChance } = this.#setting
-    const jobs = await this.#receive(`max_msgs=${random.between(1, 5)}&ack_wait=15`)
+    const jobs = await this.#receive(random.between(1, 5))
     if (jobs.length === 0 || random.chance(dropChance)) return
     if (random.chance(0.3)) await this.#setting.pause()
     await this.#acknowledge(jobs, this.#outcomesOf(jobs))
+  }
+
+  /** Deletes a message through SQS after its lock has ended. It may have become a dead letter by then. */
+  async #deleteLate({ callSqs }: JobSetting): Promise<void> {
+    const { random, now, pause, mode } = this.#setting
+    const [job] = await this.#receive(1, 1)
+    if (job === undefined) return
+    for (const endMs = now() + random.between(1000, 3000); now() < endMs; ) await pause()
+    const submittedAt = this.history.tick()
+    if (mode !== 'FIFO') this.#deleting.add(job.number)
+    const reply = await callSqs('DeleteMessage', { QueueUrl: mode, ReceiptHandle: job.handler })
+    if (reply?.status === 400 && /has expired/.test(reply.body.message)) return
+    // A node with a wrong clock refuses the signature.
+    if (/SignatureDoesNotMatch/.test(reply?.body.__type)) return
+    if (reply !== null && reply.status !== 200 && reply.status !== 503) throw new Error(JSON.stringify(reply))
+    this.history.onSuccess(job.number, submittedAt)
+    if (reply?.status === 200) this.history.onDeleted(job.number)
   }
 
   /**
@@ -242,7 +274,7 @@ export class QueueWorkload {
     await this.#create(`${this.#queue}/messages`, { messages: [message] })
     this.history.onSent(message.body, false)
     let job: Job | undefined
-    while (job === undefined) [job] = await this.#receive(`lock_seconds=${lockSeconds}`)
+    while (job === undefined) [job] = await this.#receive(1, lockSeconds)
     return job
   }
 
@@ -255,7 +287,7 @@ export class QueueWorkload {
   /** Holds one message for a while under a renewed lock, which has to survive a change of leader. */
   async #workAndRenew(): Promise<void> {
     const { random, now, pause } = this.#setting
-    const [job] = await this.#receive('max_msgs=1&ack_wait=15')
+    const [job] = await this.#receive(1)
     if (job === undefined) return
     const untilMs = now() + RENEWAL_SECONDS * 1000
     const isRenewed = await this.#renew(job, RENEWAL_SECONDS)
@@ -271,7 +303,9 @@ export class QueueWorkload {
     if (hold !== null) hold.untilMs = Math.min(lockEndMs, now())
     const outcomes = this.#outcomesOf([job])
     let result = await this.#acknowledge([job], outcomes)
-    if (result === 'refused' && now() < lockEndMs) throw new Error(`the holder of ${job.number} has lost its lock`)
+    if (result === 'refused' && now() < lockEndMs && !this.#deleting.has(job.number)) {
+      throw new Error(`the holder of ${job.number} has lost its lock`)
+    }
     for (; result === 'unknown'; result = await this.#acknowledge([job], outcomes)) await pause()
   }
 
@@ -292,6 +326,7 @@ export class QueueWorkload {
     for (const { number } of jobs.slice(0, successCount)) history.onSuccess(number)
     const message = jobs.map(({ handler }, index) => ({ handler, ...outcomes[index] }))
     const sentAtMs = this.#setting.now()
+    for (const { hold } of jobs) if (hold !== null) hold.untilMs = Math.min(hold.untilMs, sentAtMs)
     const reply = await this.#reply('POST', `${this.#group}/ack`, { message })
     if (reply === null) return 'unknown'
     if (reply.status >= 300) return 'refused'

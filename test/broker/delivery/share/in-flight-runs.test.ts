@@ -24,8 +24,9 @@ function acquire(records: InFlightRecords, count: number, nowMs: number, lockDur
 }
 
 /** What the counts and indexes stand for, found by looking at every run. */
-function scanned({ runs, nextOffset }: InFlightRecords) {
-  const counts = { available: 0, waiting: 0, locked: 0, finishing: 0, completed: 0, other: 0 }
+function scanned(records: InFlightRecords) {
+  const { runs, nextOffset } = records
+  const counts = { available: 0, waiting: 0, locked: 0, overrun: 0, finishing: 0, completed: 0, other: 0 }
   let firstEndMs = Number.POSITIVE_INFINITY
   for (const run of runs) {
     const kind = kindOf(run)
@@ -35,7 +36,12 @@ function scanned({ runs, nextOffset }: InFlightRecords) {
     }
   }
   const unmerged = runs.filter((run, index) => index > 0 && isCompleted(run) && isCompleted(runs[index - 1])).length
-  return [counts, firstEndMs, runs.find(isAvailable)?.first ?? nextOffset, unmerged]
+  // Only the suspect whose turn it is may come before the first other record.
+  const other = runs.find((run) => isAvailable(run) && !records.isSuspect(run))?.first ?? nextOffset
+  const chosen = records.nextFetchOffset()
+  const isSuspect = chosen < other && isAvailable(records.runAt(chosen))
+  const next = isSuspect ? chosen : other < nextOffset ? other : (runs.find(isAvailable)?.first ?? nextOffset)
+  return [counts, firstEndMs, next, unmerged]
 }
 
 t.test('the counts and indexes agree with the runs after any changes', async (t) => {

@@ -86,6 +86,7 @@ class Share implements FetchedShare {
   followLogStart(): void {}
 
   watchLocks(): void {}
+  endOverruns(): void {}
 
   addWaiter(waiter: ShareWaiter): void {
     this.#waiters.add(waiter)

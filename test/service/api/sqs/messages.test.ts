@@ -181,6 +181,7 @@ await t.test('dead letters go to their queue, and a move task brings them back',
   const tasks = async () => (await sqs.ok('ListMessageMoveTasks', { SourceArn, MaxResults: 10 })).Results
   const { MessageId } = await source.send('poison', { MessageAttributes: { n: text('1', 'Number') } })
   const [original] = await source.receive({ ...ALL, VisibilityTimeout: 1 })
+  t.strictSame(await source.receive({ WaitTimeSeconds: 2 }), [])
   const [letter] = await dead.receive({ ...ALL, WaitTimeSeconds: 20, VisibilityTimeout: 0 })
   t.has(letter, { MessageId, MessageAttributes: original.MessageAttributes })
   t.has(letter.Attributes, { DeadLetterQueueSourceArn: source.arn, SentTimestamp: original.Attributes.SentTimestamp })

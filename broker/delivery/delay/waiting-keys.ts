@@ -1,0 +1,111 @@
+// The inlet's side of send-order.ts: for each key, the last record with ORDERED_HEADER that has not reached the target.
+// Nothing is persisted. The inlet is read when a sender first asks a leader, and from then on only its new records.
+
+import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { isOrdered, readDueTime } from '../../../protocol/records/delay-headers.ts'
+import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import type { Partition } from '../../replication/partition.ts'
+import { keyHashOf } from '../share/key-index.ts'
+import { ReadInletEpoch, type WaitingKeysResult, waitingKeysResult } from './calls.ts'
+import { isBefore } from './due-heap.ts'
+import type { DelayParts } from './parts.ts'
+import { type Cursor, NO_PROGRESS } from './progress.ts'
+import { LEASE_MS } from './send-order.ts'
+import { scan } from './source-log.ts'
+
+/** Bounds the memory. Keys that share a slot are kept in order as if they were one. */
+const SLOTS = 16_384
+const CALL_TIMEOUT_MS = 1000
+
+type Entry = Pick<Cursor, 'due' | 'offset'>
+
+export class WaitingKeys {
+  /** The records that are committed in the target. */
+  moved = NO_PROGRESS.cursor
+  readonly #parts: DelayParts
+  readonly #inlet: Partition
+  readonly #leaderEpoch: number
+  /** An earlier leader may have confirmed the records up to here. */
+  readonly #inheritedEnd: number
+  /** A slot moves to the end when it is written, so the first ones are released first. */
+  readonly #slots = new Map<number, Entry>()
+  #readEnd = 0
+  #leasedUntilMs: number
+  readonly #readNew = sharedRuns(() => this.#read())
+  readonly #verify = sharedRuns(() => this.#askFollowers())
+  /** This broker has led the inlet at this time, on the monotonic clock. */
+  #verifiedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: DelayParts, inlet: Partition) {
+    this.#parts = parts
+    this.#inlet = inlet
+    this.#leaderEpoch = inlet.leaderEpoch
+    this.#inheritedEnd = inlet.log.logEndOffset
+    this.#leasedUntilMs = parts.host.clock.monotonic() + (inlet.leaderEpoch > 0 ? LEASE_MS : 0)
+  }
+
+  /** Rejects if the inlet cannot be read. */
+  async find(keyHashes: readonly number[], wantsLease: boolean): Promise<WaitingKeysResult> {
+    const { clock } = this.#parts.host
+    const askedAtMs = clock.monotonic()
+    if (this.#inlet.highWatermark < this.#inheritedEnd) return waitingKeysResult(ErrorCode.OFFSET_NOT_AVAILABLE)
+    await Promise.all([this.#verify(), this.#readNew()])
+    if (this.#verifiedAtMs < askedAtMs || !this.#isLeader) return waitingKeysResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    for (const [slot, entry] of this.#slots) {
+      if (this.#isWaiting(entry)) break
+      this.#slots.delete(slot)
+    }
+    const isLeased = wantsLease && this.#slots.size === 0 && this.#readEnd >= this.#inlet.highWatermark
+    if (isLeased) this.#leasedUntilMs = clock.monotonic() + LEASE_MS
+    const dueTimes = keyHashes.map((keyHash) => {
+      const entry = this.#slots.get(keyHash % SLOTS)
+      return entry !== undefined && this.#isWaiting(entry) ? entry.due : 0
+    })
+    const leasedForMs = Math.max(0, Math.ceil(this.#leasedUntilMs - clock.monotonic()))
+    return { errorCode: ErrorCode.NONE, dueTimes, nowMs: Math.floor(clock.now()), isLeased, leasedForMs }
+  }
+
+  get #isLeader(): boolean {
+    return this.#inlet.isLeader && this.#inlet.leaderEpoch === this.#leaderEpoch
+  }
+
+  #isWaiting(entry: Entry): boolean {
+    const { moved } = this
+    return entry.offset >= moved.floor && (entry.offset >= moved.seen || isBefore(moved, entry))
+  }
+
+  async #read(): Promise<void> {
+    const inlet = this.#inlet
+    for (const end = inlet.highWatermark; this.#isLeader; ) {
+      this.#readEnd = Math.max(this.#readEnd, inlet.log.earliestOffset)
+      if (this.#readEnd >= end) return
+      this.#readEnd = await scan(inlet, this.#readEnd, end, ({ offset, timestamp }, headers) => {
+        if (!isOrdered(headers)) return true
+        const slot = keyHashOf(headers) % SLOTS
+        const due = readDueTime(headers, timestamp)
+        if (typeof due !== 'number') return true
+        const before = this.#slots.get(slot)
+        this.#slots.delete(slot)
+        this.#slots.set(slot, { due: before && this.#isWaiting(before) ? Math.max(due, before.due) : due, offset })
+        return true
+      })
+    }
+  }
+
+  /** A successor comes from the ISR, and has a higher epoch before it accepts a record. */
+  async #askFollowers(): Promise<void> {
+    const { calls, host } = this.#parts
+    const startedAtMs = host.clock.monotonic()
+    const request = { inletId: this.#inlet.topicId }
+    const isr = this.#inlet.leader?.isr
+    const members = isr?.replicas.filter((id) => isr.isAwaited(id)) ?? []
+    const responses = await Promise.all(
+      members.map((id) => calls.attempt(id, ReadInletEpoch, request, CALL_TIMEOUT_MS)),
+    )
+    const agrees = responses.every(
+      (one) => one === UNKNOWN_CALL || (one !== null && one.leaderEpoch <= this.#leaderEpoch),
+    )
+    if (agrees) this.#verifiedAtMs = startedAtMs
+  }
+}

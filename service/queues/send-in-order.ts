@@ -1,0 +1,36 @@
+// Keeps a FIFO queue's messages behind the delayed ones of their key, through broker/delivery/delay/send-order.ts.
+// A message whose delay is not the queue's has no part in that order, and takes its place when it is due.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { DELAY_HEADER, DELIVER_AT_HEADER, KEY_HEADER, ORDERED_HEADER } from '../../protocol/records/queue-headers.ts'
+import type { QueueContext } from './context.ts'
+import { kafkaFailure } from './errors.ts'
+import { lastValue, textHeader } from './message-format.ts'
+import type { Prepared, SendOutcome } from './outgoing.ts'
+
+/** `delayMs` is the queue's. */
+export async function sendInOrder(
+  { services }: QueueContext,
+  topic: string,
+  delayMs: number,
+  messages: readonly Prepared[],
+  store: (messages: readonly Prepared[]) => Promise<SendOutcome[]>,
+): Promise<SendOutcome[]> {
+  const { order } = services.delay
+  if (delayMs === 0 && order.hasLease(topic)) return store(messages)
+  const keys = messages.map(({ record }) => lastValue(record.headers, KEY_HEADER) ?? null)
+  const { errorCode, dueTimes, nowMs } = await order.before(topic, keys, delayMs)
+  if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The messages cannot be stored', errorCode)
+  const placed = messages.map((message, at): Prepared => {
+    const dueMs = dueTimes[at] ?? 0
+    if (message.delayMs !== delayMs || (delayMs === 0 && dueMs === 0)) return message
+    const headers = message.record.headers.filter(({ key }) => dueMs === 0 || key !== DELAY_HEADER)
+    if (dueMs > 0) headers.push(textHeader(DELIVER_AT_HEADER, `${Math.max(dueMs, nowMs + delayMs)}`))
+    headers.push(textHeader(ORDERED_HEADER, ''))
+    // Any delay takes the message to the inlet, where its headers count.
+    return { ...message, record: { ...message.record, headers }, delayMs: Math.max(1, delayMs) }
+  })
+  const outcomes = await store(placed)
+  if (placed.some((message, at) => message !== messages[at])) await order.after(topic)
+  return outcomes
+}
