@@ -31,7 +31,7 @@ import { type DownloadOptions, downloadLogs } from './download.ts'
 import { writeCatalog } from './restored-catalog.ts'
 import { inheritedSettings, restoredRecords } from './restored-metadata.ts'
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
-import { SchemaSaver, writeSchemas } from './saved-schemas.ts'
+import { skipIssuedIds, writeSchemas } from './saved-schemas.ts'
 import { chosenPoint, selected } from './selection.ts'
 
 const RECORDS_PER_APPEND = 500
@@ -169,9 +169,8 @@ export class Restore {
   async #writeSchemas(client: KafkaClient, { schemas, schemaTopic }: Snapshot): Promise<void> {
     const { host, config, metadata } = this.#options
     if (schemas) return await writeSchemas(client, schemas, host.logger)
-    if (schemaTopic === undefined || isMirrored(config.logConfigFor(schemaTopic))) return
-    const found = await new SchemaSaver(client, schemaTopic).save(metadata.image)
-    if (found !== null) await writeSchemas(client, { ...found, records: [] }, host.logger)
+    if (schemaTopic === undefined || metadata.image.topics.byName(schemaTopic) === undefined) return
+    if (!isMirrored(config.logConfigFor(schemaTopic))) await skipIssuedIds(client, schemaTopic, host.logger)
   }
 
   #report({ id, timeMs, completeMs }: RestorePoint, { topics, groups, partitions, schemas, omitted }: Snapshot): void {
