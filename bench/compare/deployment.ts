@@ -30,8 +30,15 @@ const QUICK_JOINS = [
   'group.share.heartbeat.interval.ms=1000',
 ]
 
-/** By default retention runs every five minutes, which is too rarely to bound the disk space of a round. */
-const PROMPT_RETENTION = ['log.initial.task.delay.ms=1000', 'log.retention.check.interval.ms=1000']
+/**
+ * By default retention runs too rarely to bound the disk space of a round, and a deleted topic's files are removed a
+ * minute later, in the middle of another round.
+ */
+const PROMPT_DELETION = [
+  'log.initial.task.delay.ms=1000',
+  'log.retention.check.interval.ms=1000',
+  'log.segment.delete.delay.ms=200',
+]
 
 export function deploy(kind: Kind, nodes: 1 | 3): Promise<Deployment> {
   return nodes === 1 ? oneNode(kind) : threeNodes(kind)
@@ -44,7 +51,7 @@ export function withAdmin<Result>(address: string, work: (admin: Admin) => Promi
 
 async function oneNode(kind: Kind): Promise<Deployment> {
   const credentials = new Authority().issue('CN=broker')
-  const broker = new BrokerProcess(kind, { credentials, settings: [...QUICK_JOINS, ...PROMPT_RETENTION] })
+  const broker = new BrokerProcess(kind, { credentials, settings: [...QUICK_JOINS, ...PROMPT_DELETION] })
   await startOrDispose(broker)
   const caFile = join(broker.dir, 'ca.pem')
   writeFileSync(caFile, credentials.authority)
