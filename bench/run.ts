@@ -22,6 +22,7 @@ npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queu
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
                                      --against DIR: beside another checkout instead of ElasticMQ
 npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
+npm run bench -- backups             what backups lose and cost, in virtual time
 npm run bench -- mirror …            a mirror beside MirrorMaker 2, and with 1,000 partitions: --rounds N --scale X
 npm run bench -- registry            look-ups by id beside a bare node:http server, and the load of 10,000 schemas
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
@@ -114,6 +115,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'compare') await (await import('./compare/run.ts')).compare(args)
   else if (command === 'detail') await detail(args)
   else if (command === 'tiering') await (await import('./tiering/run.ts')).tiering(args)
+  else if (command === 'backups') await (await import('./tiering/backups.ts')).backups()
   else if (command === 'mirror') await (await import('./mirror/run.ts')).mirror(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)

@@ -156,11 +156,13 @@ export class MilenaNode extends Server {
     return response.ok
   }
 
+  async metricsText(): Promise<string> {
+    return await (await fetch(`${this.#httpUrl}/metrics`, { signal: AbortSignal.timeout(5000) })).text()
+  }
+
   /** The metrics without labels, by the last part of their names. Empty if the node does not respond. */
   async metrics(): Promise<ReadonlyMap<string, number>> {
-    const [scrape] = await Promise.allSettled([
-      fetch(`${this.#httpUrl}/metrics`, { signal: AbortSignal.timeout(5000) }).then((response) => response.text()),
-    ])
+    const [scrape] = await Promise.allSettled([this.metricsText()])
     const lines = scrape.status === 'fulfilled' ? [...scrape.value.matchAll(/^kafka_\w+_([a-z]+) (\S+)$/gm)] : []
     return new Map(lines.map(([, name, value]) => [name!, Number(value)]))
   }

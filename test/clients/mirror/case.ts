@@ -17,8 +17,8 @@ export interface Run {
 }
 
 export async function runAndExit(name: string, work: (run: Run) => Promise<void>): Promise<never> {
-  const report = new Report(`mirror ${name}`)
-  const root = mkdtempSync(join(tmpdir(), 'milena-mirror-'))
+  const report = new Report(name)
+  const root = mkdtempSync(join(tmpdir(), 'milena-case-'))
   const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000)
   const note = (text: string) => void process.stdout.write(`${text.replace(/^/gm, '# ')}\n`)
   const step: Run['step'] = async (name, body) => assert.ok(await report.check(name, body), 'a step has failed')
@@ -26,7 +26,7 @@ export async function runAndExit(name: string, work: (run: Run) => Promise<void>
   await report.check('the case reaches its end', () =>
     work({ root, report, random: new SeededRandom(seed), step, note }),
   )
-  process.stdout.write(`mirror ${name}: ${report.passed} passed, ${report.failed} failed\n`)
+  process.stdout.write(`${name}: ${report.passed} passed, ${report.failed} failed\n`)
   // The harness has an earlier listener, which kills the processes that still run.
   if (report.failed === 0) process.on('exit', () => rmSync(root, { recursive: true, maxRetries: 5 }))
   process.exit(report.failed === 0 ? 0 : 1)

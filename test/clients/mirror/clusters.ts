@@ -35,7 +35,7 @@ export interface Side {
   readonly client: WireClient
 }
 
-const sideAt = (bootstrap: string): Side => ({
+export const sideAt = (bootstrap: string): Side => ({
   bootstrap,
   client: new WireClient(host, { bootstrap: parseBootstrap(bootstrap)! }),
 })

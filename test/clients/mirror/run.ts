@@ -36,4 +36,4 @@ const CASES: Readonly<Record<string, (run: Run) => Promise<void>>> = {
 
 const name = process.argv[2] ?? ''
 assert.ok(Object.hasOwn(CASES, name), `name one of these cases: ${Object.keys(CASES).join(', ')}`)
-await runAndExit(name, CASES[name]!)
+await runAndExit(`mirror ${name}`, CASES[name]!)

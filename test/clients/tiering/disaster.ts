@@ -1,0 +1,136 @@
+// Three nodes and their etcd are lost while an exactly-once Kafka Streams application counts. The restored cluster must
+// lead it to the right counts. Then a deleted topic comes back through a rehearsal and a mirror.
+//
+//   node --conditions=milena-source test/clients/tiering/disaster.ts
+
+import assert from 'node:assert/strict'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { createTopic } from '../../../client/admin/topics.ts'
+import { produceRecords } from '../../../client/records/producer.ts'
+import { reservePorts } from '../brokers.ts'
+import { milenaCommand } from '../built.ts'
+import { loopback } from '../cluster/network.ts'
+import { etcdMembers, eventually, MilenaNode, untilInSync } from '../cluster/servers.ts'
+import { Child, run, sleep } from '../harness.ts'
+import { runAndExit } from '../mirror/case.ts'
+import { type Side, sideAt } from '../mirror/clusters.ts'
+import { recordsOf } from '../mirror/contents.ts'
+import { javaProgram } from '../mirror/load.ts'
+
+const WORDS = ['ash', 'birch', 'cedar', 'elm', 'fir', 'oak']
+const COUNTS = 'counts'
+const milena = milenaCommand(join(import.meta.dirname, '../../..'))
+const command = ({ bootstrap }: Side, ...args: string[]) => run(process.execPath, [...milena, ...args, '-b', bootstrap])
+
+/** Machines that share nothing with others but the bucket and the master key. One node alone has no etcd. */
+async function site(shared: string, name: string, nodeCount: number, more: readonly string[] = []) {
+  const root = join(shared, name)
+  mkdirSync(root)
+  const port = await reservePorts(8)
+  const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: port + 6, peerPort: port + 7 }])
+  const properties = [
+    'milena.backup.enable=true',
+    `milena.remote.url=${pathToFileURL(join(shared, 'bucket'))}`,
+    `milena.encryption.key.file=${join(shared, 'key')}`,
+    'milena.audit.enable=true',
+    'remote.log.manager.task.interval.ms=1000',
+    ...(nodeCount > 1 ? [`milena.etcd.endpoints=${endpoints}`] : []),
+    ...more,
+  ]
+  const nodes = Array.from({ length: nodeCount }, (_, at) => {
+    const place = { id: at + 1, machine: loopback, port: port + at, httpPort: port + 3 + at }
+    return new MilenaNode({ milena, root, properties, ...place })
+  })
+  if (nodeCount > 1) await members[0]!.start()
+  return { root, nodes, servers: [...nodes, ...members], ...sideAt(nodes[0]!.address) }
+}
+
+await runAndExit('disaster', async ({ root, random, step, note }) => {
+  mkdirSync(join(root, 'bucket'))
+  writeFileSync(join(root, 'key'), Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
+  const [java, ...program] = await javaProgram('Tally.java')
+  const startTally = (at: Side & { root: string }) =>
+    new Child(java!, [...program, at.bootstrap, join(at.root, 'state'), COUNTS])
+  const writeRound = ({ client }: Side) =>
+    produceRecords(
+      client,
+      'words',
+      WORDS.map((word, at) => ({ partition: at % 2, key: Buffer.from('k'), value: Buffer.from(word) })),
+    )
+
+  const lost = await site(root, 'lost', 3)
+  await step('every node is lost while the application counts', async () => {
+    await Promise.all(lost.nodes.map((node) => node.start()))
+    await createTopic(lost.client, { name: 'words', partitions: 2 })
+    await createTopic(lost.client, { name: COUNTS, partitions: 2, configs: { 'remote.storage.enable': 'true' } })
+    const tally = startTally(lost)
+    await eventually('the first counts', () =>
+      writeRound(lost).then(async () => (await recordsOf(lost, COUNTS)).length > 0),
+    )
+    const countedAtMs = performance.now()
+    await eventually('a restore point with counts', async () => {
+      await writeRound(lost)
+      const sinceMs = performance.now() - countedAtMs
+      const texts = await Promise.all(lost.nodes.map((node) => node.metricsText()))
+      return Number(/^milena_remote_snapshot_age_seconds (.*)/m.exec(texts.join(''))?.[1]) * 1000 < sinceMs
+    })
+    for (let round = 0; round < 100 + 50 * random.fraction(); round++) await writeRound(lost).then(() => sleep(30))
+    await Promise.all(lost.servers.map((server) => server.kill()))
+    tally.kill('SIGKILL')
+  })
+
+  const restored = await site(root, 'restored', 3, ['milena.remote.restore=true'])
+  await step('one node restores the cluster and becomes ready, and the others join', async () => {
+    await restored.nodes[0]!.start()
+    await eventually('the first node is ready', () => restored.nodes[0]!.isReady(), 30_000)
+    const [words, counts] = [await recordsOf(restored, 'words'), await recordsOf(restored, COUNTS)]
+    note(`${words.length} words and ${counts.length} counts are restored`)
+    assert.ok(counts.length > 0)
+    await Promise.all(restored.nodes.map((node) => node.start()))
+    await untilInSync(restored.nodes)
+  })
+
+  await step('the application counts each word from 1 on, and each occurrence once', async () => {
+    const tally = startTally(restored)
+    await writeRound(restored)
+    const words = await recordsOf(restored, 'words')
+    await eventually(
+      'all is counted',
+      async () => !tally.running || (await recordsOf(restored, COUNTS)).length >= words.length,
+    )
+    // Input that was read twice would be counted within a few commits.
+    await sleep(3000)
+    assert.ok(tally.running, tally.lines.slice(0, 30).join('\n'))
+    tally.kill('SIGKILL')
+    const counts = await recordsOf(restored, COUNTS)
+    for (const word of WORDS) {
+      const expected = words.filter(({ payload }) => payload === word).map((_, at) => String(at + 1))
+      assert.deepEqual(
+        counts.filter(({ key }) => key === word).map(({ payload }) => payload),
+        expected,
+      )
+    }
+  })
+
+  await step('the audit log has the records of both clusters, in unbroken chains', async () => {
+    assert.match(await command(restored, 'audit', 'list', '--operation', 'CreateTopics', '--json'), /"words"/)
+    note(await command(restored, 'audit', 'verify'))
+  })
+
+  await step('a deleted topic comes back through a rehearsal and a mirror', async () => {
+    const words = await recordsOf(restored, 'words')
+    const point = `milena.remote.restore.point=${new Date().toISOString()}`
+    await command(restored, 'topics', 'delete', 'words', '--yes')
+    const trial = await site(root, 'trial', 1, [
+      'milena.remote.read.only=true',
+      'milena.remote.restore.topics=words',
+      point,
+    ])
+    await trial.nodes[0]!.start()
+    await command(restored, 'mirrors', 'create', 'back', '--source', trial.bootstrap, '--topics', 'words')
+    await command(restored, 'mirrors', 'promote', 'back')
+    assert.deepEqual(await recordsOf(restored, 'words'), words)
+  })
+})
