@@ -46,6 +46,7 @@ import type { ListenerLogins } from '../security/logins.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
+import type { Backups } from '../tiering/operations/backups.ts'
 import type { TieringStatus } from '../tiering/status.ts'
 
 export interface ServedApi {
@@ -127,5 +128,5 @@ export interface Services extends ControlServices {
   /** The local client, in the name of a caller that this node has authenticated. */
   clientAs(caller: Requester): KafkaClient
   /** null without tiered storage. */
-  readonly tiering: TieringStatus | null
+  readonly tiering: (TieringStatus & { readonly backups: Backups | null }) | null
 }

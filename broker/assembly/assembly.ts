@@ -9,7 +9,7 @@ import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { Dispatch } from '../api/dispatch.ts'
 import { controllerHandlers } from '../api/handlers/table.ts'
-import type { LocalClient } from '../api/local-client/local-client.ts'
+import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
 import { usesEtcd } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
@@ -140,7 +140,7 @@ export async function assemble(
     await restoreGroups(node, storage, control, { services, localClient }, restored)
     serve(node, ports, control, services)
   }
-  tiering?.keepBucket(services, node.masterKey)
+  tiering?.keepBucket(services, localClient.as(BROKER), node.masterKey)
   // A rehearsal must not reach the sources of the live cluster's mirrors.
   if (!node.config.get('milena.remote.read.only')) startMirrors(node, services, localClient)
   // Fetched ahead, so that new idempotent producers can start while etcd is down.

@@ -201,18 +201,25 @@ export class BrokerConfig {
     }
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
-      const valuesOf = (name: string) => this.topicValues(this.topicConfigs(name))
-      config = derivedLogConfig(mirroredLogConfig(this.#logConfigOf(own), own), topic, this.#configs, valuesOf)
-      // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
-      if (topic === CATALOG_TOPIC || topic === MOVES_TOPIC) config = { ...config, flushOnAcksAll: true }
-      if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))
-      if (isQueueTopic(delayTargetOf(this.#configs, topic) ?? topic)) {
-        config = { ...config, maxDecompressedBatchBytes: this.get('milena.queues.max.decompressed.bytes') }
-      }
+      config = this.confirmedLogConfigFor(topic)
       if (notesIn(own).isRestored && unconfirmedRestore(this.#configs) !== null) {
         config = { ...config, retentionMs: -1, retentionBytes: -1 }
       }
       this.#logConfigs.set(topic, config)
+    }
+    return config
+  }
+
+  /** As `logConfigFor`, but with the retention that an unconfirmed restore turns off. */
+  confirmedLogConfigFor(topic: string): LogConfig {
+    const own = this.topicConfigs(topic)
+    const valuesOf = (name: string) => this.topicValues(this.topicConfigs(name))
+    let config = derivedLogConfig(mirroredLogConfig(this.#logConfigOf(own), own), topic, this.#configs, valuesOf)
+    // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
+    if (topic === CATALOG_TOPIC || topic === MOVES_TOPIC) config = { ...config, flushOnAcksAll: true }
+    if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))
+    if (isQueueTopic(delayTargetOf(this.#configs, topic) ?? topic)) {
+      config = { ...config, maxDecompressedBatchBytes: this.get('milena.queues.max.decompressed.bytes') }
     }
     return config
   }

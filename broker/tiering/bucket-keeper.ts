@@ -24,6 +24,10 @@ import { topicDefaultsOf } from './points/topic-defaults.ts'
 const UPLOAD_LIMIT = { minMs: 5000, maxMs: 600_000 }
 const MAX_NAMED_PROBLEMS = 3
 
+/** The time between two cuts. */
+export const intervalOf = (config: TieringContext['config'], isBackup: boolean): number =>
+  (isBackup && config.get('milena.backup.interval.ms')) || config.get('remote.log.manager.task.interval.ms')
+
 export class BucketKeeper {
   /** Why the last round has failed or left partitions out; null if it has not, or if another node is the keeper. */
   problem: string | null = null
@@ -136,8 +140,7 @@ export class BucketKeeper {
     const census = censusOf(this.#context)
     await this.#renew()
     const { writer, references } = this.#term ?? (await this.#beginTerm())
-    const intervalMs =
-      (isBackup && config.get('milena.backup.interval.ms')) || config.get('remote.log.manager.task.interval.ms')
+    const intervalMs = intervalOf(config, isBackup)
     const dueInMs = () => Math.ceil(this.#cutAtMs + intervalMs - host.clock.monotonic())
     if (requests !== null || !writer.isSettled || dueInMs() <= 0) {
       await this.#save(writer, isBackup, requests !== null)

@@ -5,8 +5,10 @@
 //   partition-tier.ts    reads for that partition's log
 //   bucket-keeper.ts     on one node: the claim to the bucket, restore points, and all deletions
 //   points/              takes the cut for a restore point, and copies the records that are not tiered
+//   operations/          what `milena backups` asks for
 //   restore/             brings a cluster back from a restore point
 
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { LogFields, Timer } from '../../host/host.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { TokenBucket } from '../../host/metrics/token-bucket.ts'
@@ -25,6 +27,7 @@ import type { TierGate } from '../replication/tier-gate.ts'
 import { BucketKeeper } from './bucket-keeper.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { openStore } from './open-store.ts'
+import { Backups } from './operations/backups.ts'
 import { Ownership } from './ownership.ts'
 import { Copier } from './points/copier.ts'
 import type { Coordinators } from './points/positions.ts'
@@ -53,7 +56,8 @@ export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' |
 export class Tiering implements TierGate, TieringStatus {
   readonly counts = { putSize: 0, gotSize: 0 }
   readonly errorCounts = { leading: 0, uploading: 0, retention: 0, reading: 0, maintenance: 0 }
-  /** null until the broker serves. */
+  /** Both are null until the broker serves. */
+  backups: Backups | null = null
   #keeper: BucketKeeper | null = null
   readonly #context: TieringContext
   readonly #replicas: TieringOptions['replicas']
@@ -94,17 +98,19 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   /** Takes part in cuts from now on, and keeps the bucket whenever this node leads the catalog. */
-  keepBucket(coordinators: Coordinators, master: KeyWrapper): void {
+  keepBucket(coordinators: Coordinators, client: KafkaClient, master: KeyWrapper): void {
     const context = this.#context
     const { host, config, metadata, store } = context
+    const snapshots = new SnapshotStore(host, store, master)
     if (config.get('milena.remote.read.only')) {
+      this.backups = new Backups(context, snapshots, client, null)
       host.logger.warn('restore: this is a rehearsal, and nothing that clients write here is saved in the bucket')
       return
     }
     const parts = { context, coordinators, replicas: this.#replicas, tieredLeaders: this.#leaders }
     const endCut = serveCuts({ ...parts, copier: new Copier(context) })
-    const snapshots = new SnapshotStore(host, store, master)
     this.#keeper = new BucketKeeper(context, snapshots, (error) => this.#onFailed('maintenance', error, {}))
+    this.backups = new Backups(context, snapshots, client, this.#keeper)
     const remind = (): void => {
       if (unconfirmedRestore(metadata.image.configs) === null) return
       host.logger.warn(

@@ -6,7 +6,6 @@ import { WireClient } from '../../client/connection/wire-client.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { Address } from '../../host/network.ts'
 import { formatAddress } from '../../host/network.ts'
-import { UsageError } from '../arguments.ts'
 import { type KafkaTarget, kafkaTarget } from '../connection/kafka-target.ts'
 import type { Settings } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
@@ -21,6 +20,7 @@ import { DEFAULT_SERVICE } from '../option-table.ts'
 import { duration, examples, repeated } from '../options.ts'
 import type { Output } from '../output/output.ts'
 import { countOf } from '../output/units.ts'
+import { bucketConfig } from './bucket-config.ts'
 
 interface Options {
   readonly topic?: string[]
@@ -79,17 +79,7 @@ function print(finding: Finding, output: Output): void {
 
 /** Needs no running node, so it also serves before a first start or a restore. */
 async function* examineStore(options: Options, context: Context): AsyncGenerator<Finding> {
-  const [{ loadConfiguration }, { BrokerConfig }, { examineBucket }] = await Promise.all([
-    import('../configuration.ts'),
-    import('../../broker/config/broker-config.ts'),
-    import('../doctor/bucket.ts'),
-  ])
-  const configFile = typeof options.bucket === 'string' ? options.bucket : null
-  const { properties } = loadConfiguration({ name: 'serve', configFile, properties: {}, outdated: [] }, process.env)
-  const config = new BrokerConfig(properties)
-  if (config.get('milena.remote.url') === null) {
-    throw new UsageError("milena.remote.url is not set; name the node's properties file after --bucket")
-  }
+  const [config, { examineBucket }] = await Promise.all([bucketConfig(options.bucket), import('../doctor/bucket.ts')])
   yield* examineBucket(await context.host(), config, timeoutOf(options))
 }
 

@@ -5,7 +5,7 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
 import { unconfirmedRestore } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
-import { keptPoints } from './kept-points.ts'
+import { type Keeping, keptPoints } from './kept-points.ts'
 import { figuresOf, type Snapshot } from './snapshot.ts'
 import { idOf, keyOf, type RestorePoint, type SnapshotStore } from './snapshot-store.ts'
 
@@ -72,7 +72,10 @@ export class PointWriter {
     const last = this.points.at(-1)
     const isSame = json === this.#written?.json && !point.isManual && point.isBackup === last?.isBackup
     const isWhole = !isComplete || last?.completeMs === last?.timeMs
-    const points = this.#kept(isSame && isWhole ? this.points : this.#followedBy(marker, point))
+    const points = keptPoints(
+      isSame && isWhole ? this.points : this.#followedBy(marker, point),
+      keepingOf(this.#context),
+    )
     const isNeeded =
       points.at(-1) !== last || points.length < this.points.length || keyVersion !== this.#written?.keyVersion
     if (isNeeded) {
@@ -88,16 +91,12 @@ export class PointWriter {
 
   /** Deletes the snapshots that are not kept. The last but one stays in case the newest is damaged. */
   async prune(): Promise<void> {
+    const { inheritedKey } = keepingOf(this.#context)
     const kept = new Set(this.points.map(({ key }) => key))
-    for (const key of this.#keys.slice(0, -2).filter((one) => !kept.has(one) && one > this.#inheritedKey)) {
+    for (const key of this.#keys.slice(0, -2).filter((one) => !kept.has(one) && one > inheritedKey)) {
       await this.#context.store.delete(key)
       this.#keys = this.#keys.filter((one) => one !== key)
     }
-  }
-
-  get #inheritedKey(): string {
-    const marker = unconfirmedRestore(this.#context.metadata.image.configs)
-    return marker === null ? '' : keyOf(marker)
   }
 
   #followedBy(marker: string, { snapshot, timeMs, isBackup, isComplete, isManual }: NewPoint): RestorePoint[] {
@@ -110,14 +109,14 @@ export class PointWriter {
     const place = { id: idOf(marker), key: keyOf(marker), size: 0 }
     return [...replaced, { ...place, ...times, isBackup, pin: isManual ? 'manual' : null, ...figuresOf(snapshot) }]
   }
+}
 
-  #kept(points: readonly RestorePoint[]): RestorePoint[] {
-    const { host, config } = this.#context
-    return keptPoints(points, {
-      nowMs: earliestTime(host.clock),
-      backupRetentionMs: config.get('milena.backup.retention.ms'),
-      graceMs: GRACE_INTERVALS * config.get('remote.log.manager.task.interval.ms'),
-      inheritedKey: this.#inheritedKey,
-    })
+export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
+  const marker = unconfirmedRestore(metadata.image.configs)
+  return {
+    nowMs: earliestTime(host.clock),
+    backupRetentionMs: config.get('milena.backup.retention.ms'),
+    graceMs: GRACE_INTERVALS * config.get('remote.log.manager.task.interval.ms'),
+    inheritedKey: marker === null ? '' : keyOf(marker),
   }
 }

@@ -141,6 +141,7 @@ await report.check('a node with an empty directory restores the cluster, and a g
 
 await report.check('the objects of deleted topics are deleted', async () => {
   for (const topic of ['events', 'secrets']) await milena('topics', 'delete', topic, '--yes')
+  expect(await milena('backups', 'confirm', '--yes'), /deleted after the restore: .*events/)
   await eventually('the deletion', async () => (await storeAt('cluster').list('v1/topics/', '')).objects.length === 0)
 })
 

@@ -1,5 +1,5 @@
-// Serves the calls with which an operator recovers partitions, lists clients or runs mirrors, on any listener. Each
-// needs Describe on the cluster, and its handler may ask for more. Recovery depends on the catalog only to decrypt.
+// Serves an operator's calls on partitions, clients, mirrors and backups, on any listener. Each needs Describe on the
+// cluster, and its handler may ask for more. Recovery depends on the catalog only to decrypt.
 
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import type { MilenaCallRequest } from '../../../../protocol/messages/cluster/milena-call.ts'
@@ -9,6 +9,7 @@ import { Access } from '../../../security/acl/access.ts'
 import type { Outcome } from '../../../security/audit/audit.ts'
 import type { Services } from '../../services.ts'
 import type { HandlerResponse, RequestContext } from '../handler.ts'
+import { backupCalls } from './backups.ts'
 import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
 import { serveDropDamage } from './damage.ts'
 import { describeClients } from './describe-clients.ts'
@@ -25,6 +26,7 @@ const CALLS = [
   deleteSetAside,
   serveDropDamage,
   ...mirrorCalls,
+  ...backupCalls,
   describeClients,
 ]
 

@@ -1,0 +1,52 @@
+// The calls of protocol/messages/cluster/backup-calls.ts. All but the status need Alter on the cluster, and those that
+// change something are audited.
+
+import { ClientError } from '../../../../client/errors.ts'
+import { StoreError } from '../../../../host/object-store.ts'
+import { BackupError, type BackupRequest, type BackupStatus } from '../../../../protocol/backups.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { BACKUP_CALLS } from '../../../../protocol/messages/cluster/backup-calls.ts'
+import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
+import type { Backups } from '../../../tiering/operations/backups.ts'
+import { Refusal, requireOnCluster, served } from './call.ts'
+
+const asJson = (result: unknown) => ({ json: Buffer.from(JSON.stringify(result)) })
+
+function serve(
+  kind: keyof typeof BACKUP_CALLS,
+  operation: (backups: Backups, request: BackupRequest) => Promise<unknown>,
+) {
+  return served(BACKUP_CALLS[kind], async ({ services, access, audited }, { point, topic, ...cursor }) => {
+    requireOnCluster(access, 'alter')
+    const backups = services.tiering?.backups
+    if (!backups)
+      throw new Refusal(ErrorCode.INVALID_REQUEST, 'there is no bucket; set milena.backup.enable and milena.remote.url')
+    const run = () => operation(backups, { point, topic, cursor }).catch(refuse)
+    return asJson(await (kind === 'take' || kind === 'confirm' ? audited([], run) : run()))
+  })
+}
+
+function refuse(error: unknown): never {
+  if (error instanceof BackupError) throw new Refusal(ErrorCode.INVALID_REQUEST, error.message)
+  const isExpected = error instanceof StoreError || error instanceof CatalogUnavailable || error instanceof ClientError
+  throw isExpected ? new Refusal(ErrorCode.KAFKA_STORAGE_ERROR, error.message) : error
+}
+
+const withoutNames = (status: BackupStatus): BackupStatus => ({
+  ...status,
+  unsavedTopics: [],
+  problem: status.problem && 'restore points fail',
+})
+
+export const backupCalls = [
+  served(BACKUP_CALLS.status, async ({ services, access }) => {
+    const status = (await services.tiering?.backups?.status()) ?? null
+    return asJson(status === null || access.allowsCluster('alter') ? status : withoutNames(status))
+  }),
+  serve('list', ({ browser }, request) => browser.list(request)),
+  serve('describe', ({ browser }, request) => browser.describe(request)),
+  serve('verify', ({ browser }, request) => browser.verify(request)),
+  serve('take', (backups) => backups.take()),
+  serve('pending', (backups) => backups.pending()),
+  serve('confirm', (backups) => backups.confirm()),
+]

@@ -1,0 +1,121 @@
+// The operations of protocol/backups.ts, on any broker. What only the keeper of the bucket knows is asked of it.
+
+import { alterConfigs } from '../../../client/admin/configs.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { BackupError, type BackupResults, type BackupStatus } from '../../../protocol/backups.ts'
+import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
+import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
+import { REHEARSAL, UNCONFIRMED, unconfirmedRestore } from '../../metadata/restore-progress.ts'
+import { privateCall } from '../../network/peers/private-calls.ts'
+import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
+import { messageOf, type TieringContext } from '../context.ts'
+import { scopeOf } from '../points/scope.ts'
+import type { SnapshotStore } from '../points/snapshot-store.ts'
+import { pendingDeletions } from './pending-deletions.ts'
+import { PointBrowser, summaryOf } from './point-browser.ts'
+
+const AskKeeper = privateCall(
+  'AskKeeper',
+  versions(0, 0, { flexible: 0 }),
+  { takesPoint: bool() },
+  { error: string({ nullable: true }), json: bytes() },
+)
+
+const STATUS_TIMEOUT_MS = 3000
+/** The cut that is under way comes first, and the uploads of each may take ten minutes. */
+const TAKE_TIMEOUT_MS = 1_260_000
+/** For the uploads of a cut, and for a cut that a change of leader leaves partial. */
+const AGE_MARGIN = { intervals: 3, ms: 60_000 }
+const MAX_NAMES = 100
+
+/** Its methods reject with BackupError, StoreError, KeyUnavailable, CatalogUnavailable or ClientError. */
+export class Backups {
+  readonly browser: PointBrowser
+  readonly #context: TieringContext
+  readonly #snapshots: SnapshotStore
+  readonly #client: KafkaClient
+  readonly #keeper: BucketKeeper | null
+
+  /** `client` acts as the broker. A rehearsal has no keeper. */
+  constructor(context: TieringContext, snapshots: SnapshotStore, client: KafkaClient, keeper: BucketKeeper | null) {
+    this.browser = new PointBrowser(context.host, context.store, snapshots)
+    this.#context = context
+    this.#snapshots = snapshots
+    this.#client = client
+    this.#keeper = keeper
+    context.calls.serve(AskKeeper, async ({ takesPoint }) => {
+      try {
+        return {
+          error: null,
+          json: Buffer.from(JSON.stringify(takesPoint ? await this.#takeHere() : this.#statusHere())),
+        }
+      } catch (error) {
+        return { error: messageOf(error), json: new Uint8Array(0) }
+      }
+    })
+  }
+
+  async status(): Promise<BackupStatus> {
+    if (!this.#context.catalog.exists) return this.#statusHere()
+    return await this.#askKeeper<BackupStatus>(false).catch((error: unknown) => ({
+      ...this.#statusHere(),
+      problem: messageOf(error),
+    }))
+  }
+
+  async take(): Promise<BackupResults['take']> {
+    const { catalog } = this.#context
+    this.#refuseInRehearsal()
+    if (!catalog.exists) await catalog.write([])
+    return await this.#askKeeper(true)
+  }
+
+  async pending(): Promise<BackupResults['pending']> {
+    this.#refuseInRehearsal()
+    const marker = unconfirmedRestore(this.#context.metadata.image.configs)
+    return marker === null ? null : await pendingDeletions(this.#context, this.#snapshots, this.#client, marker)
+  }
+
+  async confirm(): Promise<null> {
+    this.#refuseInRehearsal()
+    await alterConfigs(this.#client, { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
+    return null
+  }
+
+  #refuseInRehearsal(): void {
+    if (this.#keeper === null) throw new BackupError('this node is a rehearsal, which never changes the bucket')
+  }
+
+  async #askKeeper<Result>(takesPoint: boolean): Promise<Result> {
+    const timeoutMs = takesPoint ? TAKE_TIMEOUT_MS : STATUS_TIMEOUT_MS
+    const call = takesPoint ? { ...AskKeeper, lane: 'TakePoint', mayBeRelayed: false } : AskKeeper
+    const response = await this.#context.calls.toLeader(CATALOG_TOPIC, 0, call, { takesPoint }, timeoutMs)
+    if (response?.error === null) return JSON.parse(Buffer.from(response.json).toString())
+    throw new BackupError(response?.error ?? `the leader of ${CATALOG_TOPIC} is down, or takes no restore points`)
+  }
+
+  async #takeHere(): Promise<BackupResults['take']> {
+    const point = await this.#keeper!.takePoint()
+    return { ...summaryOf(point), lacking: this.#keeper!.lacking.slice(0, MAX_NAMES) }
+  }
+
+  #statusHere(): BackupStatus {
+    const { config, metadata, catalog } = this.#context
+    const { isBackup, copied, tiered } = scopeOf(this.#context)
+    const saved = new Set([...copied, ...tiered].map(({ name }) => name))
+    const unsaved = [...metadata.image.topics.values()]
+      .map(({ name }) => name)
+      .filter((name) => !saved.has(name) && !isInternalTopic(name))
+    const marker = unconfirmedRestore(metadata.image.configs)
+    const delayMs = isBackup ? 0 : config.get('milena.remote.max.delay.ms')
+    return {
+      ageMs: this.#keeper?.completeMs ? this.#keeper.ageMs : null,
+      expectedAgeMs: delayMs + AGE_MARGIN.intervals * intervalOf(config, isBackup) + AGE_MARGIN.ms,
+      problem: this.#keeper?.problem ?? null,
+      unsavedTopicCount: unsaved.length,
+      unsavedTopics: unsaved.sort().slice(0, MAX_NAMES),
+      instanceCount: catalog.list({ name: 'instance' }).length,
+      restore: marker === null ? null : marker === REHEARSAL ? 'rehearsal' : 'unconfirmed',
+    }
+  }
+}

@@ -1,0 +1,95 @@
+// milena backups: lists, takes and verifies restore points, and confirms a restore. backups/show.ts prints them.
+
+import type { Command } from 'commander'
+import { callBackups } from '../../client/admin/backups.ts'
+import type { VerifyStep } from '../../protocol/backups.ts'
+import type { Context } from '../context.ts'
+import { ExitCode } from '../failure.ts'
+import { destructive, examples } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+import { countOf, sizeText } from '../output/units.ts'
+import { printPending, printPoint, printPoints, progressBar } from './backups/show.ts'
+import { type Source, type SourceOptions, sourceOf } from './backups/source.ts'
+
+const POINT = ['[point]', 'An id, or a time such as 2026-01-31T09:00:00Z. Default: the newest point'] as const
+
+export function register(backups: Command, context: Context): void {
+  const { output } = context
+  const reading = (verb: string, ...lines: string[]) =>
+    examples(backups.command(verb), ...lines.map((line) => `milena backups ${verb} ${line}`.trim())).option(
+      '--bucket [file]',
+      "Read the bucket without a cluster, by a node's properties file or the KAFKA_* variables",
+    )
+
+  reading('list', '', '--topic orders', '--bucket server.properties')
+    .alias('ls')
+    .description('List the restore points')
+    .option('--topic <name>', "Only the points that have this topic's records")
+    .action(async (options: SourceOptions & { topic?: string }) => {
+      const points = await (await sourceOf(context, options))('list', { topic: options.topic ?? null })
+      output.result(snakeCase(points), () => printPoints(output, points))
+    })
+
+  reading('describe', '1234')
+    .description('Show the topics of a restore point')
+    .argument(...POINT)
+    .action(async (name: string | undefined, options: SourceOptions) => {
+      const point = await (await sourceOf(context, options))('describe', { point: name ?? null })
+      output.result(snakeCase(point), () => printPoint(output, point))
+    })
+
+  reading('verify', '', '1234 --bucket server.properties')
+    .description('Read all records of a restore point from the bucket, and exit with 1 if any is missing or damaged')
+    .argument(...POINT)
+    .action(async (name: string | undefined, options: SourceOptions) =>
+      verify(context, await sourceOf(context, options), name ?? null),
+    )
+
+  examples(backups.command('take').alias('create'), 'milena backups take')
+    .description('Take a restore point now, and exit with 1 if it is partial')
+    .action(async () => {
+      const point = await callBackups(await context.kafka(), 'take')
+      output.result(snakeCase(point), `Took restore point ${point.id}.`)
+      for (const line of point.lacking) output.warn(`the point lacks the newest state of ${line}`)
+      if (point.completeMs !== point.timeMs) context.exitCode = ExitCode.FAILED
+    })
+
+  examples(destructive(backups.command('confirm')), 'milena backups confirm --dry-run')
+    .description('Show what a restored cluster would delete, and let its retention and deletions begin')
+    .action(() => confirm(context))
+}
+
+async function verify(context: Context, source: Source, name: string | null): Promise<void> {
+  const { output } = context
+  const faults: VerifyStep['faults'][number][] = []
+  let [point, size] = [name, 0]
+  let cursor: VerifyStep['cursor'] = null
+  do {
+    const step: VerifyStep = await source('verify', { point, cursor })
+    point = step.point
+    cursor = step.cursor
+    size += step.size
+    faults.push(...step.faults)
+    output.progress(progressBar(size, step.totalSize))
+  } while (cursor !== null)
+  output.result({ point, size, faults }, () => {
+    for (const { topic, partition, fault } of faults) output.line(`${topic}-${partition}: ${fault}`)
+    const verdict = faults.length === 0 ? 'is sound' : `has ${countOf(faults.length, 'fault')}`
+    output.line(`Restore point ${point} ${verdict}; ${sizeText(size)} were checked.`)
+  })
+  if (faults.length > 0) context.exitCode = ExitCode.FAILED
+}
+
+async function confirm(context: Context): Promise<void> {
+  const { output, isDryRun } = context
+  const client = await context.kafka()
+  const pending = await callBackups(client, 'pending')
+  if (pending === null) return output.result({ is_confirmed: true }, 'No restore awaits a confirmation.')
+  if (!output.isJson) printPending(output, pending)
+  await context.confirm('Is the old cluster gone for good, and may this one delete that?')
+  if (!isDryRun) await callBackups(client, 'confirm')
+  output.result(
+    snakeCase({ ...pending, isConfirmed: !isDryRun }),
+    isDryRun ? 'Nothing was changed.' : 'Confirmed the restore.',
+  )
+}

@@ -1,0 +1,73 @@
+// Prints restore points for people.
+
+import type { BackupResults, PendingDeletions, PointSummary } from '../../../protocol/backups.ts'
+import type { Output } from '../../output/output.ts'
+import { countOf, sizeText, timeText } from '../../output/units.ts'
+
+const BAR_WIDTH = 30
+const PINS = { manual: 'taken by hand', deletion: 'last with a deleted topic' }
+
+const sizeCell = (size: number | null) => (size === null ? null : sizeText(size))
+
+function stateOf({ timeMs, completeMs }: PointSummary): string {
+  if (completeMs === timeMs) return 'complete'
+  return completeMs === null ? 'partial' : `complete to ${timeText(completeMs)}`
+}
+
+export function printPoints(output: Output, points: readonly PointSummary[]): void {
+  output.table(
+    points,
+    [
+      ['POINT', ({ id }) => id],
+      ['TIME', ({ timeMs }) => timeText(timeMs)],
+      ['STATE', stateOf],
+      ['TO-DOWNLOAD', ({ downloadSize }) => sizeCell(downloadSize), 'right'],
+      ['TIERED', ({ tieredSize }) => sizeCell(tieredSize), 'right'],
+      ['NOTE', ({ pin }) => pin && PINS[pin]],
+    ],
+    'There is no such restore point.',
+  )
+}
+
+export function printPoint(output: Output, point: BackupResults['describe']): void {
+  output.fields([
+    ['Point', point.id],
+    ['Time', timeText(point.timeMs)],
+    ['State', stateOf(point)],
+    ['To download', sizeCell(point.downloadSize)],
+    ['Tiered', sizeCell(point.tieredSize)],
+    ['Groups', point.groupCount],
+  ])
+  output.line()
+  output.table(point.topics, [
+    ['TOPIC', ({ name }) => name],
+    ['SAVED-PARTITIONS', ({ partitions, partitionCount }) => `${partitions.length} of ${partitionCount}`],
+    ['OFFSETS', ({ partitions }) => partitions.reduce((all, { start, end }) => all + end - start, 0)],
+    ['SIZE', ({ size }) => sizeText(size), 'right'],
+  ])
+}
+
+export function printPending(output: Output, { topics, deletedTopics, points }: PendingDeletions): void {
+  output.line(topics.length === 0 ? 'Retention would delete no record now.' : 'Retention would delete up to this much:')
+  if (topics.length > 0) {
+    output.table(topics, [
+      ['TOPIC', ({ name }) => name],
+      ['RETENTION-MS', ({ retentionMs }) => retentionMs],
+      ['EXPIRED-OFFSETS', ({ expiredCount }) => expiredCount ?? 'unknown', 'right'],
+      ['OF', ({ offsetCount }) => offsetCount],
+      ['ABOVE-SIZE-LIMIT', ({ excessSize }) => sizeText(excessSize), 'right'],
+    ])
+  }
+  if (deletedTopics.length > 0) output.line(`These topics were deleted after the restore: ${deletedTopics.join(', ')}.`)
+  output.line(`${countOf(points.length, 'inherited restore point')} would expire now.`)
+  if (points.length > 0) printPoints(output, points)
+  output.line(
+    "The bucket would lose all records that no remaining point has, including the old cluster's last uploads.",
+  )
+}
+
+export function progressBar(size: number, totalSize: number): string {
+  const share = totalSize === 0 ? 1 : Math.min(1, size / totalSize)
+  const bar = '#'.repeat(Math.floor(share * BAR_WIDTH)).padEnd(BAR_WIDTH, '-')
+  return `[${bar}] ${Math.floor(share * 100)}% of ${sizeText(totalSize)}`
+}

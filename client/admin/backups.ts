@@ -1,0 +1,24 @@
+// Runs an operation on a cluster's restore points. Any of its brokers can do that.
+
+import type { BackupRequest, BackupResults } from '../../protocol/backups.ts'
+import { BACKUP_CALLS } from '../../protocol/messages/cluster/backup-calls.ts'
+import type { KafkaClient } from '../kafka-client.ts'
+import { callAnyBroker } from './any-broker.ts'
+
+/** A new point waits for its uploads, and a search for a topic reads every point. */
+const STORE_TIMEOUT_MS = 1_300_000
+
+export async function callBackups<Kind extends keyof BackupResults>(
+  client: KafkaClient,
+  kind: Kind,
+  { point = null, topic = null, cursor }: BackupRequest = {},
+): Promise<BackupResults[Kind]> {
+  const options = kind === 'status' ? {} : { timeoutMs: STORE_TIMEOUT_MS }
+  const { json } = await callAnyBroker(
+    client,
+    BACKUP_CALLS[kind],
+    { point, topic, manifest: 0, offset: 0, ...cursor },
+    options,
+  )
+  return JSON.parse(new TextDecoder().decode(json))
+}

@@ -1,0 +1,90 @@
+// What an operator can ask about a cluster's restore points, as JSON. Times are in epoch milliseconds.
+
+export interface PointSummary {
+  readonly id: string
+  readonly timeMs: number
+  /** Everything up to this time is in the point. It is before `timeMs` for a partial point, and null if unknown. */
+  readonly completeMs: number | null
+  /** Why it is not thinned out: an operator has taken it, or it is the last that has a deleted topic. */
+  readonly pin: 'manual' | 'deletion' | null
+  /** The bytes that a restore leaves in the bucket, and those that it downloads; null for a point of format 1. */
+  readonly tieredSize: number | null
+  readonly downloadSize: number | null
+}
+
+export interface PointTopic {
+  readonly name: string
+  readonly partitionCount: number
+  readonly size: number
+  /** Those whose records are saved. */
+  readonly partitions: readonly { readonly partition: number; readonly start: number; readonly end: number }[]
+}
+
+/** What a disaster would lose right now. Only a caller that may alter the cluster gets names and messages. */
+export interface BackupStatus {
+  /** null if there is no complete restore point. */
+  readonly ageMs: number | null
+  /** The age that a healthy cluster with these settings does not exceed. */
+  readonly expectedAgeMs: number
+  readonly problem: string | null
+  readonly unsavedTopicCount: number
+  readonly unsavedTopics: readonly string[]
+  readonly instanceCount: number
+  readonly restore: 'unconfirmed' | 'rehearsal' | null
+}
+
+/** Where a verification goes on: at an offset of the point's n-th manifest. */
+export interface VerifyCursor {
+  readonly manifest: number
+  readonly offset: number
+}
+
+export interface VerifyStep {
+  readonly point: string
+  /** The bytes of this step, and about those of all steps. */
+  readonly size: number
+  readonly totalSize: number
+  readonly faults: readonly { readonly topic: string; readonly partition: number; readonly fault: string }[]
+  /** null at the end. */
+  readonly cursor: VerifyCursor | null
+}
+
+/** What a restored cluster would delete once it is confirmed. */
+export interface PendingDeletions {
+  readonly topics: readonly {
+    readonly name: string
+    readonly retentionMs: number
+    /** The offsets that are older than `retention.ms`, of `offsetCount`; null if the topic cannot be read. */
+    readonly expiredCount: number | null
+    readonly offsetCount: number | null
+    /** The bytes above `retention.bytes`. */
+    readonly excessSize: number
+  }[]
+  /** The topics that were restored, and have been deleted since. */
+  readonly deletedTopics: readonly string[]
+  readonly points: readonly PointSummary[]
+}
+
+export interface BackupRequest {
+  /** An id or a time. By default the newest point. */
+  readonly point?: string | null
+  /** For `list`: only the points that have this topic. */
+  readonly topic?: string | null
+  readonly cursor?: VerifyCursor | null
+}
+
+export interface BackupResults {
+  /** null if the broker has no bucket. */
+  status: BackupStatus | null
+  list: readonly PointSummary[]
+  describe: PointSummary & { readonly topics: readonly PointTopic[]; readonly groupCount: number }
+  verify: VerifyStep
+  take: PointSummary & { readonly lacking: readonly string[] }
+  /** null if no restore awaits its confirmation. */
+  pending: PendingDeletions | null
+  confirm: null
+}
+
+export class BackupError extends Error {
+  override readonly name = 'BackupError'
+}

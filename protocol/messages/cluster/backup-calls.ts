@@ -1,0 +1,23 @@
+// The calls inside MilenaCall with which an operator works with restore points. They carry the JSON of
+// protocol/backups.ts.
+
+import { bytes, float64, int32, string } from '../../schema.ts'
+import { call } from './operator-call.ts'
+
+const REQUEST = {
+  point: string({ nullable: true }),
+  topic: string({ nullable: true }),
+  manifest: int32(),
+  offset: float64(),
+}
+const backupCall = (name: string) => call(name, REQUEST, { json: bytes() })
+
+export const BACKUP_CALLS = {
+  status: backupCall('DescribeBackups'),
+  list: backupCall('ListRestorePoints'),
+  describe: backupCall('DescribeRestorePoint'),
+  verify: backupCall('VerifyRestorePoint'),
+  take: backupCall('TakeRestorePoint'),
+  pending: backupCall('DescribeRestore'),
+  confirm: backupCall('ConfirmRestore'),
+}
