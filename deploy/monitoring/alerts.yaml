@@ -281,6 +281,14 @@ groups:
           summary: "The lag of the group {{ $labels.consumergroup }} in {{ $labels.topic }} keeps growing."
           runbook_url: docs/guides/alerts.md#a-group-falls-behind
 
+      - alert: MilenaDeadLettersBlocked
+        expr: milena_share_uncopied_records{job=~".*milena.*"} > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} records of {{ $labels.topic }} cannot be copied, and hold back its retention."
+          runbook_url: docs/guides/alerts.md#dead-letters-cannot-be-written
+
       - alert: MilenaDeadLettersWaiting
         expr: milena_queue_available_dead_letters{job=~".*milena.*"} > 0
         for: 1h

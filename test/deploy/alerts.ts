@@ -130,6 +130,7 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaMirrorRecordsLost: { ...between(70, lost, '_x60 5x10', '5x70'), labels: `${CLUSTER},${MIRROR}` },
   MilenaMirrorTombstonesMissed: ofMirror('milena_mirror_missed_tombstones_partitions', 0),
   MilenaMirrorLateRecords: ofMirror('milena_mirror_late_offsets', 0),
+  MilenaDeadLettersBlocked: lasting('milena_share_uncopied_records', 30, { labels: ',topic="t"' }),
   MilenaDeadLettersWaiting: lasting('milena_queue_available_dead_letters', 60, { labels: ',project="p",queue="q"' }),
 }
 

@@ -73,7 +73,9 @@ await report.check('the run reaches its end', async () => {
   const bootstrap = nodes.map(({ address }) => address)
   const data = await ServiceData.write(addresses[0]!, bootstrap.join(), nodes.length)
   const load = await Load.start({ addresses: bootstrap }, root)
-  const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)))
+  const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)), {
+    hasEarlierRelease: true,
+  })
   const cluster = {
     upgraded: () => addresses.filter((address, index) => nodes[index] === newNodes[index] && !down.has(address)),
     mayForgetDelays: () => !!values.second && (down.size > 0 || nodes.some((node) => oldNodes.includes(node))),

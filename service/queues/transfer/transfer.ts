@@ -21,8 +21,8 @@ export const MAX_CHOSEN_PER_STEP = 10
 const MAX_STEP_SIZE = 512 * 1024
 /** Bounds the time and memory that go into compressing one record. */
 const MAX_RECORD_SIZE = 24 * 1024 * 1024
-/** Longer than an append can take, so that nobody else gets a record that is being appended. */
-export const LOCK_DURATION_MS = 60_000
+/** Outlasts the attempts to reach a target. After a crash, a FIFO queue's locked records wait this long. */
+export const LOCK_DURATION_MS = 25_000
 const STEPS_PER_SECOND = 10
 
 export interface Destination {

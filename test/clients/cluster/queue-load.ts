@@ -18,7 +18,12 @@ export class QueueLoad {
    * Resolves when both queues make progress. Requests avoid the addresses in `down`, as a load balancer would: a lost
    * acknowledgement stalls a FIFO queue for 15 s.
    */
-  static async start(addresses: readonly string[], down: ReadonlySet<string>, random: SeededRandom) {
+  static async start(
+    addresses: readonly string[],
+    down: ReadonlySet<string>,
+    random: SeededRandom,
+    { hasEarlierRelease = false } = {},
+  ) {
     const { projectId, token } = (await Promise.all(addresses.map(logIn)))[0]!
     const call = async (method: string, path: string, body?: unknown): Promise<Reply | null> => {
       const serving = addresses.filter((address) => !down.has(address))
@@ -33,7 +38,14 @@ export class QueueLoad {
         throw error
       }
     }
-    const setting = { call, pause: () => sleep(random.between(0, 60)), now: Date.now, random, dropChance: 0 }
+    const setting = {
+      call,
+      pause: () => sleep(random.between(0, 60)),
+      now: Date.now,
+      random,
+      dropChance: 0,
+      hasEarlierRelease,
+    }
     const workloads = [
       new QueueWorkload({ ...setting, mode: 'NORMAL', maxDelayMs: 2000 }),
       new QueueWorkload({ ...setting, mode: 'FIFO', maxDelayMs: 0 }),

@@ -9,7 +9,30 @@ function inQueue(file: string, original: string, broken: string) {
   return { file, original, broken, workloads: ['queue'], faults: FAILOVERS }
 }
 
+function inLetters(file: string, original: string, broken: string) {
+  return { ...inQueue(file, original, broken), test: 'test/sim/queues/dead-letters.slow.ts' }
+}
+
 export const QUEUE_MUTATIONS = {
+  'letters: a copy that may be stored is not repeated': {
+    ...inQueue(OUTBOX, 'await this.#parts.copier.close(ticket)', 'false'),
+    workloads: ['share', 'queue'],
+  },
+  'letters: a copy is found after its producer has expired': inLetters(
+    'broker/delivery/copy/target.ts',
+    'hasBatch(slice, ticket)',
+    'false',
+  ),
+  'letters: retention waits for a dead letter': inLetters(
+    'storage/log/log-retention.ts',
+    ', heldOffset(log, place)',
+    '',
+  ),
+  'letters: a dead letter queue that is created again gets them': inLetters(
+    'service/queues/reconcile/apply.ts',
+    'await keepReferences(services, queue)',
+    'void 0',
+  ),
   'queue: a send succeeds only if its messages are stored': inQueue(
     'service/queues/send.ts',
     'await services.producer.send(name, index, records)',

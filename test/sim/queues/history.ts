@@ -49,10 +49,11 @@ export class QueueHistory {
   readonly #messages: Message[] = []
   readonly #deliveries: Delivery[] = []
   readonly #holds: Hold[] = []
-  /** In the order of their first arrival. A dead letter may be written twice. */
+  /** In the order of their first arrival. */
   readonly #deadLetters = new Set<number>()
   /** The messages whose success was confirmed over REST, which happens once. A deletion can be repeated. */
   readonly #acknowledged = new Set<number>()
+  readonly #letterPositions = new Map<number, string>()
   #duplicateCount = 0
   #events = 0
 
@@ -135,7 +136,11 @@ export class QueueHistory {
     message.confirmedAt = Math.min(message.confirmedAt, this.tick())
   }
 
-  onDeadLetter(number: number): void {
+  onDeadLetter(number: number, position: string): void {
+    if (this.#messages[number] === undefined) throw new Error(`the dead letter at ${position} has the body ${number}`)
+    const first = this.#letterPositions.get(number) ?? position
+    if (first !== position) this.faults.push(`${number} is a dead letter at ${first} and at ${position}`)
+    this.#letterPositions.set(number, first)
     this.#deadLetters.add(number)
   }
 

@@ -83,6 +83,44 @@ t.test('a dead letter that cannot be written is kept across a crash, and written
   await world.stop()
 })
 
+for (const isDeleted of [false, true]) {
+  const fact = isDeleted ? 'says that DeleteRecords has taken its content' : 'keeps its content from compaction'
+  t.test(`a waiting dead letter ${fact}`, async (t) => {
+    const cluster = await Nodes.start(1, { 'log.cleaner.backoff.ms': '500' })
+    const { simulation } = cluster
+    const client = await cluster.connect(1)
+    const compacted = { 'cleanup.policy': 'compact,delete', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' }
+    const topicId = await client.createTopic('q', 1, compacted)
+    const configs = {
+      'errors.deadletterqueue.topic.name': LETTERS,
+      'errors.deadletterqueue.copy.record.enable': 'true',
+    }
+    await prepareGroup(cluster, client, 'g', configs)
+    const { producer, replicas, shares } = cluster.services(1)
+    const produce = (value: string) =>
+      simulation.complete(producer.send('q', 0, [{ key: Buffer.from('k'), value: Buffer.from(value) }]))
+    await produce('bad')
+    const member = await joined(cluster, client, 'g', 'a', ['q'])
+    await simulation.complete(member.fetch())
+    await simulation.complete(member.acknowledge(topicId, 0, [batch(0, 0, REJECT)]))
+    for (const value of ['newer', 'newest']) {
+      await simulation.run(1000)
+      await produce(value)
+    }
+    if (isDeleted) replicas.partition('q', 0)!.deleteRecordsBefore(2)
+    await simulation.run(30_000)
+    t.equal((await simulation.complete(member.fetch())).records.length > 0, true, 'the group goes on')
+    await client.createTopic(LETTERS, 1, ALLOWS)
+    await simulation.run(30_000)
+    const letters = (await client.fetch(LETTERS, 0)).read.map(({ value, headers }) => [
+      value && Buffer.from(value).toString(),
+      headers.some(({ key }) => key === '__dlq.errors.content.lost'),
+    ])
+    t.strictSame([letters, shares.emptyLetterCount], isDeleted ? [[[null, true]], 1] : [[['bad', false]], 0])
+    if (!isDeleted) t.match(cluster.log(1), /log compacted/)
+  })
+}
+
 t.test('records that are rejected one by one are read together', async (t) => {
   const world = await SimulatedBroker.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
   const client = await world.connect()

@@ -166,7 +166,12 @@ export class ShareWorkload {
 
   /** `deadLetters`: the values in the dead letter topic, after `drain`. */
   report(deadLetters: readonly string[]): ShareWorkloadReport {
-    const letters = new Set(deadLetters)
+    const letters = new Set<string>()
+    for (const value of deadLetters) {
+      if (!/^v\d+$/.test(value)) this.#faults.push(`a dead letter has the value "${value}"`)
+      if (letters.has(value)) this.#faults.push(`${value} is a dead letter twice`)
+      letters.add(value)
+    }
     for (let index = 0; index < this.#recordCount; index++) this.#verify(`v${index}`, letters)
     return {
       records: this.#recordCount,
