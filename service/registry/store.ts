@@ -18,7 +18,7 @@ import { type StoredVersion, schemaRecord, type TopicRecord } from '../../schema
 import { CommonError, throttled, unavailable } from '../errors.ts'
 import { RegistryError } from './errors.ts'
 import { Follower } from './follower.ts'
-import { reserveIds } from './reserved-ids.ts'
+import { ReservedIds } from './reserved-ids.ts'
 import { type RegistryState, sizeOf } from './state.ts'
 import { SchemasTopic } from './topic.ts'
 
@@ -61,6 +61,7 @@ export class RegistryStore {
   readonly #services: ServicePort
   readonly #topic: SchemasTopic
   readonly #follower: Follower
+  readonly #ids: ReservedIds
   readonly #changes: FairQueue
   #nextReservationMs = 0
   #turn = { startMs: 0, lastWriteMs: Number.NEGATIVE_INFINITY }
@@ -70,6 +71,7 @@ export class RegistryStore {
     this.#services = services
     this.#changes = new FairQueue(services.host)
     this.#topic = new SchemasTopic(services, client)
+    this.#ids = new ReservedIds(services, this.#topic.name)
     this.#follower = new Follower(services, this.#topic)
   }
 
@@ -141,7 +143,7 @@ export class RegistryStore {
 
   async #reserve(state: RegistryState): Promise<RegistryState> {
     const { term } = this.#follower
-    const lastId = term === null ? 0 : await reserveIds(this.#services, this.#topic.name, term.topicId, state.highestId)
+    const lastId = term === null ? 0 : await this.#ids.reserve(term.topicId, state.highestId)
     state.highestId = Math.max(state.highestId, lastId)
     return state
   }

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { CatalogUnavailable } from '../../../broker/coordinator/catalog/entries.ts'
 import { examineSchemas } from '../../../cli/doctor/schemas.ts'
 import { SchemaWorker } from '../../../client/registry/schema-worker.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
@@ -191,4 +192,8 @@ t.test('the ids of a deleted topic are not issued again after a restart', async 
   await kafka.request('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
   await nodes.start(1, REGISTRY)
   t.equal(await registry.register(':.west:b', record('B')), 6001)
+  nodes.services(1).catalog.write = () => Promise.reject(new CatalogUnavailable('too few replicas'))
+  await (await nodes.connect(1)).request('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
+  t.equal(await registry.register('c', record('C')), 7001, 'nor while the catalog cannot be written')
+  t.match(nodes.log(1), 'not yet protected')
 })
