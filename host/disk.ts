@@ -10,6 +10,8 @@
 export interface Disk {
   /** Why fsynced data may not survive a power failure on this platform; absent where it does. */
   readonly durabilityGap?: string | undefined
+  /** Absent where the platform cannot write past the page cache. */
+  readonly direct?: DirectIo | undefined
   /** `read`: must exist. `write`: read and write, created when missing. */
   open(path: string, mode: 'read' | 'write'): DiskFile
   /** Also true when an I/O or permission error leaves it unknown: using the path then fails with that error. */
@@ -43,6 +45,22 @@ export interface Disk {
    */
   lock(path: string): DiskLock
 }
+
+export interface DirectIo {
+  /** The position of a direct write, and the size and address of each of its chunks, are multiples of this. */
+  readonly blockSize: number
+  /** Zeroed memory that begins at such an address; null if there is none. It is costly, so allocate rarely. */
+  allocate(size: number): Uint8Array | null
+}
+
+/** `plain`: a write needs an fsync, like any other. `durable`: its own bytes are durable when it completes. */
+export type DirectMode = 'plain' | 'durable'
+
+/**
+ * Writes past the page cache. The blocks of a write in flight must not be truncated or written through the page cache,
+ * and a power failure may leave anything in those that it changes. 'denied' means that the file system has refused.
+ */
+export type DirectFile = Pick<DiskFile, 'write' | 'writeSync' | 'close'>
 
 export interface Space {
   /** Bytes free for new data. */
@@ -80,6 +98,8 @@ export interface DiskFile {
   writeSync(chunks: readonly Uint8Array[], position: number): void
   /** Like `writeSync`, in the thread pool. The chunks must not change before `done`. */
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void
+  /** A second handle, whose writes count for `size` and `sync` of this one. null: the file system has no direct I/O. */
+  openDirect?(mode: DirectMode): DirectFile | null
   /** fdatasync: what was written before the call is durable at `done`. */
   sync(done: DiskCallback): void
   syncSync(): void

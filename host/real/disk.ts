@@ -31,6 +31,8 @@ import {
 import { dirname } from 'node:path'
 import { getSystemErrorMap, types } from 'node:util'
 import {
+  type DirectFile,
+  type DirectMode,
   type DirectoryEntry,
   type Disk,
   type DiskCallback,
@@ -43,6 +45,7 @@ import {
 import type { Logger } from '../host.ts'
 import { windowsDisk } from '../windows-disk.ts'
 import { descriptors } from './descriptors.ts'
+import { directFlags, directIo, hasSmallBlocks } from './direct-io.ts'
 import { FailedCloses } from './failed-closes.ts'
 import { lockFile } from './lock.ts'
 import { realTimers } from './time.ts'
@@ -129,6 +132,7 @@ export class RealDisk implements Disk {
   readonly durabilityGap = ['linux', 'darwin'].includes(process.platform)
     ? undefined
     : `Milena does not know whether an fsync on ${process.platform} empties the cache of the drive`
+  readonly direct = directIo
   readonly #failedCloses: FailedCloses
 
   constructor(logger: Logger) {
@@ -139,14 +143,7 @@ export class RealDisk implements Disk {
     // None of Node's flag strings opens for reading and writing, creates, and neither truncates nor appends.
     const flags = mode === 'read' ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT
     const descriptor = attemptOpening(path, () => openSync(path, flags, FILE_MODE))
-    descriptors.opened('file')
-    try {
-      return new RealFile(path, descriptor, this.#failedCloses)
-    } catch (error) {
-      this.#failedCloses.report(path, closeDescriptor(path, descriptor))
-      descriptors.closed('file')
-      throw diskError(path, error)
-    }
+    return fileOf(path, descriptor, this.#failedCloses, null)
   }
 
   exists(path: string): boolean {
@@ -276,6 +273,17 @@ function makeWithParents(path: string): void {
   mkdirSync(path, DIRECTORY_MODE)
 }
 
+function fileOf(path: string, descriptor: number, failedCloses: FailedCloses, buffered: RealFile | null): RealFile {
+  descriptors.opened('file')
+  try {
+    return new RealFile(path, descriptor, failedCloses, buffered)
+  } catch (error) {
+    failedCloses.report(path, closeDescriptor(path, descriptor))
+    descriptors.closed('file')
+    throw diskError(path, error)
+  }
+}
+
 class RealFile implements DiskFile {
   readonly path: string
   readonly isLinked: boolean
@@ -293,8 +301,11 @@ class RealFile implements DiskFile {
   #writeCount = 0
   /** `#writeCount` at the start of the last sync that succeeded. */
   #syncedWriteCount = 0
+  /** The handle that keeps the size: this one, or the one that a direct handle was opened from. */
+  readonly #buffered: RealFile
 
-  constructor(path: string, descriptor: number, failedCloses: FailedCloses) {
+  constructor(path: string, descriptor: number, failedCloses: FailedCloses, buffered: RealFile | null) {
+    this.#buffered = buffered ?? this
     this.path = path
     this.#descriptor = descriptor
     this.#failedCloses = failedCloses
@@ -358,10 +369,10 @@ class RealFile implements DiskFile {
           rest = dropWritten(rest, written)
         }
       }
-      this.#size = Math.max(this.#size, at)
+      this.#wroteUpTo(at)
     } catch (error) {
       this.#measure()
-      throw diskError(this.path, error)
+      throw this.#writeError(error)
     }
   }
 
@@ -375,7 +386,7 @@ class RealFile implements DiskFile {
         if (error !== null) {
           this.#measure()
           this.#end()
-          return done(diskError(this.path, error))
+          return done(this.#writeError(error))
         }
         at += written
         rest = dropWritten(rest, written)
@@ -384,13 +395,36 @@ class RealFile implements DiskFile {
           index += rest.length
         }
         if (rest.length > 0) return next()
-        this.#size = Math.max(this.#size, at)
+        this.#wroteUpTo(at)
         this.#writeCount++
         this.#end()
         done(null)
       })
     }
     next()
+  }
+
+  #wroteUpTo(end: number): void {
+    this.#buffered.#size = Math.max(this.#buffered.#size, end)
+  }
+
+  #writeError(error: unknown): DiskError {
+    const isRefused = this.#buffered !== this && (error as NodeJS.ErrnoException).code === 'EINVAL'
+    return isRefused ? new DiskError('denied', this.path, 'a direct write was refused') : diskError(this.path, error)
+  }
+
+  openDirect(mode: DirectMode): DirectFile | null {
+    this.#checkOpen()
+    // Unlike the path, this link cannot lead to another file.
+    const link = `/proc/self/fd/${this.#descriptor}`
+    try {
+      if (directIo === undefined || !hasSmallBlocks(link)) return null
+      return fileOf(this.path, openSync(link, directFlags(mode)), this.#failedCloses, this)
+    } catch (error) {
+      // EINVAL comes from a file system without O_DIRECT, and the others from a /proc that is missing or restricted.
+      if (['EINVAL', 'ENOENT', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) return null
+      throw diskError(this.path, error)
+    }
   }
 
   sync(done: DiskCallback): void {
@@ -458,7 +492,7 @@ class RealFile implements DiskFile {
   /** Reads the size from the file system, because a failed write may have been partial. */
   #measure(): void {
     try {
-      this.#size = fstatSync(this.#descriptor).size
+      this.#buffered.#size = fstatSync(this.#descriptor).size
     } catch {
       // After a failure XFS fails every call. The caller reports the error of the write instead.
     }

@@ -1,6 +1,7 @@
 // The options of a simulated disk, and the errors that it returns.
 
-import { DiskError, type DiskErrorReason } from '../disk.ts'
+import { type DirectIo, type DirectMode, DiskError, type DiskErrorReason } from '../disk.ts'
+import type { FileContent } from './file.ts'
 import type { SeededRandom } from './random.ts'
 
 /** The bounds in milliseconds between which the duration of a call is drawn. */
@@ -22,6 +23,8 @@ export interface DiskOptions {
    * rename onto a directory, and moving or removing a closed file that still has a call in the thread pool.
    */
   hasWindowsRules?: boolean
+  /** The block size of direct writes, a power of two. Without it there are none. A process reads it at its start. */
+  directBlockSize?: number | undefined
   readLatencyMs?: Latency
   writeLatencyMs?: Latency
   syncLatencyMs?: Latency
@@ -35,8 +38,24 @@ export interface Medium {
   readonly random: SeededRandom
   /** Injects I/O errors: the operation fails with the reason returned. A failed write may be partial. */
   readonly fault: ((operation: DiskOperation, path: string) => DiskErrorReason | null) | null
+  readonly directWriteCounts: Record<DirectMode, number>
   freeSize(): number
   grow(size: number): void
+}
+
+/** The process that has a file open, and its disk (disk-session.ts). */
+export interface FileSession {
+  readonly disk: Medium
+  readonly direct: DirectIo | undefined
+  /** Throws the error that `fault` injects for this operation, or a plain Error if the process has ended. */
+  check(operation: DiskOperation | null, path: string): void
+  /** As check, for calls with a callback. */
+  attempt(operation: DiskOperation, path: string): DiskError | null
+  later(call: PoolCall, run: () => void): void
+  /** `interrupt` is called when the process ends before the write is done. */
+  track(interrupt: (hasLostPower: boolean) => void): () => void
+  /** Counts a handle of the file, until the result is called. */
+  opened(content: FileContent): () => void
 }
 
 /** Runs `run` after a delay, unless the process that asked has ended by then. */

@@ -1,10 +1,19 @@
 // One simulated process's view of the disk.
 
-import type { DirectoryEntry, Disk, DiskCallback, DiskError, DiskFile, DiskLock, Space } from '../disk.ts'
+import type { DirectIo, DirectoryEntry, Disk, DiskCallback, DiskError, DiskFile, DiskLock, Space } from '../disk.ts'
+import { simulatedDirectIo } from './direct-file.ts'
 import { Directory, type Node } from './directory.ts'
-import { attempted, type DiskOperation, diskError, type Medium, type PoolCall, type Schedule } from './disk-options.ts'
+import {
+  attempted,
+  type DiskOperation,
+  diskError,
+  type FileSession,
+  type Medium,
+  type PoolCall,
+  type Schedule,
+} from './disk-options.ts'
 import { FileContent } from './file.ts'
-import { type FileSession, OpenFile } from './open-file.ts'
+import { OpenFile } from './open-file.ts'
 
 const HUNG_RETRY_MS = 250
 const INVALID_ON_WINDOWS = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|.{256}/i
@@ -29,23 +38,26 @@ export function find(root: Directory, path: string): Node | undefined {
 }
 
 export class DiskSession implements Disk, FileSession {
+  readonly direct: DirectIo | undefined
   readonly #disk: Medium
   readonly #root: Directory
   readonly #schedule: Schedule
   readonly #locks = new Set<string>()
   readonly #openCounts = new Map<FileContent, number>()
-  readonly #writesUnderWay = new Set<() => void>()
+  readonly #writesUnderWay = new Set<(hasLostPower: boolean) => void>()
   #hasEnded = false
 
   constructor(disk: Medium, root: Directory, schedule: Schedule) {
+    const { directBlockSize } = disk.options
+    this.direct = directBlockSize === undefined ? undefined : simulatedDirectIo(directBlockSize)
     this.#disk = disk
     this.#root = root
     this.#schedule = schedule
   }
 
   /** Ends the session. Each write in flight is applied fully, partly or not at all. */
-  end(): void {
-    for (const interrupt of this.#writesUnderWay) interrupt()
+  end(hasLostPower: boolean): void {
+    for (const interrupt of this.#writesUnderWay) interrupt(hasLostPower)
     this.#hasEnded = true
   }
 
@@ -53,13 +65,13 @@ export class DiskSession implements Disk, FileSession {
     this.check('open', path)
     const node = find(this.#root, path)
     if (node instanceof Directory) throw diskError('denied', path)
-    if (node !== undefined) return this.#file(path, node, mode)
+    if (node !== undefined) return new OpenFile(path, this, node, mode)
     const { directory, name } = this.#parent(path)
     if (mode === 'read') throw diskError('missing', path)
     if (this.#disk.options.isOutOfInodes) throw diskError('full', path)
     const content = new FileContent()
     directory.set(name, content)
-    return this.#file(path, content, mode)
+    return new OpenFile(path, this, content, mode)
   }
 
   exists(path: string): boolean {
@@ -214,18 +226,18 @@ export class DiskSession implements Disk, FileSession {
     return this.#disk
   }
 
-  track(interrupt: () => void): () => void {
+  track(interrupt: (hasLostPower: boolean) => void): () => void {
     this.#writesUnderWay.add(interrupt)
     return () => this.#writesUnderWay.delete(interrupt)
   }
 
-  #file(path: string, content: FileContent, mode: 'read' | 'write'): DiskFile {
+  opened(content: FileContent): () => void {
     this.#openCounts.set(content, (this.#openCounts.get(content) ?? 0) + 1)
-    return new OpenFile(path, this, content, mode, () => {
+    return () => {
       const count = (this.#openCounts.get(content) ?? 0) - 1
       if (count > 0) this.#openCounts.set(content, count)
       else this.#openCounts.delete(content)
-    })
+    }
   }
 
   #directory(path: string): Directory {

@@ -16,6 +16,7 @@ export class SimulatedDisk implements Medium {
   fault: ((operation: DiskOperation, path: string) => DiskErrorReason | null) | null = null
   readonly options: DiskOptions
   readonly random: SeededRandom
+  readonly directWriteCounts = { plain: 0, durable: 0 }
   readonly #root: Directory
   #session: DiskSession | null = null
   #usedSize = 0
@@ -35,13 +36,14 @@ export class SimulatedDisk implements Medium {
 
   /** The process ends at once (kill -9); what it wrote stays, synced or not. */
   kill(): void {
-    this.#session?.end()
+    this.#session?.end(false)
     this.#session = null
   }
 
   /** The machine loses power: the process ends, and what was not synced is lost wholly or in part. */
   crash(): void {
-    this.kill()
+    this.#session?.end(true)
+    this.#session = null
     this.#root.crash(this.random)
     this.#usedSize = usedSize(this.#root)
   }

@@ -1,20 +1,9 @@
 // An open file of a simulated process.
 
-import type { DiskCallback, DiskError, DiskFile } from '../disk.ts'
-import { attempted, type DiskOperation, diskError, type Medium, type PoolCall } from './disk-options.ts'
-import type { FileContent, SyncSnapshot } from './file.ts'
-
-/** The process that has the file open, and its disk (disk-session.ts). */
-export interface FileSession {
-  readonly disk: Medium
-  /** Throws the error that `fault` injects for this operation, or a plain Error if the process has ended. */
-  check(operation: DiskOperation | null, path: string): void
-  /** As check, for calls with a callback. */
-  attempt(operation: DiskOperation, path: string): DiskError | null
-  later(call: PoolCall, run: () => void): void
-  /** `interrupt` is called when the process ends before the write is done. */
-  track(interrupt: () => void): () => void
-}
+import type { DirectFile, DirectMode, DiskCallback, DiskError, DiskFile } from '../disk.ts'
+import { SimulatedDirectFile } from './direct-file.ts'
+import { attempted, diskError, type FileSession, type PoolCall } from './disk-options.ts'
+import type { FileContent, SyncSnapshot, WriteRange } from './file.ts'
 
 export class OpenFile implements DiskFile {
   readonly path: string
@@ -28,13 +17,13 @@ export class OpenFile implements DiskFile {
   /** The file's failed syncs that this handle has reported, or that preceded its open. */
   #reportedFailureCount: number
 
-  constructor(path: string, session: FileSession, content: FileContent, mode: 'read' | 'write', onClose: () => void) {
+  constructor(path: string, session: FileSession, content: FileContent, mode: 'read' | 'write') {
     this.path = path
     this.isLinked = content.linkCount > 1
     this.#session = session
     this.#content = content
     this.#mode = mode
-    this.#onClose = onClose
+    this.#onClose = session.opened(content)
     this.#reportedFailureCount = content.failureCount
   }
 
@@ -69,6 +58,7 @@ export class OpenFile implements DiskFile {
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     this.#checkOpen()
+    this.#checkedRange(chunks, position)
     const error = this.#write(concatenate(chunks), position)
     if (error !== null) throw error
   }
@@ -76,15 +66,35 @@ export class OpenFile implements DiskFile {
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
     this.#checkOpen()
     const { random } = this.#session.disk
+    const write = this.#checkedRange(chunks, position)
+    this.#content.writesInFlight.add(write)
     const untrack = this.#session.track(() => {
+      this.#content.writesInFlight.delete(write)
       const bytes = concatenate(chunks)
       const size = random.pick([0, bytes.length, random.below(bytes.length + 1)])
       if (size > 0) this.#write(bytes.subarray(0, size), position)
     })
     this.#later('write', () => {
       untrack()
+      this.#content.writesInFlight.delete(write)
       done(this.#write(concatenate(chunks), position))
     })
+  }
+
+  #checkedRange(chunks: readonly Uint8Array[], position: number): WriteRange {
+    const write = { isDirect: false, position, end: chunks.reduce((end, { length }) => end + length, position) }
+    this.#content.checkUnmixed(this.path, write)
+    return write
+  }
+
+  openDirect(mode: DirectMode): DirectFile | null {
+    this.#checkOpen()
+    const [path, session, content] = [this.path, this.#session, this.#content]
+    if (session.direct === undefined) return null
+    session.check('open', path)
+    const { blockSize } = session.direct
+    const write = (bytes: Uint8Array, position: number) => this.#write(bytes, position)
+    return new SimulatedDirectFile({ path, session, content, blockSize, write, close: session.opened(content) }, mode)
   }
 
   sync(done: DiskCallback): void {
@@ -115,6 +125,7 @@ export class OpenFile implements DiskFile {
   truncate(size: number): void {
     this.#checkOpen()
     this.#session.check('truncate', this.path)
+    this.#content.checkUnmixed(this.path, { isDirect: false, position: size, end: Number.POSITIVE_INFINITY })
     const before = this.#content.allocatedSize
     this.#content.truncate(size)
     this.#session.disk.grow(this.#content.allocatedSize - before)
