@@ -17,6 +17,8 @@ npm run bench -- headline [CASE …]   the README's chart, in five rounds of 30 
 npm run bench -- compare …           one table beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue --scale X
 npm run bench -- detail …            the detailed cases beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
+npm run bench -- readers …           a producer beside readers and replicas: --cases A,B --rounds N --seconds N
+                                     --against DIR: beside another checkout instead of buffered writes
 npm run bench -- starved …           false fencings of both clusters beside busy loops: --minutes N --loops N
 npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
@@ -118,6 +120,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'backups') await (await import('./tiering/backups.ts')).backups()
   else if (command === 'mirror') await (await import('./mirror/run.ts')).mirror(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
+  else if (command === 'readers') await (await import('./readers.ts')).readers(args)
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)
   else if (command === 'sqs') await (await import('./queues/sqs.ts')).sqs(args)

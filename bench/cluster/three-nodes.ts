@@ -42,10 +42,15 @@ export class ThreeNodes {
   readonly #port: number
 
   /** The caller starts the cluster, and disposes of it also if that fails. */
-  static async create(kind: Kind, settings: readonly string[] = [], logsController = false): Promise<ThreeNodes> {
+  static async create(
+    kind: Kind,
+    settings: readonly string[] = [],
+    logsController = false,
+    checkout = join(import.meta.dirname, '..', '..'),
+  ): Promise<ThreeNodes> {
     const cluster = new ThreeNodes(kind, await reservePorts(9))
     if (kind === 'kafka') await cluster.#createKafka(settings, logsController)
-    else cluster.#createMilena(settings)
+    else cluster.#createMilena(settings, checkout)
     return cluster
   }
 
@@ -138,7 +143,7 @@ export class ThreeNodes {
     this.nodes[id] = new Server({ name: `node${id}`, root: this.root, machine: loopback, command, readyLine: null })
   }
 
-  #createMilena(settings: readonly string[]): void {
+  #createMilena(settings: readonly string[], checkout: string): void {
     const places = NODE_IDS.map((id) => ({
       machine: loopback,
       clientPort: this.#port + 3 + id,
@@ -146,7 +151,7 @@ export class ThreeNodes {
     }))
     const { members, endpoints } = etcdMembers(this.root, places)
     this.#etcd.push(...members)
-    const serve = [process.execPath, ...milenaCommand(join(import.meta.dirname, '..', '..')), 'serve']
+    const serve = [process.execPath, ...milenaCommand(checkout), 'serve']
     for (const id of NODE_IDS) {
       const place = ['--listen', this.addresses[id]!, '--data', join(this.root, `node${id}`)]
       this.#addNode(id, [...serve, ...place, `node.id=${id}`, `milena.etcd.endpoints=${endpoints}`, ...settings])
