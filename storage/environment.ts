@@ -1,11 +1,13 @@
 // What all logs of a broker share: the host, the schedulers of writes and fsyncs, and the resource limits.
 
+import type { DirectIo } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
 import { CoroutineQueue } from '../host/scheduling/coroutines.ts'
 import { DamageCounts } from './damage-counts.ts'
 import { DirectorySyncs } from './durability/commit/directory-syncs.ts'
 import { GroupCommit } from './durability/commit/group-commit.ts'
 import { UNBOUNDED, type UnwrittenMemory, WriteCoalescer } from './durability/commit/write-coalescer.ts'
+import { DeferralBuffers } from './limits/deferral-buffers.ts'
 import { DiskSpace } from './limits/disk-space.ts'
 import { FileRemovals } from './limits/file-removal.ts'
 import { IndexMemory } from './limits/index-memory.ts'
@@ -37,6 +39,8 @@ export interface StorageOptions {
   readonly journalAfterSyncs: number
   /** When this many bytes wait, a second journal record starts while the first is in flight. */
   readonly journalConcurrentFromSize: number
+  /** milena.direct.io.enable */
+  readonly usesDirectIo: boolean
 }
 
 const defaultStorageOptions: StorageOptions = {
@@ -51,6 +55,7 @@ const defaultStorageOptions: StorageOptions = {
   journalSize: 0,
   journalAfterSyncs: 20,
   journalConcurrentFromSize: 16 * 1024,
+  usesDirectIo: true,
 }
 
 /** An fsync holds up to five open files. This gives all fsyncs together a third of the descriptor limit. */
@@ -68,6 +73,9 @@ export interface StorageEnvironment {
   readonly files: OpenFiles
   readonly indexMemory: IndexMemory
   readonly tailCache: TailCache
+  /** null if every write goes through the page cache. */
+  readonly direct: DirectIo | null
+  readonly deferralBuffers: DeferralBuffers
   readonly reads: ReadPolicy
   /** Separate queues, because a search by time may read a gigabyte and must not delay a fetch's index load. */
   readonly indexLoads: CoroutineQueue
@@ -96,12 +104,15 @@ export function createStorageEnvironment(
   const options = { ...defaultStorageOptions, ...overrides }
   const affordableSyncs = Math.ceil((host.descriptors?.limit ?? Number.POSITIVE_INFINITY) / DESCRIPTORS_PER_SYNC)
   const commits = new GroupCommit(host.timers, Math.min(options.maxConcurrentSyncs, affordableSyncs))
+  const direct = options.usesDirectIo ? (host.disk.direct ?? null) : null
   return {
     host,
     options,
     files: new OpenFiles(options.maxOpenFiles),
     indexMemory: new IndexMemory(options.indexMemorySize),
     tailCache: new TailCache(options.tailCacheSize),
+    direct,
+    deferralBuffers: new DeferralBuffers(direct),
     reads: new ReadPolicy(host),
     indexLoads: new CoroutineQueue(host),
     timeSearches: new CoroutineQueue(host),

@@ -22,7 +22,6 @@ import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
-import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Tail } from '../read/tail-cache.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -88,8 +87,6 @@ export class LogSync implements Syncable, JournaledLog {
   #entries: EntriesInFlight | null = null
   /** A background fsync is due: the log must stop depending on the journal, or an fsync has to be retried. */
   #isOwnFileDue = false
-  /** Bytes written since the last fsync of the log's own files started. */
-  #unsyncedSize = 0
   #lastWriteSize = 0
   #awaitedCountAtLastSync: number
   #run: SyncRun | null = null
@@ -140,7 +137,6 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   written(segment: Segment, size: number): void {
-    this.#unsyncedSize += size
     this.#lastWriteSize = size
     this.#unsynced.addSegment(segment)
   }
@@ -221,7 +217,7 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   get #isWriteBehindDue(): boolean {
-    if (this.#unsyncedSize < WRITE_BEHIND_SIZE) return false
+    if (this.#log.writing.output.dirtySize < WRITE_BEHIND_SIZE) return false
     return this.#environment.commits.awaitedCount - this.#awaitedCountAtLastSync >= WRITE_BEHIND_AFTER_SYNCS
   }
 
@@ -276,11 +272,10 @@ export class LogSync implements Syncable, JournaledLog {
     return this.#entries?.nextOffset(this.#durableEndOffset) ?? this.#durableEndOffset
   }
 
-  /** Where a write of `size` bytes may be deferred; null unless it is likely to become durable through the journal. */
-  deferralBuffersFor(size: number): DeferralBuffers | null {
+  /** Whether a write of `size` bytes is likely to become durable through the journal. */
+  expectsJournal(size: number): boolean {
     const journal = this.#journal
-    if (this.#entries === null || journal?.state !== 'open' || size > journal.entrySizeLimit) return null
-    return journal.deferralBuffers
+    return this.#entries !== null && journal?.state === 'open' && size <= journal.entrySizeLimit
   }
 
   /** The size of the log's next journal entry, or NOT_JOURNALED. An idle journal counts the call as missed fsyncs. */
@@ -383,7 +378,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#unsynced = new Unsynced(covered.directory)
     this.#hasRolledSegment = false
     this.#isOwnFileDue = false
-    this.#unsyncedSize = 0
+    writing.output.dirtySize = 0
     this.#awaitedCountAtLastSync = this.#environment.commits.awaitedCount
     let sidePaths = covered.paths
     for (const segment of segments) {

@@ -68,29 +68,49 @@ export class SyncRun {
   start(): void {
     // One extra count until all fsyncs have started, because the last completion starts the next phase.
     this.#pendingCount = 1
-    for (const segment of this.covered.segments) this.#syncSegment(segment)
+    for (const segment of this.covered.segments) this.#syncSegment(segment, segment.output.deferred?.end ?? 0)
     for (const path of this.sidePaths) this.#syncPath(path)
     if (this.#epochs !== null) this.#syncPath(this.#epochs.path)
     this.#onEnded(null)
   }
 
-  #syncSegment(segment: Segment): void {
-    const file = this.#writeDeferred(segment) ? this.#segmentFile(segment) : null
+  /** The deferred bytes below `end` are written first. That takes at most the direct write in flight and one more. */
+  #syncSegment(segment: Segment, end: number): void {
+    if (!this.#writeDeferred(segment, end)) return
+    if (segment.output.direct?.isWriting) {
+      this.#syncAfterWrite(segment, end)
+      return
+    }
+    const file = this.#segmentFile(segment)
     if (file === null) return
+    segment.output.dirtySize = 0
     segment.pin()
     this.#pinned.push(segment)
     this.#pendingCount++
     file.sync(this.#onEnded)
   }
 
+  #syncAfterWrite(segment: Segment, end: number): void {
+    this.#pendingCount++
+    segment.output.direct!.afterWrite(() => {
+      // The log was closed or emptied meanwhile. Without this fsync, the run makes no record durable.
+      if (segment.isReleased) this.cap(0)
+      else this.#syncSegment(segment, end)
+      this.#onEnded(null)
+    })
+  }
+
   /**
    * Bytes that cannot be written stay in memory, so the run is retried unless the disk is broken. A run with a rolled
    * segment may spend the reserve on them: retention cannot free a full disk of that segment until the run succeeds.
    */
-  #writeDeferred(segment: Segment): boolean {
+  #writeDeferred({ output, directory }: Segment, end: number): boolean {
+    const write = (): void => {
+      if (!output.direct?.isWriting && !output.startDirect(1, end)) output.writeDeferredUpTo(end)
+    }
     try {
-      if (this.covered.segments.length === 1) segment.writeDeferred()
-      else this.#space.spendOn(parentOf(segment.directory), 'segment', () => segment.writeDeferred())
+      if (this.covered.segments.length === 1) write()
+      else this.#space.spendOn(parentOf(directory), 'segment', write)
       return true
     } catch (error) {
       if (!(error instanceof DiskError)) throw error

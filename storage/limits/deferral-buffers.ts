@@ -1,30 +1,56 @@
-// The memory for the deferred writes of one log directory (storage/segment/deferred-bytes.ts). A log that gets no
-// buffer writes at once.
+// The memory for the deferred writes of all logs (storage/segment/deferred-bytes.ts). A log that gets no buffer writes
+// at once. Sizes are counted in the disk's blocks, so that a simulated disk with tiny blocks reaches every limit.
 
-import type { Host } from '../../host/host.ts'
-import { release } from '../../host/memory/slab.ts'
+import type { DirectIo } from '../../host/disk.ts'
 
-/** Larger writes cost no less per byte. */
-const BUFFER_SIZE = 128 * 1024
-const MAX_BUFFERS = 64
+const DEFAULT_BLOCK_SIZE = 4096
+/** 128 KiB. Larger writes to the page cache cost no less per byte, and smaller direct writes cost more than those. */
+const BLOCKS_PER_BUFFER = 32
+const BUFFERS_PER_ALLOCATION = 32
+/** 32 MiB: a dozen logs can each collect one direct write while another is in flight. */
+const MAX_ALIGNED_BUFFERS = 256
+const MAX_PLAIN_BUFFERS = 64
 
 export class DeferralBuffers {
-  readonly #host: Host
+  readonly blockSize: number
+  readonly bufferSize: number
+  #direct: DirectIo | null
+  readonly #free: Uint8Array[] = []
   #count = 0
 
-  constructor(host: Host) {
-    this.#host = host
+  constructor(direct: DirectIo | null) {
+    this.#direct = direct
+    this.blockSize = direct?.blockSize ?? DEFAULT_BLOCK_SIZE
+    this.bufferSize = BLOCKS_PER_BUFFER * this.blockSize
   }
 
-  /** Returns null if the write of `size` bytes cannot be deferred. */
-  take(size: number): Uint8Array | null {
-    if (this.#count === MAX_BUFFERS || size > BUFFER_SIZE) return null
-    this.#count++
-    return this.#host.slabs.take(BUFFER_SIZE)
+  /** All buffers can be the source of a direct write. */
+  get areAligned(): boolean {
+    return this.#direct !== null
+  }
+
+  get usedCount(): number {
+    return this.#count - this.#free.length
+  }
+
+  /** Adds `count` buffers to `target`, or adds none and returns false. */
+  take(count: number, target: Uint8Array[]): boolean {
+    if (this.usedCount + count > (this.areAligned ? MAX_ALIGNED_BUFFERS : MAX_PLAIN_BUFFERS)) return false
+    while (this.#free.length < count) this.#allocate()
+    for (let index = 0; index < count; index++) target.push(this.#free.pop()!)
+    return true
   }
 
   giveBack(buffer: Uint8Array): void {
-    this.#count--
-    release(buffer)
+    this.#free.push(buffer)
+  }
+
+  #allocate(): void {
+    const { bufferSize } = this
+    const aligned = this.#direct?.allocate(BUFFERS_PER_ALLOCATION * bufferSize) ?? null
+    if (aligned === null) this.#direct = null
+    const memory = aligned ?? new Uint8Array(bufferSize)
+    for (let end = memory.length; end > 0; end -= bufferSize) this.#free.push(memory.subarray(end - bufferSize, end))
+    this.#count += memory.length / bufferSize
   }
 }

@@ -42,6 +42,8 @@ import type { LoadedLog } from './recovery.ts'
 import { SegmentList } from './segment-list.ts'
 
 const MAX_JITTER_MS = 0xffffffff
+/** A reader that lags behind a busy log fetches far more often than this. */
+const KEEP_CACHED_MS = 2000
 
 /** A segment that has no file yet, and the function that writes the producer snapshot at its base offset. */
 interface PendingSegment {
@@ -83,8 +85,10 @@ export class LocalLog implements SyncedLog {
   #hasDirectory: boolean
   #hasTopicId: boolean
   #rollJitterMs = 0
-  /** Where the deferred records begin, if there are any. */
+  /** No record below this offset is deferred. */
   #deferredFromOffset = 0
+  /** Until this monotonic time the log is written through the page cache, where a lagging reader will look for it. */
+  #keepCachedUntilMs = 0
   #isAbandoned = false
   #segmentList: SegmentList | null = null
   /** The suffix of `segments` that has no files yet, oldest first. */
@@ -280,14 +284,30 @@ export class LocalLog implements SyncedLog {
     this.writtenEndOffset = this.#pendingSegments[0]?.segment.baseOffset ?? this.logEndOffset
   }
 
+  noteFileRead(): void {
+    this.tail.noteMiss()
+    this.#keepCachedUntilMs = Math.floor(this.#environment.host.clock.monotonic()) + KEEP_CACHED_MS
+  }
+
+  #bypassesCache(nowMs: number): boolean {
+    return nowMs >= this.#keepCachedUntilMs && this.active.output.allowsDirect
+  }
+
+  /** So many bytes are on their way to the file that a direct write is likely to take them. */
+  expectsDirect(nowMs: number): boolean {
+    const { output, unwrittenSize } = this.active
+    const size = unwrittenSize + (output.deferred?.size ?? 0)
+    return 2 * size >= this.#environment.deferralBuffers.bufferSize && this.#bypassesCache(nowMs)
+  }
+
   /** As `write`, but the bytes stay in memory. Returns false if they must be written now. */
-  defer(): boolean {
+  defer(nowMs: number): boolean {
     const { active, undeferredEndOffset } = this
     const size = active.unwrittenSize
     // The first write creates the files, and a roll needs them complete.
     if (size === 0 || active.writtenSize === 0 || this.#pendingSegments.length > 0) return false
-    const buffers = this.sync.deferralBuffersFor(size)
-    if (buffers === null || !active.deferPending(buffers)) return false
+    if (!this.sync.expectsJournal(size) && !this.expectsDirect(nowMs)) return false
+    if (!active.deferPending(this.#bypassesCache(nowMs))) return false
     this.#deferredFromOffset = undeferredEndOffset
     this.sync.written(active, size)
     this.writtenEndOffset = this.logEndOffset

@@ -57,6 +57,8 @@ export interface ReadableLog extends RepairedLog {
   readonly logEndOffset: number
   /** Grows with each truncation or rollback: a read in flight then returns nothing. */
   readonly truncationCount: number
+  /** A reader has missed the tail cache. */
+  noteFileRead(): void
 }
 
 export interface ReadMode {
@@ -103,7 +105,7 @@ export function readLog(
     readTail(log.tail, offset, maxSize, bound, minOneBatch, done)
     return
   }
-  log.tail.noteMiss()
+  log.noteFileRead()
   const segment = log.segments[segmentIndexFor(log.segments, offset)]!
   // The log is closed.
   if (segment.isReleased) {
@@ -190,7 +192,7 @@ export function sendPart(
 ): boolean {
   const bound = Math.min(endOffset, log.writtenEndOffset)
   if (offset < logStartOffset || offset >= Math.min(bound, log.tail.startOffset)) return false
-  log.tail.noteMiss()
+  log.noteFileRead()
   const found = partAt(given, log, offset, maxSize, bound, isCommitted)
   if (found !== null) done(ErrorCode.NONE, [found.part], found.part.length, found.nextOffset)
   return found !== null
@@ -282,7 +284,7 @@ function startCold(cold: ColdRead, place: ReadPolicy, onRead: () => void, onErro
     // Truncated, deleted or closed since the last piece was read: the next fetch finds out what became of the offset.
     if (cold.isAtEnd || segment.isReleased) break
     const target = cold.target()
-    if (!place.isLoop(segment, target.length)) {
+    if (segment.isUncached(cold.position, target.length) || !place.isLoop(segment, target.length)) {
       readInPool(cold, target, place, onRead, onError)
       return
     }
@@ -313,6 +315,7 @@ function readInPool(
       return
     }
     place.readInPool(segment, readSize, startMs)
+    segment.noteRead(cold.position, readSize)
     let isComplete = false
     try {
       isComplete = cold.absorb(readSize)

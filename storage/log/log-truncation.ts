@@ -18,6 +18,8 @@ export function* truncatingTo(log: LogState, wantedOffset: number, beforeCut: ()
   if (offset >= local.logEndOffset || log.isOffline) return
   log.gate.finishRollback()
   log.writeNow()
+  // An fsync between the steps must not start a direct write of bytes that are about to be cut.
+  local.active.output.cancelDirect()
   local.checkNotWriting()
   yield* truncating(log, offset, cutting(log, offset, beforeCut))
 }

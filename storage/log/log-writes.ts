@@ -18,13 +18,16 @@
 // the same position itself, which supersedes the write in the pool. What the pool may still write cannot be truncated:
 // a truncation is refused meanwhile, and a rollback only hides the records until the write completes.
 //
-// A busy log whose appends go to the journal defers its writes until its buffer is full, or for MAX_DEFERRAL_MS.
+// A busy log whose appends wait for the journal or an fsync defers its writes. It writes them directly, a step at a
+// time (storage/segment/direct-writer.ts). What is too little for that after MAX_DEFERRAL_MS goes to the page cache.
 
 import type { CoalescedLog, WriteCoalescer } from '../durability/commit/write-coalescer.ts'
 import type { LocalLog } from './local-log.ts'
 
 /** Also the longest pause between the writes of a log that counts as busy. */
 const MAX_DEFERRAL_MS = 100
+/** The buffers of a direct write that nobody waits for: 1 MiB. A quarter of that costs a tenth of the throughput. */
+const STEP_BUFFER_COUNT = 8
 
 export interface WrittenLog {
   /** The log is neither closed nor offline, and no rollback is pending. */
@@ -55,6 +58,9 @@ export class LogWrites implements CoalescedLog {
   #busyUntilMs = 0
   /** `timed`: a timer will make it `due`, and the next turn then writes what is deferred. */
   #deferral: 'none' | 'timed' | 'due' = 'none'
+  /** The end position of the bytes that were deferred when the timer was set. */
+  #timedEnd = 0
+  #awaitsDirect = false
 
   constructor(writer: WriteCoalescer, local: LocalLog, log: WrittenLog) {
     this.#writer = writer
@@ -96,12 +102,7 @@ export class LogWrites implements CoalescedLog {
       }
     }
     try {
-      if (this.#isLeftToPool()) return
-      const startMs = this.#writer.policy.now()
-      if (!this.#defer(startMs)) {
-        this.#local.write()
-        this.#writer.policy.wroteInLoop(startMs)
-      }
+      if (!this.#write()) return
     } catch (error) {
       this.#failed(error)
       return
@@ -110,20 +111,57 @@ export class LogWrites implements CoalescedLog {
     this.#log.written()
   }
 
+  /** Returns false if the bytes stay unwritten until the thread pool has done its work. Throws DiskError. */
+  #write(): boolean {
+    const local = this.#local
+    const nowMs = this.#writer.policy.now()
+    // A direct write does not block the event loop, however slow the disk is.
+    const defersFirst = !this.#isQueued && local.expectsDirect(nowMs)
+    if (defersFirst && this.#defer(nowMs)) return true
+    if (this.#isLeftToPool()) return false
+    if (!defersFirst && this.#defer(nowMs)) return true
+    if (this.#waitsForDirect()) return false
+    if (this.#deferral === 'due') this.#deferral = 'none'
+    local.write()
+    this.#writer.policy.wroteInLoop(nowMs)
+    return true
+  }
+
+  /** Returns false if the unwritten and the deferred bytes must go to the page cache now. Throws DiskError. */
   #defer(nowMs: number): boolean {
+    const local = this.#local
     const isBusy = nowMs < this.#busyUntilMs
     this.#busyUntilMs = Math.floor(nowMs) + MAX_DEFERRAL_MS
+    if (!isBusy || !this.#log.mayDefer(nowMs)) return false
+    const { output } = local.writing
     if (this.#deferral === 'due') {
+      const isOverdue = output.deferred !== null && output.deferred.position < this.#timedEnd
+      if (isOverdue && !output.direct?.isWriting && !output.startDirect(1)) return false
       this.#deferral = 'none'
-      return false
     }
-    if (!isBusy || !this.#log.mayDefer(nowMs) || !this.#local.defer()) return false
+    // The step starts before the new bytes count as written, so that an error rolls them back.
+    output.startDirect(STEP_BUFFER_COUNT)
+    if (local.hasUnwritten ? !local.defer(nowMs) : output.deferred === null) return false
     if (this.#deferral === 'none') this.#writeDeferredLater()
+    return true
+  }
+
+  /** Whether a direct write is in flight. The log then gets another turn after it. */
+  #waitsForDirect(): boolean {
+    const { direct } = this.#local.writing.output
+    if (!direct?.isWriting) return false
+    if (this.#awaitsDirect) return true
+    this.#awaitsDirect = true
+    direct.afterWrite(() => {
+      this.#awaitsDirect = false
+      this.#writeAtEndOfTurn()
+    })
     return true
   }
 
   #writeDeferredLater(): void {
     this.#deferral = 'timed'
+    this.#timedEnd = this.#local.writing.writtenSize
     this.#local.environment.host.timers.after(MAX_DEFERRAL_MS, () => {
       this.#deferral = 'due'
       this.#writeAtEndOfTurn()
@@ -134,7 +172,7 @@ export class LogWrites implements CoalescedLog {
   #isLeftToPool(): boolean {
     const { isWriting, unwrittenSize } = this.#local
     if (unwrittenSize === 0) return false
-    if (isWriting || this.#isQueued) return true
+    if (this.#waitsForDirect() || isWriting || this.#isQueued) return true
     if (this.#local.spendsReserve || !this.#writer.policy.isPool(unwrittenSize)) return false
     this.#isQueued = true
     this.#writer.queue(this)
@@ -150,7 +188,7 @@ export class LogWrites implements CoalescedLog {
     }
     const { isWriting, unwrittenSize } = this.#local
     this.#charge(unwrittenSize)
-    if (isWriting) return false
+    if (this.#waitsForDirect() || isWriting) return false
     if (unwrittenSize === 0) {
       // A caller that needed the file complete has written the bytes while they were queued.
       this.#notifyAtEndOfTurn()

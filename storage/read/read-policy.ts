@@ -10,7 +10,7 @@
 // Readers move forward to data that was written later, which is normally cached too. If it has been evicted, the event
 // loop blocks for one or two reads. A fetch of many partitions gets about one read per turn on the event loop; the rest
 // go to the pool, which reads while the loop sends. File parts (segment-part.ts) are always read on the event loop, as
-// they are sent.
+// they are sent. Bytes that were written past the page cache are first read by the pool, whatever this policy says.
 
 import type { Clock, Timers } from '../../host/host.ts'
 

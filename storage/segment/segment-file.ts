@@ -1,14 +1,13 @@
 // The handle of a segment's .log file. It is opened on demand and counts against the broker's limit of open files,
 // which may close it at any time unless it is pinned. It also keeps the file's deferred bytes (deferred-bytes.ts),
-// which outlive the handle and go before every append.
+// which outlive the handle and go before every append, unless direct-writer.ts has written them by then.
 
 import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
-import { release, retain } from '../../host/memory/slab.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
-import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import type { FileHolder } from '../limits/open-files.ts'
 import { DeferredBytes, DeferredView, type DeferringFile } from './deferred-bytes.ts'
+import { DirectWriter } from './direct-writer.ts'
 
 /** A busy log checks its file this often, and not at every write: the check is a system call. */
 const FILE_CHECK_MS = 2
@@ -18,7 +17,8 @@ interface NamedSegment {
 }
 
 export class SegmentFile implements FileHolder, DeferringFile {
-  deferred: DeferredBytes | null = null
+  /** Bytes appended through the page cache. Whoever starts an fsync resets it. */
+  dirtySize = 0
   readonly #environment: StorageEnvironment
   readonly #segment: NamedSegment
   #file: DiskFile | null = null
@@ -27,6 +27,12 @@ export class SegmentFile implements FileHolder, DeferringFile {
   #pins = 0
   #whenUnpinned: (() => void) | null = null
   #nextCheckMs = 0
+  #deferred: DeferredBytes | null = null
+  /** The log wants the deferred bytes to bypass the page cache. */
+  #isDirectWanted = false
+  #direct: DirectWriter | null = null
+  /** A write through the page cache is in the thread pool. */
+  #isAppending = false
 
   constructor(environment: StorageEnvironment, segment: NamedSegment) {
     this.#environment = environment
@@ -36,6 +42,20 @@ export class SegmentFile implements FileHolder, DeferringFile {
   /** The file has been deleted or replaced, or the log closed. It must not be opened again. */
   get isReleased(): boolean {
     return this.#isReleased
+  }
+
+  get deferred(): DeferredBytes | null {
+    if (this.#deferred?.size === 0) this.#deferred = null
+    return this.#deferred
+  }
+
+  /** null until the first direct write. */
+  get direct(): DirectWriter | null {
+    return this.#direct
+  }
+
+  get allowsDirect(): boolean {
+    return this.#environment.deferralBuffers.areAligned && this.#direct?.isOff !== true
   }
 
   get isOpen(): boolean {
@@ -89,63 +109,105 @@ export class SegmentFile implements FileHolder, DeferringFile {
     if (isDue) this.#nextCheckMs = Math.floor(nowMs) + FILE_CHECK_MS
   }
 
-  /** Writes the deferred bytes and then `chunks`, which begin at `position`. Throws DiskError. */
+  /** Writes the bytes that are deferred below `position`, and then `chunks`, which begin there. Throws DiskError. */
   appendSync(chunks: readonly Uint8Array[], position: number): void {
+    this.#direct?.supersede()
     const { deferred } = this
-    const start = deferred?.position ?? position
-    this.#handle(true).writeSync(deferred === null ? chunks : [deferred.bytes, ...chunks], start)
-    this.#dropDeferred()
+    this.#handle(true).writeSync(this.#toPageCache(chunks, position), deferred?.position ?? position)
+    deferred?.dropUpTo(position)
   }
 
-  /** As `appendSync`, in the thread pool. Nothing may be deferred until `done`. */
+  /** As `appendSync`, in the thread pool. No direct write may be in flight, and nothing be deferred until `done`. */
   append(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
     const file = this.#handle(true)
-    if (this.deferred === null) {
-      file.write(chunks, position, done)
-      return
-    }
-    const { bytes, position: start } = this.deferred
+    const { deferred } = this
     // The event loop may write and drop the deferred bytes meanwhile.
-    retain(bytes)
-    file.write([bytes, ...chunks], start, (error) => {
-      release(bytes)
-      if (error === null) this.#dropDeferred()
+    deferred?.pin()
+    this.#isAppending = true
+    file.write(this.#toPageCache(chunks, position), deferred?.position ?? position, (error) => {
+      this.#isAppending = false
+      if (error === null) deferred?.dropUpTo(position)
+      deferred?.unpin()
       done(error)
     })
+  }
+
+  /** Puts the deferred bytes before the chunks, and counts both as dirty. */
+  #toPageCache(chunks: readonly Uint8Array[], position: number): readonly Uint8Array[] {
+    const all = this.deferred?.chunksUpTo(position).concat(chunks) ?? chunks
+    for (const chunk of all) this.dirtySize += chunk.length
+    return all
   }
 
   /**
    * Keeps `size` bytes in memory instead of appending them at `position`. Returns false if there is no room. Throws
    * DiskError as `checkIntact` does, because recovery cannot replay the journal behind a hole.
    */
-  defer(chunks: readonly Uint8Array[], size: number, position: number, buffers: DeferralBuffers): boolean {
+  defer(chunks: readonly Uint8Array[], size: number, position: number, isDirect: boolean): boolean {
     this.checkIntact(position)
-    if (this.deferred === null) {
-      const buffer = buffers.take(size)
-      if (buffer === null) return false
-      this.deferred = new DeferredBytes(buffers, buffer, position)
-    }
-    return this.deferred.add(chunks, size)
+    const { deferralBuffers } = this.#environment
+    this.#isDirectWanted = isDirect
+    this.#deferred = this.deferred ?? new DeferredBytes(deferralBuffers, position)
+    return (isDirect || this.#deferred.size + size <= deferralBuffers.bufferSize) && this.#deferred.add(chunks, size)
   }
 
-  /** Throws DiskError, and the bytes then stay deferred unless the file is damaged. */
+  /**
+   * Starts a direct write of all whole deferred blocks, if the bytes below `upTo` fill `bufferCount` buffers. Returns
+   * whether it has. Throws DiskError.
+   */
+  startDirect(bufferCount: number, upTo = Number.POSITIVE_INFINITY): boolean {
+    const { deferred } = this
+    const { blockSize, bufferSize } = this.#environment.deferralBuffers
+    if (deferred === null || Math.min(upTo, deferred.end) - deferred.position < bufferCount * bufferSize) return false
+    if (!this.#isDirectWanted || !this.allowsDirect || this.#isAppending || this.#direct?.isWriting) return false
+    this.checkIntact(deferred.end)
+    const file = this.#handle(true)
+    this.#direct ??= new DirectWriter(this.#environment.host.logger)
+    // After a failed write, the file may already have some of the blocks.
+    if (file.size() !== deferred.position || !this.#direct.open(file)) return false
+    this.writeDeferredUpTo(deferred.position)
+    this.pin()
+    this.#direct.start(deferred, deferred.end - (deferred.end % blockSize))
+    this.#direct.afterWrite(() => this.unpin())
+    return true
+  }
+
+  /**
+   * Writes the deferred bytes below `position` through the page cache, with the rest of their last block. Throws
+   * DiskError, and the bytes then stay deferred unless the file is damaged.
+   */
+  writeDeferredUpTo(position: number): void {
+    const { deferred } = this
+    if (deferred === null) return
+    const { blockSize } = this.#environment.deferralBuffers
+    const end = Math.min(deferred.end, Math.ceil(position / blockSize) * blockSize)
+    if (end <= deferred.position) return
+    this.checkIntact(deferred.end)
+    this.appendSync([], end)
+  }
+
+  /** As `writeDeferredUpTo`, for all bytes. Only a segment that goes on deferring keeps its second descriptor. */
   writeDeferred(): void {
-    if (this.deferred === null) return
-    this.checkIntact(this.deferred.end)
-    this.appendSync([], this.deferred.end)
+    this.writeDeferredUpTo(Number.POSITIVE_INFINITY)
+    this.#direct?.close()
   }
 
   #dropDeferred(): void {
-    this.deferred?.release()
-    this.deferred = null
+    this.#deferred?.dropUpTo(this.#deferred.end)
   }
 
-  /** Removes the bytes from `size` on, deferred or not. Throws DiskError. */
+  /** Removes the bytes from `size` on, deferred or not. None of them may be in flight. Throws DiskError. */
   truncate(size: number): void {
     const file = this.#handle(false)
     if (file.size() > size) file.truncate(size)
-    if (this.deferred !== null && size > this.deferred.position) this.deferred.cut(size)
+    const { deferred } = this
+    if (deferred !== null && size > deferred.position) deferred.end = Math.min(deferred.end, size)
     else this.#dropDeferred()
+  }
+
+  /** The bytes that are deferred at present will go through the page cache, unless they are in flight. */
+  cancelDirect(): void {
+    this.#isDirectWanted = false
   }
 
   pin(): void {
@@ -163,6 +225,7 @@ export class SegmentFile implements FileHolder, DeferringFile {
   /** Returns false if the file is pinned. */
   closeFile(): boolean {
     if (this.#pins > 0) return false
+    this.#direct?.close()
     this.#file?.close()
     this.#file = null
     return true
@@ -191,6 +254,7 @@ export class SegmentFile implements FileHolder, DeferringFile {
   abandon(): void {
     this.#isReleased = true
     this.#dropDeferred()
+    this.#direct?.close()
     this.#file?.close()
     this.#file = null
     this.#environment.files.forget(this)

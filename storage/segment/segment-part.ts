@@ -54,7 +54,7 @@ export function partFrom(
   // A part is sent without being verified, so it covers only what this run has written or scanned.
   if (position < segment.inheritedSize || segment.damage.length > 0 || !index.isLoaded) return null
   const end = index.positionAtOrBefore(Math.min(position + maxSize, index.lookup(bound)))
-  if (end - position < MIN_PART_SIZE) return null
+  if (end - position < MIN_PART_SIZE || segment.isUncached(position, end - position + header.length)) return null
   // The index may be damaged, so the position that it gives is verified.
   const startMs = reading.reads.now()
   const readSize = segment.file().readSync(header, end)
@@ -128,7 +128,7 @@ class SegmentPart implements FilePart, SegmentObserver {
   #readNow(): Uint8Array | null {
     const { host, reads } = this.#reading
     const size = this.#nextSize
-    if (!reads.isQuick(this.#segment)) {
+    if (!reads.isQuick(this.#segment) || this.#segment.isUncached(this.#position, size)) {
       this.#readInPool(size, false)
       return null
     }

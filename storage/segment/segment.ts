@@ -3,7 +3,7 @@
 //
 //   segment-file.ts    the file handle          segment-indexes.ts      the three indexes
 //   write-buffer.ts    unwritten bytes          segment-timestamps.ts   first and highest timestamp
-//   deferred-bytes.ts  written bytes in memory
+//   deferred-bytes.ts  written bytes in memory  direct-writer.ts        writes past the page cache
 //
 // Indexes, size and file handle are loaded on demand, so a segment that nobody reads costs little memory and no I/O.
 
@@ -12,7 +12,6 @@ import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, segmentFileName } from '../file-names.ts'
-import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import { ReadPositions } from './read-positions.ts'
 import type { Damage } from './segment-damage.ts'
 import { SegmentFile } from './segment-file.ts'
@@ -32,6 +31,11 @@ export interface SegmentObserver {
   /** The bytes from `size` on are gone. */
   onCut(size: number): void
 }
+
+type SegmentOutput = Pick<
+  SegmentFile,
+  'deferred' | 'direct' | 'dirtySize' | 'allowsDirect' | 'startDirect' | 'cancelDirect' | 'writeDeferredUpTo'
+>
 
 export class Segment {
   readonly baseOffset: number
@@ -164,9 +168,9 @@ export class Segment {
     this.#bytesSinceIndexEntry += size
   }
 
-  /** A write is in flight in the thread pool: until it completes, nothing above writtenSize may be truncated. */
+  /** A write is in flight in the thread pool: until it completes, nothing may be truncated. */
   get isWriting(): boolean {
-    return this.#buffer.isWriting
+    return this.#buffer.isWriting || this.#file.direct?.isWriting === true
   }
 
   /** Some appended bytes are not known to be in the file, or a failed write may have left bytes there. */
@@ -180,8 +184,13 @@ export class Segment {
   }
 
   /** Counts the unwritten bytes as written, but keeps them in memory. Returns false if they must be written now. */
-  deferPending(buffers: DeferralBuffers): boolean {
-    return this.#buffer.defer(this.#file, this.writtenSize, buffers)
+  deferPending(isDirect: boolean): boolean {
+    return this.#buffer.defer(this.#file, this.writtenSize, isDirect)
+  }
+
+  /** The way of the written bytes to the disk. */
+  get output(): SegmentOutput {
+    return this.#file
   }
 
   /** Some bytes that count as written are not in the file yet. Every write of later bytes includes them. */
@@ -272,6 +281,16 @@ export class Segment {
 
   unpin(): void {
     this.#file.unpin()
+  }
+
+  /** Some of the bytes have bypassed the page cache, so a read of them would wait for the device. */
+  isUncached(position: number, size: number): boolean {
+    return this.#file.direct?.isUncached(position, position + size) === true
+  }
+
+  /** A read has brought the bytes into the page cache. */
+  noteRead(position: number, size: number): void {
+    this.#file.direct?.noteRead(position, Math.min(position + size, this.#file.deferred?.position ?? this.size))
   }
 
   /** A position at or before the batch that holds `offset`. */

@@ -5,7 +5,6 @@
 
 import type { DiskError } from '../../host/disk.ts'
 import { releaseAll, retain } from '../../host/memory/slab.ts'
-import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 import type { SegmentFile } from './segment-file.ts'
 
 /** Shared by all empty buffers, and never modified. */
@@ -53,9 +52,9 @@ export class WriteBuffer {
   }
 
   /** Hands the pending bytes to the file without a write. Returns false if it has no room. Throws DiskError. */
-  defer(segmentFile: SegmentFile, position: number, buffers: DeferralBuffers): boolean {
+  defer(segmentFile: SegmentFile, position: number, isDirect: boolean): boolean {
     if (this.isTorn || this.isWriting) return false
-    if (!segmentFile.defer(this.#pending, this.#pendingSize, position, buffers)) return false
+    if (!segmentFile.defer(this.#pending, this.#pendingSize, position, isDirect)) return false
     this.dropPending()
     return true
   }

@@ -4,6 +4,7 @@
 import { Broker } from '../../broker/assembly/broker.ts'
 import type { PropertyValue } from '../../broker/assembly/options.ts'
 import { loadBalancer } from '../../broker/controller/balance/upkeep.ts'
+import type { DiskOptions } from '../../host/simulated/disk-options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { EtcdModel } from '../broker/controller/backends/etcd/model.ts'
@@ -21,6 +22,8 @@ export class SimulatedCluster {
   readonly etcd: EtcdModel | null
   /** By node id, as last started. */
   readonly brokers = new Map<number, Broker>()
+  /** For the machines that are not in use yet. */
+  diskOptions: DiskOptions = {}
   readonly #properties: Properties
   readonly #prefix: string
   readonly #started = new Set<number>()
@@ -55,7 +58,7 @@ export class SimulatedCluster {
   }
 
   node(id: number): SimulatedNode {
-    return this.simulation.node(this.machine(id))
+    return this.simulation.node(this.machine(id), { disk: this.diskOptions })
   }
 
   /** Begins a start without running the simulation. A machine that has run before is restarted with its disk. */

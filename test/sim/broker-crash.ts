@@ -5,6 +5,7 @@ import { strict as assert } from 'node:assert'
 import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
+import { directCounts, diskOfSeed } from './direct-io.ts'
 import { RecreatedTopic } from './recreated-topic.ts'
 import { Workload } from './workload.ts'
 
@@ -32,6 +33,8 @@ export interface BrokerCrashReport {
   readonly crashes: number
   readonly records: number
   readonly events: number
+  readonly directWrites: number
+  readonly directRecords: number
 }
 
 /** The files on which writes fail now and then. */
@@ -65,7 +68,10 @@ class BrokerCrashRun {
     this.#faultyFiles = faultyFiles
     const simulation = simulate(seed)
     this.#simulation = simulation
-    this.node = simulation.node('broker', { clockSkewMs: simulation.random.between(-1000, 1000) })
+    this.node = simulation.node('broker', {
+      clockSkewMs: simulation.random.between(-1000, 1000),
+      disk: diskOfSeed(seed),
+    })
     const hostOf = (name: string) => simulation.node(name).host
     const address = { host: 'broker', port: 9092 }
     this.#workload = new Workload(hostOf, address, simulation.random.fork(), sizes)
@@ -93,7 +99,7 @@ class BrokerCrashRun {
     await this.#simulation.runUntil(() => this.#workload.isDone, 120_000)
     const { records, givenUp } = await this.#simulation.complete(this.#workload.verify())
     assert.equal(givenUp, 0, 'every idempotent producer is told what became of its batches')
-    return { crashes, records, events: this.#simulation.eventCount }
+    return { crashes, records, events: this.#simulation.eventCount, ...directCounts([this.node]) }
   }
 
   /**

@@ -5,6 +5,7 @@ import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { type ChainReport, ChainWorkload } from './chain-workload.ts'
+import { diskOfSeed } from './direct-io.ts'
 
 const PROPERTIES = {
   listeners: 'PLAINTEXT://broker:9092',
@@ -26,7 +27,10 @@ export async function runTransactionCrash(
   onLog: (line: string) => void = () => {},
 ): Promise<TransactionCrashReport> {
   const simulation = simulate(seed)
-  const node = simulation.node('broker', { clockSkewMs: simulation.random.between(-1000, 1000) })
+  const node = simulation.node('broker', {
+    clockSkewMs: simulation.random.between(-1000, 1000),
+    disk: diskOfSeed(seed),
+  })
   try {
     return await run(simulation, node)
   } catch (error) {

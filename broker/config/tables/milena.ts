@@ -49,6 +49,9 @@ export const milenaConfigs = {
     min: 1048576,
     doc: 'Older name of milena.queued.max.response.bytes, which wins if both are set.',
   }),
+  'milena.direct.io.enable': boolean(true, {
+    doc: 'Whether the journal and busy logs with acks=all are written past the page cache, where Linux allows that.',
+  }),
   'milena.journal.size': int(67_108_864, {
     min: 0,
     doc: 'Bytes in each log directory for the journal, by which small appends with acks=all share one sync; 0: none.',

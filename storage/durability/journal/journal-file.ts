@@ -1,7 +1,8 @@
 // One of the journal's two files: its generation, its write position, and the logs that depend on it.
 
-import type { Disk, DiskCallback, DiskError, DiskFile } from '../../../host/disk.ts'
+import type { DirectFile, Disk, DiskCallback, DiskError, DiskFile } from '../../../host/disk.ts'
 import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal-layout.ts'
+import type { JournalRecord } from './journal-record.ts'
 
 /** Preallocation writes and fsyncs this much at a time, so that no other fsync waits long behind it. */
 const PART_SIZE = 1024 * 1024
@@ -26,6 +27,10 @@ export class JournalFile<Log> {
   #preallocator: DiskFile | null = null
   /** A separate handle for the second of two concurrent fsyncs, so that each of them sees a writeback error. */
   #secondHandle: DiskFile | null = null
+  /** undefined until it is needed, and null once the file system has refused. */
+  #direct: DirectFile | null | undefined
+  /** The latest generation whose head has been fsynced. */
+  #durableGeneration = 0
   #size = 0
   #isHeadDue = false
   /** The head marks the file's records as valid. */
@@ -115,6 +120,37 @@ export class JournalFile<Log> {
     this.#isInUse = false
   }
 
+  /**
+   * Makes the record durable with one direct write, in blocks that it shares with no other. Returns false if it needs
+   * `write` and `sync` instead, as the first of a generation does: only an fsync covers the head. Throws DiskError.
+   */
+  writeDirectly(record: JournalRecord, done: DiskCallback): boolean {
+    const { blockSize } = record
+    if (blockSize === 0 || this.#durableGeneration !== this.generation) return false
+    if (this.#direct === undefined) this.#direct = this.#open().openDirect?.('durable') ?? null
+    const position = Math.ceil(this.position / blockSize) * blockSize
+    const size = record.sizeInBlocks(this.position, position - this.position)
+    if (this.#direct === null || size === null) return false
+    this.position = position + size
+    const ended = (error: DiskError | null): void => {
+      if (error?.reason === 'denied') this.#closeDirect()
+      done(error)
+    }
+    this.#direct.write([record.finish(this.generation, this.salt, size)], position, this.#counted(ended))
+    return true
+  }
+
+  #closeDirect(): void {
+    this.#direct?.close()
+    this.#direct = null
+  }
+
+  /** The record for `write`. Direct writes evict pages, and Linux would read a page that is written only in part. */
+  bytesOf(record: JournalRecord): Uint8Array {
+    const size = this.#direct ? record.sizeInBlocks(this.position, 0) : null
+    return record.finish(this.generation, this.salt, size ?? undefined)
+  }
+
   /** Writes a record, and the head if the generation is new. Does not fsync. Throws DiskError. */
   write(record: Uint8Array): void {
     const { position } = this
@@ -140,7 +176,12 @@ export class JournalFile<Log> {
   /** `index` is 0 or 1, and must differ between concurrent fsyncs. */
   sync(index: number, done: DiskCallback): void {
     const file = index > 0 && this.#secondHandle !== null ? this.#secondHandle : this.#open()
-    file.sync(this.#counted(done))
+    const { generation } = this
+    const ended = (error: DiskError | null): void => {
+      if (error === null) this.#durableGeneration = generation
+      done(error)
+    }
+    file.sync(this.#counted(ended))
   }
 
   #counted(done: DiskCallback): DiskCallback {
@@ -220,6 +261,7 @@ export class JournalFile<Log> {
   close(): void {
     this.#isClosed = true
     this.#closePreallocator()
+    this.#closeDirect()
     this.#secondHandle?.close()
     this.#file?.close()
     this.#secondHandle = null

@@ -42,7 +42,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#files = files
     this.#preallocation = preallocation
     this.#journal = journal
-    this.#slots = [0, 1].map((index) => new WriteSlot(index, files.maxRecordSize, this))
+    this.#slots = [0, 1].map((index) => new WriteSlot(index, files.maxRecordSize, environment.direct, this))
   }
 
   /** There is room for a record, and no write has failed recently. */
@@ -118,21 +118,26 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#preallocation.resumeIfNeeded()
     const file = this.#files.current
     slot.occupy(file)
-    const policy = this.#environment.writer.policy
-    const bytes = slot.record.finish(file.generation, file.salt)
     try {
-      if (policy.isPool(bytes.length)) file.writeLater(bytes, (error) => this.#onWritten(slot, file, error))
-      else {
-        const startMs = policy.now()
-        file.write(bytes)
-        policy.wroteInLoop(startMs)
-        this.#onWritten(slot, file, null)
-      }
+      if (!file.writeDirectly(slot.record, slot.writtenDirectly)) this.#writeBuffered(slot, file)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#onWritten(slot, file, error)
     }
     this.schedule()
+  }
+
+  #writeBuffered(slot: WriteSlot<JournaledLog>, file: JournalFile<JournaledLog>): void {
+    const { policy } = this.#environment.writer
+    const bytes = file.bytesOf(slot.record)
+    if (policy.isPool(bytes.length)) {
+      file.writeLater(bytes, (error) => this.#onWritten(slot, file, error))
+      return
+    }
+    const startMs = policy.now()
+    file.write(bytes)
+    policy.wroteInLoop(startMs)
+    this.#onWritten(slot, file, null)
   }
 
   #onWritten(slot: WriteSlot<JournaledLog>, file: JournalFile<JournaledLog>, error: DiskError | null): void {

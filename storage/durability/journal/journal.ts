@@ -26,7 +26,6 @@
 import { DiskError } from '../../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
-import { DeferralBuffers } from '../../limits/deferral-buffers.ts'
 import type { JournalEntry } from './journal-contents.ts'
 import { JournalErasure } from './journal-erasure.ts'
 import { JournalFiles } from './journal-files.ts'
@@ -48,7 +47,6 @@ const MAX_ENTRY_SIZE = 96 * 1024
 export class Journal implements PreallocationOwner {
   /** The most bytes of one log in one record. */
   readonly maxEntrySize: number
-  readonly deferralBuffers: DeferralBuffers
   readonly #environment: StorageEnvironment
   readonly #onFailed: (error: DiskError) => void
   readonly #files: JournalFiles
@@ -76,7 +74,6 @@ export class Journal implements PreallocationOwner {
     this.#environment = environment
     this.#onFailed = onFailed
     this.#files = files
-    this.deferralBuffers = new DeferralBuffers(host)
     this.#preallocation = new JournalPreallocation(environment, files, this)
     this.#writer = new JournalWriter(environment, files, this.#preallocation, this)
     this.#erasure = new JournalErasure(host, files, wasCleanShutdown, () => this.#tryErase())

@@ -5,7 +5,7 @@
 // The journal has two slots. With one, an append that arrives during an fsync would first wait for that fsync, and
 // devices sync two records nearly as fast as one. A log may be in both records (entries-in-flight.ts).
 
-import type { DiskError } from '../../../host/disk.ts'
+import type { DirectIo, DiskError } from '../../../host/disk.ts'
 import type { Syncable } from '../commit/group-commit.ts'
 import type { JournalFile } from './journal-file.ts'
 import { JournalRecord } from './journal-record.ts'
@@ -30,12 +30,14 @@ export class WriteSlot<Log> implements Syncable {
   readonly #index: number
   readonly #owner: WriteSlotOwner<Log>
   readonly #recordSize: number
+  readonly #direct: DirectIo | null
   #record: JournalRecord | null = null
   #ended: ((slot: Syncable) => void) | null = null
   /** The file that receives the record, until the result is handled. */
   #file: JournalFile<Log> | null = null
 
-  constructor(index: number, recordSize: number, owner: WriteSlotOwner<Log>) {
+  constructor(index: number, recordSize: number, direct: DirectIo | null, owner: WriteSlotOwner<Log>) {
+    this.#direct = direct
     this.#index = index
     this.#recordSize = recordSize
     this.#owner = owner
@@ -43,7 +45,7 @@ export class WriteSlot<Log> implements Syncable {
 
   /** The record is empty when the owner's `start` is called. */
   get record(): JournalRecord {
-    this.#record ??= new JournalRecord(this.#recordSize)
+    this.#record ??= new JournalRecord(this.#recordSize, this.#direct)
     return this.#record
   }
 
@@ -67,6 +69,12 @@ export class WriteSlot<Log> implements Syncable {
     this.isWritten = error === null
     if (error === null) file.sync(this.#index, this.#end)
     else this.#end(error)
+  }
+
+  /** A direct write includes its fsync. An I/O error may come from either, so it counts as the worse of the two. */
+  readonly writtenDirectly = (error: DiskError | null): void => {
+    this.isWritten = error === null || error.reason === 'failed'
+    this.#end(error)
   }
 
   /** The record is durable, or has failed with `error`. */

@@ -6,6 +6,7 @@
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
+import { directCounts, diskOfSeed } from '../direct-io.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { absence } from './absence.ts'
@@ -153,6 +154,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     ...options.properties,
   }
   const cluster = new FaultyCluster(properties, seed, { etcdMembers })
+  cluster.diskOptions = diskOfSeed(seed)
   return withCluster(cluster, options.onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
@@ -192,6 +194,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         truncations,
         compactions,
         newCopies,
+        ...directCounts(cluster.nodeIds.map((id) => cluster.node(id))),
       }
       const verified = { ...workload.verify(logs), ...(await workload.conclude?.()) }
       return { [backend]: 1, ...injected, ...counts, ...verified, events: simulation.eventCount }

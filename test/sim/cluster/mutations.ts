@@ -1,6 +1,7 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
+import { DIRECT_MUTATIONS } from './direct-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
 import { MIRROR_MUTATIONS } from './mirror-mutations.ts'
 import { QUEUE_MUTATIONS } from './queue-mutations.ts'
@@ -190,6 +191,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['compacted'],
     faults: ['absence'],
   },
+  ...DIRECT_MUTATIONS,
   ...FENCING_MUTATIONS,
   ...CLOCK_MUTATIONS,
   ...RECOVERY_MUTATIONS,

@@ -1,9 +1,10 @@
-// Crashes under load: many logs, a small journal that is overwritten and erased often, two records in flight, and disk
-// faults.
+// Crashes under load: many logs, a small journal that is overwritten and erased often, two records in flight, direct
+// writes, and disk faults.
 //
 // SEED=n replays one seed; SEEDS=n runs that many.
 
 import t, { type Test } from 'tap'
+import { DiskError } from '../../../../host/disk.ts'
 import type { DiskOptions } from '../../../../host/simulated/disk-options.ts'
 import type { SimulatedNode } from '../../../../host/simulated/node.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
@@ -46,6 +47,7 @@ class Run {
     const { random } = this
     const [slowestSync, slowestWrite] = [random.pick([1, 20]), random.pick([0.1, 5, 100])]
     const disk: DiskOptions = { syncLatencyMs: [0.5, slowestSync], writeLatencyMs: [0.05, slowestWrite] }
+    disk.directBlockSize = random.pick([8, 8, 64, 1024])
     this.node = this.simulation.node('a', { disk })
     this.models = Array.from({ length: random.between(2, 24) }, () => ({ values: [], durableEndOffset: 0 }))
     this.#opened = this.#open()
@@ -54,6 +56,7 @@ class Run {
   #open(): ReturnType<typeof open> {
     const { random } = this
     return open(this.node, {
+      usesDirectIo: random.chance(0.8),
       journalConcurrentFromSize: random.pick([0, 0, 2000, 16_384]),
       journalSize: random.pick([16_384, 16_384, 32_768, 65_536, 262_144, 262_144, 0]),
       tailCacheSize: random.pick([10_000, 1 << 20]),
@@ -74,6 +77,8 @@ class Run {
     const segmentBytes = random.pick([30_000, 1_000_000])
     this.#logs = models.map((model, partition) => this.#openLog(model, partition, segmentBytes))
     if (random.chance(0.8)) await simulation.complete(this.#opened.directory.whenRecovered())
+    // A log that has just been read from its files does not write directly.
+    if (random.chance(0.6)) await simulation.run(2000)
     if (random.chance(0.5)) await this.#warmUp()
     const steps = random.pick([5, 50, 200])
     const faultAt = random.chance(0.5) ? random.below(steps) : -1
@@ -105,7 +110,7 @@ class Run {
     }
     model.values = found
     log.listener = {
-      mayDefer: () => true,
+      mayDefer: () => this.random.chance(0.95),
       onWritten() {},
       onDurable: () => {
         model.durableEndOffset = log.durableEndOffset
@@ -135,6 +140,7 @@ class Run {
     const { random, models } = this
     if (random.chance(0.03)) this.#opened.directory.checkpoint()
     if (random.chance(0.02)) this.#truncate()
+    if (random.chance(0.02) && !this.#isOffline) random.pick(this.#logs).roll()
     if (random.chance(0.03)) this.#deletePartition()
     for (let count = random.below(6); count > 0 && !this.#isOffline; count--) {
       // The first log is busy with small appends, so that it defers them and is often in both records.
@@ -168,7 +174,8 @@ class Run {
     const offset = random.below(model.values.length + 1)
     try {
       this.#logs[partition]!.truncateTo(offset)
-    } catch {
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
       // Expected: a pool write is in flight, the previous run's journal has no room, or a fault is injected.
       return
     }
@@ -201,7 +208,7 @@ class Run {
 
 t.setTimeout(3_600_000)
 t.test(`crashes, seeds ${firstSeed} to ${firstSeed + seedCount - 1}`, async (t) => {
-  const total = { replayed: 0, faults: 0, drains: 0 }
+  const total = { replayed: 0, faults: 0, drains: 0, directWrites: 0, directRecords: 0 }
   for (let seed = firstSeed; seed < firstSeed + seedCount && t.passing(); seed++) {
     const run = new Run(t, seed)
     for (let boot = 0; boot < 5 && t.passing(); boot++) {
@@ -211,6 +218,8 @@ t.test(`crashes, seeds ${firstSeed} to ${firstSeed + seedCount - 1}`, async (t) 
     total.replayed += run.replayed
     total.faults += run.faults
     total.drains += run.drains
+    total.directWrites += run.node.disk.directWriteCounts.plain
+    total.directRecords += run.node.disk.directWriteCounts.durable
   }
   t.ok(seedCount < 10 || Object.values(total).every((count) => count > 0), JSON.stringify(total))
 })

@@ -1,0 +1,170 @@
+// Direct writes of segments and of the journal. The simulated disk itself fails a test that misaligns a write, or that
+// touches the blocks of one in flight.
+
+import t from 'tap'
+import { OpenFile } from '../../../host/simulated/open-file.ts'
+import { simulate } from '../../../host/simulated/simulation.ts'
+import { append, losePower, open, record, valuesOf } from './journal/journaled-logs.ts'
+
+const segmentPath = '/data/topic-0/00000000000000000000.log'
+const LARGE = 300_000
+const listener = { mayDefer: () => true, onWritten() {}, onDurable() {}, onFailed() {} }
+
+/** A busy log with an open journal. A write in the thread pool takes 5 ms. */
+async function setUp(options = {}, { seed = 1, directBlockSize = 4096 } = {}) {
+  const simulation = simulate(seed)
+  const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [5, 5], directBlockSize } })
+  const opened = open(node, { journalSize: 8 << 20, ...options })
+  const log = opened.log(0)
+  await simulation.complete(opened.directory.whenRecovered())
+  log.listener = { ...listener }
+  const values: string[] = []
+  const add = async (size: number, waitMs = 20) => {
+    values.push(`${values.length}`)
+    append(log, values.at(-1), size)
+    await simulation.run(waitMs)
+  }
+  for (const waitMs of [1000, 1000, 20]) await add(0, waitMs)
+  const fileSize = () => node.disk.file(segmentPath).size
+  const recovered = () => {
+    losePower(node)
+    return valuesOf(open(node).log(0))
+  }
+  return {
+    ...opened,
+    openLog: opened.log,
+    simulation,
+    node,
+    log,
+    values,
+    add,
+    fileSize,
+    recovered,
+    counts: node.disk.directWriteCounts,
+  }
+}
+
+async function inFlight(seed = 1) {
+  const world = await setUp({}, { seed })
+  await world.add(LARGE, 1)
+  if (!world.log.segments[0].isWriting) throw new Error('no direct write is in flight')
+  return world
+}
+
+t.test('small appends take one journal write each, and reach the segment in steps without write-behind', async (t) => {
+  const { log, values, add, counts, fileSize, recovered } = await setUp()
+  const before = { records: counts.durable, recoveryPoint: log.recoveryPoint }
+  for (let count = 0; count < 80; count++) await add(30_000, 2)
+  t.same([counts.durable - before.records, counts.plain, log.recoveryPoint], [80, 2, before.recoveryPoint])
+  t.same([fileSize() % 4096, fileSize() < log.size], [0, true])
+  t.same(recovered(), values)
+})
+
+t.test('a large append is written once, and the fsync includes its last partial block', async (t) => {
+  const { log, values, add, counts, fileSize, recovered, environment } = await setUp()
+  const { durable } = counts
+  for (let count = 0; count < 20; count++) await add(LARGE)
+  t.same(counts, { plain: 20, durable })
+  t.same([fileSize(), log.recoveryPoint, environment.deferralBuffers.usedCount], [log.size, values.length, 0])
+  t.same(recovered(), values)
+})
+
+t.test('a torn write harms nothing that was durable', async (t) => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const { node, values } = await inFlight(seed)
+    node.crash()
+    node.restart()
+    t.same(valuesOf(open(node).log(0)), values.slice(0, 3), `seed ${seed}`)
+  }
+})
+
+t.test('an append with acks=1 waits for the write in flight, and then survives a kill -9', async (t) => {
+  const { simulation, node, log, values } = await inFlight()
+  log.listener.mayDefer = () => false
+  log.append(record('acks=1'), 1, 'client')
+  await simulation.run(1)
+  t.equal(log.writtenEndOffset, 4)
+  await simulation.runUntil(() => log.undeferredEndOffset === 5, 10)
+  node.kill()
+  node.restart()
+  t.same(valuesOf(open(node).log(0)), [...values, 'acks=1'])
+})
+
+t.test('a write in flight does not hold up a roll, a stop or a deletion', async (t) => {
+  const actions = {
+    roll: ({ log }) => log.roll(),
+    stop: ({ simulation, directory }) => simulation.complete(directory.close(1)),
+    deletion: ({ log, directory }) => directory.deleteLog(log),
+  }
+  for (const [name, act] of Object.entries(actions)) {
+    const world = await inFlight()
+    await act(world)
+    await world.simulation.run(500)
+    t.equal(world.environment.deferralBuffers.usedCount, 0, name)
+    if (name !== 'deletion') t.same(world.recovered(), world.values, name)
+  }
+})
+
+t.test('a truncation is refused until the write has ended', async (t) => {
+  const { simulation, log, values, recovered } = await inFlight()
+  t.throws(() => log.truncateTo(2), { reason: 'exhausted' })
+  await simulation.run(10)
+  log.truncateTo(2)
+  t.same(recovered(), values.slice(0, 2))
+})
+
+t.test('after a full disk, the bytes of a failed write go through the page cache', async (t) => {
+  const { simulation, node, log, values, add, counts, recovered } = await inFlight()
+  node.disk.options.capacity = node.disk.usedSize + 50_000
+  await simulation.run(500)
+  t.same([log.isOffline, log.durableEndOffset], [false, 3])
+  delete node.disk.options.capacity
+  await simulation.run(500)
+  for (let count = 0; count < 3; count++) await add(LARGE)
+  t.equal(counts.plain, 1)
+  t.same(recovered(), values)
+})
+
+t.test('the page cache is used if the property or the file system says so', async (t) => {
+  for (const usesDirectIo of [false, true]) {
+    if (usesDirectIo) t.capture(OpenFile.prototype, 'openDirect', () => null)
+    const { values, add, counts, recovered } = await setUp({ usesDirectIo })
+    for (const size of [LARGE, 100, LARGE, 100]) await add(size)
+    t.same(counts, { plain: 0, durable: 0 })
+    t.same(recovered(), values)
+  }
+})
+
+t.test('a lagging reader gets uncached bytes from the thread pool, and keeps the log in the page cache', async (t) => {
+  const { simulation, node, log, add, counts } = await setUp({ tailCacheSize: 1000 })
+  node.disk.options.readLatencyMs = [0.1, 0.1]
+  for (let count = 0; count < 4; count++) await add(LARGE)
+  const onLoop: boolean[] = []
+  for (const offset of [0, 4, 5, 4]) {
+    let isDone = false
+    log.read(offset, LARGE + 1000, log.logEndOffset, true, () => {
+      isDone = true
+    })
+    onLoop.push(isDone)
+    await simulation.run(1)
+  }
+  t.same(onLoop, [false, false, false, true])
+  await add(LARGE, 2000)
+  t.equal(counts.plain, 4)
+  for (const size of [0, LARGE]) await add(size)
+  t.equal(counts.plain, 5, 'the reader has gone')
+})
+
+t.test('any number of busy logs share 256 buffers', async (t) => {
+  const { simulation, environment, openLog } = await setUp({}, { directBlockSize: 8 })
+  const logs = Array.from({ length: 400 }, (_, index) => Object.assign(openLog(index + 1), { listener }))
+  let peakCount = 0
+  for (let round = 0; round < 5; round++) {
+    for (const log of logs) append(log, 'value', 100)
+    await simulation.run(10)
+    peakCount = Math.max(peakCount, environment.deferralBuffers.usedCount)
+  }
+  await simulation.run(1000)
+  t.same([peakCount, environment.deferralBuffers.usedCount], [256, 0])
+  t.ok(logs.every((log) => log.durableEndOffset === 5 && log.undeferredEndOffset === 5))
+})
