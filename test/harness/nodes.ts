@@ -55,7 +55,7 @@ export class Nodes {
     const node = this.node(id)
     const given = this.#launched.has(id) ? node.restart() : node.host
     this.#launched.add(id)
-    const http = this.sendHttp && { listen: given.http.listen.bind(given.http), send: this.sendHttp }
+    const http = this.sendHttp && { ...given.http, listen: given.http.listen.bind(given.http), send: this.sendHttp }
     const host = http === null ? given : { ...given, http }
     const listeners = `PLAINTEXT://node${id}:9092`
     const role =
