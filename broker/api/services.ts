@@ -30,6 +30,7 @@ import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-de
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
+import type { GroupStalls } from '../metrics/group-stalls.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
 import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
@@ -125,6 +126,7 @@ export interface Services extends ControlServices {
   readonly delay: Delay
   readonly mirrors: MirrorsOnDemand
   readonly coordinators: CoordinatorFinder
+  readonly groupStalls: GroupStalls
   /** The local client, in the name of a caller that this node has authenticated. */
   clientAs(caller: Requester): KafkaClient
   /** null without tiered storage. */

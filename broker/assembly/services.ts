@@ -3,7 +3,7 @@
 import { StorageQuota } from '../../service/queues/storage-quota.ts'
 import { servedApis } from '../api/handlers/handler.ts'
 import { clientHandlers } from '../api/handlers/table.ts'
-import { LocalClient } from '../api/local-client/local-client.ts'
+import { BROKER, LocalClient } from '../api/local-client/local-client.ts'
 import type { ControlServices, Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { FetchService } from '../data/fetch/fetch-service.ts'
@@ -16,6 +16,7 @@ import { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import { Delay } from '../delivery/delay/delay.ts'
 import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import { createSharePartitions } from '../delivery/share/share-services.ts'
+import { GroupStalls } from '../metrics/group-stalls.ts'
 import { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import { MemoryBudget } from '../network/memory-budget.ts'
 import type { CatalogAndKeys, Replication } from './replication.ts'
@@ -109,6 +110,7 @@ export function createServices(
     mirrors: new MirrorsOnDemand(),
     storageLimit,
     tiering,
+    groupStalls: new GroupStalls(node.host, router, () => localClient.as(BROKER)),
     clientAs: (caller) => localClient.as(caller),
   }
   const localClient = new LocalClient(services)

@@ -5,7 +5,9 @@ import { type Family, family, type Labels, type Sample, single } from '../../hos
 import type { Group } from '../coordinator/group/model/group.ts'
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import type { Partition } from '../replication/partition.ts'
-import { type Gap, groupGaps, groupPositions, isMisleading, lag, type Position, sumKey } from './group-positions.ts'
+import { type Gap, groupGaps, groupPositions, isMisleading, sumKey } from './group-positions.ts'
+import { STILL_MS } from './group-stalls.ts'
+import { lag, type Position } from './position.ts'
 import type { MetricSources } from './sources.ts'
 
 export function groupFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf): Family[] {
@@ -45,6 +47,18 @@ export function groupFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf):
       function* () {
         for (const gap of gaps()) yield gap && { labels: gap.labels, value: gap.unreadableCount + gap.uncommittedCount }
       },
+    ),
+    family(
+      'milena_consumergroup_stalled_partitions',
+      'gauge',
+      'Partitions in which a group has not advanced for 30 s, although it could read a record.',
+      () => byTopic(positions(), [], (position) => Number(sources.groupStalls.stalledForMs(position) >= STILL_MS)),
+    ),
+    family(
+      'milena_consumergroup_held_back_partitions',
+      'gauge',
+      'Partitions in which a group has stood before one open transaction for more than 15 minutes.',
+      () => byTopic(positions(), [], (position) => Number(sources.groupStalls.isHeldBack(position))),
     ),
     family('kafka_consumergroup_members', 'gauge', 'Number of members of a group.', function* () {
       for (const group of groups(sources)) {

@@ -1,20 +1,10 @@
 // Where the groups that this broker coordinates stand in their partitions.
 
 import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/end-offsets.ts'
+import type { Position } from './position.ts'
 import type { MetricSources } from './sources.ts'
 
 export type GroupSources = Pick<MetricSources, 'metadata' | 'router' | 'replicas' | 'groups' | 'shareCoordinator'>
-
-export interface Position {
-  readonly labels: { consumergroup: string; type: string; topic: string; partition: number }
-  readonly offset: number
-  /** The high watermark. */
-  readonly endOffset: number
-  /** Records above the offset that are already acknowledged: share groups acknowledge in any order. */
-  readonly doneCount: number
-  /** null for a share group. */
-  readonly committedAtMs: number | null
-}
 
 /** The end offsets of the topics in which groups coordinated here have a position. */
 export function groupEndOffsets(sources: GroupSources): Promise<EndOffsetOf> {
@@ -93,11 +83,9 @@ export const isMisleading = (sum: number, { unreadableCount, uncommittedCount }:
 const indexesOf = ({ metadata }: GroupSources, topic: string): Iterable<number> =>
   metadata.image.topics.byName(topic)?.partitions.keys() ?? []
 
-export const lag = ({ offset, endOffset, doneCount }: Position): number => Math.max(0, endOffset - offset - doneCount)
-
 function* committed({ groups }: GroupSources, endOffsetOf: EndOffsetOf): Generator<Position> {
   for (const machine of machinesOf(groups)) {
-    for (const { groupId, type } of machine.groups.values()) {
+    for (const { groupId, type, members } of machine.groups.values()) {
       // A share group ignores offsets that were committed under its id by an earlier group.
       if (type === 'share') continue
       for (const [topic, partitions] of machine.offsets.of(groupId)) {
@@ -105,7 +93,8 @@ function* committed({ groups }: GroupSources, endOffsetOf: EndOffsetOf): Generat
           const endOffset = endOffsetOf(topic, index)
           if (endOffset === undefined) continue
           const labels = { consumergroup: groupId, type, topic, partition: index }
-          yield { labels, offset: Number(offset), endOffset, doneCount: 0, committedAtMs: Number(commitTimestamp) }
+          const abandonedAtMs = members.size === 0 ? Number(commitTimestamp) : null
+          yield { labels, offset: Number(offset), endOffset, doneCount: 0, abandonedAtMs }
         }
       }
     }
@@ -124,7 +113,7 @@ function* shared({ shareCoordinator, metadata }: GroupSources, endOffsetOf: EndO
         offset: state.startOffset,
         endOffset,
         doneCount: Math.max(0, state.deliveryCompleteCount),
-        committedAtMs: null,
+        abandonedAtMs: null,
       }
     }
   }

@@ -4,7 +4,8 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { array, int16, int32, string, versions } from '../../protocol/schema.ts'
 import { type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
-import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, isMisleading, lag } from './group-positions.ts'
+import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, isMisleading } from './group-positions.ts'
+import { lag } from './position.ts'
 
 /** Groups with longer ids are counted, and not listed. */
 export const MAX_LISTED_ID_LENGTH = 256

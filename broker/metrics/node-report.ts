@@ -3,8 +3,9 @@
 import { DiskError } from '../../host/disk.ts'
 import { array, bool, float64, int32, string, versions } from '../../protocol/schema.ts'
 import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
-import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, lag } from './group-positions.ts'
+import { type GroupSources, groupEndOffsets, groupGaps, groupPositions } from './group-positions.ts'
 import { serveInstanceReports, totalLag } from './instance-report.ts'
+import { lag } from './position.ts'
 import type { MetricSources } from './sources.ts'
 
 const report = {
@@ -23,11 +24,13 @@ const report = {
     id: string(),
     memberCount: int32(),
     lag: float64(),
-    /** The longest time for which a partition with lag has not advanced. */
+    /** The longest time for which the group has not advanced in a partition with a record to read. */
     stalledForMs: float64(),
     /** The partitions that `lag` leaves out, as in `Gap`. The first release does not tell them. */
     unreadableCount: int32({ tag: 0 }),
     uncommittedCount: int32({ tag: 1 }),
+    /** The partitions in which an open transaction has held the group back for too long. */
+    heldBackCount: int32({ tag: 2 }),
   }),
   /** Sizes are -1 if they are unknown. */
   logDirs: array({ path: string(), isOffline: bool(), totalSize: float64(), freeSize: float64() }),
@@ -46,18 +49,15 @@ const measurement = { startedAtMs: report.startedAtMs, topics: report.topics, la
 export const MeasureNode = privateCall('MeasureNode', versions(0, 0, { flexible: 0 }), {}, measurement)
 export type NodeMeasurement = Body<typeof measurement>
 
-type Sources = GroupSources & Pick<MetricSources, 'host' | 'tiering'> & { readonly privateCalls: PrivateCalls }
+type Sources = GroupSources &
+  Pick<MetricSources, 'host' | 'tiering' | 'groupStalls'> & { readonly privateCalls: PrivateCalls }
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
 
-/** For each partition in which a group has lag: how far the group is, and since when. */
-type Progress = Map<string, { readonly done: number; readonly sinceMs: number }>
-
 export function serveNodeReports(sources: Sources): void {
-  const progress: Progress = new Map()
   const startedAtMs = sources.host.clock.now()
   sources.privateCalls.serve(DescribeNode, async () => ({
     startedAtMs,
-    groups: await groupsOf(sources, progress),
+    groups: await groupsOf(sources),
     topics: topicsOf(sources),
     logDirs: logDirsOf(sources),
     failingTiers: failingTiersOf(sources),
@@ -86,9 +86,10 @@ function topicsOf({ replicas }: Sources): NodeReport['topics'] {
   return [...topics.values()]
 }
 
-async function groupsOf(sources: Sources, progress: Progress): Promise<NodeReport['groups']> {
+async function groupsOf(sources: Sources): Promise<NodeReport['groups']> {
   const endOffsetOf = await groupEndOffsets(sources)
-  const nowMs = sources.host.clock.now()
+  const { groupStalls } = sources
+  groupStalls.observe(groupPositions(sources, endOffsetOf))
   const groups = new Map<string, Mutable<NodeReport['groups'][number]>>()
   const groupOf = (id: string) => {
     const group = groups.get(id) ?? {
@@ -98,6 +99,7 @@ async function groupsOf(sources: Sources, progress: Progress): Promise<NodeRepor
       stalledForMs: 0,
       unreadableCount: 0,
       uncommittedCount: 0,
+      heldBackCount: 0,
     }
     groups.set(id, group)
     return group
@@ -111,21 +113,12 @@ async function groupsOf(sources: Sources, progress: Progress): Promise<NodeRepor
     group.unreadableCount += gap.unreadableCount
     group.uncommittedCount += gap.uncommittedCount
   }
-  const previous = new Map(progress)
-  progress.clear()
   for (const position of groupPositions(sources, endOffsetOf)) {
     if (lag(position) === 0) continue
-    const { consumergroup: id, topic, partition } = position.labels
-    const group = groupOf(id)
-    const key = `${topic}/${partition}/${id}`
-    const done = position.offset + position.doneCount
-    const seen = previous.get(key)
-    // A member may be working on a record that has just arrived, however old its last commit is.
-    const firstSeenMs = group.memberCount === 0 ? (position.committedAtMs ?? nowMs) : nowMs
-    const sinceMs = seen === undefined ? firstSeenMs : seen.done === done ? seen.sinceMs : nowMs
-    progress.set(key, { done, sinceMs })
+    const group = groupOf(position.labels.consumergroup)
     group.lag += lag(position)
-    group.stalledForMs = Math.max(group.stalledForMs, nowMs - sinceMs)
+    group.stalledForMs = Math.max(group.stalledForMs, groupStalls.stalledForMs(position))
+    group.heldBackCount += Number(groupStalls.isHeldBack(position))
   }
   return [...groups.values()]
 }

@@ -23,6 +23,7 @@ import type { ListenerLogins } from '../security/logins.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { TieringStatus } from '../tiering/status.ts'
 import type { ClockReport } from './clock-families.ts'
+import type { GroupStalls } from './group-stalls.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
 
@@ -53,6 +54,7 @@ export interface MetricSources {
   /** What keeps this broker from committing: the names of the faults, and a line for each. */
   readonly health: { readonly faults: readonly string[]; readonly problems: readonly string[] }
   readonly groups: GroupCoordinator
+  readonly groupStalls: GroupStalls
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
   readonly shares: Pick<SharePartitions, 'leavingCounts' | 'emptyLetterCount'>

@@ -6,10 +6,12 @@ import {
   type GroupLag,
   groupLag,
   groupLags,
+  isCaughtUp,
   lagByTopic,
   type PartitionLag,
   type TotalLag,
 } from '../../client/admin/lag.ts'
+import { type BlockingTransaction, blockingTransactions } from '../../client/admin/transactions.ts'
 import { byTopic } from '../../client/partitions.ts'
 import type { GroupType } from '../../protocol/group-types.ts'
 import { GROUP_TYPES } from '../../protocol/group-types.ts'
@@ -55,6 +57,7 @@ const errorsOf = ({ error, partitions }: GroupLag) => [error, ...partitions.map(
 const lagCell = ({ lag, lagComplete = true }: { [Key in keyof TotalLag]?: TotalLag[Key] | undefined }) =>
   lagComplete || lag == null ? lag : `>=${lag}`
 
+const CAUGHT_UP = 'Nothing is left to read: the lag counts transaction markers, and aborted or compacted records.'
 const INCOMPLETE = 'A lag of >=N or - leaves out partitions that have no commit or are offline.'
 
 async function list(context: Context, text: string, options: ListOptions) {
@@ -116,9 +119,10 @@ async function describe(context: Context, id: string) {
   })
   const names = await QueueNames.of(context, [id, ...topics.map(({ topic }) => topic)])
   const age = ageText(lag.lagSeconds)
+  const waiting = { caughtUp: isCaughtUp(lag), openTransactions: await blockingTransactions(client, lag.partitions) }
   const data = { ...group, lag: lag.lag, lagSeconds: lag.lagSeconds, lagComplete: lag.lagComplete, topics, partitions }
   return () => {
-    output.result(snakeCase(data), () => {
+    output.result(snakeCase({ ...data, ...waiting }), () => {
       output.fields([
         ['Group', id],
         ...names.fields(id),
@@ -129,7 +133,10 @@ async function describe(context: Context, id: string) {
         ['Oldest unread', age && !lag.lagComplete ? `>=${age}` : age],
       ])
       if (!lag.lagComplete) output.note(INCOMPLETE)
+      if (lag.lag && waiting.caughtUp) output.note(CAUGHT_UP)
       if (lag.partitions.length > 0) printPartitions(output, lag, names)
+      if (waiting.openTransactions.length > 0)
+        printTransactions(output, waiting.openTransactions, client.host.clock.now())
       if (group.members.length === 0) return
       output.line()
       output.table(group.members, [
@@ -158,6 +165,17 @@ function printPartitions(output: Output, lag: GroupLag, names: QueueNames): void
     ['LAG', lagCell, 'right'],
     ['AGE', (row) => ageText(row.lagSeconds ?? null), 'right'],
     ['CLIENT', (row) => row.members?.map(({ clientId }) => clientId)],
+  ])
+}
+
+function printTransactions(output: Output, transactions: readonly BlockingTransaction[], nowMs: number): void {
+  const secondsSince = (time: number | null) => (time === null ? null : Math.max(0, Math.round((nowMs - time) / 1000)))
+  output.line()
+  output.table(transactions, [
+    ['OPEN-TRANSACTION', (one) => one.transactionalId],
+    ['PRODUCER', (one) => one.producerId, 'right'],
+    ['AGE', (one) => ageText(secondsSince(one.startTime)), 'right'],
+    ['HOLDS-BACK', (one) => one.partitions.map(({ topic, partition }) => `${topic}-${partition}`)],
   ])
 }
 

@@ -4,6 +4,7 @@
 import type { Command } from 'commander'
 import { liveBrokerIds } from '../../client/admin/cluster.ts'
 import { describeTopic, selectPartitions } from '../../client/admin/topics.ts'
+import { transactionsAt, writesTo } from '../../client/admin/transactions.ts'
 import { checked, hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -76,12 +77,7 @@ async function isCoordinated(client: KafkaClient, producerId: bigint, topic: str
     throw new CommandFailure(`a partition of ${TRANSACTION_TOPIC} has no leader; recover that first`)
   }
   for (const id of await liveBrokerIds(client)) {
-    const listed = await client.toBroker(id, 'ListTransactions', { stateFilters: [], producerIdFilters: [producerId] })
-    for (const { transactionalId } of checked(listed, `the transactions of broker ${id}`).transactionStates) {
-      const described = await client.toBroker(id, 'DescribeTransactions', { transactionalIds: [transactionalId] })
-      const { topics } = checked(described.transactionStates[0], `transaction ${transactionalId}`)
-      if (topics.some((one) => one.topic === topic && one.partitions.includes(partition))) return true
-    }
+    if ((await transactionsAt(client, id, [producerId])).some((one) => writesTo(one, { topic, partition }))) return true
   }
   return false
 }

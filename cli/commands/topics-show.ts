@@ -40,7 +40,7 @@ export function registerList(command: Command, context: Context): void {
     .argument('[text]', 'Only those whose name contains this')
     .option('-a, --internal', 'Also the topics in which brokers keep their state')
     .option('--unhealthy', 'Only those with an offline or lagging replica or failing uploads, internal ones included')
-    .option('-s, --sizes', 'Add the number of records, and the size of one replica')
+    .option('-s, --sizes', 'Add the number of offsets, and the size of one replica')
     .option('--queues', 'List the topics of queues one by one, instead of counting them for each queue')
     .action((text: string | undefined, options: ListOptions) => list(context, text ?? '', options))
 }
@@ -113,7 +113,7 @@ async function list(context: Context, text: string, options: ListOptions): Promi
   const withTier = (topic: TopicDescription): Summary => ({ ...summaryOf(topic), ...tiers?.get(topic.name) })
   const topics = named.filter((topic) => !options.unhealthy || healthOf(withTier(topic)) !== 'ok')
   const rows: Summary[] = options.sizes ? await withSizes(context, client, topics) : topics.map(withTier)
-  const recordColumn: Column<Summary> = ['RECORDS', (row) => row.records]
+  const recordColumn: Column<Summary> = ['OFFSETS', (row) => row.records]
   const nameColumn = ['NAME', (row: Summary) => row.name] as const
   const columns: Column<Summary>[] = [
     nameColumn,
@@ -199,7 +199,7 @@ async function describe(context: Context, name: string): Promise<void> {
       ['Id', shownId(topic.id)],
       ['Partitions', summary.partitions],
       ['Replicas', summary.replicationFactor],
-      ['Records', totals.records],
+      ['Offsets', totals.records],
       ...sizeFields(totals.sizeBytes, summary.tier),
       ['Health', healthOf(summary)],
     ])

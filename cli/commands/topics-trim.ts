@@ -50,9 +50,9 @@ async function trim(context: Context, name: string, options: TrimOptions): Promi
       ['PARTITION', (row) => row.partition],
       ['OLD-START', (row) => row.from],
       ['NEW-START', (row) => row.to],
-      ['RECORDS', (row) => row.records],
+      ['OFFSETS', (row) => row.records],
     ])
-    output.note(`${isDryRun ? 'Would delete' : 'Deleted'} ${countOf(records, 'record')}.`)
+    output.note(`${isDryRun ? 'Would delete' : 'Deleted'} the records at ${countOf(records, 'offset')}.`)
   })
   const errors = results.map(({ error }) => error)
   reportErrors(context, errors)

@@ -110,7 +110,7 @@ async function create(context: Context, names: readonly string[], options: Creat
     for (const { name, existed, ...row } of rows) {
       const what = existed ? `The topic ${name} exists` : `${isDryRun ? 'Would create' : 'Created'} the topic ${name}`
       // The broker withholds the numbers from a caller who may not describe the topic's configs.
-      const shape = ` with ${countOf(row.partitions, 'partition')} and replication factor ${row.replication_factor}`
+      const shape = ` with up to ${countOf(row.partitions, 'partition')} and replication factor ${row.replication_factor}`
       output.line(`${what}${row.partitions > 0 ? shape : ''}.`)
     }
   })

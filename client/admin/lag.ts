@@ -1,16 +1,15 @@
-// How far groups are behind, in messages and in seconds.
+// How far groups are behind, in offsets and in seconds.
 //
-// The lag in seconds is the age of the oldest record that the group has not consumed, by the timestamp of its batch.
-// It costs one Fetch for each partition that lags, and needs permission to read the topic.
+// The lag in seconds is the age of the oldest record that the group has yet to read, by the timestamp of its batch.
+// It costs a Fetch or a few for each partition that lags, and needs permission to read the topic.
 
-import { ErrorCode } from '../../protocol/error-codes.ts'
-import * as layout from '../../protocol/records/layout.ts'
 import { ClientError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
 import { mapConcurrently } from './batches.ts'
 import { type GroupOffset, type GroupRef, groupOffsets } from './group-offsets.ts'
 import { findGroup, type GroupMember } from './groups.ts'
+import { type NextRecord, nextRecord } from './next-record.ts'
 import { type OffsetRange, offsetRanges } from './offsets.ts'
 import { findTopics } from './topics.ts'
 
@@ -23,6 +22,8 @@ export interface PartitionLag extends TopicPartition {
   readonly lag: bigint | null
   /** null if it was not asked for, or cannot be read. */
   readonly lagSeconds: number | null
+  /** What the group would read next. It comes with `lagSeconds`, and is null without a lag. */
+  readonly next: NextRecord | null
   /** Those to which the partition is assigned: several only in a share group. */
   readonly members: readonly GroupMember[]
   /** Why `start` and `end` are unknown. */
@@ -60,8 +61,6 @@ export interface LagOptions {
 }
 
 const MAX_TIMED_PARTITIONS = 1000
-/** The last version that names topics. */
-const FETCH_OPTIONS = { maxVersion: 12, timeoutMs: 5000 }
 
 /** Rejects if the group's offsets cannot be read. */
 export async function groupLag(client: KafkaClient, group: LagGroup, options?: LagOptions): Promise<GroupLag> {
@@ -93,9 +92,12 @@ export async function groupLags(
   )
   const rows = read.map(({ positions }) => positions.map((one) => lagOf(one, ranges.get(partitionKey(one))!)))
   const timed = rows.flat().filter(({ topic }) => (typeof inSeconds === 'function' ? inSeconds(topic) : inSeconds))
-  const seconds = await ages(client, timed, maxTimedPartitions)
+  const found = await nextRecords(client, timed, maxTimedPartitions)
   return rows.map((own, index) => {
-    const partitions = own.map((row) => ({ ...row, lagSeconds: seconds.get(row) ?? null }))
+    const partitions = own.map((row) => {
+      const next = found.get(row)
+      return next === undefined ? row : { ...row, next, lagSeconds: ageOf(next, client.host.clock.now()) }
+    })
     const keys = new Set(own.map(partitionKey))
     const isPartlyRead = (topic: string) => filled.get(topic)?.some((one) => !keys.has(partitionKey(one)))
     const partlyReadTopics = new Set([...new Set(own.map(({ topic }) => topic))].filter(isPartlyRead))
@@ -115,14 +117,19 @@ const isEmpty = (range: Pick<OffsetRange, 'start' | 'end'> | undefined): boolean
 /** Nothing waits in an empty partition, wherever a group without an offset would start. */
 export const isUncounted = (partition: PartitionLag): boolean => partition.lag === null && !isEmpty(partition)
 
+/** Whether the whole lag consists of offsets that hold nothing to read. It must have been read `inSeconds`. */
+export const isCaughtUp = ({ partitions, lagComplete }: GroupLag): boolean =>
+  lagComplete && partitions.every(({ lag, next }) => !lag || next?.kind === 'none')
+
 function totalLag(partitions: readonly PartitionLag[], isPartial: boolean): TotalLag {
   const lags = partitions.flatMap(({ lag }) => lag ?? [])
   const seconds = partitions.flatMap(({ lagSeconds }) => lagSeconds ?? [])
   const sum = lags.reduce((total, one) => total + one, 0n)
   const hasUncounted = partitions.some(isUncounted)
   const lag = lags.length === 0 || (hasUncounted && sum === 0n) ? null : sum
-  // The zeros of the partitions that do not lag say nothing about one whose age is unknown.
-  const isAgeKnown = partitions.some((one) => one.lagSeconds !== null && (lag === 0n || one.lag !== 0n))
+  // The zeros of the partitions with nothing to read say nothing about one whose age is unknown.
+  const isAgeKnown =
+    partitions.some((one) => one.next?.timestamp !== undefined) || (lag !== null && seconds.length === lags.length)
   const lagSeconds = isAgeKnown ? seconds.reduce((most, one) => Math.max(most, one)) : null
   return { lag, lagSeconds, lagComplete: !hasUncounted && !isPartial }
 }
@@ -155,7 +162,17 @@ async function readPositions(client: KafkaClient, group: LagGroup) {
 }
 
 function lagOf({ topic, partition, stored, members }: Position, { start, end, error }: OffsetRange): PartitionLag {
-  const row = { topic, partition, offset: stored?.offset ?? null, start, end, lagSeconds: null, members, error }
+  const row = {
+    topic,
+    partition,
+    offset: stored?.offset ?? null,
+    start,
+    end,
+    lagSeconds: null,
+    next: null,
+    members,
+    error,
+  }
   if (stored === null || start === null || end === null) return { ...row, lag: null }
   const remaining = end - clamp(stored.offset, start, end)
   return { ...row, lag: clamp(stored.shareLag ?? remaining, 0n, remaining) }
@@ -164,8 +181,10 @@ function lagOf({ topic, partition, stored, members }: Position, { start, end, er
 export const clamp = (value: bigint, least: bigint, most: bigint): bigint =>
   value < least ? least : value > most ? most : value
 
-async function ages(client: KafkaClient, rows: readonly PartitionLag[], maxCount: number) {
-  const result = new Map<PartitionLag, number | null>(rows.filter(({ lag }) => lag === 0n).map((row) => [row, 0]))
+async function nextRecords(client: KafkaClient, rows: readonly PartitionLag[], maxCount: number) {
+  const result = new Map<PartitionLag, NextRecord | null>(
+    rows.filter(({ lag }) => lag === 0n).map((row) => [row, null]),
+  )
   const lagging = rows.filter(({ lag }) => lag !== null && lag > 0n).sort((a, b) => Number(b.lag! - a.lag!))
   const timed = lagging.slice(0, maxCount)
   if (timed.length === 0) return result
@@ -173,33 +192,13 @@ async function ages(client: KafkaClient, rows: readonly PartitionLag[], maxCount
   const topics = new Map((await findTopics(client, names)).map((topic) => [topic.name, topic]))
   await mapConcurrently(timed, async (row) => {
     const leader = topics.get(row.topic)?.partitions[row.partition]?.leader ?? null
-    if (leader !== null) result.set(row, await ageAt(client, leader, row))
+    if (leader !== null)
+      result.set(row, await nextRecord(client, leader, row, clamp(row.offset!, row.start!, row.end!)))
   })
   return result
 }
 
-async function ageAt(client: KafkaClient, leader: number, row: PartitionLag): Promise<number | null> {
-  const fetchOffset = clamp(row.offset!, row.start!, row.end!)
-  // A broker returns the first batch whole, however small the limit.
-  const topics = [{ topic: row.topic, partitions: [{ partition: row.partition, fetchOffset, partitionMaxBytes: 1 }] }]
-  const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, isolationLevel: 0, topics }
-  try {
-    const data = (await client.toBroker(leader, 'Fetch', request, FETCH_OPTIONS)).responses[0]?.partitions[0]
-    if (data?.errorCode !== ErrorCode.NONE || data.records === null) return null
-    return batchAge(data.records, row.end!, client.host.clock.now())
-  } catch (error) {
-    if (error instanceof ClientError && error.isConnectionLoss) return null
-    throw error
-  }
-}
-
-function batchAge(bytes: Uint8Array, end: bigint, nowMs: number): number | null {
-  if (bytes.length < layout.RECORDS || bytes[layout.MAGIC] !== 2) return null
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const attributes = view.getInt16(layout.ATTRIBUTES)
-  // Consumers commit the offset after their last record, which leaves a transaction's marker as a lag of one.
-  if (attributes & layout.CONTROL_FLAG && view.getBigInt64(layout.BASE_OFFSET) + 1n >= end) return 0
-  const hasBaseTimestamp = (attributes & (layout.LOG_APPEND_TIME_FLAG | layout.DELETE_HORIZON_FLAG)) === 0
-  const timestamp = Number(view.getBigInt64(hasBaseTimestamp ? layout.BASE_TIMESTAMP : layout.MAX_TIMESTAMP))
-  return timestamp < 0 ? null : Math.max(0, Math.round((nowMs - timestamp) / 1000))
+function ageOf(next: NextRecord | null, nowMs: number): number | null {
+  if (next === null || next.kind === 'none') return 0
+  return next.timestamp === undefined ? null : Math.max(0, Math.round((nowMs - next.timestamp) / 1000))
 }

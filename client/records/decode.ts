@@ -87,7 +87,7 @@ export async function* decodeChunks(
 }
 
 /** The function must see each batch, in order: an aborted transaction lasts from its first offset to its marker. */
-function hiddenBatches({ abortedTransactions }: FetchedPartition): (cursor: BatchCursor) => boolean {
+export function hiddenBatches({ abortedTransactions }: FetchedPartition): (cursor: BatchCursor) => boolean {
   const upcoming = (abortedTransactions ?? []).toSorted((a, b) => Number(b.firstOffset - a.firstOffset))
   const aborting = new Set<bigint>()
   return ({ bytes, view, position, magic, lastOffset }) => {

@@ -261,13 +261,23 @@ groups:
     rules:
       - alert: MilenaConsumerGroupStalled
         expr: |
-          sum by (namespace, job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*milena.*"}) > 0
+          sum by (namespace, job, consumergroup, topic) (milena_consumergroup_stalled_partitions{job=~".*milena.*"}) > 0
             unless sum by (namespace, job, consumergroup, topic)
               (changes(kafka_consumergroup_current_offset_sum{job=~".*milena.*"}[5m])) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "The group {{ $labels.consumergroup }} has lag in {{ $labels.topic }}, and does not advance."
+          summary: "The group {{ $labels.consumergroup }} has records to read in {{ $labels.topic }}, and does not advance."
+          runbook_url: docs/guides/alerts.md#a-group-falls-behind
+
+      - alert: MilenaConsumerGroupHeldBack
+        expr: |
+          sum by (namespace, job, consumergroup, topic)
+            (milena_consumergroup_held_back_partitions{job=~".*milena.*"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "An open transaction holds the group {{ $labels.consumergroup }} back in {{ $labels.topic }}."
           runbook_url: docs/guides/alerts.md#a-group-falls-behind
 
       - alert: MilenaConsumerLagGrowing

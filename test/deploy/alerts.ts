@@ -67,8 +67,9 @@ const controllers = (second: string) => ({
 })
 const GROUP = 'consumergroup="billing",topic="orders"'
 const lag = one(`kafka_consumergroup_lag_sum{${NODE},${GROUP}}`)
+const heldBack = one(`milena_consumergroup_held_back_partitions{${NODE},${GROUP}}`)
 const committed = (offsets: string) => ({
-  ...lag('5x40'),
+  [`milena_consumergroup_stalled_partitions{${NODE},${GROUP}}`]: '1x40',
   [`kafka_consumergroup_current_offset_sum{${NODE},${GROUP}}`]: offsets,
 })
 const certificate = one(`milena_certificate_expiry_timestamp_seconds{${NODE},listener="CLIENTS"}`)
@@ -122,6 +123,7 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaMainThreadSaturated: between(25, busy, '0+55x25', '0+40x25'),
   MilenaMemoryBudgetExhausted: between(11, memory, '95x20', '50x20'),
   MilenaConsumerGroupStalled: { ...between(35, committed, '7x40', '7+1x40'), labels: `${CLUSTER},${GROUP}` },
+  MilenaConsumerGroupHeldBack: { ...between(20, heldBack, '1x40', '0x40'), labels: `${CLUSTER},${GROUP}` },
   MilenaConsumerLagGrowing: { ...between(35, lag, '20000+9x40', '20000-9x40'), labels: `${CLUSTER},${GROUP}` },
   MilenaMirrorFailed: ofMirror('milena_mirror_failed_partitions', 1),
   MilenaMirrorStalled: ofMirror('milena_mirror_stalled_partitions', 10),

@@ -19,7 +19,7 @@ import type { Address } from '../../../host/network.ts'
 import { ListenerError } from '../../network/listeners.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { brokerFamilies, clientFamilies, serviceFamilies } from '../families.ts'
-import { groupEndOffsets } from '../group-positions.ts'
+import { groupEndOffsets, groupPositions } from '../group-positions.ts'
 import type { MetricSources } from '../sources.ts'
 import type { CoreReports } from './core-reports.ts'
 import { PROBES, type Probe } from './readiness.ts'
@@ -39,6 +39,7 @@ type Route = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
 const scrapeSource = (sources: MetricSources): ScrapeSource => ({
   brokerFamilies: async () => {
     const [endOffsetOf, ofService] = await Promise.all([groupEndOffsets(sources), serviceFamilies(sources)])
+    sources.groupStalls.observe(groupPositions(sources, endOffsetOf))
     return [...brokerFamilies(sources, endOffsetOf), ...ofService]
   },
   clientFamilies: () => clientFamilies(sources),

@@ -12,7 +12,7 @@ import { canInCluster } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { Chart } from '../../ui/chart.tsx'
 import { ConfirmByName } from '../../ui/dialog.tsx'
-import { Badge, Stat, Stats } from '../../ui/display.tsx'
+import { Badge, Stat, Stats, Time } from '../../ui/display.tsx'
 import { Card, Page, Tabs } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
@@ -24,6 +24,9 @@ import { StateBadge } from './list.tsx'
 import { ResetDialog } from './reset-dialog.tsx'
 import { formatLagTime, MemberTable, PositionTable, type TopicLinks } from './tables.tsx'
 import { directionOf, recordLags, type Sample, samplesOf, slopeOf } from './trend.ts'
+
+/** A job may have a transaction for each of its tasks, and each may write to every partition. */
+const MAX_NAMED = 3
 
 export function GroupPage({ params: { id = '', tab } }: ViewProps) {
   const load = async (signal: AbortSignal) => {
@@ -89,8 +92,13 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
           Some partitions have no commit or are offline. The lag leaves them out, so it has no trend.
         </Notice>
       )}
+      <OpenTransactions group={group} />
       <Stats>
-        <Stat label="Lag" value={formatSum(group.lag, group.lag_complete)} hint="messages" />
+        <Stat
+          label="Lag"
+          value={formatSum(group.lag, group.lag_complete)}
+          hint={group.caught_up && Number(group.lag) > 0 ? 'offsets, with nothing to read' : 'offsets'}
+        />
         <Stat
           label="Time behind"
           value={formatSum(group.lag_seconds, group.lag_complete, () => formatLagTime(group.lag_seconds))}
@@ -108,7 +116,7 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
           <Chart
             label="Lag over time"
             times={samples.map(({ time }) => time)}
-            series={[{ label: 'Messages', values: samples.map(({ lag }) => lag) }]}
+            series={[{ label: 'Offsets', values: samples.map(({ lag }) => lag) }]}
             spanMs={60_000}
             height={130}
           />
@@ -127,6 +135,34 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
         <PositionTable positions={partitions} isShare={group.type === 'share'} links={links} />
       )}
     </>
+  )
+}
+
+/** A node of an earlier release, behind the same load balancer, lists no transactions. */
+function OpenTransactions({ group: { open_transactions: all = [], queue_labels } }: { group: GroupDetails }) {
+  if (all.length === 0) return null
+  return (
+    <Notice
+      title={
+        all.length === 1
+          ? 'An open transaction holds this group back'
+          : `${all.length} open transactions hold this group back`
+      }
+    >
+      {all.slice(0, MAX_NAMED).map(({ transactional_id: id, producer_id, start_time, partitions }) => (
+        <div key={producer_id}>
+          {id === null ? 'A transaction' : <span class="mono">{id}</span>} of producer {producer_id} has been open since{' '}
+          <Time value={start_time} /> (<Time value={start_time} relative />
+          ), in{' '}
+          {partitions
+            .slice(0, MAX_NAMED)
+            .map(({ topic, partition, offset }) => `${labelOf(topic, queue_labels)}-${partition} from offset ${offset}`)
+            .join(', ')}
+          {partitions.length > MAX_NAMED && ` and ${partitions.length - MAX_NAMED} more`}.
+        </div>
+      ))}
+      <div>Consumers with read_committed continue when a transaction commits, aborts or times out.</div>
+    </Notice>
   )
 }
 

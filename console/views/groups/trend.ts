@@ -40,7 +40,7 @@ export function recordLags(groups: readonly Group[], topic = ''): void {
   }
 }
 
-/** Messages per second by which the lag grows; null until there are two samples. */
+/** Offsets per second by which the lag grows; null until there are two samples. */
 export function slopeOf(samples: readonly Sample[]): number | null {
   const last = samples.at(-1)
   const first = last && samples.find(({ time }) => time >= last.time - RECENT_MS)

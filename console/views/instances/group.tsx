@@ -104,7 +104,7 @@ function Content({ instance, group }: InstanceProps & { group: ShownGroup }) {
   return (
     <>
       <Stats>
-        <Stat label="Lag" value={formatLag(group)} hint="messages" />
+        <Stat label="Lag" value={formatLag(group)} hint="offsets" />
         <Stat label="Members" value={formatNumber(members.length)} hint={assignor && `${assignor} assignor`} />
       </Stats>
       <PositionTable isShare={group.group_type === 'share'} positions={positionsOf(group)} links={links} />

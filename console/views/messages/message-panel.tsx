@@ -1,6 +1,7 @@
 // One whole message, in a panel at the side.
 
 import type { ComponentChildren } from 'preact'
+import { headerIntegerOf } from '../../../client/payloads/conventions.ts'
 import type { DecodedMessage, Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { path } from '../../core/http.ts'
@@ -12,6 +13,7 @@ import { Row } from '../../ui/layout.tsx'
 import { Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import type { Formats } from './formats.tsx'
+import { bytesOf } from './payload.ts'
 import { PayloadBlock, PayloadLine } from './payload-view.tsx'
 
 const MAX_HEADERS = 200
@@ -85,10 +87,25 @@ function Content({ message, fileName }: { message: DecodedMessage; fileName: str
           rowKey={([index]) => index}
           columns={[
             { title: 'Header', cell: ([, { name }]) => <span class="mono">{name.slice(0, HEADER_LENGTH)}</span> },
-            { title: 'Value', cell: ([, header]) => <PayloadLine payload={header.value} length={HEADER_LENGTH} /> },
+            { title: 'Value', cell: ([, header]) => <HeaderValue {...header} /> },
           ]}
           footer={headers.length > MAX_HEADERS && `The first ${MAX_HEADERS} of ${headers.length}; an export has all.`}
         />
+      )}
+    </>
+  )
+}
+
+function HeaderValue({ name, value }: Message['headers'][number]) {
+  const integer = value && headerIntegerOf(name, bytesOf(value))
+  if (integer === null) return <PayloadLine payload={value} length={HEADER_LENGTH} />
+  return (
+    <>
+      <span class="mono">{String(integer)}</span>{' '}
+      {name.endsWith('timestamp') && new Date(Number(integer)).getTime() > 0 && (
+        <span class="muted">
+          <Time value={Number(integer)} millis />
+        </span>
       )}
     </>
   )

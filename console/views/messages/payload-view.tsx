@@ -1,6 +1,7 @@
 // A key or a value: as one line in a table, and as a block in its decoded form, JSON, text or hexadecimal.
 
 import { useMemo, useState } from 'preact/hooks'
+import { connectPayloadOf } from '../../../client/payloads/conventions.ts'
 import type { Decoded, Payload } from '../../../service/api/milena/messages/schemas.ts'
 import { download } from '../../core/download.ts'
 import { formatBytes } from '../../core/format.ts'
@@ -59,6 +60,8 @@ function viewsOf(payload: Payload, decoded: Decoded | undefined): Map<string, st
   }
   const text = readable?.format === 'text' ? readable.text : plainTextOf(payload)
   const json = text && indentJson(text)
+  const inner = json && connectPayloadOf(text)
+  if (inner) views.set('Payload', indentJson(inner) ?? inner)
   if (json) views.set('JSON', json)
   if (text !== null) views.set('Text', text)
   return views
@@ -97,6 +100,7 @@ export function PayloadBlock({ label, payload, decoded, fileName }: PayloadBlock
         <h3>
           {label} <span class="muted">{formatBytes(payload.size)}</span>
         </h3>
+        {views.has('Payload') && <Badge tone="info">Connect envelope</Badge>}
         {schema && (
           <Badge tone="info">
             {SCHEMA_LABELS[schema.type]}

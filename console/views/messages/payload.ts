@@ -1,5 +1,6 @@
 // Keys, values and header values as the API gives them, and the ways to display them.
 
+import { beginsAsEnvelope, connectPayloadOf } from '../../../client/payloads/conventions.ts'
 import { looksBinary } from '../../../client/payloads/formats.ts'
 import type { Decoded, Payload } from '../../../service/api/milena/messages/schemas.ts'
 
@@ -33,12 +34,15 @@ export const readableOf = (decoded: Decoded | undefined) =>
 export const errorOf = (decoded: Decoded | undefined): string | null =>
   decoded !== undefined && 'error' in decoded ? `${decoded.error.replace(/^the/, 'The')}.` : null
 
-/** At most `length` characters, and an ellipsis if there is more. */
+/** At most `length` characters, and an ellipsis if there is more. Of Connect's envelope it has the payload. */
 export function lineOf(payload: Payload, decoded: Decoded | undefined, length: number) {
   const readable = readableOf(decoded)
   const shown = readable?.text ?? plainTextOf(payload)
-  const whole = shown ?? hexOf(bytesOf(payload).subarray(0, length))
-  const isCut = whole.length > length || (readable ?? payload).truncated
+  const { truncated } = readable ?? payload
+  const inner =
+    shown !== null && beginsAsEnvelope(shown) ? (truncated ? payload.connect_payload : connectPayloadOf(shown)) : null
+  const whole = inner ?? shown ?? hexOf(bytesOf(payload).subarray(0, length))
+  const isCut = whole.length > length || (truncated && inner == null)
   return { text: whole.slice(0, length).toWellFormed() + (isCut ? '…' : ''), isHex: shown === null }
 }
 

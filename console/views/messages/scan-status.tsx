@@ -14,8 +14,8 @@ export function ScanStatus({ scanner, isSearch }: { scanner: Scanner<Message>; i
   const isScanning = activity === 'scanning'
   const notes = [
     isScanning && total === 0 ? 'Loading' : formatCount(rows.length, 'message'),
-    isSearch && total > 0 && `searched ${formatNumber(scanned)} of ${formatNumber(total)}`,
-    !isSearch && hasMore && remaining > 0 && `about ${formatNumber(remaining)} more`,
+    isSearch && total > 0 && `searched ${formatNumber(scanned)} of ${formatNumber(total)} offsets`,
+    !isSearch && hasMore && remaining > 0 && `up to ${formatNumber(remaining)} more`,
     hasDroppedRows && `the page keeps ${MAX_ROWS} rows`,
     skipped > 0 && `${formatNumber(skipped)} arrived too fast to be shown`,
   ]

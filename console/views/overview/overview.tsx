@@ -117,7 +117,10 @@ function Charts({ history }: { history: readonly Point[] }) {
         <Chart
           {...common}
           label="Lag of all groups"
-          series={[lags('Messages', true), ...(hasIncomplete ? [lags('At least', false)] : [])]}
+          series={[
+            lags('Offsets', true),
+            ...(hasIncomplete ? [lags('Without offline or uncommitted partitions', false)] : []),
+          ]}
         />
       </Card>
     </Columns>

@@ -86,7 +86,14 @@ const WORDING: Readonly<Record<string, Wording>> = {
     tone: 'warning',
     title: 'Groups are stalled',
     advice: 'Messages are waiting, but the consumers make no progress.',
-    detail: ({ value, stalled_ms }) => `${formatNumber(value)} behind, stalled for ${formatDuration(stalled_ms, 1)}`,
+    detail: ({ value, stalled_ms }) =>
+      `${formatCount(value, 'offset')} behind, stalled for ${formatDuration(stalled_ms, 1)}`,
+  },
+  group_held_back: {
+    tone: 'warning',
+    title: 'Transactions hold groups back',
+    advice: "A transaction has been open for more than 15 minutes. The group's page names it.",
+    detail: ({ value }) => formatCount(value, 'partition'),
   },
   dead_letters_waiting: {
     tone: 'info',

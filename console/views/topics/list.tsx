@@ -30,7 +30,7 @@ const columnsOf = (hasTiers: boolean, labels: Labels): Column<ListedTopic>[] => 
   { title: 'Replicas', sort: 'replication_factor', kind: 'number', cell: (topic) => topic.replication_factor },
   { title: hasTiers ? 'On disk' : 'Size', sort: 'size', kind: 'number', cell: (topic) => formatBytes(topic.size) },
   ...(hasTiers ? [IN_BUCKET] : []),
-  { title: 'Messages', kind: 'number', cell: (topic) => formatNumber(topic.messages) },
+  { title: 'Offsets', kind: 'number', cell: (topic) => formatNumber(topic.messages) },
   { title: 'Groups', kind: 'number', cell: (topic) => formatNumber(topic.group_count) },
   { title: 'Lag', kind: 'number', cell: (topic) => formatSum(topic.lag, topic.lag_complete) },
 ]

@@ -79,7 +79,7 @@ function Content(props: { topic: TopicDetails; tab: string; writing: Writing; on
         </Notice>
       )}
       <Stats>
-        <Stat label="Messages" value={formatNumber(topic.messages)} />
+        <Stat label="Offsets" value={formatNumber(topic.messages)} hint="at most this many messages" />
         <Stat label={tier ? 'On disk' : 'Size'} value={formatBytes(topic.size)} />
         {tier && <TierStats tier={tier} />}
         <Stat label="Partitions" value={formatNumber(topic.partition_count)} />
@@ -140,7 +140,7 @@ function DeleteDialog({ topic, onClose }: { topic: TopicDetails; onClose(): void
       onClose={onClose}
     >
       <p>
-        This deletes {messages === null ? 'all its messages' : formatCount(messages, 'message')}
+        This deletes {messages === null ? 'all its messages' : `up to ${formatCount(messages, 'message')}`}
         {hasDelay && ', the delayed ones that still wait,'} and the offsets that groups have in the topic. It cannot be
         undone.
       </p>

@@ -66,7 +66,7 @@ export function TopicPartitions(props: { topic: TopicDetails; canRead: boolean; 
           { title: 'Replicas', cell: (partition) => <Replicas partition={partition} /> },
           { title: 'First offset', kind: 'number', cell: (partition) => partition.start_offset ?? NONE },
           { title: 'Next offset', kind: 'number', cell: (partition) => partition.end_offset ?? NONE },
-          { title: 'Messages', sort: 'count', kind: 'number', cell: (partition) => formatNumber(countOf(partition)) },
+          { title: 'Offsets', sort: 'count', kind: 'number', cell: (partition) => formatNumber(countOf(partition)) },
           {
             title: topic.tier ? 'On disk' : 'Size',
             sort: 'size',

@@ -21,6 +21,7 @@ export interface GroupSample {
   memberCount: number
   lag: number
   stalledForMs: number
+  heldBackCount: number
   /** Partitions that `lag` leaves out. */
   uncountedCount: number
 }
@@ -108,13 +109,14 @@ function ratesSince(previous: Sample, reports: Sample['reports'], monotonicMs: n
 
 function groupsOf(reports: Sample['reports']): Map<string, GroupSample> {
   const groups = new Map<string, GroupSample>()
-  for (const { id, memberCount, lag, stalledForMs, unreadableCount, uncommittedCount } of [...reports.values()].flatMap(
-    (report) => report?.groups ?? [],
-  )) {
-    const group = groups.get(id) ?? { id, memberCount: 0, lag: 0, stalledForMs: 0, uncountedCount: 0 }
+  for (const { id, memberCount, lag, stalledForMs, heldBackCount, unreadableCount, uncommittedCount } of [
+    ...reports.values(),
+  ].flatMap((report) => report?.groups ?? [])) {
+    const group = groups.get(id) ?? { id, memberCount: 0, lag: 0, stalledForMs: 0, heldBackCount: 0, uncountedCount: 0 }
     groups.set(id, group)
     group.memberCount += memberCount
     group.lag += lag
+    group.heldBackCount += heldBackCount
     group.uncountedCount += unreadableCount + uncommittedCount
     group.stalledForMs = Math.max(group.stalledForMs, stalledForMs)
   }

@@ -30,7 +30,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
   await step('Avro is decoded, and a filter finds a decoded field', async () => {
     await admin.open(`/topics/${ORDERS}/messages?json_path=customer.name&json_value=Grace Hopper`)
-    await admin.sees('1 message · searched 5 of 5')
+    await admin.sees('1 message · searched 5 of 5 offsets')
     await rows.getByRole('link').click()
     await admin.sees(/Avro · id \d+/)
     await admin.sees(/"name": "Grace Hopper"/)
@@ -47,7 +47,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.inspect('send')
     await value.fill(text.replace('"id": 48211', '"id": 7'))
     await click('Send')
-    await admin.sees('2 messages · searched 6 of 6')
+    await admin.sees('2 messages · searched 6 of 6 offsets')
   })
 
   await step('a record that cannot be decoded says why', async () => {
@@ -71,5 +71,27 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await seesFirst(/^-2$/)
     const stored = await Array.fromAsync(readRecords(kafka, COUNTS))
     assert.equal(Buffer.from(stored.at(-1)!.value!).toString('hex'), 'fffffffffffffffe')
+  })
+
+  await step("Connect's envelope shows its payload first, and Spring's headers are numbers", async () => {
+    const fields = Array.from({ length: 100 }, (_, n) => ({ type: 'string', optional: true, field: `column_${n}` }))
+    const envelope = (count: number, payload: object) =>
+      Buffer.from(JSON.stringify({ schema: { type: 'struct', fields: fields.slice(0, count) }, payload }))
+    const headers = Object.entries({ partition: '00000002', offset: '0000000000003039', timestamp: '0000018f85e2e1c0' })
+    const changes = ['Ada', 'Grace', 'Edsger'].map((name, id) => ({
+      key: envelope(1, { id }),
+      value: envelope(100, { before: null, after: { id, name }, op: 'c' }),
+      headers: headers.map(([part, hex]) => ({ key: `kafka_dlt-original-${part}`, value: Buffer.from(hex, 'hex') })),
+    }))
+    await createTopic(kafka, { name: 'decoding-changes', partitions: 1 })
+    await produceRecords(kafka, 'decoding-changes', changes)
+    await admin.open('/topics/decoding-changes/messages')
+    await seesFirst(/^\{"id":2\}$/)
+    await seesFirst(/^\{"before":null.*"Edsger"\},"op":"c"\}$/)
+    await admin.inspect('envelopes')
+    await rows.first().getByRole('link').click()
+    await dialog.getByRole('row', { name: 'kafka_dlt-original-offset 12345' }).waitFor()
+    assert.doesNotMatch(await dialog.innerText(), /column_0/)
+    await admin.inspect('envelope')
   })
 }

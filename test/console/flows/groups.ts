@@ -5,6 +5,7 @@ import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offse
 import { createTopic } from '../../../client/admin/topics.ts'
 import { checked } from '../../../client/errors.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
+import { openTransaction } from '../../harness/open-transaction.ts'
 import type { Flow } from '../flow.ts'
 
 const TOPIC = 'groups-orders'
@@ -82,7 +83,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.inspect('list')
   })
 
-  await step('the lag is shown in messages and in time, with its trend', async () => {
+  await step('the lag is shown in offsets and in time, with its trend', async () => {
     await send(6)
     await page.getByRole('link', { name: BILLING.id }).click()
     await page.getByRole('row', { name: /groups-orders 0 nobody 4 13 9 2 h/ }).waitFor()
@@ -120,5 +121,17 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await click('Delete group')
     await admin.sees('Deleted the group')
     await assert.rejects(broker.rest('GET', `/milena/v1${BILLING_PATH}`), /404/)
+  })
+
+  await step('the page names the open transaction, and says when nothing is left to read', async () => {
+    const topic = 'groups-payments'
+    await createTopic(kafka, { name: topic, partitions: 1 })
+    const end = await openTransaction(kafka, 'payments-sink-0-17', topic, 3)
+    await setGroupOffsets(kafka, { id: 'groups-ledger', type: 'classic' }, [{ topic, partition: 0, offset: 0n }])
+    await admin.open('/groups/groups-ledger')
+    await admin.sees(/payments-sink-0-17 of producer \d+ has been open since .* groups-payments-0 from offset 0/)
+    await admin.inspect('transaction')
+    await end(false)
+    await admin.sees('offsets, with nothing to read')
   })
 }

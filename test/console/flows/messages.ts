@@ -73,7 +73,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await page.getByLabel('JSON field').fill('id')
     await page.getByLabel('Field equals').fill('9007199254740041')
     await page.keyboard.press('Enter')
-    await ada.sees('1 message · searched 70 of 70')
+    await ada.sees('1 message · searched 70 of 70 offsets')
     await ada.inspect('search')
     await rows.getByRole('link').click()
     await ada.sees(/"id": 9007199254740041,\s+"price": 1\.10,/)
@@ -92,7 +92,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await ada.sees('No match so far')
     released.resolve()
     await click('Continue')
-    await ada.sees('2 messages · searched 70 of 70')
+    await ada.sees('2 messages · searched 70 of 70 offsets')
   })
 
   await step('markup in a value, a key and a header stays text', async () => {

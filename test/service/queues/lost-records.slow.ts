@@ -2,7 +2,8 @@
 
 import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
-import { groupEndOffsets, groupPositions, lag } from '../../../broker/metrics/group-positions.ts'
+import { groupEndOffsets, groupPositions } from '../../../broker/metrics/group-positions.ts'
+import { lag } from '../../../broker/metrics/position.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { createReplicated } from '../../harness/nodes.ts'
 import { bodies, failure, QueueCluster } from './queue-cluster.ts'

@@ -3,7 +3,8 @@
 import { Access } from '../../../../broker/api/service-port.ts'
 import { mapConcurrently } from '../../../../client/admin/batches.ts'
 import { describeGroup, findGroup, type GroupListing } from '../../../../client/admin/groups.ts'
-import { type GroupLag, groupLag, groupLags } from '../../../../client/admin/lag.ts'
+import { type GroupLag, groupLag, groupLags, isCaughtUp } from '../../../../client/admin/lag.ts'
+import { blockingTransactions } from '../../../../client/admin/transactions.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { byTopic } from '../../../../client/partitions.ts'
@@ -88,11 +89,12 @@ export async function groupDetails({ services, localClient }: AdminContext, call
   const access = new Access(services, caller, 'REST')
   const ownership = new Ownership(services)
   const group = await describeGroup(kafka, id)
-  const { lag, lagSeconds, lagComplete, partitions } = await groupLag(kafka, group, {
+  const measured = await groupLag(kafka, group, {
     topics: new Visibility(services, caller, ownership).topicsOfOffsets(),
     inSeconds: (topic) => access.allows('read', 'topic', topic),
     maxTimedPartitions: MAX_TIMED_PARTITIONS,
   })
+  const { lag, lagSeconds, lagComplete, partitions } = measured
   return {
     id,
     type: group.type,
@@ -102,6 +104,13 @@ export async function groupDetails({ services, localClient }: AdminContext, call
     lag: decimal(lag),
     lag_complete: lagComplete,
     lag_seconds: lagSeconds,
+    caught_up: isCaughtUp(measured),
+    open_transactions: (await blockingTransactions(kafka, partitions)).map((one) => ({
+      transactional_id: one.transactionalId,
+      producer_id: String(one.producerId),
+      start_time: one.startTime,
+      partitions: one.partitions.map((place) => ({ ...place, offset: String(place.offset) })),
+    })),
     assignor: group.assignor,
     members: group.members.map((member) => ({
       id: member.id,

@@ -61,7 +61,7 @@ export function groupRoutes(context: AdminContext, monitor: Monitor): Route[] {
     route({
       method: 'GET',
       paths: [GROUP],
-      summary: "Describes a group's members, their assignments, and its lag in messages and seconds",
+      summary: "Describes a group's members, their assignments, and its lag in offsets and seconds",
       access: 'domain:read-only',
       params: GroupParams,
       query: Type.Object({ history: History }),

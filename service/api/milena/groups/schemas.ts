@@ -32,6 +32,16 @@ export const GroupDetails = Type.Object({
   ...common,
   queue_labels: QueueLabels,
   lag_seconds: LagSeconds,
+  caught_up: Type.Boolean({ description: 'true: any lag is only transaction markers, aborted or compacted records' }),
+  open_transactions: Type.Array(
+    Type.Object({
+      transactional_id: nullable(Type.String({ description: 'null: it hangs, or the caller may not describe it' })),
+      producer_id: Decimal,
+      start_time: nullable(Type.Number({ description: 'Milliseconds since 1970' })),
+      partitions: Type.Array(Type.Object({ topic: Type.String(), partition: Type.Integer(), offset: Decimal })),
+    }),
+    { description: 'Those up to which the group has read, oldest first' },
+  ),
   assignor: nullable(Type.String()),
   members: Type.Array(
     Type.Object({

@@ -1,5 +1,6 @@
 // A record as a response shows it: text where the bytes are UTF-8, and base64 otherwise.
 
+import { beginsAsEnvelope, connectPayloadOf } from '../../../../client/payloads/conventions.ts'
 import type { Decoded, DecodedRecord } from '../../../../client/payloads/decoder.ts'
 import { beginningOf } from '../../../../client/records/text-writer.ts'
 import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
@@ -15,6 +16,9 @@ interface Limits {
 
 const PREVIEW: Limits = { valueSize: 4096, fieldSize: 512, headerCount: 20 }
 const WHOLE: Limits = { valueSize: Infinity, fieldSize: Infinity, headerCount: Infinity }
+/** Debezium's schema for a table of a thousand columns ends within this many bytes. */
+const MAX_ENVELOPE_SIZE = 256 * 1024
+const ENVELOPE_HEAD_SIZE = 64
 
 /** As the schema DecodedMessage, for lists. */
 export const previewOf = (record: DecodedRecord) => messageOf(record, PREVIEW)
@@ -25,8 +29,8 @@ export const wholeMessageOf = (record: DecodedRecord) =>
 
 function messageOf(record: DecodedRecord, { valueSize, fieldSize, headerCount }: Limits) {
   const shownHeaders = record.headers.slice(0, headerCount)
-  const key = payloadOf(record.key, fieldSize)
-  const value = payloadOf(record.value, valueSize)
+  const key = partOf(record.key, fieldSize)
+  const value = partOf(record.value, valueSize)
   const headers = shownHeaders.map((header) => ({
     name: header.key.slice(0, fieldSize),
     value: payloadOf(header.value, fieldSize),
@@ -54,6 +58,16 @@ function decodedOf(decoded: Decoded | undefined, maxSize: number) {
   const bytes = Buffer.from(text.slice(0, maxSize + 2))
   const shown = beginningOf(bytes, maxSize)
   return { format, text: jsonString(shown, 'utf8'), truncated: shown.length < bytes.length, schema }
+}
+
+/** A key or a value. The schema in Connect's envelope often fills the whole preview, so its payload is added. */
+function partOf(bytes: Uint8Array | null, maxSize: number) {
+  const shown = payloadOf(bytes, maxSize)
+  if (bytes === null || !shown?.truncated) return shown
+  const textOf = (size: number) => Buffer.from(beginningOf(bytes, size)).toString()
+  if (!beginsAsEnvelope(textOf(ENVELOPE_HEAD_SIZE))) return shown
+  const payload = connectPayloadOf(textOf(MAX_ENVELOPE_SIZE), bytes.length > MAX_ENVELOPE_SIZE)
+  return payload === null ? shown : { ...shown, connect_payload: payload.slice(0, maxSize).toWellFormed() }
 }
 
 function payloadOf(bytes: Uint8Array | null, maxSize: number) {

@@ -58,6 +58,9 @@ const Payload = Type.Object({
   data: Type.String(),
   size: Type.Integer({ description: 'In bytes, before truncation' }),
   truncated: Type.Boolean(),
+  connect_payload: Type.Optional(
+    Type.String({ description: "Of a truncated JSON envelope of Kafka Connect: its payload's beginning" }),
+  ),
 })
 export type Payload = Static<typeof Payload>
 

@@ -84,5 +84,6 @@ export function* groupFindings(groups: Iterable<GroupSample>, sample: Sample, su
     if (isDeadLetterName(group.id)) {
       yield [sample.deadLettersGrewAt.has(group.id) ? 'dead_letters_growing' : 'dead_letters_waiting', finding]
     } else if (isStalled(group)) yield ['group_stalled', { ...finding, stalled_ms: group.stalledForMs }]
+    if (group.heldBackCount > 0) yield ['group_held_back', { ...finding, value: group.heldBackCount }]
   }
 }

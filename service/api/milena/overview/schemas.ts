@@ -26,6 +26,7 @@ export const PROBLEM_KINDS = {
   under_replicated: 'partitions with replicas out of sync',
   dead_letters_growing: 'waiting dead letters',
   group_stalled: 'the lag',
+  group_held_back: 'partitions',
   dead_letters_waiting: 'waiting dead letters',
 } as const
 export type ProblemKind = keyof typeof PROBLEM_KINDS

@@ -58,7 +58,7 @@ const common = {
   size: Size,
   tier: Type.Optional(Tier),
   /** Offsets: transaction markers and what compaction has removed count too. */
-  messages: nullable(Decimal),
+  messages: nullable({ ...Decimal, description: 'Offsets, including markers and aborted or compacted records' }),
 }
 
 export const ListedTopic = Type.Object({
