@@ -34,6 +34,8 @@ export interface DecoderOptions {
   readonly clock: Clock
   /** A larger key or value is not decoded. */
   readonly maxSize?: number
+  /** A longer JSON text does not leave the worker. */
+  readonly maxLength?: number
 }
 
 type Reference = { readonly id: number } | { readonly guid: string }
@@ -103,7 +105,7 @@ export class Decoder {
       piece.push({ ...record, decoded: parts })
       if (size >= MAX_PIECE_SIZE || clock.monotonic() >= endMs) break
     }
-    if (pending.length > 0) pending = await decodeFirst(pending)
+    if (pending.length > 0) pending = await decodeFirst(pending, this.#options.maxLength)
     // The job may have ended between a record's key and its value.
     const [next] = pending
     if (next?.part === 'value' && next.parts.key !== undefined) {
@@ -146,8 +148,8 @@ export class Decoder {
 }
 
 /** Decodes at least the first, and returns those that are left. */
-async function decodeFirst(pending: readonly Pending[]): Promise<Pending[]> {
-  const tasks = pending.map(({ source, body }) => ({ kind: 'decode' as const, schema: source, body }))
+async function decodeFirst(pending: readonly Pending[], maxLength: number | undefined): Promise<Pending[]> {
+  const tasks = pending.map(({ source, body }) => ({ kind: 'decode' as const, schema: source, body, maxLength }))
   const results = await pending[0]!.worker.runSome(tasks).catch((error: unknown) => {
     if (!(error instanceof WorkerUnavailable)) throw error
     return tasks.map(() => error)

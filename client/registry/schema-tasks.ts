@@ -1,6 +1,7 @@
 // All that is done with a schema, as requests and results that can be copied between threads. In a broker this module
 // runs in the thread of schema-worker.ts, and the parsed schemas never leave it.
 
+import { checkJsonSize } from '../../schemas/json.ts'
 import type { Clock } from '../../host/host.ts'
 import { parseSchema } from '../../schemas/parse.ts'
 import { type Schema, SchemaError, type SchemaErrorReason, type SchemaSource } from '../../schemas/schema.ts'
@@ -15,7 +16,7 @@ export type Task = { readonly schema: TaskSchema } & (
   | { readonly kind: 'parse' | 'fingerprint' | 'serialize' }
   | { readonly kind: 'normalize'; readonly isRequested?: boolean }
   | { readonly kind: 'compare'; readonly writer: TaskSchema }
-  | { readonly kind: 'decode'; readonly body: Uint8Array }
+  | { readonly kind: 'decode'; readonly body: Uint8Array; readonly maxLength?: number | undefined }
   | { readonly kind: 'encode'; readonly text: string; readonly message: string | undefined }
 )
 
@@ -91,8 +92,11 @@ async function perform(task: Task, parsed: (source: TaskSchema) => Promise<Schem
       return schema.serialized()
     case 'compare':
       return schema.problemsReading(await parsed(task.writer))
-    case 'decode':
-      return schema.decode(task.body)
+    case 'decode': {
+      const text = schema.decode(task.body)
+      checkJsonSize(text.length, task.maxLength)
+      return text
+    }
     case 'encode':
       return encodeInput(schema, task.text, task.message)
   }

@@ -39,3 +39,8 @@ await t.test('padding a record buys steps, but no memory', async (t) => {
   const schema = await parser('AVRO')({ type: 'array', items: 'null' })
   t.match(await refusal(() => schema.decode(Buffer.concat([bytes('808080808020')], 1e6))), /^limit: .* values/)
 })
+
+await t.test('a caller can limit the text that leaves the worker', async (t) => {
+  const task = { kind: 'decode', schema: avro('null'), body: bytes('7e00'), maxLength: 100 }
+  await t.rejects(worker.run(task), { reason: 'limit' })
+})

@@ -183,6 +183,29 @@ t.test('records decode to readable JSON, and encode to the same bytes', async (t
   }
 })
 
+t.test('what ProtoJSON cannot express keeps its plain form, and nothing is changed silently', async (t) => {
+  const schema = await protobuf(
+    proto2(`import "google/protobuf/any.proto"; import "google/protobuf/field_mask.proto";
+      message M { optional google.protobuf.Any a = 1; optional google.protobuf.FieldMask b = 2; optional float f = 3;
+        extensions 9; } message N { map<int32, bool> m = 1; } extend M { optional int32 x = 9; }`),
+  )
+  for (const json of [
+    '{"a":{"type_url":"t/Other","value":"CAE="}}',
+    '{"a":{"type_url":"t/M","value":"/w=="}}',
+    '{"b":{"paths":["line_1"]}}',
+  ]) {
+    t.equal(schema.decode(schema.encode(json)), json)
+  }
+  t.equal(hex(schema.encode('{"[x]":"1e2"}')), '004864')
+  for (const [json, expected] of [
+    ['{"a":{"@type":"t/Other"}}', '$.a: the schema neither has nor imports "t/Other"'],
+    ['{"f":"16777217"}', '$.f: a 32-bit floating-point number cannot hold 16777217'],
+    ['{"@type":"N","m":{"1":true,"01":false}}', '$.m.01: the key appears twice'],
+  ]) {
+    t.match(await refusal(() => schema.encode(json)), expected)
+  }
+})
+
 t.test('a field that occurs twice is replaced, or merged if it is a message', async (t) => {
   const schema = await protobuf(message('M m = 1; repeated int32 r = 2; oneof o { int32 a = 3; int32 b = 4; }'))
   t.equal(schema.decode(bytes('00 0a021001 0a021002 1801 2001 2002')), '{"m":{"r":[1,2]},"r":[],"b":2}')

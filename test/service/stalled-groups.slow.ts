@@ -24,7 +24,7 @@ await t.test('a group is stalled only if it could read a record', async (t) => {
   const run = (promise) => cluster.complete(promise)
   const get = async (path) => (await cluster.admin.expect(200, 'GET', `/milena/v1/${path}`)).body
   const problemsAfter = async (ms) => {
-    await run(kafka.sleep(ms))
+    for (let left = ms; left > 0; left -= 30_000) await run(kafka.sleep(30_000))
     const { problems } = await get('overview')
     return problems.flatMap(({ kind, findings }) => findings.map(({ subject }) => `${kind} ${subject.id}`)).sort()
   }

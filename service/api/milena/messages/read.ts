@@ -25,13 +25,13 @@ const MAX_EXPORT_STEP = 10_000
 /** A line is JSON inside a JSON string, where a quote takes four bytes. Larger values are exported as base64. */
 const MAX_EXPORTED_TEXT_SIZE = 2 * 1024 * 1024
 /** The main thread copies, searches and presents the decoded text. */
-const MAX_DECODED_SIZE = 2 * 1024 * 1024
+const DECODING_LIMITS = { maxSize: 2 * 1024 * 1024, maxLength: 8 * 1024 * 1024 }
 
 function decoderOf(kafka: KafkaClient, { key_format: key, value_format: value }: Formats, { schemas }: Options) {
   if (key === undefined && value === undefined) return undefined
   const { clock } = kafka.host
   const formats = { key, value }
-  return new Decoder({ formats, schemas: schemas ?? 'there is no schema registry', clock, maxSize: MAX_DECODED_SIZE })
+  return new Decoder({ formats, schemas: schemas ?? 'there is no schema registry', clock, ...DECODING_LIMITS })
 }
 
 /** As ScanResponse. */
