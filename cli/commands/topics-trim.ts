@@ -52,7 +52,7 @@ async function trim(context: Context, name: string, options: TrimOptions): Promi
       ['NEW-START', (row) => row.to],
       ['OFFSETS', (row) => row.records],
     ])
-    output.note(`${isDryRun ? 'Would delete' : 'Deleted'} the records at ${countOf(records, 'offset')}.`)
+    output.note(`${isDryRun ? 'Would delete' : 'Deleted'} up to ${countOf(records, 'record')}.`)
   })
   const errors = results.map(({ error }) => error)
   reportErrors(context, errors)

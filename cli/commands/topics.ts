@@ -110,7 +110,7 @@ async function create(context: Context, names: readonly string[], options: Creat
     for (const { name, existed, ...row } of rows) {
       const what = existed ? `The topic ${name} exists` : `${isDryRun ? 'Would create' : 'Created'} the topic ${name}`
       // The broker withholds the numbers from a caller who may not describe the topic's configs.
-      const shape = ` with up to ${countOf(row.partitions, 'partition')} and replication factor ${row.replication_factor}`
+      const shape = ` with ${countOf(row.partitions, 'partition')} and replication factor ${row.replication_factor}`
       output.line(`${what}${row.partitions > 0 ? shape : ''}.`)
     }
   })
@@ -149,7 +149,7 @@ async function remove(context: Context, names: readonly string[], options: Delet
   // A mistyped name ends the command before anything is deleted.
   const found = (await Promise.all([...new Set(names)].map((name) => toDelete(client, name, options)))).flat()
   const contents = (topic: (typeof found)[number]) =>
-    topic.records === null ? topic.name : `${topic.name} with ${countOf(topic.records, 'record')}`
+    topic.records === null ? topic.name : `${topic.name} with up to ${countOf(topic.records, 'record')}`
   if (found.length > 0) await context.confirm(`Delete ${found.map(contents).join(', ')}?`)
   const byName = new Map(found.map((topic) => [topic.name, topic]))
   const deleted = await forEachName(context, [...byName.keys()], async (name) => {

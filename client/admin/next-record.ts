@@ -1,5 +1,5 @@
-// What a consumer would get next from an offset. A lag does not tell, because it also counts transaction markers, aborted
-// and uncommitted records, and the offsets whose records were compacted or deleted.
+// What a consumer would get next from an offset. A lag does not tell, because it also counts transaction markers,
+// aborted and uncommitted records, and the offsets whose records were compacted or deleted.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'

@@ -109,7 +109,7 @@ export class Decoder {
     // The job may have ended between a record's key and its value.
     const [next] = pending
     if (next?.part === 'value' && next.parts.key !== undefined) {
-      await decodeFirst([next])
+      await decodeFirst([next], this.#options.maxLength)
       return piece.slice(0, next.index + 1)
     }
     return piece.slice(0, next?.index)

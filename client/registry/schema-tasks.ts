@@ -1,8 +1,8 @@
 // All that is done with a schema, as requests and results that can be copied between threads. In a broker this module
 // runs in the thread of schema-worker.ts, and the parsed schemas never leave it.
 
-import { checkJsonSize } from '../../schemas/json.ts'
 import type { Clock } from '../../host/host.ts'
+import { checkJsonSize } from '../../schemas/json.ts'
 import { parseSchema } from '../../schemas/parse.ts'
 import { type Schema, SchemaError, type SchemaErrorReason, type SchemaSource } from '../../schemas/schema.ts'
 import { BoundedCache } from './bounded-cache.ts'

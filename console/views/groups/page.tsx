@@ -141,6 +141,8 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
 /** A node of an earlier release, behind the same load balancer, lists no transactions. */
 function OpenTransactions({ group: { open_transactions: all = [], queue_labels } }: { group: GroupDetails }) {
   if (all.length === 0) return null
+  const placeText = ({ topic, partition, offset }: (typeof all)[number]['partitions'][number]) =>
+    `${labelOf(topic, queue_labels)}-${partition} from offset ${offset}`
   return (
     <Notice
       title={
@@ -151,13 +153,9 @@ function OpenTransactions({ group: { open_transactions: all = [], queue_labels }
     >
       {all.slice(0, MAX_NAMED).map(({ transactional_id: id, producer_id, start_time, partitions }) => (
         <div key={producer_id}>
-          {id === null ? 'A transaction' : <span class="mono">{id}</span>} of producer {producer_id} has been open since{' '}
-          <Time value={start_time} /> (<Time value={start_time} relative />
-          ), in{' '}
-          {partitions
-            .slice(0, MAX_NAMED)
-            .map(({ topic, partition, offset }) => `${labelOf(topic, queue_labels)}-${partition} from offset ${offset}`)
-            .join(', ')}
+          <span class={id === null ? undefined : 'mono'}>{id ?? 'A transaction'}</span> of producer {producer_id} has
+          been open since <Time value={start_time} /> (<Time value={start_time} relative />
+          ), in {partitions.slice(0, MAX_NAMED).map(placeText).join(', ')}
           {partitions.length > MAX_NAMED && ` and ${partitions.length - MAX_NAMED} more`}.
         </div>
       ))}
