@@ -61,7 +61,10 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
     'security/sasl/configured-client.ts',
     'security/sasl/jaas.ts',
     'security/tls/certificate-usage.ts',
-    // The doctor opens the bucket as the broker does.
+    // The doctor and `milena backups` open the bucket as the broker does.
+    'security/encryption/master-key.ts',
+    'tiering/operations/point-browser.ts',
+    'tiering/points/snapshot-store.ts',
     'tiering/open-store.ts',
   ],
   console: [],
