@@ -21,7 +21,7 @@ import { DiskError } from '../../host/disk.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { parentOf } from '../file-names.ts'
+import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Tail } from '../read/tail-cache.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -352,7 +352,26 @@ export class LogSync implements Syncable, JournaledLog {
     const journal = this.#journal
     if (journal === null || topicId === null) return
     if ((this.#entries?.endOffset ?? 0) <= offset && !journal.mayHaveEarlierRuns) return
-    yield* journal.truncate(this, topicId, partition, offset)
+    try {
+      yield* journal.truncate(this, topicId, partition, offset)
+    } catch (error) {
+      if (error instanceof DiskError && !this.#isStopped) yield* this.#syncJournaledRecords()
+      throw error
+    }
+  }
+
+  /**
+   * A cancellation that has failed may still be on the disk, while the log keeps its records. So they must become
+   * durable in its own files: at once if possible, and otherwise by the background fsync, which is retried.
+   */
+  *#syncJournaledRecords(): Coroutine {
+    this.syncOwnFile()
+    for (const segment of this.#allUnsynced().segments) {
+      if (segment.isReleased) continue
+      segment.writeDeferred()
+      yield syncOfPath(this.#environment.host.disk, segment.path(LOG_SUFFIX))
+    }
+    yield* this.syncDirectoryEntries()
   }
 
   // For GroupCommit

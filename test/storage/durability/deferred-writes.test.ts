@@ -88,6 +88,16 @@ t.test('a truncation cuts them', async (t) => {
   }
 })
 
+t.test('a truncation that fails after its journal record is written loses nothing', async (t) => {
+  const { node, log } = await setUp()
+  node.disk.fault = (operation, path) => (operation === 'open' && path.startsWith(journalPath) ? 'exhausted' : null)
+  t.throws(() => log.truncateTo(4), { reason: 'exhausted' })
+  node.disk.fault = null
+  node.kill()
+  node.restart()
+  t.same(valuesOf(open(node).log(0)), all)
+})
+
 t.test('a disk that is suddenly full keeps them readable, and takes them when it has room', async (t) => {
   const { simulation, log, isMarked, missingSize, failWrites, node } = await setUp()
   failWrites('full')
