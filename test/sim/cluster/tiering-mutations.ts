@@ -5,19 +5,19 @@ const tiered = (workloads: string[], faults: string[]) => ({ workloads, faults, 
 export const TIERING_MUTATIONS = {
   'tiering: an object stays while it has a record that is not deleted': {
     file: 'broker/tiering/collector.ts',
-    original: 'isDisabled || endOffset <= startOffset,',
-    broken: 'isDisabled || endOffset <= startOffset + 1,',
+    original: '=> endOffset <= offset,',
+    broken: '=> endOffset <= offset + 1,',
     ...tiered(['trimmed', 'surviving'], ['outage']),
   },
-  'tiering: deletion goes by the manifests of the newest snapshot': {
-    file: 'broker/tiering/bucket-keeper.ts',
-    original: 'collect({ image, manifests })',
-    broken: 'collect({ image, manifests: new Map(catalog.list(MANIFESTS).map((one) => [one.key, one])) })',
+  'tiering: an object stays while a kept point refers to it': {
+    file: 'broker/tiering/collector.ts',
+    original: 'Math.min(startOf(manifest), floor)',
+    broken: 'startOf(manifest)',
     ...tiered(['trimmed', 'surviving'], ['slowBucket']),
   },
   'tiering: orphans are deleted': {
     file: 'broker/tiering/collector.ts',
-    original: 'await this.#delete([key])',
+    original: 'await this.#delete([...orphans])',
     broken: 'await this.#delete([])',
     ...tiered(['plain'], ['flakyBucket']),
   },

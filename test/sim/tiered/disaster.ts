@@ -1,14 +1,17 @@
 // All nodes and etcd are lost while a producer writes and the bucket misbehaves. One node restores the cluster, with
-// crashes and with the old cluster's late requests still arriving, and then the others join.
+// crashes and with the old cluster's late requests still arriving, and then the others join. The audit sees to it that
+// nothing is deleted until the restore is confirmed.
 
 import { strict as assert } from 'node:assert'
+import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
 import { retry, whyNotInSync } from '../cluster/campaign.ts'
 import { drainProducer } from '../cluster/records.ts'
 import { clientSetting } from '../cluster/workload.ts'
 import { LastingProducer } from '../producer.ts'
 import { flakyBucket } from './bucket-faults.ts'
 import { startStream } from './stream.ts'
-import { type Reading, readWhole, type TieredPartition, type TieredStage } from './topics.ts'
+import { configure, type Reading, readWhole, type TieredPartition, type TieredStage } from './topics.ts'
 
 const TOPIC = 'last'
 const MAX_STARTS = 30
@@ -39,11 +42,7 @@ export async function loseAndRestore(stage: TieredStage, partitions: readonly Ti
     return { ...one, endOffset: audit.saved(one.source.topic, one.source.partition)?.endOffset ?? 0 }
   })
 
-  for (const id of cluster.nodeIds) cluster.wipe(id)
-  cluster.etcd?.kill()
-  cluster.etcd?.store.restore()
-  cluster.etcd?.start()
-  audit.manifests.clear()
+  destroy(stage)
   await restore(stage, heal)
 
   const readings = await checkServed(stage, expected)
@@ -56,10 +55,25 @@ export async function loseAndRestore(stage: TieredStage, partitions: readonly Ti
   })
   await cluster.runUntil(() => audit.saved(TOPIC, 0)!.endOffset === added.endOffset)
   await checkServed(stage, [...expected.slice(0, -1), { ...added, source: stream.partitions[0]! }])
+  await confirm(stage)
   return readings.reduce((sum, { values }) => sum + values.size, 0)
 }
 
-async function restore({ cluster }: TieredStage, healBucket: () => void): Promise<void> {
+export function destroy({ cluster, audit }: TieredStage): void {
+  for (const id of cluster.nodeIds) cluster.wipe(id)
+  cluster.etcd?.kill()
+  cluster.etcd?.store.restore()
+  audit.onDisaster()
+}
+
+export async function confirm({ cluster, audit }: TieredStage): Promise<void> {
+  cluster.note('the restore is confirmed')
+  audit.onConfirmed()
+  await configure(cluster, RESOURCE.broker, '', { [UNCONFIRMED]: null })
+}
+
+export async function restore({ cluster }: TieredStage, healBucket: () => void, properties = {}): Promise<void> {
+  cluster.etcd?.start()
   const { simulation } = cluster
   const { random } = simulation
   for (let count = 0; count < MAX_STARTS; count++) {
@@ -70,10 +84,10 @@ async function restore({ cluster }: TieredStage, healBucket: () => void): Promis
       outcome ??= how
     }
     const { put: puts } = simulation.bucket.counts
-    cluster.launch(1, { 'milena.remote.restore': 'true' }).then(() => end('restored'), end)
+    cluster.launch(1, { 'milena.remote.restore': 'true', ...properties }).then(() => end('restored'), end)
     // The first write to the bucket comes in the middle of the restore, after seconds of waiting.
     await cluster.runUntil(() => outcome !== undefined || simulation.bucket.counts.put > puts)
-    if (random.chance(0.3)) simulation.schedule(100 * random.fraction(), () => end('crashed'))
+    if (random.chance(0.3)) simulation.schedule(random.pick([100, 400]) * random.fraction(), () => end('crashed'))
     await cluster.runUntil(() => outcome !== undefined)
     if (outcome === 'restored') return healBucket()
     if (outcome instanceof Error && !REFUSALS.test(outcome.message)) throw outcome

@@ -1,6 +1,7 @@
 // What all tiered workloads share: how their topics are tiered, and how a partition is read from its earliest offset.
 
 import { strict as assert } from 'node:assert'
+import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { batchLastOffset, viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
@@ -27,10 +28,10 @@ export interface TieredWorkload extends Workload {
 }
 
 const EARLIEST = -2n
-const [TOPIC_RESOURCE, SET] = [2, 0]
+const [SET, DELETE] = [0, 1]
 
 /** Records leave the disk within a second or two, so most reads are from the bucket. */
-export async function tier(stage: TieredStage, topic: string, more: Record<string, string> = {}): Promise<void> {
+export async function tier(stage: TieredStage, topic: string, more: Configs = {}): Promise<void> {
   const { random } = stage.cluster.simulation
   const values = {
     'remote.storage.enable': 'true',
@@ -41,12 +42,28 @@ export async function tier(stage: TieredStage, topic: string, more: Record<strin
     'retention.ms': '-1',
     ...more,
   }
-  const configs = Object.entries(values).map(([name, value]) => ({ name, value, configOperation: SET }))
-  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configs }]
-  const client = await stage.cluster.connect(1)
+  await configure(stage.cluster, RESOURCE.topic, topic, values)
+}
+
+/** null removes a config. */
+type Configs = Readonly<Record<string, string | null>>
+
+export async function configure(
+  cluster: Stage['cluster'],
+  resourceType: number,
+  resourceName: string,
+  values: Configs,
+) {
+  const configs = Object.entries(values).map(([name, value]) => ({
+    name,
+    value,
+    configOperation: value === null ? DELETE : SET,
+  }))
+  const resources = [{ resourceType, resourceName, configs }]
+  const client = await cluster.connect(1)
   const { responses } = await client.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
   client.close()
-  assert.equal(responses[0]?.errorCode, ErrorCode.NONE, `${topic} is tiered: ${responses[0]?.errorMessage}`)
+  assert.equal(responses[0]?.errorCode, ErrorCode.NONE, `${resourceName} is configured: ${responses[0]?.errorMessage}`)
 }
 
 export interface Reading {
