@@ -177,8 +177,12 @@ export class BucketKeeper {
     const cut = await takeCut(this.#context, plan, () => this.#keepAlive())
     this.#cutDurationMs = host.clock.monotonic() - this.#cutAtMs
     const tierOf = (key: string) => [catalog.get(MANIFESTS, key)?.value].find((one) => !one?.isDisabled)
+    const expires = (topic: string): boolean => {
+      const { retentionMs, retentionBytes } = config.logConfigFor(topic)
+      return retentionMs >= 0 || retentionBytes >= 0
+    }
     const settings = { defaults: topicDefaultsOf(config), schemaTopic: config.get('milena.registry.topic') }
-    const { snapshot, isComplete, problems } = compose(cut, { previous: writer.newest, tierOf, ...settings })
+    const { snapshot, isComplete, problems } = compose(cut, { previous: writer.newest, tierOf, expires, ...settings })
     if (unreadable !== undefined && !isComplete) throw unreadable
     const isWritten = await writer.write(this.#marker!, {
       snapshot,

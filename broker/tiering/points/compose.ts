@@ -3,6 +3,7 @@
 //
 //   a partition is missing ──▶ partitions with new transactions stay, because those may have records or offsets there
 //   some records stay      ──▶ all positions stay, because a group's output may be among those records
+//   the positions stay     ──▶ partitions stay that have since dropped records which would be read again
 //
 // So every snapshot has the transactions of one complete cut, and no position that is ahead of its records.
 
@@ -36,6 +37,8 @@ export interface Known {
   readonly previous: Snapshot | null
   /** The catalog's present manifest of a tiered partition. */
   readonly tierOf: (key: string) => Manifest | undefined
+  /** The topic has a retention time or size. */
+  readonly expires: (topic: string) => boolean
   readonly defaults: TopicDefaults
   readonly schemaTopic: string
 }
@@ -89,7 +92,8 @@ function complete({ reports }: ClusterCut, logs: readonly Part[]): Saved {
   return { partitions: Object.fromEntries(entries), ...settledPositions(positions) }
 }
 
-function partial({ image, reports }: ClusterCut, logs: readonly Part[], { previous, tierOf }: Known): Saved {
+function partial({ image, reports }: ClusterCut, logs: readonly Part[], known: Known): Saved {
+  const { previous, tierOf } = known
   // While a broker of an earlier release is registered, records leave the disk as soon as they are uploaded.
   const takesAllUploads = ![...image.brokers.values()].every(takesCuts)
   const partitions: Record<string, SavedPartition> = {}
@@ -106,8 +110,10 @@ function partial({ image, reports }: ClusterCut, logs: readonly Part[], { previo
     hasAllRecords &&= isNewer && !part.isMissing
     return { part, before, next: isNewer ? newer : before }
   })
+  const dropsUnread = unreadTest(known)
   for (const { part, before, next } of candidates) {
-    const chosen = hasAllRecords || !isPosition(part) ? next : before
+    const isAhead = isPosition(part) || (!takesAllUploads && before !== undefined && dropsUnread(part, before, next!))
+    const chosen = hasAllRecords || !isAhead ? next : before
     if (chosen !== undefined) partitions[part.key] = chosen
   }
   const isSame = new Set(
@@ -122,6 +128,28 @@ function partial({ image, reports }: ClusterCut, logs: readonly Part[], { previo
   }
   const later = hasAllRecords ? Array.from(reports.values(), ({ positions }) => positions) : []
   return { partitions, ...mergedPositions([earlier, ...later]) }
+}
+
+/**
+ * Whether a partition's start has passed a position of the previous snapshot. An application deletes what it has
+ * processed, as Kafka Streams does in a repartition topic, and its output may be among the records that stay. Without
+ * retention only an application moves the start, so that counts even if its group had no position yet.
+ */
+function unreadTest({ previous, expires }: Known) {
+  const offsets = Map.groupBy(
+    previous?.groups.flatMap((group) => group.offsets) ?? [],
+    ([topic, index]) => `${topic}/${index}`,
+  )
+  const shares = Map.groupBy(previous?.shares ?? [], ({ topicId, partition }) => partitionKey(topicId, partition))
+  return ({ topic, index, key }: Part, before: SavedPartition, next: SavedPartition): boolean => {
+    const [from, to] = [(before.tier ?? before).startOffset, (next.tier ?? next).startOffset]
+    if (to <= from) return false
+    const positions = [
+      ...(offsets.get(`${topic}/${index}`) ?? []).map(([, , offset]) => offset),
+      ...(shares.get(key) ?? []).map(({ startOffset }) => startOffset),
+    ]
+    return !expires(topic) || positions.some((offset) => offset >= from && offset < to)
+  }
 }
 
 function defaultsOf({ image, reports, state }: ClusterCut, known: Known): Pick<Snapshot, 'defaults'> {
