@@ -30,6 +30,7 @@ export class SimulatedBucket {
   readonly faults: StoreFaults = { latencyMs: [1, 10], refused: 0, unanswered: 0, late: 0, repeated: 0 }
   /** The requests that were sent. */
   readonly counts: Record<StoreOperation, number> = { put: 0, get: 0, list: 0, delete: 0 }
+  refusesPut: (key: string) => boolean = () => false
   pageSize = 1000
   /** How long after its timeout a late request may take effect, and a repeated one after it was sent. */
   maxLatenessMs = 60_000
@@ -46,7 +47,7 @@ export class SimulatedBucket {
     return {
       put: (key, parts) => {
         const copy = new Uint8Array(Buffer.concat(parts))
-        return this.#request(timers, 'put', () => void this.objects.set(key, copy))
+        return this.#request(timers, 'put', () => void this.objects.set(key, copy), this.refusesPut(key))
       },
       get: (key, position, size) => this.#request(timers, 'get', () => this.#get(key, position, size)),
       list: (prefix, after) => this.#request(timers, 'list', () => this.#list(prefix, after)),
@@ -67,7 +68,7 @@ export class SimulatedBucket {
     return { objects, isLast: keys.length <= this.pageSize }
   }
 
-  #request<Result>(timers: Timers, operation: StoreOperation, apply: () => Result): Promise<Result> {
+  #request<Result>(timers: Timers, operation: StoreOperation, apply: () => Result, isRefused = false): Promise<Result> {
     this.counts[operation]++
     const random = this.#random
     const { latencyMs, refused, unanswered, late, repeated } = this.faults
@@ -79,7 +80,7 @@ export class SimulatedBucket {
       const isChange = operation === 'put' || operation === 'delete'
       if (isChange) this.#time.schedule(afterMs + this.maxLatenessMs * random.fraction(), apply)
     }
-    if (happens(refused)) {
+    if (happens(refused) || isRefused) {
       fail(latency(), 'the store responds with 503')
       return promise
     }

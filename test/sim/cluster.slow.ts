@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
+import { BACKUP_ROWS } from './backup/campaign.ts'
 import { FAULTS, runCampaign, WORKLOADS } from './cluster/campaign.ts'
 import { MUTATIONS, mutate } from './cluster/mutations.ts'
 import { MIRROR_ROWS } from './mirror/campaign.ts'
@@ -40,7 +41,9 @@ await t.test('every mutation of break-rules.ts still applies, and names rows of 
   for (const [rule, mutation] of Object.entries(MUTATIONS)) {
     const source = readFileSync(new URL(`../../${mutation.file}`, import.meta.url), 'utf8')
     t.not(mutate(source, mutation), source, rule)
-    const rows = { tiered: TIERED_ROWS, recovery: RECOVERY_ROWS, mirror: MIRROR_ROWS }[mutation.campaign] ?? null
+    const rows =
+      { tiered: TIERED_ROWS, backup: BACKUP_ROWS, recovery: RECOVERY_ROWS, mirror: MIRROR_ROWS }[mutation.campaign] ??
+      null
     const [workloads, faults] = [rows ?? WORKLOADS, rows ?? FAULTS]
     t.ok(mutation.workloads.every((name) => name in workloads) && mutation.faults.every((name) => name in faults))
   }

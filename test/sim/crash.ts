@@ -3,12 +3,13 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 1000             seeds 1 to 1000, of logs and of brokers
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
-//   … --kind log | compaction | broker | txn | cluster | tiered | recovery | mirror     without it, the first five
-//   … --only share,rot,blackout                  only these workloads and faults of the last four kinds
+//   … --kind log|compaction|broker|txn|cluster|tiered|backup|recovery|mirror     without it, the first five
+//   … --only share,rot,blackout                  only these workloads and faults of the last five kinds
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
 import { parseArgs } from 'node:util'
+import { runBackup } from './backup/campaign.ts'
 import { runBrokerCrash } from './broker-crash.ts'
 import { onlyRows, runCampaign } from './cluster/campaign.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
@@ -44,6 +45,7 @@ const kinds: Record<string, Run> = {
   txn: runTransactionCrash,
   cluster: (seed, onLog) => runCampaign(seed, { onLog, ...onlyRows(only) }),
   tiered: (seed, onLog) => runTiered(seed, only, onLog),
+  backup: (seed, onLog) => runBackup(seed, only, onLog),
   mirror: (seed, onLog) => runMirror(seed, only, onLog),
   recovery: (seed, onLog) => runRecovery(seed, only, onLog),
 }
@@ -68,7 +70,8 @@ function orUnhandled<T>(run: Promise<T>): Promise<T> {
 }
 
 for (const [kind, run] of Object.entries(kinds)) {
-  if (values.kind === undefined ? ['tiered', 'recovery', 'mirror'].includes(kind) : values.kind !== kind) continue
+  if (values.kind === undefined ? ['tiered', 'backup', 'recovery', 'mirror'].includes(kind) : values.kind !== kind)
+    continue
   const start = performance.now()
   const sums: Record<string, number> = {}
   let failedOfKind = 0

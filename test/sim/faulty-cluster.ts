@@ -86,13 +86,17 @@ export class FaultyCluster extends SimulatedCluster {
     if (this.stateOf(id) !== 'down') return
     this.note(`start node ${id}`)
     this.#states.set(id, 'starting')
-    const onStarted = (broker: Broker) => {
-      this.brokers.set(id, broker)
-      this.#states.set(id, 'running')
-      void broker.failure.then(this.#fail)
-    }
     this.node(id).logger.onEvent = (event) => this.#onLogged(id, event)
-    this.launch(id).then(onStarted, (error) => this.#onExit(id, error))
+    this.launch(id).then(
+      (broker) => this.onStarted(id, broker),
+      (error) => this.#onExit(id, error),
+    )
+  }
+
+  onStarted(id: number, broker: Broker): void {
+    this.brokers.set(id, broker)
+    this.#states.set(id, 'running')
+    void broker.failure.then(this.#fail)
   }
 
   /** A node that is starting or stopping is killed instead of being stopped cleanly. */
@@ -158,6 +162,10 @@ export class FaultyCluster extends SimulatedCluster {
 
   countLogged(message: string): number {
     return this.#log.filter(({ event }) => event.message === message).length
+  }
+
+  lastLogged(message: string): LogFields | undefined {
+    return this.#log.findLast(({ event }) => event.message === message)?.event.fields
   }
 
   /** The lines of all nodes and the injected faults, stamped with virtual time because the nodes' clocks differ. */

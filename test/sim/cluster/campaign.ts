@@ -236,12 +236,18 @@ export function brokerProperties(random: SeededRandom): Record<string, string> {
   }
 }
 
+interface Checkers {
+  readonly audit: ReplicaAudit | null
+  readonly workload: Pick<Workload, 'eventsPerOperation' | 'check'>
+  readonly liveness: Liveness | null
+}
+
 /** Returns how many faults of each kind were injected. All have ended, and all nodes run. */
-async function injectFaults(
+export async function injectFaults(
   target: faults.Target,
   choices: Choices<faults.Fault>,
   pace: BurstPace,
-  { audit, workload, liveness }: { audit: ReplicaAudit; workload: Workload; liveness: Liveness | null },
+  { audit, workload, liveness }: Checkers,
 ): Promise<Record<string, number>> {
   const { cluster, random } = target
   const { simulation } = cluster
@@ -266,7 +272,7 @@ async function injectFaults(
     await wait()
     if (random.chance(0.6)) await liveness?.check()
     if (random.chance(0.3)) continue
-    audit.sample(random.pick(cluster.nodeIds))
+    audit?.sample(random.pick(cluster.nodeIds))
     repair(0.7)
     await wait()
     cluster.check()

@@ -1,5 +1,6 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
+import { BACKUP_MUTATIONS } from './backup-mutations.ts'
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
 import { DIRECT_MUTATIONS } from './direct-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
@@ -21,7 +22,7 @@ export interface Mutation {
   /** The break shows only in runs with automatic balancing. */
   readonly isBalanced?: true
   /** The campaign that has these rows, unless it is the cluster campaign. */
-  readonly campaign?: 'tiered' | 'recovery' | 'mirror'
+  readonly campaign?: 'tiered' | 'backup' | 'recovery' | 'mirror'
   /** A test file that detects the break in place of the campaign. */
   readonly test?: string
 }
@@ -197,6 +198,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...RECOVERY_MUTATIONS,
   ...SCRUB_MUTATIONS,
   ...TIERING_MUTATIONS,
+  ...BACKUP_MUTATIONS,
   ...MIRROR_MUTATIONS,
   ...QUEUE_MUTATIONS,
   'the replicas of a node that stays down are rebuilt': {

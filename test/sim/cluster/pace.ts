@@ -27,11 +27,16 @@ export class BurstPace implements Pace {
     this.#simulation.schedule(this.#maxDelayMs * this.#random.fraction(), release)
   }
 
+  /** Each client that waits takes its next step now. */
+  wake(): void {
+    for (const release of [...this.#waiting]) release()
+  }
+
   /** Runs the simulation for this many events with all clients at full speed. */
   async burst(eventCount: number): Promise<void> {
     const simulation = this.#simulation
     this.#maxDelayMs = MAX_BURST_DELAY_MS
-    for (const release of [...this.#waiting]) release()
+    this.wake()
     const [lastEvent, endMs] = [simulation.eventCount + eventCount, simulation.nowMs + MAX_SLOW_DELAY_MS]
     // Only timers of clients run while all brokers are down, and there may be none.
     simulation.schedule(MAX_SLOW_DELAY_MS, () => {})

@@ -9,7 +9,7 @@ import '../../service/preload.ts'
 import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
 import { signedHeaders } from '../../service/api/sqs/sqs-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
-import { QueueWorkload } from '../queues/workload.ts'
+import { type QueueSetting, QueueWorkload } from '../queues/workload.ts'
 import type { Stage, StartWorkload, Workload } from './workload.ts'
 
 const PORT = 9292
@@ -27,22 +27,11 @@ export const startQueue: StartWorkload = Object.assign(start, {
 async function start({ cluster, pace }: Stage): Promise<Workload> {
   const { simulation } = cluster
   const random = simulation.random.fork()
-  let login: HttpResponse | null = null
-  for (let attempt = 0; login?.status !== 201; attempt++) {
-    assert.ok(attempt < 20, `the administrator logs in: ${login?.status}`)
-    await simulation.run(200)
-    login = await cluster.runUntilSettled(send(cluster, 1, 'POST', '/v3/auth/tokens', {}, LOGIN))
-  }
-  const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
+  const { token, call } = await logIn(cluster, () => random.pick(cluster.nodeIds))
   const created = send(cluster, 1, 'POST', '/v3.0/OS-CREDENTIAL/credentials', token, { credential: {} })
   const key = parse((await cluster.runUntilSettled(created))!).credential
-  const projectId = parse(login).token.project.id
   const queue = new QueueWorkload({
-    async call(method, path, body) {
-      const base = `/${method === 'PATCH' ? 'v2' : 'v1.0'}/${projectId}`
-      const response = await send(cluster, random.pick(cluster.nodeIds), method, base + path, token, body)
-      return response && { status: response.status, body: parse(response) }
-    },
+    call,
     pause: () => new Promise((resolve) => pace.later(resolve)),
     now: () => simulation.nowMs,
     random,
@@ -83,6 +72,24 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
       return queue.history.counts
     },
   }
+}
+
+/** Logs the administrator in. Each `call` goes to the node that `pickNode` names. */
+export async function logIn(cluster: FaultyCluster, pickNode: () => number) {
+  let login: HttpResponse | null = null
+  for (let attempt = 0; login?.status !== 201; attempt++) {
+    assert.ok(attempt < 20, `the administrator logs in: ${login?.status}`)
+    await cluster.simulation.run(200)
+    login = await cluster.runUntilSettled(send(cluster, 1, 'POST', '/v3/auth/tokens', {}, LOGIN))
+  }
+  const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
+  const projectId = parse(login).token.project.id
+  const call: QueueSetting['call'] = async (method, path, body) => {
+    const base = `/${method === 'PATCH' ? 'v2' : 'v1.0'}/${projectId}`
+    const response = await send(cluster, pickNode(), method, base + path, token, body)
+    return response && { status: response.status, body: parse(response) }
+  }
+  return { token, call }
 }
 
 /** Resolves to null if the node refuses the connection, or does not respond in time. */

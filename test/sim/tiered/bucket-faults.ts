@@ -41,3 +41,17 @@ export const bucketOutage: Fault = async (target) => {
   for (let left = random.between(1, 4); left > 0; left--) await work(target)
   return end
 }
+
+/** Some topics cannot be uploaded while all clients work on, which makes the restore points partial. */
+export const refusedTopics: Fault = async (target) => {
+  const { cluster, random } = target
+  const { bucket } = cluster.simulation
+  const ids = new Set([...bucket.objects.keys()].flatMap((key) => /^v1\/\w+\/([^/]+)\//.exec(key)?.[1] ?? []))
+  const refused = [random.pick([...ids]), random.pick([...ids])]
+  cluster.note(`the bucket refuses the uploads of the topics ${refused}`)
+  bucket.refusesPut = (key) => refused.some((id) => key.includes(id))
+  await work(target)
+  return () => {
+    bucket.refusesPut = () => false
+  }
+}

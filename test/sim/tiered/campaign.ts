@@ -54,14 +54,17 @@ const BUCKET_FAULTS: Choices<Fault> = {
   bucketOutage: [3, bucketOutage],
 }
 
+export function faultsWithBucket(hasEtcd: boolean): Choices<Fault> {
+  return { ...rowsOf(hasEtcd ? FAULTS_WITH_ETCD : FAULTS, (name) => !LEFT_OUT.test(name)), ...BUCKET_FAULTS }
+}
+
 const ENDINGS: Choices<boolean> = { surviving: [2, false], restored: [1, true] }
 
 /** The names that `only` may have. */
 export const TIERED_ROWS = {
   ...BACKENDS,
   ...WORKLOADS,
-  ...rowsOf(FAULTS_WITH_ETCD, (name) => !LEFT_OUT.test(name)),
-  ...BUCKET_FAULTS,
+  ...faultsWithBucket(true),
   ...ENDINGS,
 }
 
@@ -86,8 +89,7 @@ export function runTiered(seed: number, only: readonly string[] = [], onLog?: (l
   const [, isRestored] = draw(narrowed(ENDINGS), random)
   const key = random.chance(0.5) ? masterKey(1) : null
   const faults = narrowed({
-    ...rowsOf(etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS, (fault) => !LEFT_OUT.test(fault)),
-    ...BUCKET_FAULTS,
+    ...faultsWithBucket(etcdMembers > 0),
     ...(name === 'unclean' && { uncleanElection: [30, uncleanElection] as const }),
   })
   const patterns = [EXPLAINED, NO_KEYS, ...(name === 'unclean' ? [UNCLEAN] : [])]
@@ -154,7 +156,7 @@ async function startAudited(
   }
 }
 
-async function awaitNoOrphans({ cluster, audit }: TieredStage): Promise<void> {
+export async function awaitNoOrphans({ cluster, audit }: TieredStage): Promise<void> {
   const { simulation } = cluster
   for (const endMs = simulation.nowMs + ORPHAN_LIMIT_MS; audit.orphans.length > 0; await simulation.run(1000)) {
     cluster.check()

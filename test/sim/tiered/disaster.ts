@@ -84,12 +84,16 @@ export async function restore({ cluster }: TieredStage, healBucket: () => void, 
       outcome ??= how
     }
     const { put: puts } = simulation.bucket.counts
-    cluster.launch(1, { 'milena.remote.restore': 'true', ...properties }).then(() => end('restored'), end)
+    const starting = cluster.launch(1, { 'milena.remote.restore': 'true', ...properties })
+    starting.then(() => end('restored'), end)
     // The first write to the bucket comes in the middle of the restore, after seconds of waiting.
     await cluster.runUntil(() => outcome !== undefined || simulation.bucket.counts.put > puts)
     if (random.chance(0.3)) simulation.schedule(random.pick([100, 400]) * random.fraction(), () => end('crashed'))
     await cluster.runUntil(() => outcome !== undefined)
-    if (outcome === 'restored') return healBucket()
+    if (outcome === 'restored') {
+      cluster.onStarted(1, await starting)
+      return healBucket()
+    }
     if (outcome instanceof Error && !REFUSALS.test(outcome.message)) throw outcome
     cluster.takeDown(1, 'crash')
   }

@@ -1,0 +1,82 @@
+// The safety rules of restore points, for mutations.ts.
+
+const backup = (workloads: string[], faults: string[]) => ({
+  workloads: ['oneController', 'confirmed', ...workloads],
+  faults,
+  campaign: 'backup' as const,
+})
+
+export const BACKUP_MUTATIONS = {
+  'backup: the coordinators commit nothing during a cut': {
+    file: 'broker/tiering/points/broker-cut.ts',
+    original: 'this.#releases.push(partition.leader.holdCommits())',
+    broken: '',
+    ...backup(['exactlyOnce', 'manyPoints'], ['preferredElection']),
+  },
+  'backup: a restore commits the transactions that were decided': {
+    file: 'broker/tiering/points/compose.ts',
+    original: '...(commits && { commits })',
+    broken: '',
+    ...backup(['exactlyOnce'], ['slowDisk']),
+  },
+  'backup: compaction stays below a cut until it is uploaded': {
+    file: 'storage/cleaner/cleanable.ts',
+    original: 'log.listener.backupHold?.stableOffset ?? ',
+    broken: '',
+    ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['slowBucket']),
+  },
+  'backup: a copy that lacks a tombstone is replaced': {
+    file: 'broker/tiering/points/copier.ts',
+    original: '!isCompacted(log) || log.purgedOffset <= endOffset',
+    broken: 'true',
+    ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['refusedTopics']),
+  },
+  'backup: records leave the disk only when a point has them': {
+    file: 'broker/tiering/partition-tier.ts',
+    original: 'Math.max(this.savedOffset, ',
+    broken: 'Math.max(this.endOffset, ',
+    ...backup(['atLeastOnce', 'manyPoints'], ['preferredElection']),
+  },
+  'backup: the collector spares the older kept points': {
+    file: 'broker/tiering/points/references.ts',
+    original: 'Math.min(startOffset, floors.get(prefix) ?? startOffset)',
+    broken: 'startOffset',
+    ...backup(['atLeastOnce'], ['preferredElection']),
+  },
+  'backup: a partial point keeps the earlier positions': {
+    file: 'broker/tiering/points/compose.ts',
+    original: 'const later = hasAllRecords ?',
+    broken: 'const later = true ?',
+    ...backup(['exactlyOnce'], ['refusedTopics']),
+  },
+  'backup: a partial point takes no new transactions': {
+    file: 'broker/tiering/points/compose.ts',
+    original: '(!hasTransactions ||',
+    broken: '(true ||',
+    ...backup(['exactlyOnce'], ['refusedTopics']),
+  },
+  'backup: a partial point keeps the records that its groups have yet to read': {
+    file: 'broker/tiering/points/compose.ts',
+    original: 'if (to <= from) return false',
+    broken: 'return false',
+    ...backup(['atLeastOnce'], ['refusedTopics']),
+  },
+  'backup: retention waits for the confirmation': {
+    file: 'broker/config/broker-config.ts',
+    original: 'config = { ...config, retentionMs: -1, retentionBytes: -1 }',
+    broken: '',
+    ...backup(['atLeastOnce'], ['preferredElection']),
+  },
+  'backup: inherited points stay until the confirmation': {
+    file: 'broker/tiering/points/point-writer.ts',
+    original: "marker === null ? '' : keyOf(marker)",
+    broken: "''",
+    ...backup(['atLeastOnce'], ['preferredElection']),
+  },
+  'backup: topics keep the settings of the lost brokers': {
+    file: 'broker/tiering/points/topic-defaults.ts',
+    original: 'return own[name] !== value &&',
+    broken: 'return false &&',
+    ...backup(['atLeastOnce'], ['preferredElection']),
+  },
+}
