@@ -58,7 +58,7 @@ export class Nodes {
     const http = this.sendHttp && { ...given.http, listen: given.http.listen.bind(given.http), send: this.sendHttp }
     const host = http === null ? given : { ...given, http }
     const listeners = `PLAINTEXT://node${id}:9092`
-    const role =
+    const role: Record<string, string> =
       id === 1
         ? { listeners: `${listeners},CONTROLLER://node1:9093` }
         : { listeners, 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': 'node1:9093' }
