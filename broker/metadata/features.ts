@@ -97,6 +97,11 @@ export function isMilena(broker: { readonly features: readonly { readonly name: 
   return broker.features.some(({ name }) => name === MILENA_FEATURE.name)
 }
 
+/** Kafka serves no private call, and to the caller looks like a broker that is down. False for an unknown broker. */
+export function isKafka(broker: Parameters<typeof isMilena>[0] | undefined): boolean {
+  return broker !== undefined && !isMilena(broker)
+}
+
 export function isEarlierMilena(broker: {
   readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
 }): boolean {

@@ -9,6 +9,7 @@ import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { inletName } from '../../metadata/derived-topics.ts'
+import { isKafka } from '../../metadata/features.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import { hashOfKey } from '../share/key-index.ts'
 import { ReadWaitingKeys, type WaitingKeysResult, waitingKeysResult } from './calls.ts'
@@ -67,7 +68,10 @@ export class SendOrder {
     const inlet = metadata.image.topics.byName(inletName(topic))
     if (inlet === undefined) return waitingKeysResult(ErrorCode.NONE)
     const request = { inletId: inlet.id, keyHashes, wantsLease }
-    const result = await calls.attempt(inlet.partitions[0]?.leader ?? -1, ReadWaitingKeys, request, CALL_TIMEOUT_MS)
+    const leaderId = inlet.partitions[0]?.leader ?? -1
+    const result = isKafka(metadata.image.brokers.get(leaderId))
+      ? UNKNOWN_CALL
+      : await calls.attempt(leaderId, ReadWaitingKeys, request, CALL_TIMEOUT_MS)
     if (result === UNKNOWN_CALL) return { ...waitingKeysResult(ErrorCode.NONE), isLeased: true }
     return result ?? waitingKeysResult(ErrorCode.LEADER_NOT_AVAILABLE)
   }

@@ -4,6 +4,7 @@
 import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isOrdered, readDueTime } from '../../../protocol/records/delay-headers.ts'
+import { isKafka } from '../../metadata/features.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { keyHashOf } from '../share/key-index.ts'
@@ -95,11 +96,11 @@ export class WaitingKeys {
 
   /** A successor comes from the ISR, and has a higher epoch before it accepts a record. */
   async #askFollowers(): Promise<void> {
-    const { calls, host } = this.#parts
+    const { calls, host, metadata } = this.#parts
     const startedAtMs = host.clock.monotonic()
     const request = { inletId: this.#inlet.topicId }
     const isr = this.#inlet.leader?.isr
-    const members = isr?.replicas.filter((id) => isr.isAwaited(id)) ?? []
+    const members = isr?.replicas.filter((id) => isr.isAwaited(id) && !isKafka(metadata.image.brokers.get(id))) ?? []
     const responses = await Promise.all(
       members.map((id) => calls.attempt(id, ReadInletEpoch, request, CALL_TIMEOUT_MS)),
     )
