@@ -1,4 +1,4 @@
-// Keeps retention and compaction from removing a record whose dead letter is yet to be written.
+// Keeps retention and compaction from removing a record that is yet to be copied into its dead letter.
 //
 // A leader knows the waiting letters of the groups that it has loaded. The share coordinators know all, so each replica
 // asks them regularly, and removes nothing in a leader epoch before they have responded. The leader also loads the
@@ -9,15 +9,19 @@ import { Task } from '../../../host/scheduling/task.ts'
 import { isInternalTopic, SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import { array, float64, int32, string, uuid, versions } from '../../../protocol/schema.ts'
 import { ARCHIVING } from '../../../protocol/share-record-state.ts'
+import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { LogPlace } from '../../../storage/environment.ts'
+import { copiesDeadLetters } from '../../config/group-configs.ts'
 import { coordinatorKey, type ShareCoordinator } from '../../coordinator/share/share-coordinator.ts'
-import { isMilena } from '../../metadata/features.ts'
+import { isQueueGroup, isQueueTopic } from '../../metadata/derived-topics.ts'
+import { isKafka } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import type { SharePartitions } from './share-partitions.ts'
+import type { OffsetRange } from './source-records.ts'
 
 const INTERVAL_MS = 10_000
 const CALL_TIMEOUT_MS = 2000
@@ -26,9 +30,15 @@ const NO_HOLD = Number.POSITIVE_INFINITY
 const WAITING = {
   /** The asked partitions of `__share_group_state` that are not loaded at this broker. */
   unknown: array(int32()),
-  letters: array({ groupId: string(), topicId: uuid(), partition: int32(), offset: float64() }),
+  letters: array({
+    groupId: string(),
+    topicId: uuid(),
+    partition: int32(),
+    firstOffset: float64(),
+    lastOffset: float64(),
+  }),
 }
-/** The oldest waiting dead letter of each group, in each partition of which `brokerId` has a replica. */
+/** The span of each group's waiting dead letters, in each partition of which `brokerId` has a replica. */
 const ListWaitingLetters = privateCall(
   'ListWaitingLetters',
   versions(0, 0, { flexible: 0 }),
@@ -45,13 +55,18 @@ export interface RetentionHoldsParts {
   readonly shareCoordinator: ShareCoordinator
 }
 
+interface Hold {
+  readonly leaderEpoch: number
+  readonly spans: OffsetRange[]
+}
+
 export class RetentionHolds {
   /** Set once they exist. Retention begins before that. */
   shares: SharePartitions | null = null
   readonly #parts: RetentionHoldsParts
   /** The groups that have a dead letter topic. Without any, nothing is asked or held. */
   readonly #groupIds = new Set<string>()
-  readonly #stored = new WeakMap<Partition, { readonly leaderEpoch: number; readonly offset: number }>()
+  readonly #stored = new WeakMap<Partition, Hold>()
   readonly #task: Task
 
   constructor(parts: RetentionHoldsParts) {
@@ -79,7 +94,16 @@ export class RetentionHolds {
     if (partition === undefined) return 0
     const stored = this.#stored.get(partition)
     if (stored?.leaderEpoch !== partition.leaderEpoch) return 0
-    return Math.min(stored.offset, this.shares?.firstLeavingOffset(partition) ?? NO_HOLD)
+    // A letter whose record has been deleted or purged can stay in the state for long, and has nothing left to keep.
+    const { earliestOffset } = partition.log
+    return stored.spans.reduce(
+      (held, { firstOffset, lastOffset }) => (lastOffset < earliestOffset ? held : Math.min(held, firstOffset)),
+      this.shares?.firstUncopiedOffset(partition) ?? NO_HOLD,
+    )
+  }
+
+  #copiesRecords(groupId: string): boolean {
+    return copiesDeadLetters(this.#parts.metadata.image.configs.of(RESOURCE.group, owningGroup(groupId)))
   }
 
   #notice({ type, name }: { readonly type: number; readonly name: string }): void {
@@ -92,22 +116,23 @@ export class RetentionHolds {
   async #refresh(): Promise<number | null> {
     const { metadata, replicas, shareCoordinator } = this.#parts
     if (this.#groupIds.size === 0) return null
-    const holds = new Map(
-      [...replicas.partitions()].map((one) => [one, { leaderEpoch: one.leaderEpoch, offset: NO_HOLD }]),
+    const holds = new Map<Partition, Hold>(
+      [...replicas.partitions()].map((one) => [one, { leaderEpoch: one.leaderEpoch, spans: [] }]),
     )
     const states = metadata.image.topics.byName(SHARE_TOPIC)?.partitions ?? []
     const byLeader = Map.groupBy(states.keys(), (index) => states[index]!.leader)
     const responses = await Promise.all([...byLeader].map(([leaderId, indexes]) => this.#ask(leaderId, indexes)))
     if (this.#task.isStopped) return null
-    for (const { groupId, topicId, partition: index, offset } of responses.flatMap(({ letters }) => letters)) {
+    for (const { groupId, topicId, partition: index, ...span } of responses.flatMap(({ letters }) => letters)) {
       const partition = replicas.partitionById(topicId, index)
-      const hold = partition && holds.get(partition)
-      if (hold !== undefined) hold.offset = Math.min(hold.offset, offset)
+      if (partition !== undefined && this.#copiesRecords(groupId)) holds.get(partition)?.spans.push(span)
       if (partition?.isLeader) this.shares?.resume(groupId, partition)
     }
     const unknown = new Set<number | undefined>(responses.flatMap((response) => response.unknown))
-    const groupIds = unknown.size === 0 ? [] : [...this.#groupIds]
+    const copying = unknown.size === 0 ? [] : [...this.#groupIds].filter((id) => this.#copiesRecords(id))
+    const ofAnyTopic = copying.filter((id) => !isQueueGroup(id))
     for (const [partition, hold] of holds) {
+      const groupIds = isQueueTopic(partition.topic) ? copying : ofAnyTopic
       const keyOf = (groupId: string) =>
         coordinatorKey({ groupId, topicId: partition.topicId, partition: partition.index })
       if (!groupIds.some((id) => unknown.has(shareCoordinator.partitionOf(keyOf(id)))))
@@ -119,9 +144,7 @@ export class RetentionHolds {
   /** Kafka and the release e62d87cf cannot be asked. Of their groups, only the loaded ones hold records. */
   async #ask(leaderId: number, indexes: number[]): Promise<Body<typeof WAITING>> {
     const { calls, metadata, nodeId: brokerId } = this.#parts
-    const leader = metadata.image.brokers.get(leaderId)
-    const isKafka = leader !== undefined && !isMilena(leader)
-    const response = isKafka
+    const response = isKafka(metadata.image.brokers.get(leaderId))
       ? UNKNOWN_CALL
       : await calls.attempt(leaderId, ListWaitingLetters, { brokerId, indexes }, CALL_TIMEOUT_MS)
     return response === UNKNOWN_CALL ? { unknown: [], letters: [] } : (response ?? { unknown: indexes, letters: [] })
@@ -133,8 +156,9 @@ export class RetentionHolds {
       .flatMap((index) => [...(shareCoordinator.machineOf(index)?.states.values() ?? [])])
       .flatMap(({ key, state }) => {
         const replicas = metadata.image.topics.byId(key.topicId)?.partitions[key.partition]?.replicas
-        const first = replicas?.includes(brokerId) && state.batches.find((one) => one.deliveryState === ARCHIVING)
-        return first ? { ...key, offset: first.firstOffset } : []
+        if (!replicas?.includes(brokerId)) return []
+        const waiting = state.batches.filter((one) => one.deliveryState === ARCHIVING)
+        return waiting[0] ? { ...key, firstOffset: waiting[0].firstOffset, lastOffset: waiting.at(-1)!.lastOffset } : []
       })
     return { unknown: indexes.filter((index) => shareCoordinator.machineOf(index) === undefined), letters }
   }

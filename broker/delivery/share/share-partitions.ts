@@ -104,16 +104,18 @@ export class SharePartitions {
     share.addWaiter(waiter)
   }
 
-  /** The oldest record that a loaded group has yet to copy; Infinity if there is none. */
-  firstLeavingOffset(partition: Partition): number {
+  /** The oldest record of the log that a loaded group has yet to copy; Infinity if there is none. */
+  firstUncopiedOffset(partition: Partition): number {
+    const { earliestOffset } = partition.log
     let offset = Number.POSITIVE_INFINITY
-    for (const { records } of this.#byPartition.get(partition) ?? []) {
-      offset = Math.min(offset, records?.firstLeavingOffset() ?? offset)
+    for (const { records, settings } of this.#byPartition.get(partition) ?? []) {
+      if (records === null || !settings.copiesDeadLetters) continue
+      for (const { first, last } of records.leaving) if (last >= earliestOffset) offset = Math.min(offset, first)
     }
     return offset
   }
 
-  /** The number of such records, for each topic that has any. */
+  /** The number of records that are leaving, for each topic that has any. */
   leavingCounts(): Map<string, number> {
     const counts = new Map<string, number>()
     for (const [{ topic }, shares] of this.#byPartition) {

@@ -22,10 +22,10 @@ async function fail({ queue, group }: { queue: string; group: string }, body: st
 }
 
 /** Returns the function that ends it. */
-function blockCopies(): () => void {
+function blockCalls(name: string): () => void {
   const calls = nodes.services(1).privateCalls
   const attempt = calls.attempt.bind(calls)
-  calls.attempt = async (id, call, ...rest) => (call.name === 'IssueTicket' ? null : attempt(id, call, ...rest))
+  calls.attempt = async (id, call, ...rest) => (call.name === name ? null : attempt(id, call, ...rest))
   return () => Object.assign(calls, { attempt })
 }
 
@@ -84,12 +84,23 @@ await t.test('a queue of the same name gets the dead letters only if its creator
 
 await t.test('a purge deletes a dead letter that is yet to be written', async (t) => {
   const source = await cluster.createQueue({ redrive_policy: 'enable', max_attempts: 1 })
-  const unblock = blockCopies()
+  const unblock = blockCalls('IssueTicket')
   await fail(source, 'purged')
   await cluster.ok('POST', `${source.queue}/purge`)
+  await simulation.run(11_000)
+  t.equal(logOf(source.topic).heldOffset, Number.POSITIVE_INFINITY, 'it no longer holds retention')
   unblock()
   await fail(source, 'later')
   t.strictSame(bodies(await cluster.ok('GET', `${source.group}/deadletters`)), ['later'])
+})
+
+await t.test('while the share coordinators do not respond, queues hold the retention of no other topic', async (t) => {
+  const unblock = blockCalls('ListWaitingLetters')
+  const { topic } = await cluster.createQueue({ redrive_policy: 'enable', max_attempts: 1 })
+  await client.createTopic('plain', 1)
+  await simulation.run(11_000)
+  t.strictSame([logOf(topic).heldOffset, logOf('plain').heldOffset], [0, Number.POSITIVE_INFINITY])
+  unblock()
 })
 
 await t.test('the bucket keeps the content of a waiting dead letter', async (t) => {
@@ -97,7 +108,7 @@ await t.test('the bucket keeps the content of a waiting dead letter', async (t) 
   const source = await cluster.createQueue(settings)
   const configs = { 'remote.storage.enable': 'true', 'milena.remote.max.delay.ms': '0', 'local.retention.bytes': '0' }
   for (const [name, value] of Object.entries(configs)) await setConfig(client, source.topic, name, value)
-  const unblock = blockCopies()
+  const unblock = blockCalls('IssueTicket')
   await fail(source, 'tiered')
   await simulation.run(90_000)
   t.strictSame([logOf(source.topic).earliestOffset, logOf(source.topic).logStartOffset], [0, 1])

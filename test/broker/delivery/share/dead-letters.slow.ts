@@ -121,6 +121,33 @@ for (const isDeleted of [false, true]) {
   })
 }
 
+for (const copies of [false, true]) {
+  t.test(`retention passes a waiting dead letter that ${copies ? 'has lost' : 'needs no'} content`, async (t) => {
+    const cluster = await Nodes.start(1, { 'log.retention.check.interval.ms': '1000' })
+    const { simulation } = cluster
+    const client = await cluster.connect(1)
+    const topicId = await client.createTopic('q', 1, { 'retention.ms': '30000' })
+    await prepareGroup(cluster, client, 'g', {
+      'errors.deadletterqueue.topic.name': LETTERS,
+      'errors.deadletterqueue.copy.record.enable': String(copies),
+    })
+    const { producer, replicas } = cluster.services(1)
+    const produce = () => simulation.complete(producer.send('q', 0, [{ key: null, value: Buffer.from('job') }]))
+    await produce()
+    const member = await joined(cluster, client, 'g', 'a', ['q'])
+    await simulation.complete(member.fetch())
+    await simulation.complete(member.acknowledge(topicId, 0, [batch(0, 0, REJECT)]))
+    await produce()
+    const partition = replicas.partition('q', 0)!
+    if (copies) partition.deleteRecordsBefore(1)
+    await simulation.run(60_000)
+    t.equal(partition.log.logStartOffset, 2)
+    await client.createTopic(LETTERS, 1, ALLOWS)
+    await simulation.run(15_000)
+    t.equal((await client.fetch(LETTERS, 0)).read.length, 1)
+  })
+}
+
 t.test('records that are rejected one by one are read together', async (t) => {
   const world = await SimulatedBroker.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
   const client = await world.connect()
