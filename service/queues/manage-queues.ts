@@ -36,12 +36,14 @@ export interface NewQueue extends QueueChange {
   readonly tags?: Queue['tags']
   /** The default is the operator's setting. A FIFO queue always has one. */
   readonly partitionCount?: number | undefined
+  /** The number of queues that the project may have. The default is the operator's setting. */
+  readonly quota?: number | undefined
 }
 
 /** The queue, its groups and its tags are stored in one write. */
 export async function createQueue(context: QueueContext, caller: ProjectCaller, asked: NewQueue): Promise<Queue> {
   const { host, config } = context.services
-  const { name, mode, groups = [], tags = [], partitionCount, ...change } = asked
+  const { name, mode, groups = [], tags = [], partitionCount, quota, ...change } = asked
   const empty: Queue = {
     id: newUuid(host.random),
     projectId: caller.project.id,
@@ -63,7 +65,7 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
   await context.services.catalog.sync()
   const defined = withTags(withGroups(context, changed(context, caller, empty, change), groups), tags)
   const queue = withInheritedSources(context, caller, defined)
-  await context.store.create(caller, queue)
+  await context.store.create(caller, queue, quota ?? config.get('milena.queues.max.per.project'))
   await applied(context, queue)
   return queue
 }

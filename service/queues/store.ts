@@ -60,20 +60,20 @@ export class QueueStore {
     return [...this.#index.of(projectId).byName.values()].filter(({ settings }) => settings?.deadLetterQueueId != null)
   }
 
-  async create(caller: ActiveCaller, queue: Queue): Promise<void> {
+  /** `quota` is the number of queues that the project may have. */
+  async create(caller: ActiveCaller, queue: Queue, quota: number): Promise<void> {
     await this.#services.catalog.sync()
-    await this.#creations.run(() => this.#create(caller, queue))
+    await this.#creations.run(() => this.#create(caller, queue, quota))
   }
 
-  async #create(caller: ActiveCaller, queue: Queue): Promise<void> {
-    const { catalog, config } = this.#services
+  async #create(caller: ActiveCaller, queue: Queue, quota: number): Promise<void> {
+    const { catalog } = this.#services
     const { id, projectId, name } = queue
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       caller.confirm()
       const project = catalog.get(PROJECTS, projectId)
       if (project === undefined) throw projectDeleted()
       const { byName, deletedIds } = this.#index.of(projectId)
-      const quota = config.get('milena.queues.max.per.project')
       if (byName.has(name)) {
         throw new QueueError('queue-exists', `A queue named ${name} exists already.`)
       }

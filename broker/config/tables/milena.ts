@@ -136,7 +136,11 @@ export const milenaConfigs = {
     max: 268_435_456,
     doc: 'Limit for the audit records that wait in a local file while the audit topic is unavailable.',
   }),
-  'milena.queues.max.per.project': int(30, { min: 0, max: 5000, doc: 'Queues that one project may have.' }),
+  'milena.queues.max.per.project': int(30, {
+    min: 0,
+    max: 5000,
+    doc: 'Queues that one project may have. Unless this is set, SQS creates up to 1,000.',
+  }),
   // 256 GiB hold a megabyte per second for the 72 hours that a queue retains.
   'milena.queues.max.bytes.per.project': long(274_877_906_944, {
     min: 0,

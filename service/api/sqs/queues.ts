@@ -14,6 +14,8 @@ import { changeOf, checkSameAttributes, NEW_QUEUE, readAttributes } from './queu
 import { parseTags } from './tags.ts'
 
 const MAX_PAGE_LENGTH = 1000
+/** AWS has no limit on queues, and its users give most of theirs a dead-letter queue. */
+const DEFAULT_QUOTA = 1000
 
 const paging = { NextToken: Text, MaxResults: Integer }
 const newQueue = { QueueName: Text, Attributes: TextMap, tags: TextMap }
@@ -123,6 +125,7 @@ async function create(
     mode: isFifoQueue ? 'FIFO' : 'NORMAL',
     // A quiet queue of AWS delivers its oldest message first, and the tests of applications rely on that.
     partitionCount: context.services.config.isGiven('milena.queues.partitions') ? undefined : 1,
+    quota: context.services.config.isGiven('milena.queues.max.per.project') ? undefined : DEFAULT_QUOTA,
     groups: [{ name: GROUP_NAME, isBroadcast: false, labelRule: labelRuleOf([], 'or') }],
     tags: parseTags({ name, tags: [] }, tags),
     ...NEW_QUEUE,

@@ -32,6 +32,14 @@ await t.test('the quota of queues gives OverLimit for a new queue only', async (
   t.match((await sqs.createQueue('third')).url, /\/third$/)
 })
 
+await t.test("without a configured quota, SQS creates more queues than REST's 30", async (t) => {
+  const plain = await QueueCluster.start(1)
+  const client = await SqsClient.of(plain)
+  for (let count = 0; count < 32; count++) await client.createQueue(`jobs-${count}`)
+  t.equal((await client.ok('ListQueues', {})).QueueUrls.length, 32)
+  t.match((await plain.call('POST', '/queues', { name: 'rest' })).text, /may have 30 queues/)
+})
+
 await t.test('the storage quota gives OverLimit for sends, and receives go on', async (t) => {
   await queue.send('x'.repeat(MIB))
   await cluster.nodes.simulation.run(1500)
