@@ -6,7 +6,6 @@ import type { DirectIo } from '../../host/disk.ts'
 const DEFAULT_BLOCK_SIZE = 4096
 /** 128 KiB. Larger writes to the page cache cost no less per byte, and smaller direct writes cost more than those. */
 const BLOCKS_PER_BUFFER = 32
-const BUFFERS_PER_ALLOCATION = 32
 /** 32 MiB: a dozen logs can each collect one direct write while another is in flight. */
 const MAX_ALIGNED_BUFFERS = 256
 const MAX_PLAIN_BUFFERS = 64
@@ -47,7 +46,8 @@ export class DeferralBuffers {
 
   #allocate(): void {
     const { bufferSize } = this
-    const aligned = this.#direct?.allocate(BUFFERS_PER_ALLOCATION * bufferSize) ?? null
+    // Each aligned allocation reserves gigabytes of address space, while pages that are never used cost nothing.
+    const aligned = this.#direct?.allocate(MAX_ALIGNED_BUFFERS * bufferSize) ?? null
     if (aligned === null) this.#direct = null
     const memory = aligned ?? new Uint8Array(bufferSize)
     for (let end = memory.length; end > 0; end -= bufferSize) this.#free.push(memory.subarray(end - bufferSize, end))

@@ -1,6 +1,6 @@
 // One of the journal's two files: its generation, its write position, and the logs that depend on it.
 
-import type { DirectFile, Disk, DiskCallback, DiskError, DiskFile } from '../../../host/disk.ts'
+import { type DirectFile, type Disk, type DiskCallback, DiskError, type DiskFile } from '../../../host/disk.ts'
 import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal-layout.ts'
 import type { JournalRecord } from './journal-record.ts'
 
@@ -27,7 +27,7 @@ export class JournalFile<Log> {
   #preallocator: DiskFile | null = null
   /** A separate handle for the second of two concurrent fsyncs, so that each of them sees a writeback error. */
   #secondHandle: DiskFile | null = null
-  /** undefined until it is needed, and null once the file system has refused. */
+  /** undefined until it has been opened, and null once the file system has refused. */
   #direct: DirectFile | null | undefined
   /** The latest generation whose head has been fsynced. */
   #durableGeneration = 0
@@ -127,10 +127,10 @@ export class JournalFile<Log> {
   writeDirectly(record: JournalRecord, done: DiskCallback): boolean {
     const { blockSize } = record
     if (blockSize === 0 || this.#durableGeneration !== this.generation) return false
-    if (this.#direct === undefined) this.#direct = this.#open().openDirect?.('durable') ?? null
+    if (this.#direct === undefined) this.#openDirect()
     const position = Math.ceil(this.position / blockSize) * blockSize
     const size = record.sizeInBlocks(this.position, position - this.position)
-    if (this.#direct === null || size === null) return false
+    if (!this.#direct || size === null) return false
     this.position = position + size
     const ended = (error: DiskError | null): void => {
       if (error?.reason === 'denied') this.#closeDirect()
@@ -138,6 +138,17 @@ export class JournalFile<Log> {
     }
     this.#direct.write([record.finish(this.generation, this.salt, size)], position, this.#counted(ended))
     return true
+  }
+
+  /** A lack of descriptors is transient. Any other error is thrown once, and the file then uses the page cache. */
+  #openDirect(): void {
+    try {
+      this.#direct = this.#open().openDirect?.('durable') ?? null
+    } catch (error) {
+      if (error instanceof DiskError && error.reason === 'exhausted') return
+      this.#direct = null
+      throw error
+    }
   }
 
   #closeDirect(): void {

@@ -2,8 +2,11 @@
 // touches the blocks of one in flight.
 
 import t from 'tap'
+import { simulatedDirectIo } from '../../../host/simulated/direct-file.ts'
+import { diskError } from '../../../host/simulated/disk-options.ts'
 import { OpenFile } from '../../../host/simulated/open-file.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
+import { DeferralBuffers } from '../../../storage/limits/deferral-buffers.ts'
 import { append, losePower, open, record, valuesOf } from './journal/journaled-logs.ts'
 
 const segmentPath = '/data/topic-0/00000000000000000000.log'
@@ -167,4 +170,26 @@ t.test('any number of busy logs share 256 buffers', async (t) => {
   await simulation.run(1000)
   t.same([peakCount, environment.deferralBuffers.usedCount], [256, 0])
   t.ok(logs.every((log) => log.durableEndOffset === 5 && log.undeferredEndOffset === 5))
+})
+
+t.test('the journal needs no free descriptor, and writes directly once it gets one', async (t) => {
+  const { restore } = t.capture(OpenFile.prototype, 'openDirect', () => {
+    throw diskError('exhausted', '/data')
+  })
+  const { node, log, values, add, counts, recovered } = await setUp()
+  node.disk.fault = (operation) => (operation === 'open' ? 'exhausted' : null)
+  const { recoveryPoint } = log
+  await add(100)
+  t.same([log.durableEndOffset, log.recoveryPoint], [values.length, recoveryPoint])
+  node.disk.fault = null
+  restore()
+  await add(100)
+  t.equal(counts.durable, 1)
+  t.same(recovered(), values)
+})
+
+t.test('all buffers share one aligned allocation', async (t) => {
+  const buffers: Uint8Array[] = []
+  t.ok(new DeferralBuffers(simulatedDirectIo(8)).take(256, buffers))
+  t.equal(new Set(buffers.map(({ buffer }) => buffer)).size, 1)
 })
