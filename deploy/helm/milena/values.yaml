@@ -55,6 +55,23 @@ console:
 registry:
   enabled: false
 
+# The bucket for backups and tiered storage.
+bucket:
+  # https://HOST/BUCKET/PREFIX
+  url: ""
+  # A Secret with the keys access-key and secret-key. Without one, the brokers use the pod's credentials.
+  existingSecret: ""
+
+# Saves the whole cluster in the bucket.
+backup:
+  enabled: false
+
+# Restores the cluster from the bucket onto empty volumes. A cluster that has topics ignores it.
+restore:
+  enabled: false
+  # The id of a restore point, or a time such as 2026-01-31T09:00:00Z. By default the newest point.
+  point: ""
+
 credentials:
   # A Secret with the keys admin-password and master-key. By default the chart generates one.
   existingSecret: ""

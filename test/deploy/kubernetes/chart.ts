@@ -4,13 +4,15 @@
 
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { checkProperties } from '../../../broker/config/properties.ts'
 import { fillPlaceholders } from '../../../cli/providers.ts'
 import { parseEntries } from '../../../storage/java-properties.ts'
-import { expect, Report, refuse } from '../../clients/harness.ts'
+import { expect, Report, refuse, run } from '../../clients/harness.ts'
 import { Authority } from '../../harness/certificates.ts'
 import { CHART, ControlPlane, installTools, pathOf, repository } from './control-plane.ts'
 
@@ -263,6 +265,45 @@ await variant('an external etcd, with no rights in the whole cluster', EXTERNAL,
   assert.equal(await plane.call('GET', `/apis/rbac.authorization.k8s.io/v1/clusterroles/milena.${namespace}`), null)
 })
 
+const BACKUP = { bucket: { url: 'https://store.test/bucket/a', existingSecret: 'keys' }, backup: { enabled: true } }
+const RESTORE = { ...BACKUP, credentials: { existingSecret: 'a' }, restore: { enabled: true, point: 12345678 } }
+await variant('pod 0 restores a named point, and the other empty pods wait', RESTORE, async (namespace, properties) => {
+  assert.equal(properties['milena.remote.url'], BACKUP.bucket.url)
+  const podOf = async () => (await brokerSet(namespace)).spec.template.spec
+  const { containers, initContainers } = await podOf()
+  const [{ args, startupProbe }] = containers
+  assert.deepEqual(args.slice(3), [
+    'milena.backup.enable=true',
+    'milena.remote.restore=true',
+    'milena.remote.restore.point=12345678',
+  ])
+  assert.equal(startupProbe.periodSeconds * startupProbe.failureThreshold, 7 * 86_400)
+
+  assert.deepEqual(initContainers[0].args.slice(1), [
+    `${properties['log.dirs']}/meta.properties`,
+    `http://milena-0.milena-brokers.${namespace}.svc.cluster.local:9644/readyz`,
+  ])
+  let askedCount = 0
+  await using first = createServer((_, response) => response.writeHead(++askedCount === 1 ? 503 : 200).end())
+  await once(first.listen(0, '127.0.0.1'), 'listening')
+  const wait = (pod: string, file: string) =>
+    run(process.execPath, [
+      ...initContainers[0].command.slice(1),
+      pod,
+      join(root, file),
+      `http://127.0.0.1:${first.address().port}`,
+    ])
+  await wait('milena-0', 'absent')
+  await wait('milena-1', 'values.json')
+  assert.equal(askedCount, 0)
+  expect(await wait('milena-10', 'absent'), /waiting for pod 0.*503/)
+  assert.equal(askedCount, 2)
+
+  await apply(namespace, BACKUP)
+  const after = await podOf()
+  assert.deepEqual([after.containers[0].args.slice(3), after.initContainers.length], [['milena.backup.enable=true'], 1])
+})
+
 const monitoringFile = (name: string) => join(repository, 'deploy/monitoring', name)
 await variant(
   'a ServiceMonitor, the alert rules and the dashboard',
@@ -305,6 +346,10 @@ for (const [values, message] of [
   ['tls.existingSecret=a', /TLS is off/],
   ['tls.enabled=true,tls.existingSecret=a,tls.certManager.issuerRef.name=b', /remove one/],
   ['tls.enabled=true,tls.existingSecret=a,internalTls.existingSecret=a', /CA of its own/],
+  ['backup.enabled=true', /need bucket.url/],
+  ['restore.point=2026-01-31T09:00:00Z', /needs restore.enabled/],
+  ['restore.point=yesterday', /restore\/point/],
+  ['restore.enabled=true,bucket.url=https://store.test/a', /old cluster's master key/],
   ['etcd.external.caSecret=a', /no endpoints/],
   ['monitoring.rules=alerts.yaml', /use --set-file/],
 ] as const) {

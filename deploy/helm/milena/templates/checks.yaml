@@ -21,6 +21,19 @@
 {{- fail "several cores need evenly spaced ports, which Kubernetes does not give a NodePort: use the type LoadBalancer" }}
 {{- end }}
 
+{{- $restore := .Values.restore | default dict }}
+{{- $hasBucket := or (.Values.bucket).url (hasKey .Values.config "milena.remote.url") }}
+{{- if and (or (.Values.backup).enabled $restore.enabled (.Values.bucket).existingSecret) (not $hasBucket) }}
+{{- fail "backup, restore and bucket.existingSecret need bucket.url" }}
+{{- end }}
+{{- if and $restore.point (not $restore.enabled) }}
+{{- fail "restore.point needs restore.enabled" }}
+{{- end }}
+{{- $hasOwnKey := pick .Values.config "milena.encryption.transit.url" "milena.encryption.key.file" }}
+{{- if and $restore.enabled (not .Values.credentials.existingSecret) (not $hasOwnKey) }}
+{{- fail "a restore needs the old cluster's master key: name its Secret in credentials.existingSecret" }}
+{{- end }}
+
 {{- /* The certificate for clients names the brokers too, so only its CA keeps it off the internal ports. */}}
 {{- with .Values.internalTls.existingSecret }}
 {{- $internal := lookup "v1" "Secret" $.Release.Namespace . }}

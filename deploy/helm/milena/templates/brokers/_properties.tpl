@@ -73,6 +73,15 @@ milena.registry.listeners: {{ .Values.tls.enabled | ternary "https" "http" }}://
 milena.registry.anonymous.enable: {{ not .Values.sasl.enabled | quote }}
 {{- end }}
 
+{{- with (.Values.bucket).url }}
+milena.remote.url: {{ quote . }}
+remote.log.storage.system.enable: "true"
+{{- end }}
+{{- if (.Values.bucket).existingSecret }}
+milena.remote.access.key: ${dir:/etc/milena/bucket:access-key}
+milena.remote.secret.key: ${dir:/etc/milena/bucket:secret-key}
+{{- end }}
+
 {{- /* Only a cluster's first start creates SCRAM users, so admin is created even while SASL is off. */}}
 {{- $admin := printf "[name=admin,password=%s]" $password }}
 milena.scram.bootstrap.users: SCRAM-SHA-512={{ $admin }},SCRAM-SHA-256={{ $admin }}

@@ -1,9 +1,12 @@
 {{- $name := include "milena.name" . }}
 {{- $outside := .Values.outside }}
+{{- /* An upgrade with --reuse-values lacks the values that its earlier chart did not have. */}}
+{{- $restore := .Values.restore | default dict }}
 {{- $asksKubernetes := or (eq .Values.rack.source "node") $outside.enabled }}
 {{- /* Each of these Secrets is mounted in the folder of its key under /etc/milena. */}}
 {{- $secrets := dict "credentials" (include "milena.credentialsSecret" .) "internal" (include "milena.internalSecret" .) }}
 {{- if .Values.tls.enabled }}{{ $_ := set $secrets "tls" (include "milena.tlsSecret" .) }}{{ end }}
+{{- with (.Values.bucket).existingSecret }}{{ $_ := set $secrets "bucket" . }}{{ end }}
 {{- range $kind := list "ca" "certificate" "login" }}
 {{- with get $.Values.etcd.external (print $kind "Secret") }}{{ $_ := set $secrets (print "etcd-" $kind) . }}{{ end }}
 {{- end -}}
@@ -47,8 +50,38 @@ spec:
       automountServiceAccountToken: false
       # The wait of the preStop hook, and a minute to hand over leaderships and close the logs.
       terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 60 }}
-      {{- if $asksKubernetes }}
+      {{- if or $asksKubernetes $restore.enabled }}
       initContainers:
+      {{- end }}
+      {{- if $restore.enabled }}
+        # A restore needs one node alone. A pod that has data does not wait, so it can restart while pod 0 is down.
+        - name: await-restore
+          {{- include "milena.container" .Values.image | nindent 10 }}
+          {{- include "milena.commandResources" . | nindent 10 }}
+          command:
+            - node
+            - --input-type=module
+            - --eval
+            - |
+              import { existsSync } from 'node:fs'
+              import { setTimeout } from 'node:timers/promises'
+              const [pod, file, url] = process.argv.slice(1)
+              while (!pod.endsWith('-0') && !existsSync(file)) {
+                const response = await fetch(url, { method: 'HEAD', signal: AbortSignal.timeout(10000) }).catch((error) => error)
+                if (response.ok) break
+                console.log('waiting for pod 0 to restore the cluster:', response.status ?? response.cause?.code ?? response.name)
+                await setTimeout(5000)
+              }
+          args:
+            - $(POD_NAME)
+            - /var/lib/milena/data/meta.properties
+            - http://{{ $name }}-0.{{ include "milena.brokerDomain" . }}:9644/readyz
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/milena, readOnly: true }
+      {{- end }}
+      {{- if $asksKubernetes }}
         - name: placement
           {{- include "milena.container" .Values.image | nindent 10 }}
           {{- include "milena.commandResources" . | nindent 10 }}
@@ -82,6 +115,15 @@ spec:
             - serve
             - --config
             - /etc/milena/config/server.properties
+            {{- if (.Values.backup).enabled }}
+            - milena.backup.enable=true
+            {{- end }}
+            {{- if $restore.enabled }}
+            - milena.remote.restore=true
+            {{- end }}
+            {{- with $restore.point }}
+            - milena.remote.restore.point={{ toJson . | trimAll "\"" }}
+            {{- end }}
             {{- if include "milena.checksNames" . }}
             - milena.node.certificate.host={{ $name }}-0.{{ include "milena.brokerDomain" . }}
             {{- end }}
@@ -112,7 +154,7 @@ spec:
             - { name: metrics, containerPort: 9644 }
           # A pod is not ready, and a rolling update does not go on, until its replicas have caught up. As a readiness
           # probe, this check could take all brokers out of the Service when each lags a little. The limit is a week,
-          # because a restart does not speed up the copying of a large volume.
+          # because a restart does not speed up the copying of a large volume, or the download of a restore.
           startupProbe:
             httpGet: { path: /in-sync, port: metrics }
             periodSeconds: 2
