@@ -30,8 +30,20 @@ export interface BackupStatus {
   readonly unsavedTopicCount: number
   readonly unsavedTopics: readonly string[]
   readonly instanceCount: number
+  readonly hasMasterKey: boolean
   readonly restore: 'unconfirmed' | 'rehearsal' | null
 }
+
+/** Keeps the names that `isVisible` admits. The problem's message can name any topic. */
+export const redacted = (status: BackupStatus, isVisible: (topic: string) => boolean): BackupStatus => ({
+  ...status,
+  unsavedTopics: status.unsavedTopics.filter(isVisible),
+  problem: status.problem && 'restore points fail',
+})
+
+/** An id or a time. Without a zone, the machine's would decide which point a time means. */
+export const isPointName = (text: string): boolean =>
+  /^\d+$/.test(text) || (/^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text)))
 
 /** Where a verification goes on: at an offset of the point's n-th manifest. */
 export interface VerifyCursor {
@@ -88,3 +100,5 @@ export interface BackupResults {
 export class BackupError extends Error {
   override readonly name = 'BackupError'
 }
+
+export class NoSuchPoint extends BackupError {}

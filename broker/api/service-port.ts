@@ -8,6 +8,7 @@
 // service may import.
 
 import type { Host } from '../../host/host.ts'
+import type { BackupStatus } from '../../protocol/backups.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
@@ -83,6 +84,8 @@ export interface ServicePort {
   readonly privateCalls: PrivateCalls
   /** The logs on this node, for their sizes and leader epochs only. */
   readonly replicas: Pick<ReplicaManager, 'partition'>
+  /** Tells what a restore would lack; null without a bucket. */
+  readonly tiering: { readonly backups: { status(): Promise<BackupStatus> } | null } | null
 
   /** Writes records to any partition, and resolves when they are replicated. */
   readonly producer: Pick<BrokerProducer, 'send'>

@@ -2,6 +2,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { array, bool, float64, int32, string, versions } from '../../protocol/schema.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 import { type GroupSources, groupEndOffsets, groupGaps, groupPositions } from './group-positions.ts'
 import { serveInstanceReports, totalLag } from './instance-report.ts'
@@ -38,6 +39,8 @@ const report = {
   failingTiers: array({ topic: string(), partitionCount: int32(), problem: string() }, { tag: 0 }),
   /** Why the broker cannot write snapshots or delete objects; empty if nothing is wrong. */
   bucketProblem: string({ tag: 1 }),
+  /** The broker's milena.backup.enable. */
+  backsUp: bool({ tag: 2 }),
 }
 
 export const DescribeNode = privateCall('DescribeNode', versions(0, 0, { flexible: 0 }), {}, report)
@@ -50,7 +53,10 @@ export const MeasureNode = privateCall('MeasureNode', versions(0, 0, { flexible:
 export type NodeMeasurement = Body<typeof measurement>
 
 type Sources = GroupSources &
-  Pick<MetricSources, 'host' | 'tiering' | 'groupStalls'> & { readonly privateCalls: PrivateCalls }
+  Pick<MetricSources, 'host' | 'tiering' | 'groupStalls'> & {
+    readonly config: BrokerConfig
+    readonly privateCalls: PrivateCalls
+  }
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
 
 export function serveNodeReports(sources: Sources): void {
@@ -62,6 +68,7 @@ export function serveNodeReports(sources: Sources): void {
     logDirs: logDirsOf(sources),
     failingTiers: failingTiersOf(sources),
     bucketProblem: sources.tiering?.bucketProblem ?? '',
+    backsUp: sources.config.get('milena.backup.enable'),
   }))
   sources.privateCalls.serve(MeasureNode, async () => ({
     startedAtMs,

@@ -5,6 +5,8 @@ import type { PartitionStatus, TieringStatus } from '../tiering/status.ts'
 
 const KAFKA = 'kafka_server_brokertopicmetrics'
 
+const inSeconds = (ms: number | null) => (ms === null ? [] : [{ labels: {}, value: ms / 1000 }])
+
 export function tieringFamilies(tiering: TieringStatus | null): Family[] {
   if (tiering === null) return []
   const perPartition = (name: string, help: string, value: (status: PartitionStatus) => number): Family =>
@@ -53,8 +55,17 @@ export function tieringFamilies(tiering: TieringStatus | null): Family[] {
     family(
       'milena_remote_snapshot_age_seconds',
       'gauge',
-      'Age of the state that a restore would bring back. Only the node that writes the snapshots has it.',
-      () => (tiering.snapshotAgeMs === null ? [] : [{ labels: {}, value: tiering.snapshotAgeMs / 1000 }]),
+      'Age of the last complete restore point, or the time spent without one. Only the leader of the catalog has it.',
+      () => inSeconds(tiering.snapshotAgeMs),
+    ),
+    family(
+      'milena_remote_snapshot_age_limit_seconds',
+      'gauge',
+      'The age that a healthy cluster with these settings stays below. Every node has it while a topic is to be saved.',
+      () => inSeconds(tiering.backups?.expectedAgeMs ?? null),
+    ),
+    single('milena_remote_restore_unconfirmed', 'gauge', '1 while a restore awaits milena backups confirm.', () =>
+      Number(tiering.backups?.restore === 'unconfirmed'),
     ),
   ]
 }

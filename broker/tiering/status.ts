@@ -1,5 +1,7 @@
 // What tiered storage on one broker shows to metrics and tools.
 
+import type { BackupStatus } from '../../protocol/backups.ts'
+
 export const WORK_KINDS = ['leading', 'uploading', 'retention', 'reading', 'maintenance'] as const
 export type WorkKind = (typeof WORK_KINDS)[number]
 
@@ -29,4 +31,6 @@ export interface TieringStatus {
   readonly bucketProblem: string | null
   /** The age of the last complete restore point; null unless this node writes them. */
   readonly snapshotAgeMs: number | null
+  /** null until the broker serves. */
+  readonly backups: { readonly expectedAgeMs: number | null; readonly restore: BackupStatus['restore'] } | null
 }

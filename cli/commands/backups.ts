@@ -1,8 +1,8 @@
 // milena backups: lists, takes and verifies restore points, and confirms a restore. backups/show.ts prints them.
 
-import type { Command } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { callBackups } from '../../client/admin/backups.ts'
-import type { VerifyStep } from '../../protocol/backups.ts'
+import { isPointName, type VerifyStep } from '../../protocol/backups.ts'
 import type { Context } from '../context.ts'
 import { ExitCode } from '../failure.ts'
 import { destructive, examples } from '../options.ts'
@@ -11,7 +11,16 @@ import { countOf, sizeText } from '../output/units.ts'
 import { printPending, printPoint, printPoints, progressBar } from './backups/show.ts'
 import { type Source, type SourceOptions, sourceOf } from './backups/source.ts'
 
-const POINT = ['[point]', 'An id, or a time such as 2026-01-31T09:00:00Z. Default: the newest point'] as const
+const POINT = [
+  '[point]',
+  'An id, or a time such as 2026-01-31T09:00:00Z. Default: the newest point',
+  pointName,
+] as const
+
+function pointName(text: string): string {
+  if (isPointName(text)) return text
+  throw new InvalidArgumentError('Give an id, or a time with its zone such as 2026-01-31T09:00:00Z.')
+}
 
 export function register(backups: Command, context: Context): void {
   const { output } = context

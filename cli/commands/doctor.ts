@@ -44,7 +44,7 @@ export function register(command: Command, context: Context): void {
     'milena doctor --production',
     'milena doctor --bucket /etc/milena/server.properties',
   )
-    .option('--production', "Also review the cluster's replication, security, certificates and disks")
+    .option('--production', "Also review the cluster's replication, security, certificates, disks and backups")
     .option('--topic <topic>', 'Also check the permissions for this topic; may be repeated', repeated(String))
     .option('--group <group>', 'Also check the permissions for this group; may be repeated', repeated(String))
     .addOption(
@@ -72,7 +72,7 @@ export function register(command: Command, context: Context): void {
 }
 
 function print(finding: Finding, output: Output): void {
-  const label = finding.status === 'ok' ? 'ok' : finding.status.toUpperCase()
+  const label = finding.status === 'ok' || finding.status === 'note' ? finding.status : finding.status.toUpperCase()
   output.line(`${label.padEnd(9)}${finding.subject}: ${finding.message}`)
   if (finding.status !== 'ok') output.line(`${'  cure:'.padEnd(9)}${finding.cure}`)
 }

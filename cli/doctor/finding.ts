@@ -63,6 +63,12 @@ export const CAUSES = {
   'exposed-metrics': ExitCode.FAILED,
   'no-metrics': ExitCode.FAILED,
   'tiering-failing': ExitCode.FAILED,
+  'no-backup': ExitCode.FAILED,
+  'backup-old': ExitCode.FAILED,
+  'backup-differs': ExitCode.FAILED,
+  'not-saved': ExitCode.FAILED,
+  'unconfirmed-restore': ExitCode.FAILED,
+  rehearsal: ExitCode.FAILED,
   'not-checked': ExitCode.FAILED,
 } as const
 
@@ -73,10 +79,10 @@ export interface Diagnosis {
 }
 
 /**
- * `subject` is what was examined, such as `broker 2`. A warning does not change the exit code. `unknown` is a check
- * that could not be made.
+ * `subject` is what was examined, such as `broker 2`. A warning or a note does not change the exit code. `unknown` is
+ * a check that could not be made.
  */
 export type Finding = { readonly subject: string } & (
   | { readonly status: 'ok'; readonly message: string }
-  | ({ readonly status: 'problem' | 'warning' | 'unknown' } & Diagnosis)
+  | ({ readonly status: 'problem' | 'warning' | 'note' | 'unknown' } & Diagnosis)
 )

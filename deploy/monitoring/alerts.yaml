@@ -191,12 +191,32 @@ groups:
           runbook_url: docs/guides/alerts.md#tiered-storage-fails
 
       - alert: MilenaSnapshotOld
-        expr: max by (namespace, job) (milena_remote_snapshot_age_seconds{job=~".*milena.*"}) > 900
+        expr: |
+          max by (namespace, job) (milena_remote_snapshot_age_seconds{job=~".*milena.*"})
+          > max by (namespace, job) (milena_remote_snapshot_age_limit_seconds{job=~".*milena.*"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A restore of {{ $labels.job }} would bring back a state that is more than 15 minutes old."
+          summary: "The last complete restore point of {{ $labels.job }} is older than its settings allow."
           runbook_url: docs/guides/alerts.md#the-snapshot-is-old
+
+      - alert: MilenaSnapshotsStopped
+        expr: |
+          max by (namespace, job) (milena_remote_snapshot_age_limit_seconds{job=~".*milena.*"})
+          unless max by (namespace, job) (milena_remote_snapshot_age_seconds{job=~".*milena.*"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "No node of {{ $labels.job }} takes restore points."
+          runbook_url: docs/guides/alerts.md#the-snapshot-is-old
+
+      - alert: MilenaRestoreUnconfirmed
+        expr: max by (namespace, job) (milena_remote_restore_unconfirmed{job=~".*milena.*"}) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Retention is on hold in {{ $labels.job }} since its restore. See: milena backups confirm --dry-run"
+          runbook_url: docs/guides/alerts.md#a-restore-is-not-confirmed
 
   - name: milena-nodes
     rules:

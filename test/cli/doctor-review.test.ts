@@ -60,6 +60,7 @@ t.test('finds open listeners, missing ACLs and keys, and certificates that expir
     'warning open-listener: listener ANYBODY',
     'warning certificate-expiring: certificate of listener ANYBODY',
     'problem certificate-expiring: certificate of listener MUTUAL',
+    'note no-backup: backups',
   ])
 })
 

@@ -75,7 +75,10 @@ const committed = (offsets: string) => ({
 const certificate = one(`milena_certificate_expiry_timestamp_seconds{${NODE},listener="CLIENTS"}`)
 const shrinks = one(`kafka_server_replicamanager_isrshrinks_total{${NODE}}`)
 const logins = one(`kafka_server_socket_server_metrics_failed_authentication_total{${NODE},listener="CLIENTS"}`)
-const snapshotAge = one(`milena_remote_snapshot_age_seconds{${NODE}}`)
+const snapshotAge = (ages: string) => ({
+  [`milena_remote_snapshot_age_seconds{${NODE}}`]: ages,
+  [`milena_remote_snapshot_age_limit_seconds{${OTHER_NODE}}`]: '750x22',
+})
 const election = one(`milena_last_unclean_election_timestamp_seconds{${NODE}}`)
 const busy = one(`milena_event_loop_busy_seconds_total{${NODE}}`)
 const MIRROR = 'mirror="move"'
@@ -113,7 +116,9 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaCompactionFailed: lasting('kafka_log_logcleanermanager_uncleanable_partitions_count', 15),
   MilenaScrubBehind: lasting('milena_scrub_behind', 60),
   MilenaTieringFailing: lasting('milena_remote_failing', 10),
-  MilenaSnapshotOld: { ...between(22, snapshotAge, '0+60x22', '0+60x17 30x5'), labels: CLUSTER },
+  MilenaSnapshotOld: { ...between(22, snapshotAge, '0+60x22', '660x22'), labels: CLUSTER },
+  MilenaSnapshotsStopped: { ...between(8, snapshotAge, '30 stale', '30x5 stale _ 30'), labels: CLUSTER },
+  MilenaRestoreUnconfirmed: ofCluster('milena_remote_restore_unconfirmed', 60, 2),
   MilenaCertificateExpiresSoon: between(20, certificate, `${29 * DAY}x20`, `${31 * DAY}x20`),
   MilenaCertificateAboutToExpire: between(20, certificate, `${6 * DAY}x20`, `${8 * DAY}x20`),
   MilenaLoginsFailing: between(25, logins, '0+120x25', '0+30x25'),

@@ -47,13 +47,18 @@ t.test('tools get the figures and errors of tiered topics from their leaders', a
     t.strictSame((await get('overview')).problems, [])
   })
 
-  await t.test('the review asks for a master key, and only where there is tiering', async (t) => {
+  await t.test('the review speaks of uploads only where there is tiering', async (t) => {
     t.strictSame(await review(TIERING), ['ok tiered storage: no upload fails'])
-    t.match(
-      (await review({ ...TIERING, 'milena.encryption.key.file': '' }))[1],
-      /^problem restore: without a master key/,
-    )
     t.strictSame(await review({}), [])
+  })
+
+  await t.test('the overview names what a restore would lack', async (t) => {
+    const { age_ms, risks } = (await get('overview')).backup
+    t.type(age_ms, 'number')
+    t.strictSame(
+      risks.map(({ message }) => message),
+      ['a restore lacks the records of 1 topic: plain'],
+    )
   })
 
   await t.test('a caller needs Describe on the cluster and on the topic', async (t) => {

@@ -2,6 +2,7 @@
 // A row with `doc` acts in Milena; the others are accepted, shown, and named in a warning when set.
 
 import { parseS3Host } from '../../../client/aws/s3-hosts.ts'
+import { isPointName } from '../../../protocol/backups.ts'
 import { boolean, double, int, list, long, password, string, UNLIMITED } from '../config-row.ts'
 
 function urlFault(text: string): string | [shown: string, reason: string] | null {
@@ -13,9 +14,6 @@ function urlFault(text: string): string | [shown: string, reason: string] | null
   const isBucketHost = /^https?:\/\/[^\s#/]+\/?$/.test(text) && parseS3Host(URL.parse(text)?.hostname ?? '').bucket
   return isValid || isBucketHost ? null : 'Must be http(s)://HOST/BUCKET[/PREFIX] or file:///DIRECTORY'
 }
-
-/** Without a zone, the machine's would decide which point is restored. */
-const isTime = (text: string) => /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text))
 
 export const remoteStorageConfigs = {
   'remote.fetch.max.wait.ms': int(500, {
@@ -126,8 +124,7 @@ export const remoteStorageConfigs = {
     doc: 'Whether a node that starts a new cluster restores it from the bucket. A cluster that has topics ignores it.',
   }),
   'milena.remote.restore.point': string(null, {
-    check: (text) =>
-      /^\d+$/.test(text) || isTime(text) ? null : 'Must be an id, or a time such as 2026-01-31T09:00:00Z',
+    check: (text) => (isPointName(text) ? null : 'Must be an id, or a time such as 2026-01-31T09:00:00Z'),
     doc: 'The restore point to restore: its id, or a time for the last one before. By default the newest.',
   }),
   'milena.remote.restore.topics': list('', {

@@ -109,7 +109,10 @@ export class KeyMaintenance {
     const entries = outdated()
     for (const entry of entries) if (this.#isResponsible) await store.rewrap(entry)
     if (entries.length > 0 && outdated().length === 0) {
-      host.logger.info('encryption: all data keys are wrapped by the current master key', { masterKey: current })
+      host.logger.info(
+        'encryption: all data keys are wrapped by the current master key; older backups need the old one',
+        { masterKey: current },
+      )
     }
   }
 

@@ -2,6 +2,7 @@
 
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { Retries } from '../../../client/retries.ts'
 import { BackupError, type BackupResults, type BackupStatus } from '../../../protocol/backups.ts'
 import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
@@ -9,7 +10,8 @@ import { REHEARSAL, UNCONFIRMED, unconfirmedRestore } from '../../metadata/resto
 import { privateCall } from '../../network/peers/private-calls.ts'
 import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
 import { messageOf, type TieringContext } from '../context.ts'
-import { scopeOf } from '../points/scope.ts'
+import { NotOwner } from '../ownership.ts'
+import { type Scope, scopeOf } from '../points/scope.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
 import { pendingDeletions } from './pending-deletions.ts'
 import { PointBrowser, summaryOf } from './point-browser.ts'
@@ -18,12 +20,14 @@ const AskKeeper = privateCall(
   'AskKeeper',
   versions(0, 0, { flexible: 0 }),
   { takesPoint: bool() },
-  { error: string({ nullable: true }), json: bytes() },
+  { error: string({ nullable: true }), isKeeper: bool(), json: bytes() },
 )
 
 const STATUS_TIMEOUT_MS = 3000
 /** The cut that is under way comes first, and the uploads of each may take ten minutes. */
 const TAKE_TIMEOUT_MS = 1_260_000
+/** A new leader of the catalog has to load it before it takes points. */
+const NEW_KEEPER_MS = 20_000
 /** For the uploads of a cut, and for a cut that a change of leader leaves partial. */
 const AGE_MARGIN = { intervals: 3, ms: 60_000 }
 const MAX_NAMES = 100
@@ -47,12 +51,25 @@ export class Backups {
       try {
         return {
           error: null,
+          isKeeper: true,
           json: Buffer.from(JSON.stringify(takesPoint ? await this.#takeHere() : this.#statusHere())),
         }
       } catch (error) {
-        return { error: messageOf(error), json: new Uint8Array(0) }
+        return { error: messageOf(error), isKeeper: !(error instanceof NotOwner), json: new Uint8Array(0) }
       }
     })
+  }
+
+  /** As in the status; null if this cluster has nothing to save. Any node knows it, also while there is no keeper. */
+  get expectedAgeMs(): number | null {
+    const scope = scopeOf(this.#context)
+    const isSaving = scope.tiered.length > 0 || (scope.isBackup && scope.copied.length > 0)
+    return isSaving && this.#keeper !== null ? expectedAgeMs(this.#context, scope) : null
+  }
+
+  get restore(): BackupStatus['restore'] {
+    const marker = unconfirmedRestore(this.#context.metadata.image.configs)
+    return marker === null ? null : marker === REHEARSAL ? 'rehearsal' : 'unconfirmed'
   }
 
   async status(): Promise<BackupStatus> {
@@ -89,7 +106,10 @@ export class Backups {
   async #askKeeper<Result>(takesPoint: boolean): Promise<Result> {
     const timeoutMs = takesPoint ? TAKE_TIMEOUT_MS : STATUS_TIMEOUT_MS
     const call = takesPoint ? { ...AskKeeper, lane: 'TakePoint', mayBeRelayed: false } : AskKeeper
-    const response = await this.#context.calls.toLeader(CATALOG_TOPIC, 0, call, { takesPoint }, timeoutMs)
+    const ask = () => this.#context.calls.toLeader(CATALOG_TOPIC, 0, call, { takesPoint }, timeoutMs)
+    const retries = new Retries(this.#context.host, NEW_KEEPER_MS)
+    let response = await ask()
+    while (takesPoint && !response?.isKeeper && (await retries.wait())) response = await ask()
     if (response?.error === null) return JSON.parse(Buffer.from(response.json).toString())
     throw new BackupError(response?.error ?? `the leader of ${CATALOG_TOPIC} is down, or takes no restore points`)
   }
@@ -100,22 +120,30 @@ export class Backups {
   }
 
   #statusHere(): BackupStatus {
-    const { config, metadata, catalog } = this.#context
-    const { isBackup, copied, tiered } = scopeOf(this.#context)
-    const saved = new Set([...copied, ...tiered].map(({ name }) => name))
+    const { metadata, catalog } = this.#context
+    const scope = scopeOf(this.#context)
+    const saved = new Set([...scope.copied, ...scope.tiered].map(({ name }) => name))
     const unsaved = [...metadata.image.topics.values()]
       .map(({ name }) => name)
       .filter((name) => !saved.has(name) && !isInternalTopic(name))
-    const marker = unconfirmedRestore(metadata.image.configs)
-    const delayMs = isBackup ? 0 : config.get('milena.remote.max.delay.ms')
     return {
       ageMs: this.#keeper?.completeMs ? this.#keeper.ageMs : null,
-      expectedAgeMs: delayMs + AGE_MARGIN.intervals * intervalOf(config, isBackup) + AGE_MARGIN.ms,
+      expectedAgeMs: expectedAgeMs(this.#context, scope),
       problem: this.#keeper?.problem ?? null,
       unsavedTopicCount: unsaved.length,
       unsavedTopics: unsaved.sort().slice(0, MAX_NAMES),
-      instanceCount: catalog.list({ name: 'instance' }).length,
-      restore: marker === null ? null : marker === REHEARSAL ? 'rehearsal' : 'unconfirmed',
+      instanceCount: catalog
+        .list<{ state: string }>({ name: 'instance' })
+        .filter(({ value }) => value.state !== 'deleted').length,
+      hasMasterKey: this.#snapshots.isSealed,
+      restore: this.restore,
     }
   }
+}
+
+/** Without backups, a cut is complete only when the uploads of the slowest tiered topic are due. */
+function expectedAgeMs({ config }: TieringContext, { isBackup, tiered }: Scope): number {
+  const delayOf = (name: string) => config.topicValues(config.topicConfigs(name))['milena.remote.max.delay.ms']
+  const delayMs = isBackup ? 0 : tiered.reduce((longest, { name }) => Math.max(longest, delayOf(name)), 0)
+  return delayMs + AGE_MARGIN.intervals * intervalOf(config, isBackup) + AGE_MARGIN.ms
 }

@@ -6,6 +6,7 @@ import {
   BackupError,
   type BackupRequest,
   type BackupResults,
+  NoSuchPoint,
   type PointSummary,
   type PointTopic,
   type VerifyStep,
@@ -68,7 +69,12 @@ export class PointBrowser {
   async verify({ point: name = null, cursor }: BackupRequest): Promise<VerifyStep> {
     const { clock, timers } = this.#host
     const isGoingOn = (cursor?.manifest || cursor?.offset) && this.#verified?.point.id === name
+    const newest = name === null ? (await this.#snapshots.list()).at(-1) : undefined
     const read = { ...(isGoingOn ? this.#verified! : await this.read(name)) }
+    const { id, key } = read.point
+    if (newest !== undefined && newest.key > key) {
+      throw new BackupError(`the newest restore point is damaged, so a restore would take ${id}; take a new one`)
+    }
     this.#verified = read
     timers.after(CACHE_MS, () => {
       if (this.#verified === read) this.#verified = null
@@ -85,14 +91,17 @@ export class PointBrowser {
       offset = segments.at(-1)?.endOffset ?? manifest.endOffset
       if (offset >= manifest.endOffset) [at, offset] = [at + 1, 0]
     }
+    if (faults.length > 0 && findPoint(await this.#snapshots.points(), id) === undefined) {
+      throw new BackupError(`restore point ${id} has expired meanwhile; verify one from milena backups take`)
+    }
     const { tieredSize, downloadSize } = figuresOf(read.snapshot)
     const next = all[at] === undefined ? null : { manifest: at, offset }
-    return { point: read.point.id, size, totalSize: tieredSize + downloadSize, faults, cursor: next }
+    return { point: id, size, totalSize: tieredSize + downloadSize, faults, cursor: next }
   }
 
   async read(name: string | null): Promise<{ point: RestorePoint; snapshot: Snapshot }> {
     const point = findPoint(await this.#snapshots.points(), name)
-    if (point === undefined) throw new BackupError(`the bucket has no restore point${name === null ? '' : ` ${name}`}`)
+    if (point === undefined) throw new NoSuchPoint(`the bucket has no restore point${name === null ? '' : ` ${name}`}`)
     return { point, snapshot: await this.#snapshots.read(point) }
   }
 

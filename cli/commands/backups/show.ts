@@ -2,11 +2,13 @@
 
 import type { BackupResults, PendingDeletions, PointSummary } from '../../../protocol/backups.ts'
 import type { Output } from '../../output/output.ts'
-import { countOf, sizeText, timeText } from '../../output/units.ts'
+import { countOf, sizeText } from '../../output/units.ts'
 
 const BAR_WIDTH = 30
 const PINS = { manual: 'taken by hand', deletion: 'last with a deleted topic' }
 
+/** A time names the last point that is not later, so one without its milliseconds would name the point before. */
+const timeText = (ms: number) => new Date(ms).toISOString()
 const sizeCell = (size: number | null) => (size === null ? null : sizeText(size))
 
 function stateOf({ timeMs, completeMs }: PointSummary): string {
@@ -25,7 +27,7 @@ export function printPoints(output: Output, points: readonly PointSummary[]): vo
       ['TIERED', ({ tieredSize }) => sizeCell(tieredSize), 'right'],
       ['NOTE', ({ pin }) => pin && PINS[pin]],
     ],
-    'There is no such restore point.',
+    'No restore point was found.',
   )
 }
 

@@ -2,9 +2,9 @@
 
 import { callBackups } from '../../../client/admin/backups.ts'
 import { StoreError } from '../../../host/object-store.ts'
-import { BackupError, type BackupRequest, type BackupResults } from '../../../protocol/backups.ts'
+import { BackupError, type BackupRequest, type BackupResults, NoSuchPoint } from '../../../protocol/backups.ts'
 import type { Context } from '../../context.ts'
-import { CommandFailure } from '../../failure.ts'
+import { CommandFailure, ExitCode } from '../../failure.ts'
 import { bucketConfig } from '../bucket-config.ts'
 
 export interface SourceOptions {
@@ -35,7 +35,7 @@ export async function sourceOf(context: Context, { bucket }: SourceOptions): Pro
     } catch (error) {
       const isOfFile = error instanceof Error && ['KeyUnavailable', 'DiskError'].includes(error.name)
       throw isOfFile || error instanceof StoreError || error instanceof BackupError
-        ? new CommandFailure(error.message)
+        ? new CommandFailure(error.message, error instanceof NoSuchPoint ? ExitCode.NOT_FOUND : ExitCode.FAILED)
         : error
     }
   }

@@ -17,7 +17,7 @@ import { examineRecovery } from '../recovery.ts'
 import { reviewBrokers, reviewDisk, reviewTopics, TOPIC_CONFIGS } from './placement.ts'
 import { reviewEtcd, reviewListeners } from './ports.ts'
 import { type ConfiguredBroker, listOf, reviewSettings } from './settings.ts'
-import { reviewTiering } from './tiering.ts'
+import { reviewBackups, reviewTiering } from './tiering.ts'
 import { AS_ADMINISTRATOR, attempt, ok, onEach, problem, someOf, unanswered, unknown, warning } from './verdicts.ts'
 
 /** The least quorum that survives the loss of one. */
@@ -58,6 +58,7 @@ async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<F
     onEach(configured, (broker) => reviewSettings(broker, nodeCount)),
     onEach(configured, (broker) => reviewListeners(broker, examiner)),
     onEach(configured, (broker) => reviewTiering(client, broker)),
+    reviewBackups(client, configured),
     reviewEtcd(configured, examiner),
   ])
   return parts.flat()

@@ -18,7 +18,7 @@ const FACTORS = [
   'transaction.state.log.replication.factor',
   'share.coordinator.state.topic.replication.factor',
 ]
-export const MASTER_KEYS = ['milena.encryption.key.file', 'milena.encryption.transit.url']
+const MASTER_KEYS = ['milena.encryption.key.file', 'milena.encryption.transit.url']
 
 export interface ConfiguredBroker extends BrokerDescription {
   readonly configs: ReadonlyMap<string, Pick<ConfigEntry, 'value' | 'source' | 'isSensitive'>>

@@ -1,11 +1,14 @@
-// Reviews tiered storage on the brokers that have it.
+// Reviews tiered storage on the brokers that have it, and what a restore from the bucket would lack.
 
+import { ageText, backupRisks } from '../../../client/admin/backup-review.ts'
+import { callBackups } from '../../../client/admin/backups.ts'
 import { describeTiers } from '../../../client/admin/tiers.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Finding } from '../finding.ts'
-import { type ConfiguredBroker, MASTER_KEYS, textOf } from './settings.ts'
+import { type ConfiguredBroker, textOf } from './settings.ts'
 import { attempt, ok, problem, someOf, unknown } from './verdicts.ts'
 
+const ENABLE = 'milena.backup.enable'
 const CURE = 'Run milena doctor --bucket FILE on that node, with its properties file.'
 
 export async function reviewTiering(client: KafkaClient, broker: ConfiguredBroker): Promise<Finding[]> {
@@ -14,7 +17,7 @@ export async function reviewTiering(client: KafkaClient, broker: ConfiguredBroke
   if (textOf(broker, 'milena.remote.url') === '') {
     return [unknown(subject, 'it is not reported, as by Apache Kafka', "Look at the broker's metrics yourself.")]
   }
-  const findings = await attempt(subject, async () => {
+  return await attempt(subject, async () => {
     const { partitions, bucketProblem } = await describeTiers(client, broker.id, null)
     const failing = partitions.filter((one) => one.problem !== null)
     const names = someOf(failing.map(({ topic, partition }) => `${topic}-${partition}`))
@@ -25,8 +28,17 @@ export async function reviewTiering(client: KafkaClient, broker: ConfiguredBroke
     if (faults.length === 0) return [ok(subject, 'no upload fails')]
     return faults.map((message) => problem(subject, 'tiering-failing', message, CURE))
   })
-  if (MASTER_KEYS.some((name) => textOf(broker, name))) return findings
-  const message = 'without a master key, a restore from the bucket lacks access keys and the other secrets'
-  const cure = 'Set milena.encryption.key.file on every node, and keep a copy of the key outside the cluster.'
-  return [...findings, problem('restore', 'no-master-key', message, cure)]
+}
+
+/** Says nothing of Apache Kafka and of earlier releases, which have no backups. */
+export async function reviewBackups(client: KafkaClient, brokers: readonly ConfiguredBroker[]): Promise<Finding[]> {
+  const subject = 'backups'
+  if (brokers.every((broker) => textOf(broker, ENABLE) === '')) return []
+  return await attempt(subject, async () => {
+    const backup = await callBackups(client, 'status')
+    const settings = brokers.map((broker) => ({ id: broker.id, isOn: textOf(broker, ENABLE) === 'true' }))
+    const findings = Array.from(backupRisks(backup, settings), (risk) => ({ subject, ...risk }))
+    const isFresh = backup?.ageMs != null && backup.ageMs <= backup.expectedAgeMs
+    return isFresh ? [ok(subject, ageText(backup.ageMs)), ...findings] : findings
+  })
 }

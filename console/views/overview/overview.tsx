@@ -2,7 +2,15 @@
 
 import type { ClusterOverview } from '../../../service/api/milena/overview/schemas.ts'
 import { api } from '../../core/api.ts'
-import { formatBytes, formatCompact, formatCount, formatDuration, formatNumber, formatSum } from '../../core/format.ts'
+import {
+  formatBytes,
+  formatCompact,
+  formatCount,
+  formatDuration,
+  formatNumber,
+  formatSum,
+  NONE,
+} from '../../core/format.ts'
 import { ApiError } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -53,10 +61,17 @@ function ClusterHome() {
 
 function Dashboard({ overview }: { overview: ClusterOverview }) {
   const { counts, problems, history } = overview
+  // During an upgrade, the overview can come from a node that does not report backups.
+  const { age_ms: ageMs, risks } = overview.backup ?? { age_ms: null, risks: [] }
+  const hasRisk = (cause: string) => risks.some((risk) => risk.cause === cause)
   const downCount = counts.brokers - counts.brokers_up
   return (
     <>
-      <Problems problems={problems} allClear="Brokers, disks, partitions, groups and dead letters are checked." />
+      <Problems
+        problems={problems}
+        risks={risks.filter(({ status }) => status !== 'note')}
+        allClear="Brokers, disks, partitions, groups and dead letters are checked."
+      />
       <Stats>
         <Stat
           label="Brokers"
@@ -73,6 +88,12 @@ function Dashboard({ overview }: { overview: ClusterOverview }) {
         />
         <Stat label="Groups" value={formatNumber(counts.groups)} hint="Of Kafka clients" href={href('/groups')} />
         <Stat label="Queues" value={formatNumber(counts.queues)} hint="In all projects" href={href('/queues')} />
+        <Stat
+          label="Restore point"
+          value={ageMs === null ? NONE : `${formatDuration(Math.max(1000, ageMs), 1)} ago`}
+          hint={hasRisk('no-backup') ? 'Backups are off' : ageMs === null ? 'None is known' : 'The last complete one'}
+          tone={hasRisk('backup-old') ? 'danger' : undefined}
+        />
       </Stats>
       {counts.topics + counts.queues === 0 ? (
         <FirstSteps bootstrap={overview.bootstrap_servers[0]} />

@@ -1,6 +1,6 @@
 // What is wrong, most severe first, with a link to each subject.
 
-import type { Finding, Problem, Subject } from '../../../service/api/milena/overview/schemas.ts'
+import type { ClusterOverview, Finding, Problem, Subject } from '../../../service/api/milena/overview/schemas.ts'
 import { formatCount, formatDuration, formatNumber } from '../../core/format.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Card } from '../../ui/layout.tsx'
@@ -112,11 +112,18 @@ export function SubjectLink({ subject, queueTab }: { subject: Subject; queueTab?
   )
 }
 
-/** `allClear` says what has been checked. */
-export function Problems({ problems, allClear }: { problems: readonly Problem[]; allClear: string }) {
+interface ProblemsProps {
+  readonly problems: readonly Problem[]
+  /** What a restore would lack. */
+  readonly risks?: ClusterOverview['backup']['risks']
+  /** Says what has been checked. */
+  readonly allClear: string
+}
+
+export function Problems({ problems, risks = [], allClear }: ProblemsProps) {
   return (
     <Card flush>
-      {problems.length === 0 && (
+      {problems.length + risks.length === 0 && (
         <div class="problem tone-success">
           <Heading tone="success" title="No problems found" advice={allClear} />
         </div>
@@ -124,6 +131,14 @@ export function Problems({ problems, allClear }: { problems: readonly Problem[];
       {problems.map((problem) => (
         <ProblemRow key={problem.kind} problem={problem} />
       ))}
+      {risks.map(({ status, message, cure }, index) => {
+        const tone = status === 'problem' ? 'danger' : 'warning'
+        return (
+          <div key={index} class={`problem tone-${tone}`}>
+            <Heading tone={tone} title={message.charAt(0).toUpperCase() + message.slice(1)} advice={cure} />
+          </div>
+        )
+      })}
     </Card>
   )
 }

@@ -53,6 +53,13 @@ export const flow: Flow = async ({ visit, step }) => {
       await admin.inspect('list')
     })
 
+    await step('the overview says what a disaster would lose', async () => {
+      await admin.open('/')
+      await admin.sees('A restore lacks the records of 1 topic: plain')
+      await admin.sees('The last complete one')
+      await admin.inspect('backups')
+    })
+
     await step('the overview and the topic name the cause of failing uploads', async () => {
       renameSync(volume, `${volume}-away`)
       await produce()

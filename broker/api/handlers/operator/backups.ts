@@ -3,7 +3,7 @@
 
 import { ClientError } from '../../../../client/errors.ts'
 import { StoreError } from '../../../../host/object-store.ts'
-import { BackupError, type BackupRequest, type BackupStatus } from '../../../../protocol/backups.ts'
+import { BackupError, type BackupRequest, NoSuchPoint, redacted } from '../../../../protocol/backups.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { BACKUP_CALLS } from '../../../../protocol/messages/cluster/backup-calls.ts'
 import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
@@ -27,21 +27,16 @@ function serve(
 }
 
 function refuse(error: unknown): never {
+  if (error instanceof NoSuchPoint) throw new Refusal(ErrorCode.RESOURCE_NOT_FOUND, error.message)
   if (error instanceof BackupError) throw new Refusal(ErrorCode.INVALID_REQUEST, error.message)
   const isExpected = error instanceof StoreError || error instanceof CatalogUnavailable || error instanceof ClientError
   throw isExpected ? new Refusal(ErrorCode.KAFKA_STORAGE_ERROR, error.message) : error
 }
 
-const withoutNames = (status: BackupStatus): BackupStatus => ({
-  ...status,
-  unsavedTopics: [],
-  problem: status.problem && 'restore points fail',
-})
-
 export const backupCalls = [
   served(BACKUP_CALLS.status, async ({ services, access }) => {
     const status = (await services.tiering?.backups?.status()) ?? null
-    return asJson(status === null || access.allowsCluster('alter') ? status : withoutNames(status))
+    return asJson(status === null || access.allowsCluster('alter') ? status : redacted(status, () => false))
   }),
   serve('list', ({ browser }, request) => browser.list(request)),
   serve('describe', ({ browser }, request) => browser.describe(request)),

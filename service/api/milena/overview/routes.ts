@@ -1,7 +1,9 @@
 // The overview of the cluster, and that of one project's queues (docs/guides/console.md).
 
 import type { Static } from 'typebox'
+import { backupRisks } from '../../../../client/admin/backup-review.ts'
 import { formatAddress } from '../../../../host/network.ts'
+import { type BackupStatus, redacted } from '../../../../protocol/backups.ts'
 import { owningGroup } from '../../../../protocol/subscribers.ts'
 import type { Caller, ProjectCaller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
@@ -30,7 +32,11 @@ export function overviewRoutes(context: QueueContext, monitor: Monitor): Route[]
       audit: null,
       handle: async ({ caller }) => {
         authorize(context, caller, 'describe', 'cluster')
-        return jsonResponse(200, clusterOverview(context, caller, await monitor.observe()))
+        const [observation, backup = null] = await Promise.all([
+          monitor.observe(),
+          context.services.tiering?.backups?.status(),
+        ])
+        return jsonResponse(200, clusterOverview(context, caller, observation, backup))
       },
     }),
     route({
@@ -55,6 +61,7 @@ function clusterOverview(
   context: QueueContext,
   caller: Caller,
   { latest, history, traffic }: Observation,
+  backup: BackupStatus | null,
 ): Static<typeof ClusterOverview> {
   const { services, store } = context
   const { image } = services.metadata
@@ -68,6 +75,7 @@ function clusterOverview(
     ({ name }) => subjects.topic(name).type === 'topic' && isVisible(name),
   )
   const groups = [...latest.groups.values()].filter(({ id }) => visibility.shows('group', id))
+  const settings = [...latest.reports].flatMap(([id, report]) => (report ? { id, isOn: report.backsUp } : []))
   return {
     cluster_id: services.clusterId,
     bootstrap_servers: live.flatMap(({ endPoints }) => endPoints.slice(0, 1).map(formatAddress)),
@@ -85,6 +93,7 @@ function clusterOverview(
       ...tierFindings(latest, subjects, isVisible),
       ...groupFindings(groups, latest, subjects),
     ]),
+    backup: { age_ms: backup?.ageMs ?? null, risks: [...backupRisks(backup && redacted(backup, isVisible), settings)] },
     history: history.map(({ timeMs, rates, lag, isLagComplete }) => ({
       time: timeMs,
       messages_in: rates && rounded(rates.recordsIn),

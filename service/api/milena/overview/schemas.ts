@@ -67,6 +67,17 @@ export const ClusterOverview = Type.Object({
     queues: Type.Integer({ description: 'In all projects' }),
   }),
   problems: Type.Array(Problem),
+  backup: Type.Object({
+    age_ms: nullable(Type.Number({ description: 'Of the last complete restore point; null if none is known' })),
+    risks: Type.Array(
+      Type.Object({
+        status: Type.Enum(['problem', 'warning', 'note']),
+        cause: Type.String({ description: 'As in milena doctor --production --json' }),
+        message: Type.String(),
+        cure: Type.String(),
+      }),
+    ),
+  }),
   history: Type.Array(
     Type.Object({
       time: Type.Integer(),

@@ -1,0 +1,112 @@
+// `milena backups` and the doctor's review of backups, as processes, with real brokers and a directory as the bucket.
+
+import { execFile } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import t from 'tap'
+import { Broker } from '../../broker/index.ts'
+import { sourceCommand } from '../clients/built.ts'
+
+const COMMAND = sourceCommand(join(import.meta.dirname, '../..'))
+const cwd = mkdtempSync(join(tmpdir(), 'milena-backups-'))
+const bucket = join(cwd, 'bucket')
+const BACKUP = {
+  'milena.backup.enable': 'true',
+  'milena.remote.url': `file://${bucket}`,
+  'milena.encryption.key.file': join(cwd, 'master.key'),
+  // A restore waits for two of these intervals.
+  'remote.log.manager.task.interval.ms': '500',
+}
+mkdirSync(bucket)
+writeFileSync(join(cwd, 'master.key'), randomBytes(32).toString('base64'), { mode: 0o600 })
+writeFileSync(
+  join(cwd, 'server.properties'),
+  Object.entries(BACKUP)
+    .map((entry) => entry.join('='))
+    .join('\n'),
+)
+writeFileSync(join(cwd, 'keyless.properties'), `milena.remote.url=file://${bucket}`)
+
+t.setTimeout(600_000)
+t.teardown(() => rmSync(cwd, { recursive: true }))
+
+const start = (properties: object) => Broker.start({ properties: { 'milena.log.levels': 'root:FATAL', ...properties } })
+
+async function milena(line: string, broker?: Broker, input = '') {
+  const words = [...COMMAND, ...(broker ? ['-b', broker.bootstrap] : []), ...line.split(' ')]
+  const running = promisify(execFile)(process.execPath, words, { cwd, env: { XDG_CONFIG_HOME: cwd } })
+  running.child.stdin!.end(input)
+  const { code = 0, stdout, stderr } = await running.catch((error) => error)
+  return `${code} ${stdout}${stderr}`
+}
+
+const objects = () =>
+  readdirSync(bucket, { recursive: true, withFileTypes: true })
+    .flatMap((entry) => (entry.isFile() ? join(entry.parentPath, entry.name) : []))
+    .sort()
+
+/** A second call repairs the file. */
+function flipLastBit(path: string): void {
+  const bytes = readFileSync(path)
+  bytes[bytes.length - 1]! ^= 1
+  writeFileSync(path, bytes)
+}
+
+t.test('without a bucket, the command names the properties', async (t) => {
+  await using broker = await start({})
+  t.match(await milena('backups take', broker), /^1 milena: there is no bucket; set milena.backup.enable/)
+  t.match(await milena('backups list --bucket'), /^2 .*milena.remote.url is not set/)
+})
+
+t.test('a point is taken, found by its topic and by its listed time, and verified', async (t) => {
+  await using broker = await start(BACKUP)
+  await milena('produce orders', broker, 'a\nb\n')
+  const taken = await milena('backups take', broker)
+  t.match(taken, /^0 Took restore point \d+\.\n$/)
+  const listed = await milena('backups list --topic orders', broker)
+  const [, id, time] = /^(\d+) +(\S+) +complete .* taken by hand$/m.exec(listed)!
+  t.match(taken, ` ${id}.`)
+  t.match(await milena(`backups describe ${time}`, broker), new RegExp(`^0 Point: +${id}\n.*orders +1 of 1 +2 `, 's'))
+  t.match(await milena('backups verify', broker), /^0 Restore point \d+ is sound; [1-9]\d* B were checked/)
+  t.equal(await milena('backups verify 999999', broker), '5 milena: the bucket has no restore point 999999\n')
+  t.match(await milena('backups describe 2099-01-31T09:00', broker), /^2 .*a time with its zone/)
+  t.match(await milena('doctor --production', broker), /^ok +backups: the last complete restore point is \d+ \w+ old$/m)
+})
+
+t.test('without a cluster, a verification finds damaged and missing objects', async (t) => {
+  const verify = () => milena('backups verify --bucket server.properties')
+  t.match(await milena('backups list --json --bucket keyless.properties'), /^0 \[.*"pin": ?"manual"/s)
+  t.match(await milena('backups describe --bucket keyless.properties'), /^1 milena: [^\n]*key[^\n]*\n$/)
+  const path = objects().find((one) => !/\/(snapshots|owner)\//.test(one))!
+  const bytes = readFileSync(path)
+  flipLastBit(path)
+  t.match(await verify(), /^1 orders-0: .*damaged.*\nRestore point \d+ has 1 fault/)
+  rmSync(path)
+  t.match(await verify(), /^1 orders-0: .*\nRestore point \d+ has 1 fault/)
+  writeFileSync(path, bytes)
+  const newest = objects().findLast((one) => one.includes('/snapshots/'))!
+  flipLastBit(newest)
+  t.match(await verify(), /^1 .*the newest restore point is damaged/s)
+  flipLastBit(newest)
+})
+
+t.test('a rehearsal verifies points, and refuses changes', async (t) => {
+  const before = objects()
+  await using broker = await start({ ...BACKUP, 'milena.remote.read.only': 'true' })
+  t.match(await milena('backups verify', broker), /^0 .* is sound/)
+  for (const verb of ['take', 'confirm']) t.match(await milena(`backups ${verb}`, broker), /^1 .* is a rehearsal/)
+  t.match(await milena('doctor --production', broker), /^WARNING +backups: this node is a rehearsal/m)
+  t.strictSame(objects(), before)
+})
+
+t.test('a dry run shows what a restored cluster would delete, and confirms nothing', async (t) => {
+  await using broker = await start({ ...BACKUP, 'milena.remote.restore': 'true' })
+  await milena('configs set --topic orders retention.ms=1', broker)
+  t.match(await milena('backups confirm --dry-run', broker), /^0 Retention.*orders +1 +2 +2 .*Nothing was changed/s)
+  t.match(await milena('doctor --production', broker), /^WARNING +backups: the restore is not confirmed/m)
+  t.match(await milena('backups confirm --json', broker), /^0 \{.*"expired_count": ?2.*"is_confirmed": ?true/s)
+  t.equal(await milena('backups confirm', broker), '0 No restore awaits a confirmation.\n')
+})
