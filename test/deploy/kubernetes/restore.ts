@@ -1,0 +1,40 @@
+// Backs the Helm chart's cluster up, loses all its volumes, and restores it. A shared volume stands in for the bucket.
+//
+//   node --conditions=milena-source test/deploy/kubernetes/restore.ts
+
+import assert from 'node:assert/strict'
+import { eventually } from '../../clients/cluster/servers.ts'
+import { pathOf } from './control-plane.ts'
+import { startScenario } from './scenario.ts'
+
+const { release, step, finish } = await startScenario('restore')
+const { plane, nodes } = release
+
+await step('the chart installs with backups, and a point is taken', async () => {
+  await plane.call('POST', pathOf('default', 'persistentvolumeclaims'), {
+    metadata: { name: 'bucket' },
+    spec: { accessModes: ['ReadWriteMany'], resources: { requests: { storage: '1Gi' } } },
+  })
+  release.set('extraVolumes[0].name=store,extraVolumes[0].persistentVolumeClaim.claimName=bucket')
+  release.set('extraVolumeMounts[0].name=store,extraVolumeMounts[0].mountPath=/etc/milena/store')
+  release.set('backup.enabled=true,bucket.url=file:///etc/milena/store,etcd.replicas=1,stopWaitSeconds=1')
+  await release.helm('install')
+  await release.writeSample()
+  const { id } = JSON.parse(await release.milena(['backups', 'take', '--json']))
+  release.set(`restore.enabled=true,restore.point=${id},credentials.existingSecret=milena-credentials`)
+  await release.milena(['topics', 'delete', 'sample'])
+  await eventually('a later point is taken', () => release.milena(['backups', 'take']))
+})
+
+await step('one installation on empty volumes restores that point, and the other pods join', async () => {
+  await plane.helm('default', ['uninstall', 'milena'])
+  await eventually('the pods are gone', async () => (await plane.get('default', 'pods')).items.length === 0, 600_000)
+  await plane.kubectl('default', ['delete', 'pvc', '--selector=app.kubernetes.io/instance=milena'])
+  await release.helm('install')
+  assert.match(nodes.pod('milena-1').log, /waiting for pod 0/)
+  await release.untilHealthy([0, 1, 2])
+  await release.assertSample()
+  await release.logIn()
+  assert.match(await release.milena(['backups', 'confirm']), /Confirmed the restore/)
+})
+await finish()
