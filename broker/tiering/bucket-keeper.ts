@@ -31,7 +31,7 @@ export const intervalOf = (config: TieringContext['config'], isBackup: boolean):
 export class BucketKeeper {
   /** Why the last round has failed or left partitions out; null if it has not, or if another node is the keeper. */
   problem: string | null = null
-  /** The partitions that the newest point has only as of an earlier time, each with the reason. */
+  /** The partitions that the last cut has missed, each with the reason. `problem` names none. */
   lacking: readonly string[] = []
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
@@ -205,8 +205,8 @@ export class BucketKeeper {
     const isLasting = problems.length > 0 && this.lacking.length > 0
     const named = problems.slice(0, MAX_NAMED_PROBLEMS).join('; ')
     this.lacking = problems
-    this.#lastingProblem = isLasting ? `restore points lack ${problems.length} of the partitions: ${named}` : null
-    if (this.#lastingProblem !== null) this.#task.report(new Error(this.#lastingProblem))
+    this.#lastingProblem = isLasting ? `restore points lack ${problems.length} of the partitions` : null
+    if (this.#lastingProblem !== null) this.#task.report(new Error(`${this.#lastingProblem}: ${named}`))
   }
 
   async #keepAlive(): Promise<void> {

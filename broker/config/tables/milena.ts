@@ -160,7 +160,7 @@ export const milenaConfigs = {
   'milena.queues.max.deduplication.ids': int(8_000_000, {
     min: 100,
     dynamic: 'cluster',
-    doc: 'De-duplication ids that a node holds for the queues it leads. A project may hold as many as it leaves free.',
+    doc: 'De-duplication ids that a node holds for its queues. A project can use half of what the others leave.',
   }),
   'milena.queues.max.groups': int(3, { min: 1, max: 10, doc: 'Consumer groups that one queue may have.' }),
   'milena.queues.partitions': int(3, {

@@ -129,7 +129,7 @@ export class Backups {
     return {
       ageMs: this.#keeper?.completeMs ? this.#keeper.ageMs : null,
       expectedAgeMs: expectedAgeMs(this.#context, scope),
-      problem: this.#keeper?.problem ?? null,
+      problem: this.#keeper?.problem ? [this.#keeper.problem, ...this.#keeper.lacking.slice(0, 1)].join('; ') : null,
       unsavedTopicCount: unsaved.length,
       unsavedTopics: unsaved.sort().slice(0, MAX_NAMES),
       instanceCount: catalog
