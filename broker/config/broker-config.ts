@@ -202,12 +202,15 @@ export class BrokerConfig {
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
       config = this.confirmedLogConfigFor(topic)
-      if (notesIn(own).isRestored && unconfirmedRestore(this.#configs) !== null) {
-        config = { ...config, retentionMs: -1, retentionBytes: -1 }
-      }
+      if (this.awaitsConfirmation(topic)) config = { ...config, retentionMs: -1, retentionBytes: -1 }
       this.#logConfigs.set(topic, config)
     }
     return config
+  }
+
+  /** The topic comes from a restore that is not confirmed, so the broker deletes none of its records by itself. */
+  awaitsConfirmation(topic: string): boolean {
+    return unconfirmedRestore(this.#configs) !== null && notesIn(this.topicConfigs(topic)).isRestored === true
   }
 
   /** As `logConfigFor`, but with the retention that an unconfirmed restore turns off. */

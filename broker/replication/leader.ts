@@ -109,6 +109,13 @@ export class Leader implements LogListener, IsrProposer {
     return this.isBelowMinIsr && highWatermark >= this.#isr.epochStartOffset ? highWatermark : logEndOffset
   }
 
+  /** A new leader's high watermark may lag behind what was committed, unless no follower has anything above it. */
+  get knowsHighWatermark(): boolean {
+    const { highWatermark } = this.#replica.log
+    if (highWatermark >= this.#isr.epochStartOffset) return true
+    return this.#isr.followers.every(({ endOffset }) => endOffset >= 0 && endOffset <= highWatermark)
+  }
+
   /** Commits nothing beyond the present `cutOffset` until the returned function is called. Replication goes on. */
   holdCommits(): () => void {
     this.#heldOffset = this.cutOffset

@@ -248,11 +248,12 @@ export class Partition implements LogListener {
 
   /**
    * Moves the log start offset up to `offset`, which is not above the high watermark. Followers follow. A tiered log
-   * keeps what no restore point has, unless RemoteTier.deleteBefore has given it up.
+   * keeps what no restore point has, unless RemoteTier.deleteBefore has given it up. Records that must not be
+   * served from the disk need only be uploaded (`endOffset`), because they may be what holds the restore points up.
    */
-  deleteRecordsBefore(offset: number): void {
+  deleteRecordsBefore(offset: number, bound: 'evictableOffset' | 'endOffset' = 'evictableOffset'): void {
     if (this.#leader === null) throw new Error(`assertion: ${this.topic}-${this.index} deletes without leading`)
-    this.#replica.log.deleteRecordsBefore(Math.min(offset, this.remote?.evictableOffset ?? offset))
+    this.#replica.log.deleteRecordsBefore(Math.min(offset, this.remote?.[bound] ?? offset))
   }
 
   /** For an elected replica without a role, whose log does not continue the bucket's records. Throws DiskError. */

@@ -262,7 +262,7 @@ export class ReplicaRepairs {
     const offset = Math.min(...starts, damage.nextOffset, partition.highWatermark)
     const { logStartOffset } = partition.log
     if (starts.length === 0 || damage.offset > logStartOffset || offset <= logStartOffset) return false
-    partition.deleteRecordsBefore(offset)
+    partition.deleteRecordsBefore(offset, 'endOffset')
     return offset === damage.nextOffset
   }
 

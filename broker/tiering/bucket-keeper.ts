@@ -133,6 +133,7 @@ export class BucketKeeper {
   async #round(requests: PromiseWithResolvers<RestorePoint> | null): Promise<number> {
     const { host, config, catalog, metadata } = this.#context
     await catalog.sync()
+    if (!this.#task.isActive) throw deposed()
     const { isBackup } = scopeOf(this.#context)
     const isUsed = isBackup || catalog.get(CLAIMS, CLAIM_KEY) !== undefined || catalog.list(MANIFESTS).length > 0
     if (!isUsed && requests === null) return renewalMs(config)
@@ -154,6 +155,7 @@ export class BucketKeeper {
 
   async #beginTerm() {
     const writer = await PointWriter.open(this.#context, this.#snapshots)
+    if (writer.isAdopted) await this.#collector.abandonCopies()
     this.#term = { writer, references: new References(writer, this.#snapshots, () => this.#keepAlive()) }
     return this.#term
   }
@@ -163,7 +165,8 @@ export class BucketKeeper {
     // A complete cut needs no earlier point, so one that cannot be read, as after a change of keys, does not stop it.
     const unreadable = await writer.loadNewest().catch((error: unknown) => error)
     const isForced = isBackup || isManual || unreadable !== undefined || this.#areUploadsLeftOut
-    const uploaded = catalog.list(MANIFESTS).filter(({ value }) => value.size > 0)
+    // Records that are uploaded after the cut may need a data key or a schema that the cut lacks.
+    const tiers = new Map(catalog.list(MANIFESTS).map(({ key, value }) => [key, value]))
     const limitMs = Math.min(
       UPLOAD_LIMIT.maxMs,
       Math.max(UPLOAD_LIMIT.minMs, 2 * this.#cutDurationMs, renewalMs(config) * 3),
@@ -176,14 +179,17 @@ export class BucketKeeper {
     }
     const cut = await takeCut(this.#context, plan, () => this.#keepAlive())
     this.#cutDurationMs = host.clock.monotonic() - this.#cutAtMs
-    const tierOf = (key: string) => [catalog.get(MANIFESTS, key)?.value].find((one) => !one?.isDisabled)
+    const tierOf = (key: string) => [tiers.get(key)].find((one) => !one?.isDisabled)
     const expires = (topic: string): boolean => {
       const { retentionMs, retentionBytes } = config.logConfigFor(topic)
       return retentionMs >= 0 || retentionBytes >= 0
     }
     const settings = { defaults: topicDefaultsOf(config), schemaTopic: config.get('milena.registry.topic') }
     const { snapshot, isComplete, problems } = compose(cut, { previous: writer.newest, tierOf, expires, ...settings })
-    if (unreadable !== undefined && !isComplete) throw unreadable
+    if (unreadable !== undefined && !isComplete) {
+      const named = problems.slice(0, MAX_NAMED_PROBLEMS).join('; ')
+      throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions, and lacks ${named}`)
+    }
     const isWritten = await writer.write(this.#marker!, {
       snapshot,
       isComplete,
@@ -194,8 +200,8 @@ export class BucketKeeper {
     if (isWritten) await this.#renewTerm()
     announce(this.#context, snapshot)
     this.#noteLacking(problems)
-    this.#areUploadsLeftOut = uploaded.some(
-      ({ key, value }) => value.endOffset > (snapshot.partitions[key]?.endOffset ?? 0),
+    this.#areUploadsLeftOut = [...tiers].some(
+      ([key, { size, endOffset }]) => size > 0 && endOffset > (snapshot.partitions[key]?.endOffset ?? 0),
     )
     if (isWritten) await writer.prune()
   }

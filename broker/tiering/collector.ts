@@ -16,7 +16,7 @@ import {
   spanAt,
   TOPICS_PREFIX,
 } from '../../storage/remote/manifest.ts'
-import { remove } from '../coordinator/catalog/entries.ts'
+import { ANY_REVISION, remove } from '../coordinator/catalog/entries.ts'
 import { COPIES, MANIFESTS, type TieringContext } from './context.ts'
 import { renewalMs } from './ownership.ts'
 import type { References, Trees } from './points/references.ts'
@@ -79,6 +79,13 @@ export class Collector {
     if (this.#searchedTo === null && ++this.#roundCount % ROUNDS_PER_SEARCH === 0) this.#searchedTo = ''
     if (this.#searchedTo !== null) await this.#deleteOrphans(await this.#search(census, floors), references)
     return false
+  }
+
+  /** Makes all copies begin anew, for a bucket in which another cluster may have deleted their objects. */
+  async abandonCopies(): Promise<void> {
+    const { catalog } = this.#context
+    const changes = catalog.list(COPIES).map(({ key }) => remove(COPIES, key, ANY_REVISION))
+    while (changes.length > 0) await catalog.write(changes.splice(0, MAX_REMOVALS_PER_WRITE))
   }
 
   get #isTimeUp(): boolean {

@@ -10,10 +10,12 @@
 
 import type { Host } from '../../host/host.ts'
 import { listAll, type ObjectStore, type StoredObject, StoreError } from '../../host/object-store.ts'
+import { COPIES_PREFIX } from '../../storage/remote/backup-copy.ts'
 import { FORMAT, TOPICS_PREFIX } from '../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import { ABSENT, catalogKind, put } from '../coordinator/catalog/entries.ts'
+import { keyOf } from './points/snapshot-store.ts'
 
 export const OWNER_PREFIX = 'v1/owner/'
 const SEQUENCE_DIGITS = 16
@@ -95,8 +97,9 @@ export class Ownership {
     const isAdopted = adopted !== null && markers.at(-1) === adopted && entry?.value.confirmed !== adopted
     const claim = isAdopted ? { ...NO_CLAIM, confirmed: adopted } : (entry?.value ?? NO_CLAIM)
     check(claim, markers)
-    if (claim.confirmed === null && (await store.list(TOPICS_PREFIX, '')).objects.length > 0) {
-      throw new NotOwner(`the bucket has records of another cluster under ${TOPICS_PREFIX}; use another prefix`)
+    for (const prefix of claim.confirmed === null ? [TOPICS_PREFIX, COPIES_PREFIX, keyOf('')] : []) {
+      if ((await store.list(prefix, '')).objects.length === 0) continue
+      throw new NotOwner(`the bucket has records of another cluster under ${prefix}; restore it, or use another prefix`)
     }
     const nonce = Buffer.from(host.random.fill(new Uint8Array(NONCE_BYTES))).toString('hex')
     const next = claim.next ?? `${padded(sequenceOf(claim.confirmed) + 1)}-${nonce}`

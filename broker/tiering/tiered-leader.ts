@@ -10,6 +10,7 @@
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { Task } from '../../host/scheduling/task.ts'
+import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
 import { CatalogUnavailable, type Entry } from '../coordinator/catalog/entries.ts'
@@ -29,6 +30,9 @@ const ADMISSION_RETRY = { firstMs: 50, maxMs: 1000 }
 const CLAIM_WAIT_MS = 3000
 /** The time for a coordinator to abort a transaction that has timed out. Kafka allows as much for a late one. */
 const LATE_TRANSACTION_MS = 300_000
+
+/** A cut reads them for every partition while commits are held, and parsing them takes 25 µs. */
+const topicValues = new WeakMap<LogConfig, TopicConfigValues>()
 
 /** `complete`: the replica has every committed record. `unclean`: an earlier leader may still be uploading others. */
 export type Election = 'complete' | 'restarted' | 'unclean'
@@ -101,6 +105,14 @@ export class TieredLeader {
     return { topic, index, localSize: log.size, hasManifest, remoteSize, ...lag, problem: this.#problem }
   }
 
+  get #values(): TopicConfigValues {
+    const { config } = this.#context
+    const { topic } = this.partition
+    const key = config.logConfigFor(topic)
+    if (!topicValues.has(key)) topicValues.set(key, config.topicValues(config.topicConfigs(topic)))
+    return topicValues.get(key)!
+  }
+
   get #waitedMs(): number {
     return this.#waiting === null ? 0 : this.#context.host.clock.monotonic() - this.#waiting.sinceMs
   }
@@ -115,12 +127,11 @@ export class TieredLeader {
 
   /** Every transaction that begins below `offset` is decided. Throws if this leader does not know its manifest yet. */
   beginCut(offset: number): TierCut {
-    const { config } = this.#context
     const [tier, first] = [this.#tier, this.#writer.entry]
     if (tier === null || first === undefined || tier.endOffset !== first.value.endOffset) {
       throw new Error(this.#problem ?? 'its leader has not read its manifest yet')
     }
-    const values = config.topicValues(config.topicConfigs(this.partition.topic))
+    const values = this.#values
     const hasLag = values['remote.copy.lag.ms'] !== 0 && values['remote.copy.lag.bytes'] !== 0
     const isPostponed = hasLag || !this.#isCopied(values)
     const isDone = () => isPostponed || (this.manifest?.endOffset ?? offset) >= offset
@@ -236,7 +247,7 @@ export class TieredLeader {
     const { partition } = this
     await tier.whenCurrent()
     if (this.#claimedEpoch !== partition.leaderEpoch || this.manifest === undefined) await this.#claim()
-    const values = config.topicValues(config.topicConfigs(partition.topic))
+    const values = this.#values
     if (!partition.log.config.isTiered && values['remote.log.delete.on.disable']) await this.#writer.disable()
     if (this.#task.isStopped) return null
     if (this.manifest === undefined) {
@@ -263,9 +274,7 @@ export class TieredLeader {
     const { manifest } = this
     if (this.#task.isStopped || manifest === undefined) return null
     const localStart = alignmentOf(partition.log, manifest) === 'keeps-tail' ? manifest.endOffset : manifest.startOffset
-    // Records that differ from the bucket's must not be served, so they do not wait for a restore point.
-    tier.savedOffset = Math.max(tier.savedOffset, localStart)
-    partition.deleteRecordsBefore(Math.min(localStart, partition.highWatermark))
+    partition.deleteRecordsBefore(Math.min(localStart, partition.highWatermark), 'endOffset')
     return null
   }
 

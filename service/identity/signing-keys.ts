@@ -51,10 +51,12 @@ export class SigningKeys {
 
   /** Rejects with KeyUnavailable. */
   async open(): Promise<void> {
+    // A rehearsal has the live cluster's keys, and may have passwords that have been changed since.
+    const salt = this.#services.config.get('milena.remote.read.only') ? 'rehearsal' : ''
     const missing = () => this.#stored().find(({ secret }) => !this.#opened.has(secret))?.secret
     for (let secret = missing(); secret !== undefined; secret = missing()) {
       const root = Buffer.from(await readSecret(this.#services, secret, CONTEXT), 'hex')
-      if (!this.#opened.has(secret)) this.#opened.set(secret, keysFrom(root))
+      if (!this.#opened.has(secret)) this.#opened.set(secret, keysFrom(root, salt))
     }
     const secrets = this.#stored().map(({ secret }) => secret)
     for (const secret of this.#opened.keys()) if (!secrets.includes(secret)) this.#opened.delete(secret)
@@ -102,10 +104,10 @@ export class SigningKeys {
   }
 }
 
-function keysFrom(root: Uint8Array): KeyFor {
+function keysFrom(root: Uint8Array, salt: string): KeyFor {
   const keys = new Map<string, Uint8Array>()
   return (purpose) => {
-    const key = keys.get(purpose) ?? new Uint8Array(hkdfSync('sha256', root, '', purpose, 32))
+    const key = keys.get(purpose) ?? new Uint8Array(hkdfSync('sha256', root, salt, purpose, 32))
     keys.set(purpose, key)
     return key
   }

@@ -94,7 +94,8 @@ export class CoreLayout {
       }),
       listeners: text(planned.map(({ listen }) => listen)),
       'advertised.listeners': text(planned.flatMap(({ advertise }) => advertise ?? [])),
-      // The defaults of these two depend on how a broker is started.
+      // The defaults of these depend on how a broker is started.
+      ...(config.get('remote.log.storage.system.enable') && { 'remote.log.storage.system.enable': 'true' }),
       'milena.audit.enable': String(config.get('milena.audit.enable')),
       'group.initial.rebalance.delay.ms': String(config.get('group.initial.rebalance.delay.ms')),
       'milena.log.format': 'json',

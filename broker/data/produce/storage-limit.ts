@@ -139,7 +139,8 @@ export class StorageLimit {
     const { configs } = this.#options.metadata.image
     const isDeletable = ({ topic, config }: Log) =>
       config.cleanupPolicy.includes('delete') && !isInternalTopic(topic) && delayTargetOf(configs, topic) === null
-    const pieces = logs.filter(isDeletable).flatMap(piecesOf)
+    const isHeld = ({ topic, config }: Log) => !config.isTiered && this.#options.config.awaitsConfirmation(topic)
+    const pieces = logs.filter((log) => isDeletable(log) && !isHeld(log)).flatMap(piecesOf)
     const endOffsets = new Map<Log, number>()
     let size = 0
     let keptSize = 0

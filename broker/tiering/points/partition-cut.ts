@@ -20,6 +20,9 @@ const COMMIT_WAIT_MS = 3000
 /** A copy that takes several cuts must find the tombstones still there after the pause between two of them. */
 const PURGE_HOLD_MS = 600_000
 
+/** The high watermark at which cuts have found uncommitted records since the monotonic time `sinceMs`. */
+const stalls = new WeakMap<Leader, { readonly offset: number; readonly sinceMs: number }>()
+
 export interface CutParts {
   readonly context: TieringContext
   readonly copier: Copier
@@ -41,7 +44,7 @@ export class PartitionCut {
   /** Takes the cut, of a partition that this broker leads. Throws DiskError. */
   constructor(parts: CutParts, partition: Partition, tiered: TieredLeader | undefined) {
     const { log } = partition
-    const { cutOffset } = partition.leader!
+    const cutOffset = isStalled(parts.context, partition) ? log.highWatermark : partition.leader!.cutOffset
     this.#unstableOffset = log.producers.state.firstUnstableOffset()
     const stableOffset = Math.min(cutOffset, this.#unstableOffset)
     this.#parts = parts
@@ -105,4 +108,16 @@ export class PartitionCut {
     signal.throwIfAborted()
     if (errorCode !== ErrorCode.NONE) throw new Error(`its last records are not committed: ${errorName(errorCode)}`)
   }
+}
+
+/**
+ * The log's end has stayed uncommitted although the ISR has had time to shrink. Followers with full disks cause that,
+ * and only a restore point frees their disks, so the cut leaves that end out.
+ */
+function isStalled({ host, config }: TieringContext, { log, leader }: Partition): boolean {
+  if (log.highWatermark === log.logEndOffset || !leader?.knowsHighWatermark) return false
+  const nowMs = host.clock.monotonic()
+  if (stalls.get(leader)?.offset !== log.highWatermark)
+    stalls.set(leader, { offset: log.highWatermark, sinceMs: nowMs })
+  return nowMs - stalls.get(leader)!.sinceMs > 2 * config.get('replica.lag.time.max.ms')
 }

@@ -51,8 +51,15 @@ export class PointWriter {
     return this.#written !== null
   }
 
+  /** The newest point is from before milena.remote.adopt, so it may have another cluster's records and positions. */
+  get isAdopted(): boolean {
+    const adopted = this.#context.config.get('milena.remote.adopt')
+    return adopted !== null && this.newest === null && this.points.every(({ key }) => key <= keyOf(adopted))
+  }
+
   /** For a cut that is not complete, whose snapshot takes the missing parts from there. Rejects as `open`. */
   async loadNewest(): Promise<void> {
+    if (this.isAdopted) throw new StoreError('failed', 'the bucket was adopted')
     for (const point of this.points.toReversed()) {
       try {
         this.newest ??= await this.#snapshots.read(point)

@@ -51,6 +51,7 @@ interface Header {
 }
 
 export const keyOf = (marker: string): string => PREFIX + marker
+export const markerOf = (key: string): string => key.slice(PREFIX.length)
 export const idOf = (marker: string): string => String(Number.parseInt(marker, 10))
 
 const crcOf = (points: readonly RestorePoint[] = []): number => crc32c(Buffer.from(JSON.stringify(points)))
@@ -90,7 +91,7 @@ export class SnapshotStore {
       try {
         const { points, timeMs } = (await this.#get(object)).header
         const times = { timeMs, completeMs: null, replacedMs: null }
-        const id = idOf(object.key.slice(PREFIX.length))
+        const id = idOf(markerOf(object.key))
         return points ? withLast(points, object) : [{ ...object, ...times, id, isBackup: false, pin: null }]
       } catch (error) {
         if (!(error instanceof StoreError && error.reason === 'damaged')) throw error

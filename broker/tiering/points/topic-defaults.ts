@@ -5,6 +5,9 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { configFault, formatNumber } from '../../config/config-row.ts'
 import { topicConfigRow } from '../../config/log-configs.ts'
 
+/** Where the operator has turned one of these on for the restore, it applies to the restored topics too. */
+const PROTECTIONS = ['milena.backup.enable', 'milena.encryption.enable']
+
 /** By the name of the topic config. */
 export type TopicDefaults = Readonly<Record<string, string>>
 
@@ -25,12 +28,12 @@ export function longestKeeping(all: readonly TopicDefaults[]): TopicDefaults | u
   return all.toSorted(compare('retention.bytes')).toSorted(compare('retention.ms'))[0]
 }
 
-/** Those of `saved` that this broker would not give a topic. Backups that the operator has since turned on stay on. */
+/** Those of `saved` that this broker would not give a topic. */
 export function differingDefaults(saved: TopicDefaults, config: BrokerConfig): [name: string, value: string][] {
   const own = topicDefaultsOf(config)
   return Object.entries(saved).filter(([name, value]) => {
     const row = topicConfigRow(name)
-    if (name === 'milena.backup.enable' && value === 'false') return false
+    if (PROTECTIONS.includes(name) && value === 'false') return false
     return own[name] !== value && row !== undefined && configFault(name, row, value) === null
   })
 }

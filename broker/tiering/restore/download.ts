@@ -54,7 +54,8 @@ async function downloadLog(options: DownloadOptions, key: string, saved: SavedPa
   const empty = partition && replicas.directories.map((one) => one.log(partition.topic, partition.index)).find(Boolean)
   if (!partition || !empty) throw new RestoreError(`the log of partition ${key} cannot be opened`)
   // A tiered log that has nothing to download goes on after the bucket's records by itself.
-  if (Math.max(empty.logEndOffset, saved.tier?.endOffset ?? 0) >= saved.endOffset) return
+  const tierEnd = empty.config.isTiered ? (saved.tier?.endOffset ?? 0) : 0
+  if (Math.max(empty.logEndOffset, tierEnd) >= saved.endOffset) return
   const filler = replicas.copies.begin(empty)
   const { log } = filler
   try {

@@ -24,12 +24,12 @@ import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { REHEARSAL, RESTORING, RestoreError, restoreProgress, UNCONFIRMED } from '../../metadata/restore-progress.ts'
 import { openStore } from '../open-store.ts'
-import { CLAIM_KEY, CLAIMS, Ownership, RENEWAL_MS } from '../ownership.ts'
+import { CLAIM_KEY, CLAIMS, OWNER_PREFIX, Ownership, RENEWAL_MS } from '../ownership.ts'
 import { figuresOf, type Snapshot } from '../points/snapshot.ts'
-import { idOf, type KeyWrapper, type RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
+import { idOf, type KeyWrapper, markerOf, type RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
 import { type DownloadOptions, downloadLogs } from './download.ts'
 import { writeCatalog } from './restored-catalog.ts'
-import { inheritedSettings, restoredRecords } from './restored-metadata.ts'
+import { inheritedSettings, keptTiers, restoredRecords } from './restored-metadata.ts'
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
 import { skipIssuedIds, writeSchemas } from './saved-schemas.ts'
 import { chosenPoint, selected } from './selection.ts'
@@ -91,7 +91,10 @@ export class Restore {
     if (isRehearsal) await this.#note(UNCONFIRMED, REHEARSAL)
     await this.#note(RESTORING, `state:${point.key}`)
     await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId)])
-    await this.#append([...inheritedSettings(snapshot, controller.image, config)])
+    await this.#append([
+      ...inheritedSettings(snapshot, controller.image, config),
+      ...keptTiers(snapshot, controller.image, config),
+    ])
     const markerCount = isRehearsal ? 0 : await this.#takeOver(last?.name ?? null, restored)
     await writeCatalog(catalog, snapshot, { metadataOffset: metadata.image.offset, markerCount })
     await downloadLogs({ host, store: this.#store, replicas, signal }, snapshot)
@@ -129,7 +132,7 @@ export class Restore {
 
   /** Makes the restored state the newest point, on which the next ones build. Resolves to the number of markers. */
   async #takeOver(lastMarker: string | null, { point, snapshot }: Restored): Promise<number> {
-    const { marker } = await this.#ownership(lastMarker).renew()
+    const { marker } = await this.#ownership((await this.#replaceLostMarker()) ?? lastMarker).renew()
     const timeMs = this.#options.host.clock.now()
     const others = (await this.#snapshots.points()).filter(({ key }) => key !== point.key)
     const inherited = [...others, point].toSorted((a, b) => (a.key < b.key ? -1 : 1))
@@ -140,6 +143,17 @@ export class Restore {
     await this.#snapshots.write(marker, points, JSON.stringify(snapshot))
     await this.#note(UNCONFIRMED, marker)
     return Number(idOf(marker))
+  }
+
+  /**
+   * A copy of a bucket may lack its last markers. Without the one of the newest point, new points would sort before
+   * that point, and not count. Resolves to null if none is lost.
+   */
+  async #replaceLostMarker(): Promise<string | null> {
+    const marker = markerOf((await this.#snapshots.list()).at(-1)?.key ?? '')
+    if (marker <= ((await this.#ownership(null).newest())?.name ?? '')) return null
+    await this.#store.put(OWNER_PREFIX + marker, [Buffer.from('{}')])
+    return marker
   }
 
   async #awaitSilence(marker: NonNullable<Awaited<ReturnType<Ownership['newest']>>>): Promise<void> {

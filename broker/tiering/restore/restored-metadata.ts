@@ -60,6 +60,16 @@ export function* inheritedSettings({ defaults }: Snapshot, image: MetadataImage,
   }
 }
 
+/** Tiering was turned off, and no copy had replaced the tier yet. Deleting it would lose the local records too. */
+export function* keptTiers({ partitions }: Snapshot, image: MetadataImage, config: BrokerConfig) {
+  const name = 'remote.log.delete.on.disable'
+  for (const { id, name: resourceName, partitions: all } of image.topics.values()) {
+    const hasTier = all.some((_, index) => partitions[partitionKey(id, index)]?.tier)
+    if (!hasTier || config.logConfigFor(resourceName).isTiered) continue
+    yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName, name, value: 'false' })
+  }
+}
+
 function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number): Generator<MetadataRecord> {
   const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
   const value = notesText({ isRestored: true, restoredReplicas: replicationFactor > 1 ? replicationFactor : undefined })

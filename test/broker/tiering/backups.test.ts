@@ -1,32 +1,12 @@
 // Backups of topics that are not tiered: older points, rehearsals, and what a restored cluster may delete.
 
 import t from 'tap'
-import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
-import { alterConfigs } from '../../../client/admin/configs.ts'
-import { TieredCluster, TOPIC } from './harness.ts'
+import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { type TieredCluster, TOPIC } from './harness.ts'
 
-const BACKUP = { 'milena.backup.enable': 'true' }
-const RESTORE = { ...BACKUP, 'milena.remote.restore': 'true' }
 const MONTH_MS = 30 * 86_400_000
 
-async function backedUp(properties = {}, ageMs = 0) {
-  const cluster = await TieredCluster.start({ 'remote.storage.enable': 'false' }, [1], { ...BACKUP, ...properties })
-  await cluster.produce(3, { timestamp: cluster.nodes.node(1).wallClockMs() - ageMs, size: 40 })
-  await cluster.run(2000)
-  return cluster
-}
-
-async function restored(lost: TieredCluster, properties: object) {
-  const cluster = lost.afterDisaster()
-  await cluster.restart(1, properties)
-  await cluster.run(3000)
-  return cluster
-}
-
-const keeperOf = ({ nodes }: TieredCluster) => nodes.services(1).tiering.keeper
-const configureCluster = ({ nodes }: TieredCluster, changes: object) =>
-  nodes.simulation.complete(alterConfigs(nodes.localClient(1).as(BROKER), { type: 'broker', name: '' }, changes))
 const deleteTopic = async (cluster: TieredCluster) =>
   (await cluster.client(1)).request('DeleteTopics', 5, { topicNames: [TOPIC], timeoutMs: 5000 })
 

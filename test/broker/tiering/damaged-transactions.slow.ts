@@ -231,3 +231,17 @@ t.test(
     t.equal(await seen(cluster, script), '-p-A-Ap')
   },
 )
+
+t.test('drop-damage hides no uploaded record that is in no restore point yet', async (t) => {
+  const { cluster, disk } = await written('tC ppp p')
+  disk.flipBit(fileAt(2), 1500, 0)
+  await cluster.restart(1, PROPERTIES)
+  await cluster.configure({ ...RELEASED, 'local.retention.ms': '-1' })
+  await cluster.until(() => cluster.manifest?.endOffset === 3)
+  await cluster.nodes.stop(1)
+  disk.unlink(fileAt(2))
+  await cluster.restart(1, PROPERTIES)
+  await cluster.run(20_000)
+  t.strictSame(await dropDamage(cluster), [[3, 5]])
+  t.equal((await (await cluster.client()).fetch(TOPIC, 2)).read[0]?.offset, 2)
+})

@@ -47,6 +47,34 @@ for (const replicas of [[1], [1, 2, 3]]) {
   })
 }
 
+t.test('a follower that transactions have filled is freed, although the end of the log is not committed', async (t) => {
+  const properties = { 'transaction.partition.verification.enable': 'false', 'replica.lag.time.max.ms': '4000' }
+  const configs = { ...EAGER, 'segment.bytes': String(MIB), 'min.insync.replicas': '2' }
+  const cluster = await TieredCluster.start(configs, [1, 2], properties)
+  await cluster.nodes.stop(2)
+  cluster.nodes.node(2).disk.options.capacity = 10 * MIB
+  await cluster.restart(2, properties)
+  await cluster.until(() => cluster.partition?.leader?.isr.members.length === 2)
+  await cluster.tier(2)
+  cluster.bucket.faults.refused = 1
+  const client = await cluster.client()
+  const producer = { producerId: 7n, producerEpoch: 0 }
+  const records = batchOf(['x'], { ...producer, transactional: true, baseSequence: 0 })
+  const topicData = [{ name: TOPIC, partitionData: [{ index: 0, records }] }]
+  await client.request('Produce', 9, { transactionalId: 'a', acks: -1, timeoutMs: 10_000, topicData })
+  const topics = [{ name: TOPIC, partitionIndexes: [0] }]
+  await client.request('WriteTxnMarkers', 1, {
+    markers: [{ ...producer, transactionResult: true, topics, coordinatorEpoch: 0 }],
+  })
+  await fill(cluster, 22)
+  const { highWatermark, logEndOffset } = cluster.partition!.log
+  t.ok(highWatermark < logEndOffset)
+  for (const id of [2, 1]) await cluster.nodes.stop(id)
+  for (const id of [1, 2]) await cluster.restart(id, properties)
+  cluster.bucket.faults.refused = 0
+  await t.resolves(cluster.until(() => cluster.partition?.highWatermark === logEndOffset, 60_000))
+})
+
 t.test('a storage limit that deletes refuses producers while the records cannot be uploaded', async (t) => {
   const limit = { 'milena.limit.storage.bytes': String(4 * MIB), 'milena.limit.storage.policy': 'delete' }
   const configs = { ...EAGER, 'segment.bytes': String(MIB), 'local.retention.ms': '-2' }

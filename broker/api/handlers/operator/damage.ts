@@ -96,7 +96,7 @@ async function evictUploadedDamage(partition: Partition, access: Access): Promis
   const last = partition.log.damage.findLast(({ damage }) => damage.offset < remote.endOffset)
   if (last === undefined) return
   requireOnCluster(access, 'alter')
-  partition.deleteRecordsBefore(Math.min(last.damage.nextOffset, partition.highWatermark))
+  partition.deleteRecordsBefore(Math.min(last.damage.nextOffset, partition.highWatermark), 'endOffset')
 }
 
 /** Asks the running replicas for the first and the last offset, as a repair does. */
