@@ -64,7 +64,7 @@ export const BACKUP_MUTATIONS = {
   'backup: retention waits for the confirmation': {
     file: 'broker/config/broker-config.ts',
     original: 'config = { ...config, retentionMs: -1, retentionBytes: -1 }',
-    broken: '',
+    broken: 'void config',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },
   'backup: inherited points stay until the confirmation': {
