@@ -187,8 +187,8 @@ export class BucketKeeper {
     const settings = { defaults: topicDefaultsOf(config), schemaTopic: config.get('milena.registry.topic') }
     const { snapshot, isComplete, problems } = compose(cut, { previous: writer.newest, tierOf, expires, ...settings })
     if (unreadable !== undefined && !isComplete) {
-      const named = problems.slice(0, MAX_NAMED_PROBLEMS).join('; ')
-      throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions, and lacks ${named}`)
+      this.#noteLacking(problems)
+      throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions`)
     }
     const isWritten = await writer.write(this.#marker!, {
       snapshot,
