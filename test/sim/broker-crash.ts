@@ -123,6 +123,7 @@ class BrokerCrashRun {
     // Another one in each life: what is there is read whatever its size.
     const { random } = this.#simulation
     const journal = {
+      'milena.direct.io.enable': 'true',
       'milena.journal.size': random.pick(journalSizes),
       'milena.journal.after.syncs': random.pick(['0', '5']),
       'milena.journal.beside.size': random.pick(['0', '16384']),

@@ -8,6 +8,7 @@ import { type ChainReport, ChainWorkload } from './chain-workload.ts'
 import { diskOfSeed } from './direct-io.ts'
 
 const PROPERTIES = {
+  'milena.direct.io.enable': 'true',
   listeners: 'PLAINTEXT://broker:9092',
   'log.dirs': '/data',
   'offsets.topic.num.partitions': '1',

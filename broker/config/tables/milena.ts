@@ -49,7 +49,7 @@ export const milenaConfigs = {
     min: 1048576,
     doc: 'Older name of milena.queued.max.response.bytes, which wins if both are set.',
   }),
-  'milena.direct.io.enable': boolean(true, {
+  'milena.direct.io.enable': boolean(false, {
     doc: 'Whether the journal and busy logs with acks=all are written past the page cache, where Linux allows that.',
   }),
   'milena.journal.size': int(67_108_864, {
