@@ -68,29 +68,30 @@ t.test('compaction gaps: the scrub repairs an empty batch from another replica',
   t.same(await valuesOf(target, 'a'), ['x', 'y', 'z'])
 })
 
-t.test(
-  'after a restore from the bucket, the mirror goes on, and the saved schemas are an ordinary topic',
-  async (t) => {
-    const { world, source, target } = await ScriptedSource.with({ properties: { ...TIERING, ...WITH_KEY } })
-    const log = source.create('a').add(['uploaded'], { baseOffset: 7 })
-    source.create('_schemas').add(['schema'])
-    const describe = source.DescribeConfigs.bind(source)
-    source.DescribeConfigs = ({ resources }) => ({
-      results: resources.flatMap((resource) => {
-        source.configs = { 'cleanup.policy': resource.resourceName === 'a' ? 'delete' : 'compact' }
-        return describe({ resources: [resource] }).results
-      }),
-    })
-    await world.mirror({ configs: { ...EAGER, 'remote.storage.enable': 'true' } })
-    await world.caughtUp()
-    await world.simulation.run(10_000)
-    world.wipe(1)
-    log.add(['later'])
-    await world.start(1, { 'milena.remote.restore': 'true' })
-    await world.simulation.run(6000)
-    const { findings } = await world.promote()
-    t.same(await valuesOf(target, 'a'), ['uploaded', 'later'])
-    t.equal((await valuesOf(target, '_schemas'))[0], 'schema')
-    t.equal(findings.find(({ subject }) => subject === 'topic _schemas')?.level, 'error')
-  },
-)
+t.test('after a restore from the bucket, the mirror goes on, also with the schemas', async (t) => {
+  const { world, source, target } = await ScriptedSource.with({ properties: { ...TIERING, ...WITH_KEY } })
+  const log = source.create('a').add(['uploaded'], { baseOffset: 7 })
+  const schemas = source.create('_schemas').add(['schema'])
+  const describe = source.DescribeConfigs.bind(source)
+  source.DescribeConfigs = ({ resources }) => ({
+    results: resources.flatMap((resource) => {
+      source.configs = { 'cleanup.policy': resource.resourceName === 'a' ? 'delete' : 'compact' }
+      return describe({ resources: [resource] }).results
+    }),
+  })
+  await world.mirror({ configs: { ...EAGER, 'remote.storage.enable': 'true' } })
+  await world.caughtUp()
+  await world.simulation.run(10_000)
+  world.wipe(1)
+  log.add(['later'])
+  schemas.add(['later schema'])
+  await world.start(1, { 'milena.remote.restore': 'true' })
+  await world.simulation.run(6000)
+  const { findings } = await world.promote()
+  t.same(await valuesOf(target, 'a'), ['uploaded', 'later'])
+  t.same(await valuesOf(target, '_schemas'), ['schema', 'later schema'])
+  t.same(
+    findings.filter(({ level }) => level === 'error'),
+    [],
+  )
+})
