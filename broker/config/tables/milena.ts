@@ -67,7 +67,8 @@ export const milenaConfigs = {
     doc: 'From so many bytes on, what waits for the journal is synced beside the record under way: by default a batch.',
   }),
   'milena.tail.cache.max.bytes': int(67_108_864, {
-    min: 0,
+    // The controller replays its newest records from this cache, before they are written.
+    min: 65_536,
     internal: true,
     doc: 'The size up to which the tail cache grows, so that a test of memory need not wait until it is full.',
   }),

@@ -15,13 +15,14 @@
 // read that brought too little, or of a cancelled fetch, are released here.
 
 import { DiskError } from '../../../host/disk.ts'
-import { type Chunk, dropChunks } from '../../../host/file-part.ts'
+import { areInMemory, type Chunk, dropChunks } from '../../../host/file-part.ts'
 import { queueMicrotask } from '../../../host/scheduling/microtask.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { STALE_READ } from '../../../storage/log/log-reader.ts'
 import { areEmptyBatches, isMirrored } from '../../../storage/log/mirrored-log.ts'
 import { Deadline, type Deadlines } from '../../replication/deadlines.ts'
 import type { Partition, ReadableLog } from '../../replication/partition.ts'
+import { inOrderOfRecords } from './aborted-order.ts'
 import { type FetchTarget, isUnknownOrDenied, NO_RECORDS } from './fetch-target.ts'
 
 /** Bounds what all fetches read at one time (network/memory-budget.ts). */
@@ -100,6 +101,8 @@ export class DelayedFetch extends Deadline {
   #isUrgent = false
   /** A stale read was repeated. It is repeated only once, since on a failing disk every read may be stale. */
   #hasReadAgain = false
+  /** Records are read into memory and not sent as parts of files, because they decide the order of aborts. */
+  #needsBytes = false
   /** At least one target's partition exists, so waiting can help. */
   #hasPartition = false
   /** The last read was granted no memory. */
@@ -258,7 +261,8 @@ export class DelayedFetch extends Deadline {
       this.#isAsync = false
       if (readsStored) partition.log.readStoredToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
       else if (converts) partition.log.read(this.#nextOffset, maxSize, end, target.recordsSize === 0, this.#onRead)
-      else partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead, this.#limits.readCommitted)
+      else if (this.#needsBytes) partition.log.read(this.#nextOffset, maxSize, end, isFirst, this.#onRead, true)
+      else partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead, readCommitted)
       this.#isAsync = this.#isReading
       if (this.#isAsync) {
         this.#hasYielded = true
@@ -387,6 +391,11 @@ export class DelayedFetch extends Deadline {
       target.fail(errorCode === ErrorCode.NONE ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode)
       this.#isUrgent = true
       this.#nextTarget()
+    } else if (hasSeveralAborts(target) && !areInMemory(target.records) && !this.#needsBytes) {
+      this.#totalSize -= target.recordsSize
+      dropRecords(target)
+      this.#needsBytes = true
+      this.#nextOffset = -1
     } else if (this.#totalSize < this.#limits.minSize && !target.isRemote) {
       // Too little, and nothing in the way: it was the end of a segment.
       this.#nextOffset = nextOffset
@@ -445,6 +454,7 @@ export class DelayedFetch extends Deadline {
   #finish(): void {
     this.#isDone = true
     this.#deadlines.remove(this)
+    if (this.#limits.readCommitted) for (const target of this.#targets) orderAborts(target)
     this.#done()
     // The response owns the records now.
     for (const target of this.#targets) target.records = NO_RECORDS
@@ -482,6 +492,15 @@ export class DelayedFetch extends Deadline {
       target.partition?.unwatch(target, this.#limits.reader === 'follower')
     }
   }
+}
+
+function hasSeveralAborts({ abortedTransactions }: FetchTarget): boolean {
+  return abortedTransactions !== null && abortedTransactions.length > 1
+}
+
+function orderAborts(target: FetchTarget): void {
+  if (!hasSeveralAborts(target) || !areInMemory(target.records)) return
+  target.abortedTransactions = inOrderOfRecords(target.abortedTransactions!, target.records)
 }
 
 /** False: the log's producers have yet to be read, and cannot be. */
