@@ -15,9 +15,6 @@ const milena = resolve(process.argv[2], 'milena')
 
 /** Of these packages, only the licences and the listed paths are copied. */
 const USED_PATHS = {
-  // These two are part of the bundle.
-  'node_modules/commander': [],
-  'node_modules/typebox': [],
   // The rest is other hash functions, builds for browsers, and tests.
   'node_modules/hash-wasm': ['package.json', 'dist/xxhash3.umd.min.js'],
   'node_modules/node-forge': ['package.json', 'lib'],
