@@ -35,7 +35,7 @@ export const transactions: Workload = {
       })
       const begin = async (values: readonly string[]) => {
         const transaction = await producer.transaction()
-        // When one broker of a send fails, kafkajs repeats the others' pending batches with new sequence numbers.
+        // kafkajs can store a record twice if a send goes to several brokers: see clients/cluster/client-bugs.ts.
         for (const [partition, value] of values.entries()) {
           await transaction.send({ topic, messages: [{ partition, value }] })
         }
