@@ -19,6 +19,7 @@ import { MalformedRequest } from '../../protocol/errors.ts'
 import { RequestHeader } from '../../protocol/messages/headers.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
+import { RefusedPartitions } from '../data/produce/refused-partitions.ts'
 import { ANONYMOUS } from '../network/clients/client.ts'
 import type { Peer, RequestDispatcher, ResponseSlot } from '../network/dispatcher.ts'
 import { type HandlerRow, servedVersions } from './handlers/handler.ts'
@@ -163,6 +164,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
         authenticator: null,
         clientSoftwareName: '',
         clientSoftwareVersion: '',
+        refusedPartitions: new RefusedPartitions(),
         onDisconnect: null,
         inFlight: 0,
         isClosed: false,

@@ -15,6 +15,7 @@ import { UnencodableValue } from '../../protocol/errors.ts'
 import { type RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
 import { REFUSING_ERRORS } from '../../protocol/refusal-kinds.ts'
 import type { Writer } from '../../protocol/writer.ts'
+import type { RefusedPartitions } from '../data/produce/refused-partitions.ts'
 import { isSameSecret } from '../metadata/broker-proof.ts'
 import { ErrorCounts } from '../metrics/error-counts.ts'
 import type { ApiMetrics } from '../metrics/request-metrics.ts'
@@ -45,6 +46,7 @@ export interface ConnectionSession {
   authenticator: Authenticator | null
   clientSoftwareName: string
   clientSoftwareVersion: string
+  readonly refusedPartitions: RefusedPartitions
   /** Set by the last request, the only one that can be parked, since later ones start after its response. */
   onDisconnect: (() => void) | null
   /** Requests without a response. On a closed connection they may never get one. */
@@ -137,6 +139,10 @@ export class ServedCall implements RequestContext {
 
   get connectionId(): number {
     return this.#peer.connectionId
+  }
+
+  get refusedPartitions(): RefusedPartitions {
+    return this.#session.refusedPartitions
   }
 
   onDisconnect(run: () => void): void {

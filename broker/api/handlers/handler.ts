@@ -2,6 +2,7 @@
 // state: state lives in replication, coordinator and controller, reached through Services.
 
 import { type Api, type ApiName, apis, type RequestOf, type ResponseInputOf } from '../../../protocol/apis.ts'
+import type { RefusedPartitions } from '../../data/produce/refused-partitions.ts'
 import type { QuotaClient } from '../../network/quotas/client-quota.ts'
 import type { ControlServices, ServedApi, Services } from '../services.ts'
 
@@ -49,6 +50,8 @@ export type Handle<Name extends ApiName, Parts = Services> = (
 
 /** A request on the data plane. Exactly one of `respond`, `respondWithNothing` and `close` ends it, now or later. */
 export interface Call<Name extends ApiName> extends RequestContext {
+  /** Those of the connection; absent for a caller in this process. */
+  readonly refusedPartitions?: RefusedPartitions
   /** The response is encoded before this returns. */
   respond(response: ResponseInputOf<Name>): void
   /** The throttle time from the request quota, if one is set. The request is charged once, at the first call. */

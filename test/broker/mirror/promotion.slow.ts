@@ -54,7 +54,7 @@ t.test('open transactions: a planned promotion waits for them, and tells produce
     abortedTransactions: { length: 0 },
   })
   const overtaking = await target.produce('b', ['1'], { ...producer, baseSequence: 1 })
-  t.equal(overtaking.errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'the refused batch has to come first')
+  t.equal(overtaking.errorCode, ErrorCode.NOT_ENOUGH_REPLICAS, 'the refused batch has to come first')
   t.equal((await target.produce('b', ['0'], { ...producer, baseSequence: 0 })).baseOffset, 0n)
 })
 

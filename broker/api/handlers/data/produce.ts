@@ -60,6 +60,8 @@ class ProduceCall extends Produce {
   protected override onDone(): void {
     const { responses } = this
     const isFine = isGood(responses)
+    const { refusedPartitions } = this.#call
+    if (!isFine || refusedPartitions?.isEmpty === false) refusedPartitions?.review(responses)
     if (!isFine && hasFailed(responses)) this.#services.requestMetrics.failedProduces++
     const isOld = this.#call.apiVersion < BATCHES_SINCE
     if (isOld && !isFine) replaceUnknownErrors(responses)
