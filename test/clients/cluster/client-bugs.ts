@@ -6,13 +6,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Partitioners } from 'kafkajs'
 import t from 'tap'
 import { PeerClient } from '../../../client/connection/peer-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { reservePorts } from '../brokers.ts'
-import { Child, run, until } from '../harness.ts'
+import { Child, run, sleep, until } from '../harness.ts'
 import { jars, toolJvm } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
 import { kafkajs } from './access.ts'
@@ -142,6 +143,40 @@ await t.test("kafkajs delivers a committed record again if the former leader's r
   await until('a second batch is processed', () => events.length >= 5, 60_000)
   t.strictSame(events, ['joined', 'read 0', 'processed', 'read 0', 'processed'])
   t.strictSame(await stored(topic, 0), ['record'])
+})
+
+await t.test("kafkajs writes a record twice if another broker's part of the send fails first", async (t) => {
+  const topic = 'kafkajs-send'
+  const requestTimeout = 10_000
+  await createTopic(topic, [one, two])
+  const options = { idempotent: true, createPartitioner: Partitioners.DefaultPartitioner }
+  const producer = kafkajs({ addresses: [one.address] }, { requestTimeout }).producer(options)
+  t.teardown(() => producer.disconnect())
+  const timedOut = new Promise((resolve) => producer.on(producer.events.REQUEST_TIMEOUT, resolve))
+  const retried = Promise.withResolvers<void>()
+  const holdResponse = ({ proxy }: Node, value: string, release: () => Promise<unknown>) =>
+    proxy.intercept(
+      (request) => request.includes(value),
+      async (forward) => (await Promise.all([forward(), release()]))[0],
+    )
+  // kafkajs has one request in flight for each broker. The earlier one makes the bystander's timeout end later.
+  const held = [
+    holdResponse(two, 'earlier', () => sleep(requestTimeout / 2)),
+    holdResponse(two, 'bystander', () => retried.promise),
+    holdResponse(one, 'late', () => timedOut).then(() => holdResponse(one, 'late', async () => retried.resolve())),
+  ]
+  await producer.connect()
+  const send = (...messages: { partition: number; value: string }[]) => producer.send({ topic, messages })
+  await send({ partition: 0, value: 'opening' }, { partition: 1, value: 'opening' })
+  await Promise.all([
+    send({ partition: 1, value: 'earlier' }),
+    send({ partition: 0, value: 'late' }, { partition: 1, value: 'bystander' }),
+    ...held,
+  ])
+  t.strictSame(await Promise.all([stored(topic, 0), stored(topic, 1)]), [
+    ['opening', 'late'],
+    ['opening', 'earlier', 'bystander', 'bystander'],
+  ])
 })
 
 /**
