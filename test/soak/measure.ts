@@ -11,6 +11,7 @@ import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal
 import { eventually, type MilenaNode } from '../clients/cluster/servers.ts'
 import { until } from '../clients/harness.ts'
 import { BUCKET, host, probeFileOf, type SoakCluster } from './cluster.ts'
+import type { Memory } from './probe.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -23,9 +24,12 @@ export interface Figure {
 }
 
 export const FIGURES = {
-  'heap MiB': { unit: MIB, allowance: 2 },
+  // Bounded caches of write ids, tokens and UUIDs take hours to fill, and gain about 2 MiB between the compared parts.
+  'heap MiB': { unit: MIB, allowance: 3 },
+  // V8 goes on compiling the functions that run rarely, ever more slowly.
+  'code MiB': { unit: MIB, allowance: 8 },
   'external MiB': { unit: MIB, allowance: 2 },
-  'resident MiB': { unit: MIB, allowance: 32 },
+  'native MiB': { unit: MIB, allowance: 32 },
   descriptors: { unit: 1, allowance: 10 },
   'metric lines': { unit: 1, allowance: 50 },
   files: { unit: 1, allowance: 30 },
@@ -51,7 +55,7 @@ const sum = (values: readonly number[]) => values.reduce((total, value) => total
 
 export async function measure(cluster: SoakCluster): Promise<Sample> {
   const processes = [...cluster.nodes, cluster.source]
-  const memories: NodeJS.MemoryUsage[] = []
+  const memories: Memory[] = []
   for (const node of processes) memories.push(await memoryOf(node))
   const metrics = await Promise.all(
     processes.map((node) => eventually(`${node.name}'s metrics`, () => node.metricsText())),
@@ -62,9 +66,10 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
   const objects = await objectSizes(cluster)
   const everyKey = { key: btoa('\0'), range_end: btoa('\0'), count_only: true }
   return {
-    'heap MiB': memories.map(({ heapUsed }) => heapUsed),
+    'heap MiB': memories.map(({ heap }) => heap),
+    'code MiB': memories.map(({ code }) => code),
     'external MiB': memories.map(({ external }) => external),
-    'resident MiB': memories.map(({ rss }) => rss),
+    'native MiB': memories.map(({ native }) => native),
     descriptors: processes.map(({ pid }) => readdirSync(`/proc/${pid}/fd`).length),
     'metric lines': metrics.map((text) => text.split('\n').length),
     files: disks.map((files) => files.length),
@@ -78,7 +83,7 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
   }
 }
 
-async function memoryOf({ name, directory, pid }: MilenaNode): Promise<NodeJS.MemoryUsage> {
+async function memoryOf({ name, directory, pid }: MilenaNode): Promise<Memory> {
   const path = probeFileOf(directory)
   rmSync(path, { force: true })
   process.kill(pid!, 'SIGUSR2')

@@ -2,6 +2,25 @@
 // as JSON to the file that MILENA_SOAK_PROBE names.
 
 import { renameSync, writeFileSync } from 'node:fs'
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
+
+/** In bytes. */
+export interface Memory {
+  /** The heap without `code`. */
+  readonly heap: number
+  /** Bytecode, machine code, and the data that V8 needs to leave optimised code. */
+  readonly code: number
+  readonly external: number
+  /** The resident memory outside the heap. V8 doubles its young generation at times that do not depend on a leak. */
+  readonly native: number
+}
+
+function memory(): Memory {
+  const { heapUsed, external, rss } = process.memoryUsage()
+  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => /code|trusted/.test(space_name))
+  const code = spaces.reduce((size, space) => size + space.space_used_size, 0)
+  return { heap: heapUsed - code, code, external, native: rss - getHeapStatistics().total_physical_size }
+}
 
 const collect: unknown = Reflect.get(globalThis, 'gc')
 const path = process.env['MILENA_SOAK_PROBE']
@@ -11,6 +30,6 @@ process.on('SIGUSR2', () => {
   // The memory of the buffers that one collection has found dead is counted until the next.
   collect()
   collect()
-  writeFileSync(`${path}.new`, JSON.stringify(process.memoryUsage()))
+  writeFileSync(`${path}.new`, JSON.stringify(memory()))
   renameSync(`${path}.new`, path)
 })

@@ -44,7 +44,7 @@ assert.ok(minutes >= 2 * MIN_WARM_UP_MINUTES, `--minutes must be at least ${2 * 
 const warmUpMinutes = Math.max(MIN_WARM_UP_MINUTES, minutes / 4)
 
 function textOf(name: FigureName, value: number): string {
-  return (value / FIGURES[name].unit).toFixed(/^(heap|external)/.test(name) ? 1 : 0)
+  return (value / FIGURES[name].unit).toFixed(/^(heap|code|external)/.test(name) ? 1 : 0)
 }
 
 /** A row is printed as soon as it is known, so each column has the width of its usual values. */
