@@ -38,6 +38,9 @@ import { PartitionCipher, type PartitionCipherOptions } from './partition-cipher
 import { SealedSearch, type SealedSearchOptions } from './sealed-search.ts'
 import { Secrets } from './secrets.ts'
 
+/** A slow or absent controller causes this, and it ends by itself. */
+const NOT_NOTED = 'the controller has not yet recorded that the topic is encrypted'
+
 /** Makes a topic encrypted, and returns once the called broker seals its batches. */
 const EncryptTopic = privateCall(
   'EncryptTopic',
@@ -222,7 +225,7 @@ export class Encryption implements LogCiphers {
     if (topic === undefined) return
     const outcome = await this.#notes.add(topic)
     if (outcome === 'noted' || (outcome === 'unsupported' && !this.#notes.areComplete)) return
-    throw new KeyUnavailable('the controller has not yet recorded that the topic is encrypted')
+    throw new KeyUnavailable(NOT_NOTED)
   }
 
   #isConfigured(topic: string): boolean {
@@ -275,9 +278,8 @@ export class Encryption implements LogCiphers {
   #report(owner: string, problem: string): void {
     if (!this.#errors.take()) return
     const topic = this.#options.metadata.image.topics.byId(owner)?.name ?? owner
-    this.#options.host.logger.error('encryption: a topic cannot be served; its data is left as it is', {
-      topic,
-      problem,
-    })
+    const { logger } = this.#options.host
+    if (problem === NOT_NOTED) logger.warn('encryption: the first write to a topic waits', { topic, problem })
+    else logger.error('encryption: a topic cannot be served; its data is left as it is', { topic, problem })
   }
 }
