@@ -2,7 +2,7 @@
 // referred to: each of those is served at its offset in the end.
 
 import { strict as assert } from 'node:assert'
-import { prefixOf } from '../../../storage/remote/manifest.ts'
+import { decodeHead, type Extent, type Page, prefixOf } from '../../../storage/remote/manifest.ts'
 import { type Fault, shuffled } from '../cluster/faults.ts'
 import { drainProducer } from '../cluster/records.ts'
 import { clientSetting, createTopics } from '../cluster/workload.ts'
@@ -35,15 +35,22 @@ export async function startUnclean(stage: TieredStage): Promise<TieredWorkload> 
   await tier({ ...stage, isEncrypted: false }, TOPIC, configs)
   const uploaded = new Map<number, string>()
   const known = new Set<string>()
-  audit.onManifest = (key, { extents }) => {
-    for (const { name, headSize } of extents.filter((one) => one.level === 0 && !known.has(one.name))) {
-      known.add(name)
-      for (const { offset, value } of fetchedRecords(bucket.objects.get(prefixOf(key) + name)!.subarray(headSize))) {
+  // The segment that fills a page is never listed in a manifest itself.
+  const visit = (prefix: string, extents: readonly Extent[]): void => {
+    for (const extent of extents.filter(({ name }) => !known.has(name))) {
+      known.add(extent.name)
+      const bytes = bucket.objects.get(prefix + extent.name)!
+      if (extent.level > 0) {
+        visit(prefix, (decodeHead(extent, bytes.subarray(0, extent.headSize)) as Page).extents)
+        continue
+      }
+      for (const { offset, value } of fetchedRecords(bytes.subarray(extent.headSize))) {
         assert.ok(!uploaded.has(offset), `offset ${offset} of ${TOPIC} is uploaded once`)
         uploaded.set(offset, String(Buffer.from(value ?? [])))
       }
     }
   }
+  audit.onManifest = (key, { extents }) => visit(prefixOf(key), extents)
   const writes = { isIdempotent: false, sizes: [1, 100], random: random.fork() }
   const producer = new LastingProducer({ ...clientSetting(stage, TOPIC), topic: TOPIC, partition: 0, ...writes })
   producer.start()
