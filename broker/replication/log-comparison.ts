@@ -70,9 +70,7 @@ function riskOf(inquiry: Inquiry, ahead: readonly OtherLog[]): Risk | null {
   if (responses.some((other) => isWitness(state, other))) return null
   if (doubt === 'lost') return 'certain'
   if (silent.some((id) => isEligible(state, id) || sources.has(id))) return 'likely'
-  if (inquiry.isControllerKafka) return 'possible'
-  if (responses.some((other) => other.isSuperset && other.endOffset >= own.endOffset)) return null
-  return doubt === 'damaged' ? 'possible' : 'unlikely'
+  return inquiry.isControllerKafka || doubt === 'damaged' ? 'possible' : 'unlikely'
 }
 
 /** The best comes first. */
