@@ -134,6 +134,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   ajv: ['test/schemas'],
   avsc: ['test/schemas'],
   kafkajs: ['test', 'bench'],
+  'kafkajs/src/consumer/filterAbortedMessages.js': ['test/broker/data/fetch'],
   '@aws-sdk/client-sqs': ['test/clients/sqs'],
   '@kafkajs/confluent-schema-registry': ['test/clients/registry'],
   '@testcontainers/kafka': ['test/deploy/image/modules'],
