@@ -28,6 +28,7 @@ class ProduceCall extends Produce {
   readonly #services: Services
   readonly #call: Call<'Produce'>
   readonly #transactionalId: string | null
+  readonly #requestNumber: number
   /** A request that is refused for the broker's bandwidth must not deepen the debt. */
   readonly isOverBandwidth: boolean
 
@@ -36,6 +37,7 @@ class ProduceCall extends Produce {
     this.#services = services
     this.#call = call
     this.#transactionalId = transactionalId
+    this.#requestNumber = call.refusedPartitions?.nextRequestNumber() ?? 0
     this.isOverBandwidth = services.quotas.bandwidth?.produce.isExhausted === true
   }
 
@@ -61,7 +63,9 @@ class ProduceCall extends Produce {
     const { responses } = this
     const isFine = isGood(responses)
     const { refusedPartitions } = this.#call
-    if (!isFine || refusedPartitions?.isEmpty === false) refusedPartitions?.review(responses)
+    if (!isFine || refusedPartitions?.isEmpty === false) {
+      refusedPartitions?.review(this.#requestNumber, responses, this.#services.host.clock.monotonic())
+    }
     if (!isFine && hasFailed(responses)) this.#services.requestMetrics.failedProduces++
     const isOld = this.#call.apiVersion < BATCHES_SINCE
     if (isOld && !isFine) replaceUnknownErrors(responses)

@@ -1,11 +1,12 @@
 // Batches that are in flight behind one that got a retriable error.
 
 import t from 'tap'
+import { RefusedPartitions } from '../../../../broker/data/produce/refused-partitions.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { Replicated } from '../../replication/replicated.ts'
 
-const { NONE, NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
+const { NONE, NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
 
 async function produce(client, ...sequences: number[]): Promise<number[]> {
   const codes: number[] = []
@@ -44,4 +45,23 @@ await t.test('a gap is reported at once on another connection, and after a store
   const { cluster, client } = await refuseAndLead()
   t.same(await produce(await cluster.connect(3), 2), [OUT_OF_ORDER_SEQUENCE_NUMBER])
   t.same(await produce(client, 1, 3), [NONE, OUT_OF_ORDER_SEQUENCE_NUMBER])
+})
+
+await t.test('a gap is reported at once long after the refusal', async (t) => {
+  const { cluster, client } = await refuseAndLead()
+  await cluster.simulation.run(10_000)
+  t.same(await produce(client, 2), [OUT_OF_ORDER_SEQUENCE_NUMBER])
+})
+
+await t.test('an earlier batch that is committed after the refusal does not end it', async (t) => {
+  const refused = new RefusedPartitions()
+  const review = (requestNumber: number, errorCode: number) => {
+    const response = { index: 0, errorCode }
+    refused.review(requestNumber, [{ name: 't', partitionResponses: [response] }], 0)
+    return response.errorCode
+  }
+  t.same(
+    [review(1, NOT_ENOUGH_REPLICAS), review(0, NONE), review(2, OUT_OF_ORDER_SEQUENCE_NUMBER)],
+    [NOT_ENOUGH_REPLICAS, NONE, NOT_ENOUGH_REPLICAS],
+  )
 })
