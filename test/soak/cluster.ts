@@ -93,7 +93,8 @@ export class SoakCluster {
     this.etcdUrl = etcd.endpoints
     this.serviceUrls = [0, 1, 2].map((index) => `https://127.0.0.1:${servicePort + index}`)
 
-    const probe = ['--expose-gc', '--import', join(import.meta.dirname, 'probe.ts')]
+    // V8 keeps the pages of its young generation after a collection. By default they are up to 128 MiB.
+    const probe = ['--max-semi-space-size=8', '--expose-gc', '--import', join(import.meta.dirname, 'probe.ts')]
     const milena = [...probe, ...milenaCommand(join(import.meta.dirname, '..', '..'))]
     const nodeOf = (index: number, protocol: string, properties: object) => {
       const id = index + 1

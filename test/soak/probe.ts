@@ -11,7 +11,7 @@ export interface Memory {
   /** Bytecode, machine code, and the data that V8 needs to leave optimised code. */
   readonly code: number
   readonly external: number
-  /** The resident memory outside the heap. V8 doubles its young generation at times that do not depend on a leak. */
+  /** The resident memory outside the heap. */
   readonly native: number
 }
 

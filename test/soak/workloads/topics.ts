@@ -24,11 +24,21 @@ export const topics: Workload = {
     return async (number) => {
       const topic = `passing-${number}`
       const configs = { 'retention.ms': '-1', ...random.pick(KINDS) }
-      await createTopic(admin, { name: topic, partitions: random.between(1, 2), configs })
-      const producer = kafkajsClient(asAdmin, topic).producer({ createPartitioner: Partitioners.DefaultPartitioner })
+      const partitions = random.between(1, 2)
+      await createTopic(admin, { name: topic, partitions, configs })
+      const options = { idempotent: true, createPartitioner: Partitioners.DefaultPartitioner }
+      const producer = kafkajsClient(asAdmin, topic).producer(options)
+      const messages = numbered(topic, RECORD_COUNT).map((value, at) => ({
+        key: value,
+        value,
+        partition: at % partitions,
+      }))
       try {
         await producer.connect()
-        await producer.send({ topic, messages: numbered(topic, RECORD_COUNT).map((value) => ({ key: value, value })) })
+        // kafkajs can store a record twice if a send goes to several brokers: see clients/cluster/client-bugs.ts.
+        for (const some of Map.groupBy(messages, ({ partition }) => partition).values()) {
+          await producer.send({ topic, messages: some })
+        }
       } finally {
         await producer.disconnect()
       }
