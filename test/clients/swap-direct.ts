@@ -36,6 +36,8 @@ export async function swapWithDirectIo(report: Report, dir: string, ports: reado
       const broker = await directory.start(name)
       let writing: Promise<unknown> = Promise.resolve()
       try {
+        // On a busy machine Kafka takes longer to listen than the client retries.
+        await directory.connect().then((client) => client.close())
         if (name === 'Kafka') return await expectServed(kafka, acknowledged, `turn-${turn}`)
         if (turn === 0) await createTopic(kafka)
         const wantedCount = acknowledged.size + REQUESTS_PER_TURN * VALUE_SIZES.length
