@@ -41,7 +41,7 @@ export const FIGURES = {
   // The copies of the topics of the last two figures are left out.
   'bucket KiB': { unit: KIB, allowance: 200 },
   // An upload to a topic that is being deleted stays until the next search for orphans, which takes 20 minutes.
-  objects: { unit: 1, allowance: 50 },
+  objects: { unit: 1, allowance: 30 },
   'etcd KiB': { unit: KIB, allowance: 200 },
   'etcd keys': { unit: 1, allowance: 30 },
 } satisfies Record<string, Figure>
