@@ -24,8 +24,8 @@ export interface Figure {
 }
 
 export const FIGURES = {
-  // Bounded caches of write ids, tokens and UUIDs take hours to fill, and gain about 2 MiB between the compared parts.
-  'heap MiB': { unit: MIB, allowance: 3 },
+  // Bounded caches of write ids, tokens and UUIDs take hours to fill, and use most of this allowance.
+  'heap MiB': { unit: MIB, allowance: 2 },
   // V8 goes on compiling the functions that run rarely, ever more slowly.
   'code MiB': { unit: MIB, allowance: 8 },
   'external MiB': { unit: MIB, allowance: 2 },
