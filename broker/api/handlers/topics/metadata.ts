@@ -54,7 +54,7 @@ async function respondAfterCreation(query: Query, rows: readonly TopicRow[], toC
 function responseOf({ services, request, context, access }: Query, topics: readonly TopicRow[]) {
   return {
     throttleTimeMs: 0,
-    brokers: services.metadata.image.brokers.endpoints(context.listener),
+    brokers: listedBrokers(services, context.listener),
     clusterId: services.clusterId,
     controllerId: shownControllerId(services, context.listener),
     topics,
@@ -63,6 +63,18 @@ function responseOf({ services, request, context, access }: Query, topics: reado
       : OPERATIONS_NOT_ASKED,
     errorCode: ErrorCode.NONE,
   }
+}
+
+/**
+ * While all brokers are fenced, as after a restart of the whole cluster, this broker lists itself. With an empty list,
+ * librdkafka would discard every address that it has, including its bootstrap servers, and never connect again.
+ */
+function listedBrokers({ metadata, nodeId }: Services, listener: string) {
+  const { brokers } = metadata.image
+  const unfenced = brokers.endpoints(listener)
+  if (unfenced.length > 0) return unfenced
+  const own = brokers.registeredEndpoint(nodeId, listener)
+  return own === undefined ? [] : [own]
 }
 
 interface Query {
