@@ -6,6 +6,8 @@
 //
 //   3 3 67 3 3     the neighbours agree: the field is rewritten
 //   3 3 67 5 5     it was 3, 4 or 5: the checkpoint decides if it covers the batch; otherwise the log is cut there
+//
+// Where compaction or damage has left a gap, no batch tells at which offset an epoch began, and the checkpoint decides.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
@@ -14,17 +16,28 @@ import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
-import type { LeaderEpochCache } from './leader-epoch-cache.ts'
+import type { EpochEntry, LeaderEpochCache } from './leader-epoch-cache.ts'
 
 const NO_EPOCH = -1
 
-/** Consecutive batches of one epoch. */
-export interface EpochRun {
+/** The log has no batch from `gapOffset` up to `startOffset`, where `epoch` has begun at the latest. */
+interface Boundary {
   readonly epoch: number
+  readonly gapOffset: number
   readonly startOffset: number
+}
+
+/** Consecutive batches of one epoch. */
+export interface EpochRun extends Boundary {
   readonly segment: Segment
   readonly position: number
   batchCount: number
+}
+
+interface Scan {
+  readonly runs: EpochRun[]
+  /** The offset after the last batch that was read. */
+  nextOffset: number
 }
 
 export interface CheckedLog {
@@ -49,7 +62,7 @@ export function* checkEpochs(log: CheckedLog): Coroutine<EpochRun | null> {
   const { environment, directory, epochs, logStartOffset, logEndOffset } = log
   if (logEndOffset === logStartOffset) return null
   if (!log.hasMetMismatch && epochs.isIntact && (yield* coversStart(log))) return null
-  const runs = yield* readRuns(log)
+  const { runs, nextOffset } = yield* readRuns(log)
   const sound: EpochRun[] = []
   let cut: EpochRun | null = null
   for (const [index, run] of runs.entries()) {
@@ -66,12 +79,11 @@ export function* checkEpochs(log: CheckedLog): Coroutine<EpochRun | null> {
     }
   }
   const before = JSON.stringify(epochs.entries)
-  // No batch tells the epochs of lost records. A repair needs them, and they prove a missing start (missing-start.ts).
-  const lost = log.segments.flatMap(({ damage }) => damage)
-  const kept = epochs.entries.filter(({ startOffset }) =>
-    lost.some((one) => one.offset <= startOffset && startOffset < one.nextOffset),
-  )
-  const entries = [...kept, ...sound].sort((left, right) => left.startOffset - right.startOffset)
+  const end = { ...(cut ?? { gapOffset: nextOffset, startOffset: logEndOffset }), epoch: log.leaderEpoch }
+  const entries = [
+    ...sound.flatMap((run, index) => entriesUpTo(log, sound[index - 1], run)),
+    ...statedIn(log, sound.at(-1), end).filter(({ startOffset }) => startOffset < end.startOffset),
+  ]
   epochs.clear()
   for (const { epoch, startOffset } of entries) epochs.assign(epoch, startOffset)
   epochs.truncateFromStart(logStartOffset)
@@ -81,6 +93,32 @@ export function* checkEpochs(log: CheckedLog): Coroutine<EpochRun | null> {
   yield* epochs.flush(logEndOffset)
   epochs.writeChecksum()
   return cut
+}
+
+/** The checkpoint's entries in a gap, if they fit between the batches around it. */
+function statedIn({ epochs }: CheckedLog, previous: EpochRun | undefined, next: Boundary): EpochEntry[] {
+  return epochs.entries.filter(
+    ({ epoch, startOffset }) =>
+      epoch <= next.epoch &&
+      startOffset <= next.startOffset &&
+      (previous === undefined || (epoch > previous.epoch && startOffset >= next.gapOffset)),
+  )
+}
+
+/**
+ * The epochs that begin after `previous`, up to that of `run`. If the checkpoint lacks that one, it begins as early as
+ * it can, because a later start would let a follower keep diverged records. It does not reach into damage, whose repair
+ * may bring batches of earlier epochs.
+ */
+function entriesUpTo(log: CheckedLog, previous: EpochRun | undefined, run: EpochRun): EpochEntry[] {
+  const stated = statedIn(log, previous, run)
+  const last = stated.at(-1)
+  if (last?.epoch === run.epoch) return stated
+  let earliest = Math.max(run.gapOffset, (last?.startOffset ?? -1) + 1)
+  for (const { damage } of earliest < run.startOffset ? log.segments : []) {
+    for (const { offset, nextOffset } of damage) if (offset < run.startOffset) earliest = Math.max(earliest, nextOffset)
+  }
+  return [...stated, { epoch: run.epoch, startOffset: Math.min(earliest, run.startOffset) }]
 }
 
 /** Several batches in a row that are out of order are no damage: the metadata has been restored from a backup. */
@@ -98,29 +136,30 @@ function* coversStart({ epochs, segments, logStartOffset }: CheckedLog): Corouti
 }
 
 /** An old segment is read only if the next one begins in another epoch. */
-function* readRuns({ segments, recentOffset }: CheckedLog): Coroutine<EpochRun[]> {
-  const runs: EpochRun[] = []
+function* readRuns({ segments, recentOffset }: CheckedLog): Coroutine<Scan> {
+  const scan: Scan = { runs: [], nextOffset: segments[0]!.baseOffset }
+  const { runs } = scan
   let first = yield* firstRun(segments[0]!)
   for (const [index, segment] of segments.entries()) {
     const next = segments[index + 1]
     const following = next === undefined ? null : yield* firstRun(next)
     if (first === null || first.epoch !== following?.epoch || segment.baseOffset >= recentOffset) {
-      yield* addRuns(runs, segment, Number.POSITIVE_INFINITY)
+      yield* addRuns(scan, segment, Number.POSITIVE_INFINITY)
     } else if (runs.at(-1)?.epoch === first.epoch) runs.at(-1)!.batchCount++
-    else runs.push(first)
+    else runs.push({ ...first, gapOffset: scan.nextOffset })
     first = following
   }
-  return runs
+  return scan
 }
 
 function* firstRun(segment: Segment): Coroutine<EpochRun | null> {
-  const runs: EpochRun[] = []
-  yield* addRuns(runs, segment, 1)
-  return runs[0] ?? null
+  const scan: Scan = { runs: [], nextOffset: segment.baseOffset }
+  yield* addRuns(scan, segment, 1)
+  return scan.runs[0] ?? null
 }
 
 /** Damaged batches that recovery has left in place are passed over. */
-function* addRuns(runs: EpochRun[], segment: Segment, maxBatches: number): Coroutine {
+function* addRuns(scan: Scan, segment: Segment, maxBatches: number): Coroutine {
   // A segment that stands for missing ones has no file, and must not get one.
   if (segment.size === 0) return
   const starts = [0, ...segment.damage.map(({ endPosition }) => endPosition)]
@@ -131,11 +170,14 @@ function* addRuns(runs: EpochRun[], segment: Segment, maxBatches: number): Corou
     for (const [index, start] of starts.entries()) {
       const scanner = new SegmentScanner(segment.file(), start, ends[index]!)
       for (; left > 0 && (scanner.nextInMemory() || (yield* scanner.nextFromFile())); left--) {
+        const { baseOffset: startOffset, position } = scanner
+        const gapOffset = scan.nextOffset
+        scan.nextOffset = scanner.lastOffset + 1
         if (scanner.magic !== 2) continue
         const epoch = batchLeaderEpoch(scanner.view, scanner.at)
-        const last = runs.at(-1)
+        const last = scan.runs.at(-1)
         if (last?.epoch === epoch) last.batchCount++
-        else runs.push({ epoch, startOffset: scanner.baseOffset, segment, position: scanner.position, batchCount: 1 })
+        else scan.runs.push({ epoch, gapOffset, startOffset, segment, position, batchCount: 1 })
       }
       scanner.close()
     }

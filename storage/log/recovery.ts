@@ -458,7 +458,7 @@ function replay(
     const maxTimestamp = batchMaxTimestamp(view, at)
     segment.append(bytes.subarray(at, at + size))
     const batch = { bytes, view, at, position, size, magic: 2, baseOffset, lastOffset, maxTimestamp }
-    noteRecovered(batch, segment, options, producers)
+    noteRecovered(batch, nextOffset, segment, options, producers)
     nextOffset = lastOffset + 1
   }
   segment.writePending()
@@ -506,7 +506,7 @@ function* recoverSegment(
   for (;;) {
     const end = yield* scanSound(segment, { from, endPosition: size, endOffset, reachedOffset }, (batch) => {
       isSparse ||= showsCompaction(batch, next)
-      noteRecovered(batch, segment, options, producers)
+      noteRecovered(batch, next, segment, options, producers)
       if (batch.magic === 2) lastCrc = crcOf(batch)
       next = batch.lastOffset + 1
       return true
@@ -549,14 +549,25 @@ interface RecoveredBatch {
   readonly maxTimestamp: number
 }
 
-/** Updates the indexes, leader epochs and producer state for a batch. */
-function noteRecovered(batch: RecoveredBatch, segment: Segment, options: LoadOptions, producers: ProducerState): void {
+/**
+ * Updates the indexes, leader epochs and producer state for a batch. An epoch that the checkpoint lacks starts at
+ * `previousEndOffset`, because compaction may have removed its first records.
+ */
+function noteRecovered(
+  batch: RecoveredBatch,
+  previousEndOffset: number,
+  segment: Segment,
+  options: LoadOptions,
+  producers: ProducerState,
+): void {
   const { epochs, config } = options
   const { lastOffset } = batch
   segment.note(batch.position, batch.size, lastOffset, batch.maxTimestamp, config.indexIntervalBytes)
   if (batch.magic !== 2) return
   const epoch = batchLeaderEpoch(batch.view, batch.at)
-  if (epoch > epochs.latestEpoch && epoch <= (options.replicatedEpoch ?? epoch)) epochs.assign(epoch, batch.baseOffset)
+  if (epoch > epochs.latestEpoch && epoch <= (options.replicatedEpoch ?? epoch)) {
+    epochs.assign(epoch, Math.min(previousEndOffset, batch.baseOffset))
+  }
   compareEpoch(batch, options)
   const aborted = producers.apply(batch.bytes, batch.view, batch.at)
   if (aborted !== null) segment.indexes.transactions.append(aborted)
