@@ -55,6 +55,11 @@ export interface CheckedLog {
   readonly recentOffset: number
   /** The start has read a batch whose epoch is not the one in `epochs`. */
   readonly hasMetMismatch: boolean
+  /**
+   * The checkpoint of a compacted log as it was found; null for other logs. What a recovery has added to `epochs`
+   * comes from the batches, and may start too late.
+   */
+  readonly compactedEpochs: readonly EpochEntry[] | null
 }
 
 /** Returns the batch at which the log has to be cut, or null. Throws DiskError. */
@@ -95,9 +100,11 @@ export function* checkEpochs(log: CheckedLog): Coroutine<EpochRun | null> {
   return cut
 }
 
+const statedEpochs = ({ compactedEpochs, epochs }: CheckedLog) => compactedEpochs ?? epochs.entries
+
 /** The checkpoint's entries in a gap, if they fit between the batches around it. */
-function statedIn({ epochs }: CheckedLog, previous: EpochRun | undefined, next: Boundary): EpochEntry[] {
-  return epochs.entries.filter(
+function statedIn(log: CheckedLog, previous: EpochRun | undefined, next: Boundary): EpochEntry[] {
+  return statedEpochs(log).filter(
     ({ epoch, startOffset }) =>
       epoch <= next.epoch &&
       startOffset <= next.startOffset &&
@@ -106,14 +113,15 @@ function statedIn({ epochs }: CheckedLog, previous: EpochRun | undefined, next: 
 }
 
 /**
- * The epochs that begin after `previous`, up to that of `run`. If the checkpoint lacks that one, it begins as early as
- * it can, because a later start would let a follower keep diverged records. It does not reach into damage, whose repair
- * may bring batches of earlier epochs.
+ * The epochs that begin after `previous`, up to that of `run`. If a compacted log's checkpoint lacks that one, it
+ * begins as early as it can. A later start would let a follower keep diverged records, while an earlier one only makes
+ * it copy the log again. It does not reach into damage, whose repair may bring batches of earlier epochs.
  */
 function entriesUpTo(log: CheckedLog, previous: EpochRun | undefined, run: EpochRun): EpochEntry[] {
   const stated = statedIn(log, previous, run)
   const last = stated.at(-1)
   if (last?.epoch === run.epoch) return stated
+  if (log.compactedEpochs === null) return [...stated, run]
   let earliest = Math.max(run.gapOffset, (last?.startOffset ?? -1) + 1)
   for (const { damage } of earliest < run.startOffset ? log.segments : []) {
     for (const { offset, nextOffset } of damage) if (offset < run.startOffset) earliest = Math.max(earliest, nextOffset)
@@ -128,8 +136,9 @@ function standsOut(epoch: number, before: number, after: number | undefined, lea
 }
 
 /** A follower of a compacted log may have no batch at its log start offset, and the old message formats no epoch. */
-function* coversStart({ epochs, segments, logStartOffset }: CheckedLog): Coroutine<boolean> {
-  const startOffset = epochs.entries[0]?.startOffset ?? Number.POSITIVE_INFINITY
+function* coversStart(log: CheckedLog): Coroutine<boolean> {
+  const { segments, logStartOffset } = log
+  const startOffset = statedEpochs(log)[0]?.startOffset ?? Number.POSITIVE_INFINITY
   if (startOffset <= logStartOffset) return true
   const first = yield* firstRun(segments[0]!)
   return first === null || first.epoch === NO_EPOCH || first.startOffset >= startOffset

@@ -43,7 +43,7 @@ import { Segment } from '../segment/segment.ts'
 import { reportDamage } from '../segment/segment-damage.ts'
 import { newSegment, removeSegments } from '../segment/segment-files.ts'
 import { checkEpochs } from './epoch-check.ts'
-import { LeaderEpochCache } from './leader-epoch-cache.ts'
+import { type EpochEntry, LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
 import { keepMissingStart } from './missing-start.ts'
@@ -139,8 +139,9 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
     syncedOffset,
   }
   const options = { ...given, ...known, epochs, snapshots, found: { hasEpochMismatch: false } }
+  const compactedEpochs = replicatedEpoch !== undefined && isCompacted(given) ? [...epochs.entries] : null
   const loaded = yield* load(options)
-  const reason = yield* cutAtDamagedEpoch(loaded, options)
+  const reason = yield* cutAtDamagedEpoch(loaded, options, compactedEpochs)
   if (reason !== null) {
     const again = yield* loadLog(given)
     return { ...again, report: again.report && { ...again.report, reason } }
@@ -154,7 +155,11 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
 }
 
 /** Returns why the files were cut, or null. After a cut the log has to be loaded again. */
-function* cutAtDamagedEpoch(loaded: LoadedSegments, options: LoadOptions): Coroutine<string | null> {
+function* cutAtDamagedEpoch(
+  loaded: LoadedSegments,
+  options: LoadOptions,
+  compactedEpochs: readonly EpochEntry[] | null,
+): Coroutine<string | null> {
   const { environment, directory, replicatedEpoch: leaderEpoch } = options
   if (leaderEpoch === undefined) return null
   const { segments, report } = loaded
@@ -162,7 +167,14 @@ function* cutAtDamagedEpoch(loaded: LoadedSegments, options: LoadOptions): Corou
   let isInUse = false
   try {
     const hasMetMismatch = options.found.hasEpochMismatch
-    const damaged = yield* checkEpochs({ ...options, ...loaded, leaderEpoch, recentOffset, hasMetMismatch })
+    const damaged = yield* checkEpochs({
+      ...options,
+      ...loaded,
+      leaderEpoch,
+      recentOffset,
+      hasMetMismatch,
+      compactedEpochs,
+    })
     isInUse = damaged === null
     if (damaged === null) return null
     const later = segments.slice(segments.indexOf(damaged.segment) + 1)
@@ -265,11 +277,14 @@ function* checkActive(active: Segment, options: LoadOptions): Coroutine<CheckedS
  * covers it.
  */
 function activeEndOffset(options: LoadOptions): number {
-  const { config, cleanedOffset, cleanShutdown, knownEndOffset, replicatedEpoch } = options
+  const { cleanShutdown, knownEndOffset, replicatedEpoch } = options
   if (cleanShutdown && knownEndOffset > 0) return knownEndOffset
-  const isCompacted = config.cleanupPolicy.includes('compact') || (cleanedOffset ?? null) !== null
-  if (!isCompacted) return 0
+  if (!isCompacted(options)) return 0
   return replicatedEpoch === undefined || cleanShutdown ? Number.POSITIVE_INFINITY : knownEndOffset
+}
+
+function isCompacted({ config, cleanedOffset }: LogOptions): boolean {
+  return config.cleanupPolicy.includes('compact') || (cleanedOffset ?? null) !== null
 }
 
 function compareEpoch(batch: Pick<RecoveredBatch, 'view' | 'at' | 'baseOffset'>, options: LoadOptions): void {
@@ -458,7 +473,7 @@ function replay(
     const maxTimestamp = batchMaxTimestamp(view, at)
     segment.append(bytes.subarray(at, at + size))
     const batch = { bytes, view, at, position, size, magic: 2, baseOffset, lastOffset, maxTimestamp }
-    noteRecovered(batch, nextOffset, segment, options, producers)
+    noteRecovered(batch, segment, options, producers)
     nextOffset = lastOffset + 1
   }
   segment.writePending()
@@ -506,7 +521,7 @@ function* recoverSegment(
   for (;;) {
     const end = yield* scanSound(segment, { from, endPosition: size, endOffset, reachedOffset }, (batch) => {
       isSparse ||= showsCompaction(batch, next)
-      noteRecovered(batch, next, segment, options, producers)
+      noteRecovered(batch, segment, options, producers)
       if (batch.magic === 2) lastCrc = crcOf(batch)
       next = batch.lastOffset + 1
       return true
@@ -549,25 +564,14 @@ interface RecoveredBatch {
   readonly maxTimestamp: number
 }
 
-/**
- * Updates the indexes, leader epochs and producer state for a batch. An epoch that the checkpoint lacks starts at
- * `previousEndOffset`, because compaction may have removed its first records.
- */
-function noteRecovered(
-  batch: RecoveredBatch,
-  previousEndOffset: number,
-  segment: Segment,
-  options: LoadOptions,
-  producers: ProducerState,
-): void {
+/** Updates the indexes, leader epochs and producer state for a batch. */
+function noteRecovered(batch: RecoveredBatch, segment: Segment, options: LoadOptions, producers: ProducerState): void {
   const { epochs, config } = options
   const { lastOffset } = batch
   segment.note(batch.position, batch.size, lastOffset, batch.maxTimestamp, config.indexIntervalBytes)
   if (batch.magic !== 2) return
   const epoch = batchLeaderEpoch(batch.view, batch.at)
-  if (epoch > epochs.latestEpoch && epoch <= (options.replicatedEpoch ?? epoch)) {
-    epochs.assign(epoch, Math.min(previousEndOffset, batch.baseOffset))
-  }
+  if (epoch > epochs.latestEpoch && epoch <= (options.replicatedEpoch ?? epoch)) epochs.assign(epoch, batch.baseOffset)
   compareEpoch(batch, options)
   const aborted = producers.apply(batch.bytes, batch.view, batch.at)
   if (aborted !== null) segment.indexes.transactions.append(aborted)
