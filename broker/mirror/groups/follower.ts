@@ -87,8 +87,12 @@ export class GroupFollower {
    */
   async copyLast(topics: readonly LinkedTopic[]): Promise<(stopped: readonly LinkedTopic[]) => Promise<void>> {
     // An old Kafka would create this topic if it was asked for by name.
-    const shards = (await this.#source.topics(null)).get(GROUP_TOPIC)?.partitions ?? []
-    if (shards.some(({ leaderId }) => leaderId < 0)) throw incomplete("some of the source's groups have no coordinator")
+    const visible = await this.#source.topics(null)
+    const lacksLeader = (name: string) => visible.get(name)?.partitions.some(({ leaderId }) => leaderId < 0)
+    if (lacksLeader(GROUP_TOPIC)) throw incomplete("some of the source's groups have no coordinator")
+    // The login may not see the groups' topic. A source that is starting would then seem to have no groups.
+    const offline = topics.find(({ name }) => lacksLeader(name))
+    if (offline !== undefined) throw incomplete(`a partition of ${offline.name} has no leader at the source`)
     const read = await this.#read(topics, true)
     if (read.gaps[0] !== undefined) throw incomplete(read.gaps[0])
     const reportOf = await readReports(this.#context, this.#source.definition.name)

@@ -62,6 +62,22 @@ t.test('offsets beyond the mirrored end: the commits of a diverged partition are
   t.same(await offsetsOf(target), { 'orders-0': 1 })
 })
 
+t.test('active groups: a promotion does not take the list of groups from a source without leaders', async (t) => {
+  const { world, source, target } = await scripted()
+  // Only the list of all topics lacks the leaders, as if the source had restarted directly after the drain.
+  source.Metadata = (request) => {
+    const response = ScriptedSource.prototype.Metadata.call(source, request)
+    if (request.topics === null) for (const { partitions } of response.topics) partitions[0].leaderId = -1
+    return response
+  }
+  source.committed = 5n
+  await world.operate('promote')
+  await waitsFor(world, /a partition of orders has no leader at the source/)
+  delete source.Metadata
+  await world.promote()
+  t.same(await offsetsOf(target), { 'orders-0': 5 })
+})
+
 t.test(
   'active groups: a promotion waits for the list of groups, and finds a group that is missing from it',
   async (t) => {
