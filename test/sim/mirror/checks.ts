@@ -44,7 +44,7 @@ export async function checkMove(move: Move, partitions: readonly PartitionState[
       request,
       source,
       target: await read(world.target, place),
-      cut: await cutOf(move, state),
+      cut: await cutOf(move, place),
     }
     checkCut(copied)
     checkShown(copied)
@@ -58,9 +58,13 @@ export async function checkMove(move: Move, partitions: readonly PartitionState[
 }
 
 /** The source's leader epochs end at the cut, also once the mirror is deleted. */
-function cutOf({ world }: Move, { topic, partition, leaderId }: PartitionState): Promise<number> {
+function cutOf({ world }: Move, { topic, partition }: TopicPartition): Promise<number> {
   const request = { replicaId: -1, topics: [{ topic, partitions: [{ partition, leaderEpoch: 0 }] }] }
   return persist(world, world.target, async (client) => {
+    // The leadership may still move during the checks.
+    const metadata = await client.send('Metadata', { topics: [{ name: topic }], allowAutoTopicCreation: false })
+    const { partitions } = checked(metadata.topics[0]!, topic)
+    const { leaderId } = checked(partitions.find(({ partitionIndex }) => partitionIndex === partition)!, topic)
     const { topics } = await client.toBroker(leaderId, 'OffsetForLeaderEpoch', request)
     return Number(checked(topics[0]!.partitions[0]!, topic).endOffset)
   })
