@@ -34,12 +34,13 @@ export class Rehearsals {
     const { clock } = cluster.clientHost
     const startMs = clock.now()
     audit.onPoint = (point, { partitions }) => {
+      const last = this.#moments.at(-1)
+      if (last !== undefined) last.newestUntilMs = Math.min(last.newestUntilMs, clock.now())
+      // After a write whose response was lost, a partial point goes back to the complete cut before that write.
       if ((point.completeMs ?? 0) <= startMs) return
       const open = Object.values(partitions).filter((one) => one.hasOpenTransaction)
       const ending = open.some((one) => one.commits) ? 'committing' : 'aborting'
       const kind = point.completeMs !== point.timeMs ? 'partial' : open.length > 0 ? ending : 'plain'
-      const last = this.#moments.at(-1)
-      if (last !== undefined) last.newestUntilMs = clock.now()
       const objects = new Map(cluster.simulation.bucket.objects)
       this.#moments.push({ point, kind, objects, newestUntilMs: Number.POSITIVE_INFINITY })
     }
