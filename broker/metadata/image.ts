@@ -164,7 +164,7 @@ export class ConfigsImage {
   }
 }
 
-interface BrokerEndpoint {
+export interface BrokerEndpoint {
   nodeId: number
   host: string
   port: number
