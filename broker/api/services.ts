@@ -35,6 +35,7 @@ import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
 import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import type { ClientList } from '../network/clients/client-list.ts'
+import type { ListenerAddress } from '../network/listeners.ts'
 import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
@@ -82,6 +83,8 @@ export interface ControlServices {
   readonly telemetry: ClientTelemetry
   readonly requestMetrics: RequestMetrics
   readonly clientList: ClientList
+  /** The addresses that this broker registers for its clients. */
+  readonly advertised: readonly ListenerAddress[]
   /** The listener on which tools reach the controller directly; null if there is none. */
   readonly controllerListener: { readonly name: string; readonly host: string; readonly port: number } | null
   /** What ApiVersions lists. */

@@ -47,7 +47,10 @@ export async function takePorts(node: NodeSetup): Promise<BoundPorts> {
     const security = { protocol, maxLoginFrameSize, tls: tls?.securityOf(listen.name, logins) }
     const { port } = await server.listen(listen.name, listen, security)
     const address = { ...listen, port }
-    if (advertise === null) return { address, advertised: null }
+    if (advertise === null) {
+      logger.warn(`advertised.listeners lacks ${listen.name}, so that listener's clients cannot reach this broker`)
+      return { address, advertised: null }
+    }
     // Port 0 has become whichever was free.
     const reached = { host: advertise.host || (await network.ownName()), port: advertise.port || port }
     return { address, advertised: { ...advertise, ...reached } }
@@ -114,6 +117,7 @@ export function createControlServices(
     telemetry,
     requestMetrics: new RequestMetrics(),
     clientList: ports.clientList,
+    advertised: ports.advertised,
     controllerListener,
     servedApis: servedApis(controllerHandlers),
   }

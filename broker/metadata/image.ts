@@ -164,13 +164,6 @@ export class ConfigsImage {
   }
 }
 
-export interface BrokerEndpoint {
-  nodeId: number
-  host: string
-  port: number
-  rack: string | null
-}
-
 export class BrokersImage {
   readonly #byId: ReadonlyMap<number, BrokerImage>
 
@@ -195,15 +188,13 @@ export class BrokersImage {
   }
 
   /** Where clients of a listener reach one broker: undefined when it is not alive or has no such listener. */
-  endpoint(id: number, listener: string): BrokerEndpoint | undefined {
-    return this.#byId.get(id)?.fenced ? undefined : this.registeredEndpoint(id, listener)
-  }
-
-  /** Like `endpoint`, but also for a fenced broker. */
-  registeredEndpoint(id: number, listener: string): BrokerEndpoint | undefined {
+  endpoint(
+    id: number,
+    listener: string,
+  ): { nodeId: number; host: string; port: number; rack: string | null } | undefined {
     const broker = this.#byId.get(id)
     const endPoint = broker?.endPoints.find(({ name }) => name === listener)
-    if (broker === undefined || endPoint === undefined) return undefined
+    if (broker === undefined || broker.fenced || endPoint === undefined) return undefined
     return { nodeId: id, host: endPoint.host, port: endPoint.port, rack: broker.rack }
   }
 

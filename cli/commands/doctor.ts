@@ -10,7 +10,7 @@ import { type KafkaTarget, kafkaTarget } from '../connection/kafka-target.ts'
 import type { Settings } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
 import { examineGroup, examineTopic, examineVisibility } from '../doctor/access.ts'
-import { examineBrokers } from '../doctor/brokers.ts'
+import { examineBrokers, NO_BROKERS } from '../doctor/brokers.ts'
 import { type Examiner, examine, unexplained } from '../doctor/endpoint.ts'
 import { CAUSES, type Finding } from '../doctor/finding.ts'
 import { examineRecovery } from '../doctor/recovery.ts'
@@ -95,12 +95,13 @@ async function* examineAll(options: Options, context: Context): AsyncGenerator<F
   for (const { address, metadata, diagnosis } of results) {
     const subject = `bootstrap ${formatAddress(address)}`
     if (diagnosis !== null) yield { subject, status: 'problem', ...diagnosis }
+    else if (metadata.brokers.length === 0) yield { subject, status: 'problem', ...NO_BROKERS }
     else {
       const cluster = `cluster ${metadata.clusterId} with ${countOf(metadata.brokers.length, 'broker')}`
       yield { subject, status: 'ok', message: `${cluster}, ${securityText(security)}` }
     }
   }
-  const working = results.find(({ metadata }) => metadata !== null)
+  const working = results.find(({ metadata }) => metadata !== null && metadata.brokers.length > 0)
   if (working?.metadata) {
     const brokers = await examineBrokers(working.metadata, examiner)
     yield* brokers

@@ -3,9 +3,16 @@
 import { formatAddress } from '../../host/network.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { type Examiner, examine } from './endpoint.ts'
-import type { Finding } from './finding.ts'
+import type { Diagnosis, Finding } from './finding.ts'
 
 const ADDRESS_CAUSES = ['unknown-host', 'nothing-listening', 'no-route', 'no-response', 'http-port', 'wrong-protocol']
+
+/** For a bootstrap address whose Metadata response lists no broker. */
+export const NO_BROKERS: Diagnosis = {
+  cause: 'advertised-address',
+  message: 'responds, but no broker advertises an address for this listener',
+  cure: 'Add the listener to advertised.listeners of every broker, and restart them. Or use another listener.',
+}
 
 /** One finding for each broker, by id. */
 export function examineBrokers({ brokers, clusterId }: ResponseOf<'Metadata'>, examiner: Examiner): Promise<Finding[]> {

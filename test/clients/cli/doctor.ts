@@ -10,6 +10,7 @@ const PROTOCOLS = {
   PLAIN: 'PLAINTEXT',
   MISADVERTISED: 'PLAINTEXT',
   MISNAMED: 'PLAINTEXT',
+  UNADVERTISED: 'PLAINTEXT',
   TLS: 'SSL',
   EXPIRED: 'SSL',
   OTHERNAME: 'SSL',
@@ -33,7 +34,10 @@ export const suite: CliSuite = async (cli, report) => {
   const listeners = Object.keys(PROTOCOLS)
   const properties = {
     listeners: listeners.map((name) => `${name}://${at(name)}`).join(),
-    'advertised.listeners': listeners.map((name) => `${name}://${advertised[name] ?? at(name)}`).join(),
+    'advertised.listeners': listeners
+      .filter((name) => name !== 'UNADVERTISED')
+      .map((name) => `${name}://${advertised[name] ?? at(name)}`)
+      .join(),
     'listener.security.protocol.map': Object.entries(PROTOCOLS).map((pair) => pair.join(':')),
     'inter.broker.listener.name': 'PLAIN',
     'milena.http.listeners': `http://${at('HTTP')}`,
@@ -66,6 +70,7 @@ export const suite: CliSuite = async (cli, report) => {
     ['unknown-host', `${UNKNOWN_HOST}:9092`, 3, /does not resolve/],
     ['advertised-address', at('MISADVERTISED'), 3, /broker 1 .*nothing listens.*advertised\.listeners/],
     ['advertised-address', at('MISNAMED'), 3, /broker 1 .*does not resolve.*advertised\.listeners/],
+    ['advertised-address', at('UNADVERTISED'), 3, /no broker advertises.*advertised\.listeners/],
     ['http-port', at('HTTP'), 3, /--service/],
     ['controller-listener', at('CONTROLLER'), 3, /controller\.listener\.names/],
     ['tls-not-used', `${at('PLAIN')} ${trust}`, 3, /tls=false/],

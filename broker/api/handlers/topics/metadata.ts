@@ -66,15 +66,15 @@ function responseOf({ services, request, context, access }: Query, topics: reado
 }
 
 /**
- * While all brokers are fenced, as after a restart of the whole cluster, this broker lists itself. With an empty list,
- * librdkafka would discard every address that it has, including its bootstrap servers, and never connect again.
+ * While no broker is registered and unfenced, as after a restart of the whole cluster, this broker lists itself. With
+ * an empty list, librdkafka would discard every address that it has, including its bootstrap servers, and never
+ * connect again. A listener that is not advertised has no address to list.
  */
-function listedBrokers({ metadata, nodeId }: Services, listener: string) {
-  const { brokers } = metadata.image
-  const unfenced = brokers.endpoints(listener)
+function listedBrokers({ metadata, nodeId, advertised, config }: Services, listener: string) {
+  const unfenced = metadata.image.brokers.endpoints(listener)
   if (unfenced.length > 0) return unfenced
-  const own = brokers.registeredEndpoint(nodeId, listener)
-  return own === undefined ? [] : [own]
+  const own = advertised.find(({ name }) => name === listener)
+  return own === undefined ? [] : [{ nodeId, host: own.host, port: own.port, rack: config.get('broker.rack') }]
 }
 
 interface Query {

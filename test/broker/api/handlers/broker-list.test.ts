@@ -1,8 +1,9 @@
-// The brokers in a Metadata response while all of them are fenced. librdkafka discards every broker that a response
+// The brokers in a Metadata response while none is unfenced. librdkafka discards every broker that a response
 // does not list, and its bootstrap servers too, so that an empty list disconnects it for ever.
 
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { SimulatedBroker } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 import { seed } from '../../../host/implementations.ts'
 
@@ -31,4 +32,30 @@ t.test('a broker that is not yet unfenced lists itself, and leads nothing', asyn
   const later = await client.request('Metadata', 12, { topics: null })
   t.match(later.topics, [{ name: 'orders', partitions: [{ errorCode: ErrorCode.NONE, leaderId: 1 }] }])
   t.strictSame(later.brokers, early.brokers)
+})
+
+t.test('a broker that has been unregistered lists itself', async (t) => {
+  const world = await SimulatedBroker.start(t, { 'broker.rack': 'east' })
+  const client = await world.connect()
+  await client.createTopic('orders')
+  await client.request('UnregisterBroker', 0, { brokerId: 1 })
+
+  const { brokers, topics } = await client.request('Metadata', 12, { topics: null })
+  t.strictSame((await client.request('DescribeCluster', 2, { includeFencedBrokers: true })).brokers, [])
+  t.match(topics, [{ name: 'orders', partitions: [{ leaderId: -1 }] }])
+  t.strictSame(brokers, [{ nodeId: 1, host: 'broker', port: 9092, rack: 'east' }])
+  await world.stop()
+})
+
+t.test('a listener that is not advertised lists no address, and the start warns of it', async (t) => {
+  const world = await SimulatedBroker.start(t, {
+    listeners: 'HIDDEN://broker:9092,PLAINTEXT://broker:9094',
+    'advertised.listeners': 'PLAINTEXT://broker:9094',
+    'listener.security.protocol.map': 'HIDDEN:PLAINTEXT,PLAINTEXT:PLAINTEXT',
+  })
+  const client = await world.connect()
+  t.strictSame((await client.request('Metadata', 12, { topics: null })).brokers, [])
+  t.match(world.logLines(), /WARN.*advertised.listeners lacks HIDDEN/i)
+  t.notMatch(world.logLines(), /lacks PLAINTEXT/)
+  await world.stop()
 })
