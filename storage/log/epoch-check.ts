@@ -135,13 +135,17 @@ function standsOut(epoch: number, before: number, after: number | undefined, lea
   return before <= after && (epoch < before || epoch > after)
 }
 
-/** A follower of a compacted log may have no batch at its log start offset, and the old message formats no epoch. */
+/** Whether the checkpoint reaches back to the first epoch. Segments may be empty, or in formats without epochs. */
 function* coversStart(log: CheckedLog): Coroutine<boolean> {
   const { segments, logStartOffset } = log
   const startOffset = statedEpochs(log)[0]?.startOffset ?? Number.POSITIVE_INFINITY
   if (startOffset <= logStartOffset) return true
-  const first = yield* firstRun(segments[0]!)
-  return first === null || first.epoch === NO_EPOCH || first.startOffset >= startOffset
+  for (const segment of segments) {
+    if (segment.baseOffset >= startOffset) break
+    const first = yield* firstRun(segment)
+    if (first !== null && first.epoch !== NO_EPOCH) return first.startOffset >= startOffset
+  }
+  return true
 }
 
 /** An old segment is read only if the next one begins in another epoch. */

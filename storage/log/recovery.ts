@@ -141,7 +141,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const options = { ...given, ...known, epochs, snapshots, found: { hasEpochMismatch: false } }
   const compactedEpochs = replicatedEpoch !== undefined && isCompacted(given) ? [...epochs.entries] : null
   const loaded = yield* load(options)
-  const reason = yield* cutAtDamagedEpoch(loaded, options, compactedEpochs)
+  const reason = yield* settleEpochs(loaded, options, compactedEpochs)
   if (reason !== null) {
     const again = yield* loadLog(given)
     return { ...again, report: again.report && { ...again.report, reason } }
@@ -154,29 +154,29 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   return { ...loaded, epochs, snapshots }
 }
 
-/** Returns why the files were cut, or null. After a cut the log has to be loaded again. */
-function* cutAtDamagedEpoch(
+/**
+ * Checks the leader epochs, and only then stores them: the next start would trust a checkpoint that was written
+ * earlier. Returns why the files were cut, or null. After a cut the log has to be loaded again.
+ */
+function* settleEpochs(
   loaded: LoadedSegments,
   options: LoadOptions,
   compactedEpochs: readonly EpochEntry[] | null,
 ): Coroutine<string | null> {
-  const { environment, directory, replicatedEpoch: leaderEpoch } = options
-  if (leaderEpoch === undefined) return null
-  const { segments, report } = loaded
+  const { environment, directory, epochs, replicatedEpoch: leaderEpoch } = options
+  const { segments, report, logEndOffset } = loaded
   const recentOffset = report?.fromOffset ?? segments.at(-1)!.baseOffset
+  const known = { ...options, ...loaded, recentOffset, compactedEpochs, hasMetMismatch: options.found.hasEpochMismatch }
   let isInUse = false
   try {
-    const hasMetMismatch = options.found.hasEpochMismatch
-    const damaged = yield* checkEpochs({
-      ...options,
-      ...loaded,
-      leaderEpoch,
-      recentOffset,
-      hasMetMismatch,
-      compactedEpochs,
-    })
-    isInUse = damaged === null
-    if (damaged === null) return null
+    const damaged = leaderEpoch === undefined ? null : yield* checkEpochs({ ...known, leaderEpoch })
+    if (damaged === null) {
+      // The next recovery finds the epochs of the active segment again.
+      const mustStore = report !== null && (report.segments > 1 || epochs.hasStaleEntries(logEndOffset))
+      if (mustStore) yield* epochs.flush(logEndOffset)
+      isInUse = true
+      return null
+    }
     const later = segments.slice(segments.indexOf(damaged.segment) + 1)
     yield* keepEnd(options, damaged.segment, { position: damaged.position, offset: damaged.startOffset }, later)
     yield* removeSegments(environment, later)
@@ -603,8 +603,6 @@ function* finish(
   if (report !== null) {
     epochs.truncateFromEnd(logEndOffset)
     epochs.truncateFromStart(logStartOffset)
-    // The next recovery finds the epochs of the active segment again.
-    if (scanned.length > 1 || epochs.hasStaleEntries(logEndOffset)) yield* epochs.flush(logEndOffset)
   }
   // Needed after a clean shutdown too, because each one leaves a snapshot.
   snapshots.removeStray(segments)

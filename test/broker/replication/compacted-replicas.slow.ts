@@ -4,10 +4,13 @@ import t from 'tap'
 import { readOffsetCheckpoint } from '../../../storage/checkpoint.ts'
 import { CLEANER_OFFSET_CHECKPOINT } from '../../../storage/file-names.ts'
 import { move } from '../../harness/log-dirs.ts'
+import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import {
   batchOf,
   CONFIGS,
   compact,
+  countLines,
   hasLogged,
   PROPERTIES,
   put,
@@ -329,3 +332,42 @@ for (const [name, sharedCount] of [
     })
   }
 }
+
+await t.test('a repair corrects an epoch that was guessed too early, and followers catch up', async (t) => {
+  const cluster = await Replicated.with([2, 3], CONFIGS, PROPERTIES)
+  cluster.expectsErrors = true
+  const rejoin = async () => {
+    await cluster.startAll([2])
+    await cluster.until(({ isr }) => isr.length === 2)
+  }
+  // Only node 2 compacts, and removes the last six batches of the first epoch.
+  for (const id of [2, 3]) await cluster.configure({ 'log.cleaner.backoff.ms': '36000000' }, id)
+  await cluster.simulation.run(300)
+  await cluster.configure({ 'segment.bytes': '1048576', 'segment.ms': '36000000' })
+  await put(cluster, 'b', 'v')
+  for (let count = 0; count < 6; count++) await put(cluster, 'a', 'x'.repeat(400_000))
+  await cluster.configure({ 'log.cleaner.backoff.ms': '100' }, 2)
+  await stop(cluster, 2)
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  await cluster.configure({ 'segment.ms': '1' })
+  await rejoin()
+  await put(cluster, 'c', 'v')
+  await put(cluster, 'a', 'new')
+  await compact(cluster)
+  await cluster.configure({ 'cleanup.policy': 'delete' })
+
+  for (const name of ['leader-epoch-checkpoint', '00000000000000000000.log']) {
+    await stop(cluster, 2)
+    new StoppedDisk(cluster.node(2)).remove(`/data/t-0/${name}`)
+    await rejoin()
+    await cluster.simulation.run(30_000)
+  }
+  t.equal(await damageOnDisks(cluster), undefined)
+
+  await stop(cluster, 3)
+  await cluster.until(({ leaderId }) => leaderId === 2)
+  await cluster.reassign([2, 1])
+  await cluster.simulation.run(1500)
+  t.strictSame((await cluster.state()).isr, [2, 1])
+  t.equal(countLines(cluster, 'log truncated'), 0)
+})

@@ -64,8 +64,8 @@ export const RECOVERY_MUTATIONS = {
   },
   'a replicated log checks its leader epochs when it is opened': {
     file: 'storage/log/recovery.ts',
-    original: 'if (leaderEpoch === undefined) return null',
-    broken: 'return null',
+    original: 'leaderEpoch === undefined ? null : yield* checkEpochs(',
+    broken: 'true ? null : yield* checkEpochs(',
     workloads: ['records'],
     faults: ['damagedTail'],
   },

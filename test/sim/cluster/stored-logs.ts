@@ -3,7 +3,12 @@
 import type { SimulatedDisk } from '../../../host/simulated/disk.ts'
 import { batchLeaderEpoch, viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
-import { LOG_START_OFFSET_CHECKPOINT, LOG_SUFFIX, offsetOfFileName } from '../../../storage/file-names.ts'
+import {
+  LEADER_EPOCH_CHECKPOINT,
+  LOG_START_OFFSET_CHECKPOINT,
+  LOG_SUFFIX,
+  offsetOfFileName,
+} from '../../../storage/file-names.ts'
 import { SEGMENT_LIST } from '../../../storage/log/segment-list.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 
@@ -78,6 +83,9 @@ export async function damageOnDisks(cluster: FaultyCluster): Promise<string | un
 function endOrProblem(disk: SimulatedDisk, partition: PartitionId, startOffset: number, epochs: Map<number, number>) {
   const segments = storedSegments(disk, partition).filter(({ endOffset }) => endOffset > startOffset)
   if ((segments[0]?.baseOffset ?? 0) > startOffset) return `nothing before ${segments[0]!.path}`
+  const stated = linesOf(disk, folderOf(partition), LEADER_EPOCH_CHECKPOINT)
+    .slice(2, -1)
+    .map((line) => line.split(' ').map(Number))
   let offset = startOffset
   for (const { path, baseOffset, endOffset } of segments) {
     const bytes = disk.bytes(path)
@@ -86,6 +94,9 @@ function endOrProblem(disk: SimulatedDisk, partition: PartitionId, startOffset: 
     for (const batch of storedBatches(bytes, position)) {
       const epoch = epochs.get(batch.baseOffset) ?? batch.epoch
       if (batch.baseOffset < offset || batch.lastOffset >= endOffset || batch.epoch !== epoch) break
+      // The checkpoint may lag behind the log. But if it is ahead, followers are told to cut what they have just fetched.
+      const later = stated.find(([statedEpoch, start]) => statedEpoch! > epoch && start! <= batch.baseOffset)
+      if (later !== undefined) return `epoch ${later.join(' from ')} over a batch of epoch ${epoch} in ${path}`
       epochs.set(batch.baseOffset, epoch)
       position += batch.size
       offset = batch.lastOffset + 1

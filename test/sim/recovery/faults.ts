@@ -1,6 +1,6 @@
 // The faults of the recovery campaign that stop nodes and destroy their data. They may strike any number of replicas.
 
-import { leadingOffset } from '../../../storage/file-names.ts'
+import { LEADER_EPOCH_CHECKPOINT, leadingOffset } from '../../../storage/file-names.ts'
 import type { Choices } from '../cluster/campaign.ts'
 import { outage, partition, shuffled, type Target } from '../cluster/faults.ts'
 import { storedBatches, storedSegments } from '../cluster/stored-logs.ts'
@@ -38,6 +38,7 @@ export const DESTRUCTIONS: Choices<Destruction> = {
   wipe: [2, wipe],
   lostEnd: [2, lostEnd],
   lostFolder: [1, lostFolder],
+  lostEpochs: [2, lostEpochs],
 }
 
 async function lasting({ active }: Run, fault: ReturnType<typeof outage>): Promise<void> {
@@ -134,6 +135,18 @@ function lostFolder({ cluster, random }: Run, id: number): void {
   const audit = random.pick(cluster.auditsOf(id))
   cluster.note(`node ${id} loses the folder ${audit.topic.partition}`)
   cluster.destroy(id, [audit], (disk) => disk.remove(`/data/${audit.topic.partition}`))
+}
+
+/** No record goes with the checkpoint, so no copy counts as destroyed. */
+function lostEpochs({ cluster, random }: Run, id: number): void {
+  const { partition } = random.pick(cluster.auditsOf(id)).topic
+  const names = random.pick([[''], ['', '.crc']]).map((suffix) => LEADER_EPOCH_CHECKPOINT + suffix)
+  cluster.note(`${partition} on node ${id} loses ${names.join(' and ')}`)
+  cluster.destroy(id, [], (disk) => {
+    for (const name of cluster.node(id).disk.names(`/data/${partition}`)) {
+      if (names.includes(name)) disk.remove(`/data/${partition}/${name}`)
+    }
+  })
 }
 
 /** A log ends before or within one of its last batches. Later segments go too, or the damage would be in its middle. */

@@ -1,16 +1,22 @@
-// The leader epochs of a compacted log after they are checked against its batches. An epoch that starts too late lets
-// a former leader keep the records that it has written in the meantime.
+// The leader epochs of a compacted log after they are checked against its batches, or adopted by a copy. An epoch that
+// starts too late lets a former leader keep the records that it has written in the meantime. One that starts at or
+// before a batch of an earlier epoch makes followers cut and fetch that batch for ever.
 
 import t from 'tap'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'
+import { SeededRandom } from '../../../host/simulated/random.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
+import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
+import { LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import { writeFile } from '../../../storage/checkpoint.ts'
 import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
 import { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { segmentFileName } from '../../../storage/file-names.ts'
+import type { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../storage/log/log-config.ts'
+import { seed } from '../../host/implementations.ts'
 import { CLEANER, DIRECTORY, readAllOffsets, TOPIC_ID } from '../logs.ts'
 
 const CHECKPOINT = `${DIRECTORY}/leader-epoch-checkpoint`
@@ -24,7 +30,7 @@ const COMPACTED: LogConfig = {
 /** Each word is one epoch, each letter the key of one batch, and `|` a roll. Compaction leaves only the last `a`. */
 const EPOCHS = ['aa', 'aba', 'aa', 'aca|']
 
-type Damage = (disk: SimulatedNode['host']['disk']) => void
+type Damage = (disk: SimulatedNode['host']['disk'], node: SimulatedNode) => void
 
 const loseCheckpoint: Damage = (disk) => {
   for (const suffix of ['', '.crc']) disk.remove(CHECKPOINT + suffix)
@@ -55,11 +61,12 @@ async function reopenedAfter(damage: Damage, words = EPOCHS, config = COMPACTED)
   directory.checkpoint()
   await simulation.complete(cleaner.clean())
   node.kill()
-  damage(node.restart().disk)
+  damage(node.restart().disk, node)
   const reopened = open(node, config).log
-  const epochs = reopened.integrity.epochs.map(({ epoch, startOffset }) => `${epoch}@${startOffset}`)
-  return { log: reopened, epochs }
+  return { log: reopened, epochs: epochsOf(reopened) }
 }
+
+const epochsOf = (log: Log) => log.integrity.epochs.map(({ epoch, startOffset }) => `${epoch}@${startOffset}`)
 
 t.test('a checksum that a power loss has left behind changes no epoch', async (t) => {
   const { log, epochs } = await reopenedAfter((disk) => writeFile(disk, `${CHECKPOINT}.crc`, ''))
@@ -89,4 +96,70 @@ t.test('in a log that is not compacted, an epoch does not reach into a missing s
 t.test('an entry that a batch contradicts is replaced, and the others stay', async (t) => {
   const { epochs } = await reopenedAfter((disk) => writeFile(disk, CHECKPOINT, '0\n4\n0 0\n1 2\n2 5\n3 9\n'))
   t.strictSame(epochs, ['0@0', '1@2', '2@5', '3@6'])
+})
+
+t.test('a lost checkpoint is noticed although compaction has emptied the first segment', async (t) => {
+  const { log, epochs } = await reopenedAfter(loseCheckpoint, ['aaaaaaa|', 'aaabcde|afghijk|lm'])
+  t.equal(log.segments[0]!.size, 0)
+  t.strictSame(epochs, ['1@0'])
+})
+
+t.test('a start that is interrupted leaves no unchecked checkpoint', async (t) => {
+  const interruptStart: Damage = (disk, node) => {
+    loseCheckpoint(disk, node)
+    const rename = disk.rename.bind(disk)
+    disk.rename = (from, to) => {
+      rename(from, to)
+      if (to === CHECKPOINT) throw new Error('killed')
+    }
+    t.throws(() => open(node, COMPACTED), /killed/)
+    node.kill()
+    node.restart()
+  }
+  t.strictSame((await reopenedAfter(interruptStart, ['bc', 'aaaaa|adefg|'])).epochs, ['0@0', '1@2'])
+})
+
+/** A log with one batch at each of the offsets, and the epochs that it has adopted. */
+function copyWith(offsets: readonly number[], epochOf: (offset: number) => number, source: Log) {
+  const { log } = open(simulate(1).node('b'), COMPACTED)
+  for (const offset of offsets) {
+    const batch = buildBatch({ timestamp: 1_767_225_600_000, records: [{ key: Buffer.from('a'), value: null }] })
+    viewOf(batch).setBigInt64(0, BigInt(offset))
+    viewOf(batch).setInt32(LEADER_EPOCH, epochOf(offset))
+    log.appendAsFollower(batch)
+  }
+  log.integrity.adoptEpochs(source.integrity.epochs)
+  return log
+}
+
+t.test('a copy takes the epochs of its source only within its own gaps', async (t) => {
+  const epochOf = (offset: number) => [0, 2, 5, 7].findLastIndex((startOffset) => startOffset <= offset)
+  const intact = await reopenedAfter(() => {})
+  t.strictSame(epochsOf(copyWith([3, 8, 9], epochOf, intact.log)), ['0@0', '1@2', '2@5', '3@7'])
+  const guessed = await reopenedAfter(loseCheckpoint)
+  t.strictSame(epochsOf(copyWith([3, 8, 9], epochOf, guessed.log)), ['1@0', '3@4'])
+  t.strictSame(epochsOf(copyWith([0, 3, 6, 8, 9], epochOf, guessed.log)), ['0@0', '1@1', '2@4', '3@7'])
+})
+
+t.test(`no epoch ends too late, and each batch keeps its own (seed ${seed})`, async (t) => {
+  const random = new SeededRandom(seed)
+  const wordOf = () => Array.from({ length: random.between(1, 9) }, () => random.pick([...'aaaaaabc|'])).join('')
+  const problems: string[] = []
+  for (let round = 0; round < 100; round++) {
+    const words = [...Array.from({ length: random.between(1, 5) }, () => `a${wordOf()}`), 'z|z']
+    const trueEpochs = words.flatMap((word, epoch) => [...word.replaceAll('|', '')].map(() => epoch))
+    const source = (await reopenedAfter(random.pick([loseCheckpoint, () => {}]), words)).log
+    const kept = readAllOffsets(source)
+    const copied = [...trueEpochs.keys()].filter((offset) => kept.includes(offset) || random.chance(0.3))
+    const copy = copyWith(copied, (offset) => trueEpochs[offset]!, source)
+    for (const [log, offsets] of [
+      [source, kept],
+      [copy, copied],
+    ] as const) {
+      const isWrong = (epoch: number, offset: number) =>
+        offsets.includes(offset) ? log.epochForOffset(offset) !== epoch : log.epochForOffset(offset) < epoch
+      if (trueEpochs.some(isWrong)) problems.push(`${words} with the offsets ${offsets} has ${epochsOf(log)}`)
+    }
+  }
+  t.strictSame(problems, [])
 })
