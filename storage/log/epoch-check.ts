@@ -135,15 +135,19 @@ function standsOut(epoch: number, before: number, after: number | undefined, lea
   return before <= after && (epoch < before || epoch > after)
 }
 
-/** Whether the checkpoint reaches back to the first epoch. Segments may be empty, or in formats without epochs. */
+/**
+ * Whether the checkpoint reaches back to the first epoch. Before its first entry, a log may have a gap, or messages of
+ * the old formats, which have no epoch. Those precede all batches, so the last segment there tells.
+ */
 function* coversStart(log: CheckedLog): Coroutine<boolean> {
   const { segments, logStartOffset } = log
   const startOffset = statedEpochs(log)[0]?.startOffset ?? Number.POSITIVE_INFINITY
   if (startOffset <= logStartOffset) return true
-  for (const segment of segments) {
-    if (segment.baseOffset >= startOffset) break
+  for (const segment of segments.toReversed()) {
+    if (segment.baseOffset >= startOffset || segment.size === 0) continue
     const first = yield* firstRun(segment)
-    if (first !== null && first.epoch !== NO_EPOCH) return first.startOffset >= startOffset
+    if (first === null || first.epoch === NO_EPOCH) return true
+    if (first.startOffset < startOffset) return false
   }
   return true
 }
@@ -183,10 +187,10 @@ function* addRuns(scan: Scan, segment: Segment, maxBatches: number): Coroutine {
     for (const [index, start] of starts.entries()) {
       const scanner = new SegmentScanner(segment.file(), start, ends[index]!)
       for (; left > 0 && (scanner.nextInMemory() || (yield* scanner.nextFromFile())); left--) {
-        const { baseOffset: startOffset, position } = scanner
         const gapOffset = scan.nextOffset
         scan.nextOffset = scanner.lastOffset + 1
         if (scanner.magic !== 2) continue
+        const { baseOffset: startOffset, position } = scanner
         const epoch = batchLeaderEpoch(scanner.view, scanner.at)
         const last = scan.runs.at(-1)
         if (last?.epoch === epoch) last.batchCount++
@@ -196,6 +200,7 @@ function* addRuns(scan: Scan, segment: Segment, maxBatches: number): Coroutine {
     }
   } finally {
     segment.unpin()
+    segment.unload()
   }
 }
 

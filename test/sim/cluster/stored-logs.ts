@@ -94,7 +94,7 @@ function endOrProblem(disk: SimulatedDisk, partition: PartitionId, startOffset: 
     for (const batch of storedBatches(bytes, position)) {
       const epoch = epochs.get(batch.baseOffset) ?? batch.epoch
       if (batch.baseOffset < offset || batch.lastOffset >= endOffset || batch.epoch !== epoch) break
-      // The checkpoint may lag behind the log. But if it is ahead, followers are told to cut what they have just fetched.
+      // The checkpoint may lag behind the log. If it is ahead, followers are told to cut what they have just fetched.
       const later = stated.find(([statedEpoch, start]) => statedEpoch! > epoch && start! <= batch.baseOffset)
       if (later !== undefined) return `epoch ${later.join(' from ')} over a batch of epoch ${epoch} in ${path}`
       epochs.set(batch.baseOffset, epoch)

@@ -3,6 +3,7 @@
 // before a batch of an earlier epoch makes followers cut and fetch that batch for ever.
 
 import t from 'tap'
+import { DiskError } from '../../../host/disk.ts'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
@@ -17,6 +18,7 @@ import { segmentFileName } from '../../../storage/file-names.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../storage/log/log-config.ts'
 import { seed } from '../../host/implementations.ts'
+import { message } from '../../protocol/records/old-messages.ts'
 import { CLEANER, DIRECTORY, readAllOffsets, TOPIC_ID } from '../logs.ts'
 
 const CHECKPOINT = `${DIRECTORY}/leader-epoch-checkpoint`
@@ -119,15 +121,20 @@ t.test('a start that is interrupted leaves no unchecked checkpoint', async (t) =
   t.strictSame((await reopenedAfter(interruptStart, ['bc', 'aaaaa|adefg|'])).epochs, ['0@0', '1@2'])
 })
 
-/** A log with one batch at each of the offsets, and the epochs that it has adopted. */
-function copyWith(offsets: readonly number[], epochOf: (offset: number) => number, source: Log) {
-  const { log } = open(simulate(1).node('b'), COMPACTED)
+/** A log with one batch at each of the offsets. */
+function logWith(offsets: readonly number[], epochOf: (offset: number) => number, node = simulate(1).node('b')) {
+  const { log } = open(node, COMPACTED)
   for (const offset of offsets) {
     const batch = buildBatch({ timestamp: 1_767_225_600_000, records: [{ key: Buffer.from('a'), value: null }] })
     viewOf(batch).setBigInt64(0, BigInt(offset))
     viewOf(batch).setInt32(LEADER_EPOCH, epochOf(offset))
     log.appendAsFollower(batch)
   }
+  return log
+}
+
+function copyWith(offsets: readonly number[], epochOf: (offset: number) => number, source: Log) {
+  const log = logWith(offsets, epochOf)
   log.integrity.adoptEpochs(source.integrity.epochs)
   return log
 }
@@ -139,6 +146,50 @@ t.test('a copy takes the epochs of its source only within its own gaps', async (
   const guessed = await reopenedAfter(loseCheckpoint)
   t.strictSame(epochsOf(copyWith([3, 8, 9], epochOf, guessed.log)), ['1@0', '3@4'])
   t.strictSame(epochsOf(copyWith([0, 3, 6, 8, 9], epochOf, guessed.log)), ['0@0', '1@1', '2@4', '3@7'])
+})
+
+t.test("a copy keeps its source's epochs if its batches' epochs fall, or one is damaged", async (t) => {
+  const stated = [0, 2, 4].map((epoch) => ({ epoch, startOffset: epoch }))
+  for (const epochs of [
+    [0, 10, 2, 2, 4],
+    [0, 4, 2, 2, 4],
+  ]) {
+    const log = logWith([...epochs.keys()], (offset) => epochs[offset]!)
+    log.integrity.adoptEpochs(stated)
+    t.strictSame(epochsOf(log), ['0@0', '2@2', '4@4'])
+  }
+})
+
+t.test('a copy that cannot be read adopts no epochs', async (t) => {
+  const node = simulate(1).node('b')
+  const log = logWith([0, 1, 10, 20], (offset) => (offset < 10 ? 0 : 1), node)
+  node.disk.fault = (operation) => (operation === 'read' ? 'failed' : null)
+  t.throws(() => log.integrity.adoptEpochs([{ epoch: 1, startOffset: 2 }]), { constructor: DiskError })
+})
+
+t.test('a replicated log may begin with messages of the old formats', async (t) => {
+  const simulation = simulate(1)
+  const node = simulation.node('a')
+  const first = open(node, COMPACTED)
+  first.log.appendAsFollower(message(0, 'value', { key: 'a' }))
+  for (const offset of [1, 2]) {
+    first.log.roll()
+    first.log.appendAsFollower(message(1, 'value', { key: 'b', offset }))
+  }
+  for (const epoch of [3, 3, 5]) {
+    first.log.append(buildBatch({ timestamp: 0, records: [{ key: Buffer.from('c'), value: null }] }), epoch, 'client')
+    first.log.roll()
+  }
+  first.log.requestSync()
+  await simulation.run(100)
+  first.directory.checkpoint()
+  for (const damage of [() => {}, loseCheckpoint]) {
+    node.kill()
+    damage(node.restart().disk, node)
+    const { log } = open(node, COMPACTED)
+    t.strictSame(readAllOffsets(log), [0, 1, 2, 3, 4, 5])
+    t.strictSame(epochsOf(log), ['3@3', '5@5'])
+  }
 })
 
 t.test(`no epoch ends too late, and each batch keeps its own (seed ${seed})`, async (t) => {
