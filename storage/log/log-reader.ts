@@ -535,7 +535,7 @@ class ColdRead {
     if (hasEpoch && hasWrongEpoch(this.#epochs, view, position)) this.#fault ??= EPOCH_MISMATCH
     if (this.#fault !== null) return false
     if (lastOffset === this.#entryOffset) this.#entryOffset = -1
-    else if (offset > expected && cursor.magic === 2 && this.#entryOffset < 0) {
+    else if (offset > expected && this.#entryOffset < 0) {
       const isLast = this.position + position + size + OFFSET_SIZE > this.segment.writtenSize
       if (!isLast && position + size + OFFSET_SIZE > readSize) return false
       const isMisplaced = isLast

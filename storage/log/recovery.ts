@@ -24,7 +24,7 @@
 // There may be a gigabyte to scan, so recovery is a coroutine that frees the event loop while the thread pool reads.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchLeaderEpoch, batchMaxTimestamp } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch } from '../../protocol/records/batch.ts'
 import type { JournalEntry } from '../durability/journal/journal-contents.ts'
 import { batchesBehind, crcOf, firstOffset, holdsOffset, type Replay } from '../durability/journal/journal-replay.ts'
 import {
@@ -462,7 +462,7 @@ function replay(
   if (reason !== null) environment.host.logger[level]('not all of the journal fits the log', { log: directory, reason })
   let segment = segments[segments.length - 1]!
   let nextOffset = endOffset
-  for (const { bytes, view, at, size, baseOffset, lastOffset } of batches) {
+  for (const { bytes, view, at, size, magic, baseOffset, lastOffset, maxTimestamp } of batches) {
     if (segment.size > 0 && (segment.size > config.segmentBytes - size || !segment.canHold(lastOffset))) {
       segment.writePending()
       segment = newSegment(environment, directory, baseOffset)
@@ -470,9 +470,8 @@ function replay(
       snapshots.write(producers, baseOffset)
     }
     const position = segment.size
-    const maxTimestamp = batchMaxTimestamp(view, at)
     segment.append(bytes.subarray(at, at + size))
-    const batch = { bytes, view, at, position, size, magic: 2, baseOffset, lastOffset, maxTimestamp }
+    const batch = { bytes, view, at, position, size, magic, baseOffset, lastOffset, maxTimestamp }
     noteRecovered(batch, segment, options, producers)
     nextOffset = lastOffset + 1
   }

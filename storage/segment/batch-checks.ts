@@ -16,7 +16,8 @@ import {
   batchSize,
   viewOf,
 } from '../../protocol/records/batch.ts'
-import { MAGIC, RECORDS } from '../../protocol/records/layout.ts'
+import { CorruptBatch } from '../../protocol/records/errors.ts'
+import { MAGIC, LEGACY_MIN_SIZE_V0 as MIN_SIZE, minSizeOf } from '../../protocol/records/layout.ts'
 import type { Segment } from './segment.ts'
 import { isUnreadable } from './segment-damage.ts'
 import { reading, SegmentScanner } from './segment-scanner.ts'
@@ -46,6 +47,16 @@ export interface ScanRange {
   readonly endOffset: number
   /** The log is known to have reached this offset, so no gap contains it. A torn next batch proves nothing. */
   readonly reachedOffset?: number
+}
+
+/** Decompresses a wrapper of the old formats. One that its producer has spoilt counts as its last message. */
+export function firstOffsetOf(batch: Pick<SegmentScanner, 'baseOffset' | 'lastOffset'>): number {
+  try {
+    return batch.baseOffset
+  } catch (error) {
+    if (error instanceof CorruptBatch) return batch.lastOffset
+    throw error
+  }
 }
 
 /** `offset`: the batch's first field, which is its last offset in the old message formats. */
@@ -87,12 +98,17 @@ export function* scanSound(
       const fault = orderFault(offset, lastOffset, expected)
       if (fault !== null) return end(fault)
       if (!segment.canHold(lastOffset)) return end(`offset ${lastOffset} is out of the segment's range`)
-      if (offset > expected && scanner.magic === 2) {
+      if (offset > expected) {
         const following = yield* scanner.followingOffset()
         // What follows may be a torn write, whose zeros neither confirm the gap nor disprove it.
         const isLast = following === null || following <= expected
-        const isMisplaced = isLast ? lastOffset >= endOffset : beginsInGap(following, expected, lastOffset)
-        if (isMisplaced || (expected < reachedOffset && reachedOffset < offset)) return end(gapFault(offset, expected))
+        // A wrapper always seems to follow a gap, so it is decompressed only if a gap would be damage.
+        const isMisplaced = isLast
+          ? lastOffset >= endOffset && firstOffsetOf(scanner) > expected
+          : beginsInGap(following, expected, lastOffset)
+        const skipsReached =
+          expected < reachedOffset && reachedOffset < offset && reachedOffset < firstOffsetOf(scanner)
+        if (isMisplaced || skipsReached) return end(gapFault(offset, expected))
       }
       expected = lastOffset + 1
       if (!onBatch(scanner)) return { position: scanner.position + scanner.size, offset: expected, reason: null }
@@ -117,21 +133,22 @@ export function* findSound(
     let offset = -1
     const range = { from: { position, offset: from.offset }, endPosition, endOffset: Number.POSITIVE_INFINITY }
     yield* scanSound(segment, range, (batch) => {
-      offset = batchBaseOffset(batch.view, batch.at)
+      offset = firstOffsetOf(batch)
       return false
     })
     return offset >= 0 && offset <= maxOffset ? { position, offset } : null
   }
   segment.pin()
   try {
-    for (let start = from.position; start + RECORDS <= endPosition; start += bytes.length - RECORDS + 1) {
+    for (let start = from.position; start + MIN_SIZE <= endPosition; start += bytes.length - MIN_SIZE + 1) {
       const size = yield* reading(segment.file(), bytes.subarray(0, endPosition - start), start)
       // The stated length is tried first, because a record's value may itself contain a batch.
       const stated = start === from.position ? batchSize(view, 0) : 0
-      const next = stated >= RECORDS && start + stated < endPosition ? yield* soundAt(start + stated) : null
+      const next = stated >= MIN_SIZE && start + stated < endPosition ? yield* soundAt(start + stated) : null
       if (next !== null) return next
-      for (let at = start === from.position ? 1 : 0; at + RECORDS <= size; at++) {
-        if (bytes[at + MAGIC] !== 2) continue
+      for (let at = start === from.position ? 1 : 0; at + MIN_SIZE <= size; at++) {
+        const magic = bytes[at + MAGIC]!
+        if (magic > 2 || batchSize(view, at) < minSizeOf(magic)) continue
         const offset = batchBaseOffset(view, at)
         if (offset < from.offset || offset > maxOffset || !segment.canHold(offset)) continue
         const found = yield* soundAt(start + at)
@@ -151,7 +168,7 @@ export function* findReadable(
   endPosition: number,
   maxOffset: number,
 ): Coroutine<Boundary | null> {
-  for (let skipped = SKIP_SIZE; from.position + skipped + RECORDS <= endPosition; skipped *= 2) {
+  for (let skipped = SKIP_SIZE; from.position + skipped + MIN_SIZE <= endPosition; skipped *= 2) {
     try {
       return yield* findSound(segment, { ...from, position: from.position + skipped }, endPosition, maxOffset)
     } catch (error) {

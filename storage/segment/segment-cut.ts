@@ -2,7 +2,7 @@
 // committed, and stay, or have diverged, and go.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { type Boundary, findSound, type ScanEnd, type ScanRange, scanSound } from './batch-checks.ts'
+import { type Boundary, findSound, firstOffsetOf, type ScanEnd, type ScanRange, scanSound } from './batch-checks.ts'
 import type { Segment } from './segment.ts'
 
 /**
@@ -36,7 +36,7 @@ function* scanTo(segment: Segment, range: ScanRange, offset: number): Coroutine<
       return true
     }
     // Between batches `offset` itself is the end, even if compaction has left a gap before it.
-    const isInside = batch.magic === 2 && batch.baseOffset < offset
+    const isInside = firstOffsetOf(batch) < offset
     cut = { position: batch.position, offset: isInside ? next : offset, reason: null }
     return false
   })

@@ -7,13 +7,8 @@
 // must not have reached a later leader epoch than the batch. Otherwise another broker, such as Apache Kafka, has
 // appended to the log since.
 
-import {
-  batchBaseOffset,
-  batchLastOffset,
-  batchLeaderEpoch,
-  batchSize,
-  viewOf,
-} from '../../../protocol/records/batch.ts'
+import { batchLeaderEpoch, viewOf } from '../../../protocol/records/batch.ts'
+import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import * as layout from '../../../protocol/records/layout.ts'
 import type { JournalEntry } from './journal-contents.ts'
 
@@ -25,6 +20,9 @@ export interface ReplayedBatch {
   readonly size: number
   readonly baseOffset: number
   readonly lastOffset: number
+  /** A follower also journals messages of the old formats. */
+  readonly magic: number
+  readonly maxTimestamp: number
   /** The batch's entry holds all records of the log from this offset up to the batch. */
   readonly entryOffset: number
 }
@@ -56,7 +54,7 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
   for (const [index, batch] of all.entries()) {
     if (batch.lastOffset < next) {
       const isLast = batch.lastOffset + 1 === end.offset && batches.length === 0
-      if (isLast && end.lastCrc !== null && end.lastCrc !== crcOf(batch)) {
+      if (isLast && batch.magic === 2 && end.lastCrc !== null && end.lastCrc !== crcOf(batch)) {
         const reason = `the batch at ${batch.baseOffset} differs between the journal and the log`
         return { batches: [], left: all, reason }
       }
@@ -69,7 +67,7 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
       return { batches, left: all.slice(index), reason, mayBeTorn }
     }
     const epoch = batchLeaderEpoch(batch.view, batch.at)
-    if (epoch < end.epochOf(next)) {
+    if (batch.magic === 2 && epoch >= 0 && epoch < end.epochOf(next)) {
       const reason = `the batch at ${next} has epoch ${epoch}, below the log's ${end.epochOf(next)}`
       return { batches, left: all.slice(index), reason }
     }
@@ -100,13 +98,11 @@ export function bytesOf(batches: readonly ReplayedBatch[]): Uint8Array {
 export function* batchesOf(entries: readonly JournalEntry[]): Generator<ReplayedBatch> {
   for (const { batches: bytes, baseOffset: entryOffset, endOffset } of entries) {
     const view = viewOf(bytes)
-    let position = 0
-    while (position < bytes.length) {
-      const size = batchSize(view, position)
-      const lastOffset = batchLastOffset(view, position)
-      if (lastOffset >= endOffset) break
-      yield { bytes, view, at: position, size, baseOffset: batchBaseOffset(view, position), lastOffset, entryOffset }
-      position += size
+    const cursor = new BatchCursor()
+    cursor.reset(bytes, view, 0, bytes.length)
+    while (cursor.next() && cursor.lastOffset < endOffset) {
+      const { position: at, size, magic, baseOffset, lastOffset, maxTimestamp } = cursor
+      yield { bytes, view, at, size, magic, baseOffset, lastOffset, maxTimestamp, entryOffset }
     }
   }
 }
