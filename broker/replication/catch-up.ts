@@ -39,6 +39,9 @@ export async function catchUp(calls: PrivateCalls, partition: Partition, source:
     })
     return epochs && { epochs, endOffset: source.endOffset, purgedOffset }
   })
+  if (follower.hasUnverifiableEnd && !(await follower.cutUnverifiable())) {
+    return follower.hasEnded ? null : failureOf(ErrorCode.REQUEST_TIMED_OUT)
+  }
   for (;;) {
     const isSettled = await new Promise<boolean>((resolve) => follower.whenSettled(resolve))
     if (isSettled && follower.isCopyComplete) await follower.finishCopy()

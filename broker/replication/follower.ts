@@ -92,11 +92,11 @@ export class Follower implements LogListener {
   }
 
   /**
-   * Records above the high watermark have no known leader epoch, as after the loss of the epoch checkpoint, so the
-   * leader cannot tell whether they diverge. Throws DiskError.
+   * The last record has no leader epoch, as in the old message formats, so the leader cannot tell whether the log
+   * diverges. Throws DiskError.
    */
-  get hasUnverifiableTail(): boolean {
-    return !this.isCopying && this.fetchOffset > this.highWatermark && this.lastFetchedEpoch === NO_EPOCH
+  get hasUnverifiableEnd(): boolean {
+    return !this.isCopying && this.fetchOffset > this.logStartOffset && this.lastFetchedEpoch === NO_EPOCH
   }
 
   /** Committed offsets that this replica lacks, as of the last response. */
@@ -209,13 +209,27 @@ export class Follower implements LogListener {
     return ownEnd < 0 ? endOffset : Math.min(endOffset, ownEnd)
   }
 
+  /**
+   * Cuts the records without an epoch that may not be the leader's: those above the high watermark, and those where
+   * the leader's have an epoch. Resolves to false, and cuts nothing, if the leader does not respond.
+   */
+  async cutUnverifiable(): Promise<boolean> {
+    const followed = await this.#describeLeader(this)
+    if (followed === null || this.#hasEnded) return false
+    // A leader cannot be asked where epoch 0 starts.
+    const firstOffset = followed.epochs.find(({ epoch }) => epoch > 0)?.startOffset ?? this.fetchOffset
+    const offset = Math.min(this.highWatermark, firstOffset)
+    if (offset < this.fetchOffset) await this.cutAt(offset)
+    return this.isCopying || this.fetchOffset <= offset
+  }
+
   /** The leader lacks the records from `offset` on. Truncates the log, or begins a copy that will replace it. */
   async cutAt(offset: number): Promise<void> {
     this.#checkCurrent()
     if (this.isCopying) return this.#discardCopy()
     const { log, broker, isInSync } = this.#replica
     // A leader that was elected from an ISR with this replica has every committed record.
-    const mayBeCommitted = !isInSync || offset < log.highWatermark || this.hasUnverifiableTail
+    const mayBeCommitted = !isInSync || offset < log.highWatermark || this.hasUnverifiableEnd
     // Compaction reads only closed segments, and all segments of a copy are closed.
     const mayBeCompacted = log.integrity.mayHaveGaps && offset < log.segments.at(-1)!.baseOffset
     if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset) {

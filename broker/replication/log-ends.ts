@@ -5,7 +5,7 @@ import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { bytes, float64, int16, int32, versions } from '../../protocol/schema.ts'
-import { DescribeLogEnds, LOG_POSITION, type LogEnd } from '../network/peers/log-ends.ts'
+import { BEFORE_EPOCHS, DescribeLogEnds, LOG_POSITION, type LogEnd } from '../network/peers/log-ends.ts'
 import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 import type { Partition, ReadableLog } from './partition.ts'
 
@@ -31,7 +31,9 @@ export const ReadLogEnd = privateCall('ReadLogEnd', versions(0, 0, { flexible: 0
 /** Throws DiskError. */
 export function endOf(log: ReadableLog): LogEnd {
   const endOffset = log.writtenEndOffset
-  return { lastEpoch: endOffset > log.logStartOffset ? log.epochForOffset(endOffset - 1) : NONE, endOffset }
+  if (endOffset <= log.logStartOffset) return { lastEpoch: NONE, endOffset }
+  const epoch = log.epochForOffset(endOffset - 1)
+  return { lastEpoch: epoch === NONE ? BEFORE_EPOCHS : epoch, endOffset }
 }
 
 export function serveLogEnds(
@@ -62,6 +64,8 @@ function describe(partition: Partition | undefined, asked: Position, hasLoss: (p
 function divergence(log: ReadableLog, other: LogEnd): { epoch: number; endOffset: number } | null {
   if (other.lastEpoch === NONE || other.endOffset <= log.logStartOffset) return null
   const shared = log.endOffsetForEpoch(other.lastEpoch)
+  // Two logs without any epoch cannot be told apart.
+  if (other.lastEpoch === BEFORE_EPOCHS && shared.endOffset === NONE) return null
   return shared.epoch < other.lastEpoch || shared.endOffset < other.endOffset ? shared : null
 }
 

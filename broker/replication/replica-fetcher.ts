@@ -234,8 +234,10 @@ export class ReplicaFetcher {
 
   #updatePosition(fetched: Fetched): void {
     const { follower, position } = fetched
-    if (!fetched.isMatched && follower.hasUnverifiableTail) {
-      this.#truncate(fetched, follower.highWatermark)
+    if (!fetched.isMatched && follower.hasUnverifiableEnd) {
+      this.#whileLeftOut(fetched, async () => {
+        fetched.isMatched = await follower.cutUnverifiable()
+      })
       return
     }
     const { fetchOffset, logStartOffset } = follower

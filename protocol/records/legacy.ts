@@ -17,7 +17,7 @@ import type { LogRecord } from './log-record.ts'
 import { repairLz4Header } from './lz4.ts'
 
 /** The limit on the decompressed size of a legacy wrapper message. */
-const MAX_WRAPPED_SIZE = 128 * 1024 * 1024
+export const MAX_WRAPPED_SIZE = 128 * 1024 * 1024
 
 export function legacyCrcMatches(bytes: Uint8Array, view: DataView, position: number): boolean {
   const end = position + batchSize(view, position)

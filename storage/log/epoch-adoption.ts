@@ -8,6 +8,7 @@ import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
 import { lastPassing } from '../../protocol/binary-search.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
 import { readLogSync } from './log-reader.ts'
 import type { LogState } from './log-state.ts'
@@ -26,9 +27,9 @@ export function adoptEpochs(state: LogState, entries: readonly EpochEntry[]): vo
   epochs.truncateFromEnd(local.logEndOffset)
 }
 
-/** Whether the log has a batch of some epoch behind the end that `entries` give to that epoch. */
+/** Whether the log has a batch behind the end that `entries` give to its epoch. The old formats have the epoch -1. */
 function endsEpochEarly(state: LogState, entries: readonly EpochEntry[]): boolean {
-  const own = state.epochs.entries
+  const own = [{ epoch: NO_LEADER_EPOCH, startOffset: 0 }, ...state.epochs.entries]
   return own.some(({ epoch, startOffset }, index) => {
     const ownEnd = own[index + 1]?.startOffset ?? state.local.logEndOffset
     return hasBatch(state, Math.max(startOffset, startOf(entries, epoch + 1) ?? ownEnd), ownEnd)

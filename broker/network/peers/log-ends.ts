@@ -5,7 +5,10 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { array, bool, float64, int16, int32, uuid, versions } from '../../../protocol/schema.ts'
 import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from './private-calls.ts'
 
-/** Where a log ends. `lastEpoch` is the leader epoch of its last record, or -1 if it has none. */
+/** Stands for the epoch of messages in the old formats. They have none, and precede all records that have one. */
+export const BEFORE_EPOCHS = -2
+
+/** Where a log ends. `lastEpoch` is the leader epoch of its last record, BEFORE_EPOCHS, or -1 if the log is empty. */
 export interface LogEnd {
   readonly lastEpoch: number
   readonly endOffset: number
@@ -13,7 +16,7 @@ export interface LogEnd {
 
 /** Positive if the left log is the later one. A log whose records have all been deleted has only its offset. */
 export function compareEnds(left: LogEnd, right: LogEnd): number {
-  const byEpoch = left.lastEpoch < 0 || right.lastEpoch < 0 ? 0 : left.lastEpoch - right.lastEpoch
+  const byEpoch = left.lastEpoch === -1 || right.lastEpoch === -1 ? 0 : left.lastEpoch - right.lastEpoch
   return byEpoch || left.endOffset - right.endOffset
 }
 

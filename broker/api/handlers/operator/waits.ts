@@ -34,7 +34,8 @@ export const describeReplicas = served(DescribeReplicas, async ({ services, acce
     const replica = services.replicas.partition(topic, partition)
     if (replica === undefined || !access.allows('describe', 'topic', topic)) return []
     try {
-      return { topic, partition, ...endOf(replica.log), highWatermark: replica.highWatermark }
+      const { lastEpoch, endOffset } = endOf(replica.log)
+      return { topic, partition, lastEpoch: Math.max(lastEpoch, -1), endOffset, highWatermark: replica.highWatermark }
     } catch (error) {
       // The caller shows a log that is left out as unreadable.
       if (error instanceof DiskError) return []

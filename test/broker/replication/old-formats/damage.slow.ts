@@ -1,0 +1,99 @@
+// Damage in a log of the old message formats is found, hides no sound message, and is repaired.
+
+import t, { type Test } from 'tap'
+import { segmentFileName } from '../../../../storage/file-names.ts'
+import { StoppedDisk } from '../../../sim/stopped-disk.ts'
+import type { Replicated } from '../replicated.ts'
+import {
+  ALL,
+  allServe,
+  deleteRecords,
+  END,
+  FOLDER,
+  FORMATS,
+  IDLE_CLEANER,
+  inSync,
+  movedIn,
+  pathOf,
+  positionOf,
+  prepared,
+  restart,
+  SCRUBBED,
+  SPARSE,
+  served,
+  shown,
+} from './harness.ts'
+
+for (const format of FORMATS) {
+  const whole = { format, entries: ALL }
+  const sparse = { format, entries: SPARSE, cleanedOffset: 24 }
+  const test = (name: string, run: (t: Test) => Promise<void>) => t.test(`${format.name}: ${name}`, run)
+
+  const HARMS: Record<string, (cluster: Replicated, id: number) => void> = {
+    'a flipped bit': (cluster, id) => cluster.node(id).disk.flipBit(pathOf(12), positionOf(format, 18) - 1, 0),
+    'a flipped bit in the last segment': (cluster, id) =>
+      cluster.node(id).disk.flipBit(pathOf(24), positionOf(format, 27) - 1, 0),
+    'a flipped bit in an offset': (cluster, id) =>
+      cluster.node(id).disk.flipBit(pathOf(12), positionOf(format, 15) + 7, 6),
+    'a lost segment': (cluster, id) => cluster.node(id).disk.unlink(pathOf(12)),
+  }
+  for (const [name, harm] of Object.entries(HARMS)) {
+    await test(`the scrub finds ${name}, and the other replica repairs it`, async (t) => {
+      const cluster = await movedIn(whole, { properties: SCRUBBED })
+      cluster.expectsErrors = true
+      harm(cluster, 2)
+      await cluster.simulation.run(15_000)
+      await allServe(t, cluster, shown(ALL))
+    })
+  }
+
+  await test('a lost segment in which the log starts is repaired', async (t) => {
+    const cluster = await movedIn(whole, { properties: SCRUBBED })
+    cluster.expectsErrors = true
+    await deleteRecords(cluster, 16)
+    cluster.node(2).disk.unlink(pathOf(12))
+    await cluster.simulation.run(15_000)
+    await restart(cluster, 'crash')
+    await allServe(t, cluster, shown(ALL.slice(16)), 16)
+  })
+
+  for (const [name, harm] of Object.entries({
+    'a flipped bit': (cluster: Replicated) => cluster.node(2).disk.flipBit(pathOf(0), 20, 0),
+    'a lost segment': (cluster: Replicated) => cluster.node(3).disk.unlink(pathOf(12)),
+  })) {
+    await test(`${name} of a compacted log is repaired`, async (t) => {
+      const cluster = await movedIn(sparse, { configs: IDLE_CLEANER, properties: SCRUBBED })
+      cluster.expectsErrors = true
+      harm(cluster)
+      await cluster.simulation.run(15_000)
+      await allServe(t, cluster, shown(SPARSE))
+    })
+  }
+
+  await test('a lost segment of a compacted log is repaired without a producer snapshot', async (t) => {
+    const cluster = await prepared(sparse, { configs: IDLE_CLEANER, properties: SCRUBBED })
+    new StoppedDisk(cluster.node(3)).remove(`${FOLDER}/${segmentFileName(END, '.snapshot')}`)
+    await inSync(cluster)
+    cluster.expectsErrors = true
+    cluster.node(3).disk.unlink(pathOf(12))
+    await cluster.simulation.run(15_000)
+    await allServe(t, cluster, shown(SPARSE))
+  })
+
+  await test('two replicas with damage in different batches of a segment repair each other', async (t) => {
+    const cluster = await movedIn(whole, { properties: SCRUBBED })
+    cluster.expectsErrors = true
+    cluster.node(2).disk.flipBit(pathOf(12), positionOf(format, 15) - 1, 0)
+    cluster.node(3).disk.flipBit(pathOf(12), positionOf(format, 21) - 1, 0)
+    await cluster.simulation.run(20_000)
+    await allServe(t, cluster, shown(ALL))
+  })
+
+  await test('damage hides no other batch of the only replica', async (t) => {
+    const cluster = await prepared({ ...whole, epochs: null }, { replicas: [2] })
+    cluster.expectsErrors = true
+    cluster.node(2).disk.flipBit(pathOf(24), positionOf(format, 27) - 1, 0)
+    await inSync(cluster, 1)
+    t.equal(await served(cluster, 2, 27), shown(ALL.slice(27)))
+  })
+}
