@@ -17,7 +17,15 @@ import {
   viewOf,
 } from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
-import { MAGIC, LEGACY_MIN_SIZE_V0 as MIN_SIZE, minSizeOf } from '../../protocol/records/layout.ts'
+import {
+  COMPRESSION_MASK,
+  LEGACY_ATTRIBUTES,
+  LEGACY_KEY_V0,
+  LEGACY_KEY_V1,
+  MAGIC,
+  LEGACY_MIN_SIZE_V0 as MIN_SIZE,
+  minSizeOf,
+} from '../../protocol/records/layout.ts'
 import type { Segment } from './segment.ts'
 import { isUnreadable } from './segment-damage.ts'
 import { reading, SegmentScanner } from './segment-scanner.ts'
@@ -26,6 +34,8 @@ import { reading, SegmentScanner } from './segment-scanner.ts'
 const SEARCH_SIZE = 1024 * 1024
 /** The first step past an unreadable place. Each further one is twice as long, because a failing read is slow. */
 const SKIP_SIZE = 128 * 1024
+/** Codecs store what they cannot compress as it is, in blocks of 64 KiB at most. */
+const MAX_VERBATIM_SIZE = 128 * 1024
 export const OFFSET_SIZE = 8
 
 /** A batch boundary. */
@@ -138,6 +148,19 @@ export function* findSound(
     })
     return offset >= 0 && offset <= maxOffset ? { position, offset } : null
   }
+  // The damaged batch may be a wrapper that holds sound messages verbatim. A plain message is outside it if the
+  // messages behind it go on for longer than a block of a codec. Those before `doubtedEnd` have failed that test.
+  let doubtedEnd = 0
+  function* isOutsideWrapper({ position, offset }: Boundary): Coroutine<boolean> {
+    const range = { from: { position, offset }, endPosition, endOffset: Number.POSITIVE_INFINITY }
+    const limit = position + MAX_VERBATIM_SIZE
+    yield* scanSound(segment, range, (batch) => {
+      if (!isPlainMessage(batch.view, batch.at)) return false
+      doubtedEnd = batch.position + batch.size
+      return doubtedEnd < limit
+    })
+    return doubtedEnd >= Math.min(limit, endPosition)
+  }
   segment.pin()
   try {
     for (let start = from.position; start + MIN_SIZE <= endPosition; start += bytes.length - MIN_SIZE + 1) {
@@ -151,14 +174,37 @@ export function* findSound(
         if (magic > 2 || batchSize(view, at) < minSizeOf(magic)) continue
         const offset = batchBaseOffset(view, at)
         if (offset < from.offset || offset > maxOffset || !segment.canHold(offset)) continue
+        if (magic < 2 && !hasFittingLengths(view, at, size)) continue
+        const isPlain = isPlainMessage(view, at)
+        if (isPlain && start + at < doubtedEnd) continue
         const found = yield* soundAt(start + at)
-        if (found !== null) return found
+        if (found !== null && (!isPlain || (yield* isOutsideWrapper(found)))) return found
       }
     }
     return null
   } finally {
     segment.unpin()
   }
+}
+
+function isPlainMessage(view: DataView, at: number): boolean {
+  return view.getInt8(at + MAGIC) < 2 && (view.getInt8(at + LEGACY_ATTRIBUTES) & COMPRESSION_MASK) === 0
+}
+
+/**
+ * Whether key and value fill the old message at `at`, as far as the bytes before `end` show. Zeros and small numbers in
+ * records look like old headers, and each would cost a read.
+ */
+function hasFittingLengths(view: DataView, at: number, end: number): boolean {
+  const messageEnd = at + batchSize(view, at)
+  let position = at + (view.getInt8(at + MAGIC) === 1 ? LEGACY_KEY_V1 : LEGACY_KEY_V0)
+  for (let field = 0; field < 2; field++) {
+    if (position + 4 > end) return position + 4 <= messageEnd
+    const length = view.getInt32(position)
+    if (length < -1) return false
+    position += 4 + Math.max(length, 0)
+  }
+  return position === messageEnd
 }
 
 /** As `findSound`, behind a place at or after `from` that cannot be read. Throws DiskError. */

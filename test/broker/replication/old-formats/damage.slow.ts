@@ -1,5 +1,6 @@
 // Damage in a log of the old message formats is found, hides no sound message, and is repaired.
 
+import { createHash } from 'node:crypto'
 import t, { type Test } from 'tap'
 import { segmentFileName } from '../../../../storage/file-names.ts'
 import { StoppedDisk } from '../../../sim/stopped-disk.ts'
@@ -7,6 +8,7 @@ import type { Replicated } from '../replicated.ts'
 import {
   ALL,
   allServe,
+  bytesOf,
   deleteRecords,
   END,
   FOLDER,
@@ -17,6 +19,7 @@ import {
   pathOf,
   positionOf,
   prepared,
+  range,
   restart,
   SCRUBBED,
   SPARSE,
@@ -95,5 +98,25 @@ for (const format of FORMATS) {
     cluster.node(2).disk.flipBit(pathOf(24), positionOf(format, 27) - 1, 0)
     await inSync(cluster, 1)
     t.equal(await served(cluster, 2, 27), shown(ALL.slice(27)))
+  })
+}
+
+for (const codec of ['gzip', 'lz4', 'snappy'] as const) {
+  await t.test(`${codec}: the messages inside a damaged wrapper do not pass for sound ones`, async (t) => {
+    // A codec stores such values as they are.
+    const noise = (offset: number) => createHash('shake256', { outputLength: 9000 }).update(`${offset}`).digest()
+    const format = { name: codec, magic: 0, codec }
+    const bytes = bytesOf(
+      format,
+      range(0, 12).map((offset) => ({ offset, key: 'k', value: noise(offset) })),
+    )
+    const cluster = await prepared({ format, entries: ALL, epochs: null }, { properties: SCRUBBED })
+    cluster.expectsErrors = true
+    for (const id of [2, 3]) new StoppedDisk(cluster.node(id)).write(pathOf(0), bytes)
+    const secondLength = 12 + bytes.readInt32BE(8) + 8
+    cluster.node(2).disk.flipBit(pathOf(0), secondLength + 2, 3)
+    await inSync(cluster)
+    await cluster.simulation.run(15_000)
+    t.ok(bytes.equals(cluster.node(2).disk.bytes(pathOf(0))), 'the file is repaired')
   })
 }
