@@ -1,6 +1,7 @@
 // How an elected replica that does not lead yet follows another replica, until it has that one's records.
 
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { BEFORE_EPOCHS } from '../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import { fetchEpochHistory } from './epoch-history.ts'
 import type { OtherLog } from './log-comparison.ts'
@@ -39,16 +40,16 @@ export async function catchUp(calls: PrivateCalls, partition: Partition, source:
     })
     return epochs && { epochs, endOffset: source.endOffset, purgedOffset }
   })
-  if (follower.hasUnverifiableEnd && !(await follower.cutUnverifiable())) {
-    return follower.hasEnded ? null : failureOf(ErrorCode.REQUEST_TIMED_OUT)
-  }
-  for (;;) {
+  // Messages of the old formats are cut only where the source's first epoch begins. Unlike a follower's cut to its high
+  // watermark, that loses nothing if the source then turns out to be damaged.
+  for (let isOld = follower.hasUnverifiableEnd && source.lastEpoch >= 0; ; isOld = false) {
     const isSettled = await new Promise<boolean>((resolve) => follower.whenSettled(resolve))
     if (isSettled && follower.isCopyComplete) await follower.finishCopy()
     if (follower.hasEnded) return null
     if (!isSettled) return UNWRITABLE
     const { fetchOffset, isCopying } = follower
-    const response = await read(fetchOffset > follower.logStartOffset ? follower.lastFetchedEpoch : NONE, fetchOffset)
+    const lastEpoch = fetchOffset > follower.logStartOffset ? follower.lastFetchedEpoch : NONE
+    const response = await read(isOld ? BEFORE_EPOCHS : lastEpoch, fetchOffset)
     if (follower.hasEnded) return null
     if (response === null) return failureOf(ErrorCode.REQUEST_TIMED_OUT)
     const { errorCode, logStartOffset, highWatermark, divergingEpoch, divergingEndOffset, batches } = response

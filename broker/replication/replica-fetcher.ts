@@ -74,7 +74,7 @@ interface Fetched {
   /** It takes no part in rounds before then. */
   retryAtMs: number
   backoffMs: number
-  /** The leader has served a fetch without reporting a divergence. */
+  /** The log is known to be a prefix of the leader's. */
   isMatched: boolean
 }
 
@@ -236,7 +236,7 @@ export class ReplicaFetcher {
     const { follower, position } = fetched
     if (!fetched.isMatched && follower.hasUnverifiableEnd) {
       this.#whileLeftOut(fetched, async () => {
-        fetched.isMatched = await follower.cutUnverifiable()
+        fetched.isMatched = (await follower.cutUnverifiable()) && !follower.isCopying
       })
       return
     }
@@ -246,7 +246,10 @@ export class ReplicaFetcher {
       follower.whenSettled(() => {})
       this.#delay(fetched)
     } else if (follower.isCopyComplete) {
-      this.#whileLeftOut(fetched, () => follower.finishCopy())
+      this.#whileLeftOut(fetched, async () => {
+        await follower.finishCopy()
+        fetched.isMatched = true
+      })
     } else if (position?.fetchOffset !== fetchOffset || position.logStartOffset !== logStartOffset) {
       fetched.position = { follower, fetchOffset, logStartOffset, lastFetchedEpoch: follower.lastFetchedEpoch }
     }
@@ -268,7 +271,8 @@ export class ReplicaFetcher {
       this.#truncate(fetched, follower.commonEnd(divergingEpoch.epoch, Number(divergingEpoch.endOffset)))
       return
     }
-    fetched.isMatched = true
+    // A copy may yet be discarded, and says nothing about the log.
+    fetched.isMatched ||= !follower.isCopying
     if (records !== null && records.length > 0) {
       if (follower.needsCopy(records, Number(data.highWatermark))) {
         follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))

@@ -11,14 +11,18 @@ import {
   CURRENT,
   END,
   entriesOf,
+  IDLE_CLEANER,
   inSync,
   movedIn,
   NO_CHECKPOINTS,
   PLAIN,
   pathOf,
+  positionOf,
   prepared,
   range,
+  SCRUBBED,
   SLOW,
+  SPARSE,
   shown,
   tieredMovedIn,
   WRAPPED,
@@ -61,6 +65,35 @@ for (const format of [PLAIN, WRAPPED, CURRENT]) {
     for (const { value } of later) await put(cluster, 'k', String(value))
     await inSync(cluster)
     await allServe(t, cluster, shown([...ALL.slice(0, 18), ...later]))
+  })
+
+  await test('an elected replica keeps its committed records if the longer log is damaged', async (t) => {
+    const elected = { format, entries: ALL.slice(0, 30), highWatermark: 15, hasCrashed: true }
+    const follower = { entries: ALL, highWatermark: END, hasCrashed: false }
+    const cluster = await prepared(elected, { properties: SCRUBBED, follower })
+    cluster.expectsErrors = true
+    cluster.node(3).disk.flipBit(pathOf(12), positionOf(format, 21) - 1, 0)
+    await inSync(cluster)
+    await cluster.simulation.run(15_000)
+    await allServe(t, cluster, shown(ALL))
+  })
+
+  await test('a follower whose copy has failed does not append behind its diverged end', async (t) => {
+    const shared = SPARSE.filter(({ offset }) => offset < 18)
+    const follower = { entries: [...shared, ...ALL.slice(18, 27)], highWatermark: 18 }
+    const cluster = await prepared({ format, entries: shared, cleanedOffset: 12 }, { configs: IDLE_CLEANER, follower })
+    cluster.expectsErrors = true
+    await cluster.startAll([2])
+    await cluster.until(({ leaderId }) => leaderId === 2)
+    await cluster.simulation.run(500)
+    const later = entriesOf(range(18, 30), 'w')
+    for (const { value } of later) await put(cluster, String(value), String(value))
+    let failuresLeft = 1
+    cluster.node(3).disk.fault = (operation, path) =>
+      operation === 'write' && /-delete\/.*\.log$/.test(path) && failuresLeft-- > 0 ? 'full' : null
+    await inSync(cluster)
+    t.ok(failuresLeft <= 0)
+    await allServe(t, cluster, shown([...shared, ...later]))
   })
 
   await test('a follower whose high watermark lies inside a batch joins the ISR', async (t) => {
