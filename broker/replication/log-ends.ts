@@ -64,7 +64,7 @@ function describe(partition: Partition | undefined, asked: Position, hasLoss: (p
 function divergence(log: ReadableLog, other: LogEnd): { epoch: number; endOffset: number } | null {
   if (other.lastEpoch === NONE || other.endOffset <= log.logStartOffset) return null
   const shared = log.endOffsetForEpoch(other.lastEpoch)
-  // Two logs without any epoch cannot be told apart.
+  // If neither log has a leader epoch, no divergence can be detected.
   if (other.lastEpoch === BEFORE_EPOCHS && shared.endOffset === NONE) return null
   return shared.epoch < other.lastEpoch || shared.endOffset < other.endOffset ? shared : null
 }

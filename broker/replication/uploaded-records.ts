@@ -22,7 +22,7 @@ export type IsUploaded = (leaderId: number, position: Body<typeof LOG_POSITION>)
 
 type LedLog = Pick<Log, 'remote' | 'logStartOffset' | 'epochForOffset'>
 
-/** Messages of the old formats have none. */
+/** The leader epoch of a batch, or -1 for a message of the old formats. */
 const epochOf = (view: DataView): number => (batchMagic(view, 0) === 2 ? batchLeaderEpoch(view, 0) : -1)
 
 /** Serves the call, and returns the function that sends it. */

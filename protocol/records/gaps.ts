@@ -45,7 +45,7 @@ function lacksMessages(expected: number): boolean {
     const records = readLegacyRecords(bytes, view, position, MAX_WRAPPED_SIZE)
     return records.length <= lastOffset - Math.min(expected, records[0]!.offset)
   } catch (error) {
-    // The append refuses it.
+    // A wrapper that cannot be decompressed is left for the append to refuse.
     if (error instanceof CorruptBatch) return false
     throw error
   }

@@ -181,7 +181,7 @@ function* replay(segment: Segment, producers: ProducerState, from: number, to: n
   if (writtenSize === 0) return
   // A scan reads ahead, and must not reach into an unreadable sector or past the end of a shortened file.
   const avoided = damage.filter((one) => one.isUnreadable || one.offset >= to || one.endPosition >= writtenSize)
-  // The file may be gone.
+  // A segment that is damaged as a whole is not opened, because its file may be gone.
   if (avoided[0]?.position === 0 && avoided[0].endPosition >= writtenSize) return
   const usesIndex = from > segment.baseOffset && avoided.length === 0
   const isIndexSound = usesIndex && (yield* checkEntry(segment, from, null)) === null
