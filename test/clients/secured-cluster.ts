@@ -29,7 +29,7 @@ const checkout = join(import.meta.dirname, '..', '..')
 const isLong = process.argv.includes('--long')
 // This may download Kafka's jars, which the private network could not.
 const tools = isLong ? await KafkaTools.resolve() : null
-const earlier = process.argv.includes('--upgrade') ? await buildRelease('latest') : null
+const earlier = process.argv.includes('--upgrade') ? await buildRelease('third') : null
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 
 process.umask(0o022)

@@ -1,6 +1,7 @@
 // A bucket that the latest release has written: this checkout restores from it, and goes on with it after an upgrade.
+// With --third, the release is e62d87cf, whose snapshots have format 1.
 //
-//   node --conditions=milena-source test/release/bucket.ts
+//   node --conditions=milena-source test/release/bucket.ts [--third]
 
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
@@ -23,7 +24,8 @@ const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'mi
 const RESTORE = 'milena.remote.restore=true'
 
 await runAndExit('released bucket', async ({ root, step }) => {
-  const [released] = await Promise.all([buildRelease('latest'), build(CURRENT)])
+  const release = process.argv.includes('--third') ? 'third' : 'latest'
+  const [released] = await Promise.all([buildRelease(release), build(CURRENT)])
   mkdirSync(join(root, 'bucket'))
   writeFileSync(join(root, 'key'), Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
   const start = async (checkout: string, data: string, bucket: string, ...more: string[]) => {

@@ -10,7 +10,8 @@ import { Child, run, until } from '../clients/harness.ts'
 const RELEASES = {
   first: 'b6b70f591475dc25128cc93b090db89faeaf1331',
   second: '898b9a1e308ed229322b30f420336f248c915e85',
-  latest: 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542',
+  third: 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542',
+  latest: '76336c245c74d31978df4476cc407e4a28598314',
 }
 
 export const CURRENT = join(import.meta.dirname, '..', '..')

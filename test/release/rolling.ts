@@ -1,9 +1,9 @@
 // Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
-// With --second, the nodes begin as release 898b9a1e, which lacks those features.
+// With --second, the nodes begin as release 898b9a1e, which lacks those features, and with --third as e62d87cf.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second | --third]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -24,10 +24,16 @@ import { JobLoad } from './job-load.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
 
 const { values } = parseArgs({
-  options: { seed: { type: 'string', default: '1' }, jobs: { type: 'boolean' }, second: { type: 'boolean' } },
+  options: {
+    seed: { type: 'string', default: '1' },
+    jobs: { type: 'boolean' },
+    second: { type: 'boolean' },
+    third: { type: 'boolean' },
+  },
 })
 const report = new Report('rolling-upgrade')
-const [release] = await Promise.all([buildRelease(values.second ? 'second' : 'latest'), buildClients()])
+const releaseName = values.second ? 'second' : values.third ? 'third' : 'latest'
+const [release] = await Promise.all([buildRelease(releaseName), buildClients()])
 const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
 const [etcdPort, firstPort] = [await reservePorts(2), await reservePorts(9)]
 const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 }])

@@ -1,6 +1,6 @@
 // A data directory of each release opens with the current code, however the release's process ended.
 //
-//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [latest]
+//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [third] [latest]
 
 import assert from 'node:assert/strict'
 import { globSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs'
