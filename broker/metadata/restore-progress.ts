@@ -6,10 +6,15 @@ import { type ConfigsImage, type MetadataImage, RESOURCE } from './image.ts'
 export const RESTORING = 'milena.remote.restoring'
 /**
  * While the cluster has this config, it deletes nothing that it has inherited. Its value is the marker with which the
- * restore took the bucket over, or REHEARSAL. The operator confirms the restore by having it removed.
+ * restore took the bucket over, REHEARSAL or SET_BACK. The operator confirms the restore by having it removed.
  */
 export const UNCONFIRMED = 'milena.remote.unconfirmed'
 export const REHEARSAL = 'rehearsal'
+/**
+ * The metadata is older than the disks, the catalog and the bucket. The word sorts after every marker, so a node of 0.4
+ * takes all restore points for inherited.
+ */
+export const SET_BACK = 'set-back'
 
 export const unconfirmedRestore = (configs: ConfigsImage): string | null =>
   configs.of(RESOURCE.broker, '').get(UNCONFIRMED) ?? null
