@@ -71,7 +71,9 @@ export function createReplicas(node: NodeSetup, storage: LogStorage, control: Co
 export async function register(storage: LogStorage, control: ControlPlane, { replicas }: Replication) {
   const { lifecycle } = control
   replicas.onDirectoryOffline = () => lifecycle.report()
-  const registeredEpoch = Number(control.metadata.image.brokers.get(control.sender().brokerId)?.epoch)
+  const previous = control.metadata.image.brokers.get(control.sender().brokerId)
+  replicas.placement.missing.previous = previous
+  const registeredEpoch = Number(previous?.epoch)
   replicas.recovery.wasCleanRestart = storage.directories.every((one) => one.previousBrokerEpoch === registeredEpoch)
   await control.register()
   // Read at the stop, because the broker may have registered again by then.

@@ -12,11 +12,11 @@
 // The last three are unclean elections, which may lose committed records.
 //
 // `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
-// ELR but for a crash. If the last known leader returns with an empty disk, the next of them takes its place. A replica
+// ELR but for a crash. If the last known leader returns without its disk, the next of them takes its place. A replica
 // that has crashed compares its log with the others before it leads (replication/leader-recovery.ts).
 
 import { hasFault } from '../metadata/broker-health.ts'
-import { DIRECTORIES_METADATA_VERSION } from '../metadata/features.ts'
+import { DIRECTORIES_METADATA_VERSION, isMilena } from '../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION } from './bootstrap.ts'
@@ -60,6 +60,11 @@ export function* partitionsOf(image: MetadataImage): IterableIterator<PartitionR
   for (const topic of image.topics.values()) {
     for (const [index, partition] of topic.partitions.entries()) yield { topic, index, partition }
   }
+}
+
+/** Whether the replica had every committed record when the metadata last listed it. */
+export function isEligible({ isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage, id: number): boolean {
+  return isr.includes(id) || eligibleLeaderReplicas.includes(id) || lastKnownElr.includes(id)
 }
 
 function isElrEnabled(image: MetadataImage): boolean {
@@ -152,7 +157,13 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
   if (isr.includes(current) && broker?.fenced === false && isInOnlineDirectory(broker, partition)) return partition
   const firstLive = (ids: readonly number[] = []) =>
     isr.length === 0 ? live.find((id) => ids.includes(id)) : undefined
-  const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr)
+  const hasDisk = (id: number) => brokerOf(id) === undefined || isInOnlineDirectory(brokerOf(id)!, partition)
+  // Kafka's brokers would lead without comparing their logs with the others.
+  const successor = () => {
+    const id = elr.some(hasDisk) ? undefined : firstLive(lastKnownElr.filter(hasDisk).slice(0, 1))
+    return id !== undefined && isMilena(brokerOf(id)!) ? id : undefined
+  }
+  const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor()
   const eligible = complete ?? firstLive(change.standIns)
   if (eligible !== undefined) {
     // The last leader stays unclean if it was, and any other complete replica is not.

@@ -1,20 +1,32 @@
 // Elects the replica with the latest log when no replica is known to be complete, as after the loss of several disks.
 // That happens only once every replica has described its log, because no wait could then bring a better one. Nothing
 // proves that this log has every committed record, so the election is unclean. Source: KIP-966, "unclean recovery".
+//
+// A missing log may return (replication/log-dirs/missing-logs.ts). If it is known to have had records that the others
+// may lack, only an operator ends the wait.
 
 import { isMilena } from '../metadata/features.ts'
-import type { MetadataImage } from '../metadata/image.ts'
+import { DIRECTORY, type MetadataImage, type PartitionImage } from '../metadata/image.ts'
 import { compareEnds, describeLogEnds, type LogEnd } from '../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
-import { canLead, type Decision } from './decision.ts'
-import { type ClusterState, changePartition, NO_LEADER, type PartitionRef, partitionsOf } from './partition-change.ts'
+import { canLead, type Decision, directoryOf, isActive } from './decision.ts'
+import {
+  type ClusterState,
+  changePartition,
+  isEligible,
+  NO_LEADER,
+  type PartitionRef,
+  partitionsOf,
+} from './partition-change.ts'
 
 export const SURVIVOR_INTERVAL_MS = 500
+
+type ReplicaEnd = LogEnd & { readonly hasLoss: boolean }
 
 interface Survey {
   /** The metadata when the replicas were asked. */
   readonly image: MetadataImage
-  readonly ends: ReadonlyMap<PartitionRef, Map<number, LogEnd>>
+  readonly ends: ReadonlyMap<PartitionRef, Map<number, ReplicaEnd>>
 }
 
 export class SurvivorElections {
@@ -33,8 +45,8 @@ export class SurvivorElections {
       const isUnchanged = (id: number) => state.image.brokers.get(id)?.epoch === survey.image.brokers.get(id)?.epoch
       if (state.image.topics.byId(topic.id)?.partitions[index] !== partition) return []
       if (!isDue(state.image, ref) || !partition.replicas.every((id) => ends.has(id) && isUnchanged(id))) return []
-      const [survivor] = partition.replicas.toSorted((left, right) => compareEnds(ends.get(right)!, ends.get(left)!))
-      return changePartition(state, ref, { election: 'unclean', survivor: survivor! })
+      const survivor = survivorOf(state.image, partition, ends)
+      return survivor === null ? [] : changePartition(state, ref, { election: 'unclean', survivor })
     })
     return { records, response: false, divisible: true, isRoutine: records.length === 0 }
   }
@@ -44,7 +56,7 @@ export class SurvivorElections {
     this.#idleImage = due.length === 0 ? image : null
     if (due.length === 0) return
     this.#survey = 'asking'
-    const ends = new Map(due.map((ref) => [ref, new Map<number, LogEnd>()]))
+    const ends = new Map(due.map((ref) => [ref, new Map<number, ReplicaEnd>()]))
     const askBroker = async (brokerId: number): Promise<void> => {
       const refs = due.filter(({ partition }) => partition.replicas.includes(brokerId))
       const positions = refs.map(({ topic, index }) => ({ topicId: topic.id, index, lastEpoch: -1, endOffset: 0 }))
@@ -57,7 +69,21 @@ export class SurvivorElections {
   }
 }
 
+function survivorOf({ brokers }: MetadataImage, partition: PartitionImage, ends: ReadonlyMap<number, ReplicaEnd>) {
+  const live = partition.replicas.filter((id) => canLead(brokers.get(id), partition))
+  const survivor = live.toSorted((left, right) => compareEnds(ends.get(right)!, ends.get(left)!))[0]!
+  const end = ends.get(survivor)!
+  // A log that was found in another directory than the recorded one can be elected once that has been reported.
+  if ([...ends].some(([id, other]) => !live.includes(id) && compareEnds(other, end) > 0)) return null
+  return end.endOffset === 0 && live.some((id) => ends.get(id)!.hasLoss) ? null : survivor
+}
+
 function isDue({ brokers }: MetadataImage, { partition }: PartitionRef): boolean {
-  const canBeAsked = (id: number) => canLead(brokers.get(id), partition) && isMilena(brokers.get(id)!)
-  return partition.leader === NO_LEADER && partition.replicas.every(canBeAsked)
+  if (partition.leader !== NO_LEADER) return false
+  const isLive = (id: number) => canLead(brokers.get(id), partition)
+  const canBeAsked = (id: number) => isActive(brokers.get(id)) && isMilena(brokers.get(id)!)
+  const isAwaited = (id: number) =>
+    !isLive(id) && (isEligible(partition, id) || directoryOf(partition, id) === DIRECTORY.lost)
+  const { replicas } = partition
+  return replicas.every(canBeAsked) && replicas.some(isLive) && !replicas.some(isAwaited)
 }

@@ -11,11 +11,12 @@ import { DiskError } from '../../host/disk.ts'
 import type { Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
-import { RECOVERING } from '../controller/partition-change.ts'
+import { directoryOf } from '../controller/decision.ts'
+import { isEligible, RECOVERING } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { describeLogEnds } from '../network/peers/log-ends.ts'
 import { type Doubted, Election, type ElectionContext, type Wait } from './election.ts'
-import { type Doubt, isEligible } from './log-comparison.ts'
+import type { Doubt } from './log-comparison.ts'
 import { endOf, serveLogEnds } from './log-ends.ts'
 import type { Partition } from './partition.ts'
 import { nameOf } from './role.ts'
@@ -45,12 +46,18 @@ export class LeaderRecovery {
   #isStopped = false
 
   constructor(options: LeaderRecoveryOptions) {
-    const { host, calls, find } = options
+    const { host, calls, find, placement } = options
     this.#context = { ...options, warnings: new LogRateLimiter(host.clock), catchUps: new Semaphore(MAX_CATCH_UPS) }
-    serveLogEnds(calls, find, (partition) => {
+    const hasLoss = (partition: Partition): boolean => {
       const doubted = this.#doubted.get(partition)
       return doubted !== undefined && (doubted.doubt === 'lost' || partition.log.logEndOffset < doubted.knownEndOffset)
-    })
+    }
+    serveLogEnds(
+      calls,
+      find,
+      hasLoss,
+      (topicId, index) => placement.missing.get(topicId, index)?.hasOlderCopy === false,
+    )
   }
 
   /** Some replica that may be elected is in doubt. */
@@ -70,12 +77,16 @@ export class LeaderRecovery {
 
   /** To be called for each replica that the broker had before this start. */
   onOpened(partition: Partition, state: PartitionImage): void {
-    const doubt = state.replicas.length > 1 ? this.#doubtAbout(partition) : null
+    const doubt = state.replicas.length > 1 ? this.#doubtAbout(partition, state) : null
     if (doubt !== null) this.#doubted.set(partition, { doubt, state, knownEndOffset: 0 })
   }
 
-  #doubtAbout({ topic, index, log }: Partition): Doubt | null {
-    const directory = this.#context.placement.directoryHolding(log)
+  #doubtAbout({ topic, index, log }: Partition, state: PartitionImage): Doubt | null {
+    const { nodeId, placement } = this.#context
+    const directory = placement.directoryHolding(log)
+    const recorded = isEligible(state, nodeId) ? directoryOf(state, nodeId) : null
+    // The metadata vouches for the log on another disk, and not for this one.
+    if (recorded !== null && placement.directories.every(({ directoryId }) => directoryId !== recorded)) return 'lost'
     if (directory?.hasLostRecords(topic, index)) return 'lost'
     if ((log.recoveryReport?.reason ?? null) !== null) return 'damaged'
     if (!this.wasCleanRestart) return log.logEndOffset === 0 ? 'damaged' : 'crashed'

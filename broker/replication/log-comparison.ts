@@ -9,6 +9,7 @@
 //   epoch 2   B appends b         B  [ … b ]
 //   epoch 3   C copies a from A   C  [ … a ]
 
+import { isEligible } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { compareEnds, type LogEnd } from '../network/peers/log-ends.ts'
 
@@ -83,10 +84,6 @@ function logsAhead({ state, own, doubt, responses }: Inquiry): OtherLog[] {
   }
   const rank = (other: OtherLog) => Number(isWitness(state, other))
   return responses.filter(isAhead).sort((left, right) => rank(right) - rank(left) || compareEnds(right, left))
-}
-
-export function isEligible({ isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage, id: number): boolean {
-  return isr.includes(id) || eligibleLeaderReplicas.includes(id) || lastKnownElr.includes(id)
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

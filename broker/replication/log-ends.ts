@@ -11,6 +11,15 @@ import type { Partition, ReadableLog } from './partition.ts'
 
 const MAX_READ_SIZE = 1024 * 1024
 const NONE = -1
+/** A missing log is described as the empty one that would replace it. */
+const MISSING = {
+  errorCode: ErrorCode.NONE,
+  lastEpoch: NONE,
+  endOffset: 0,
+  highWatermark: 0,
+  isSuperset: false,
+  hasLoss: true,
+}
 
 type Position = Body<typeof LOG_POSITION>
 
@@ -40,9 +49,12 @@ export function serveLogEnds(
   calls: PrivateCalls,
   find: (topicId: string, index: number) => Partition | undefined,
   hasLoss: (partition: Partition) => boolean,
+  isMissing: (topicId: string, index: number) => boolean,
 ): void {
   calls.serve(DescribeLogEnds, ({ logs }) => ({
-    logs: logs.map((asked) => describe(find(asked.topicId, asked.index), asked, hasLoss)),
+    logs: logs.map((asked) =>
+      isMissing(asked.topicId, asked.index) ? MISSING : describe(find(asked.topicId, asked.index), asked, hasLoss),
+    ),
   }))
   calls.serve(ReadLogEnd, (asked) => readFrom(find(asked.topicId, asked.index)?.log, asked))
 }

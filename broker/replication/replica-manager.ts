@@ -18,6 +18,7 @@ import type { Leader } from './leader.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
 import type { LogCopies } from './log-copy.ts'
 import type { LogPlacement } from './log-dirs/log-placement.ts'
+import type { MissingLog } from './log-dirs/missing-logs.ts'
 import { Partition } from './partition.ts'
 import type { ReplicaFetchers } from './replica-fetchers.ts'
 import type { ReplicaRepairs } from './replica-repairs.ts'
@@ -151,7 +152,7 @@ export class ReplicaManager {
     return name === '' ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : this.find(name, ZERO_UUID, index)
   }
 
-  /** This broker should have a replica, and its log lies in a failed directory or could not be opened. */
+  /** This broker should have a replica, and its log is missing, lies in a failed directory or could not be opened. */
   isOffline(topic: string, index: number): boolean {
     const topicId = this.#image?.topics.byName(topic)?.id
     return topicId !== undefined && this.placement.isUnavailable(topicId, index)
@@ -243,6 +244,12 @@ export class ReplicaManager {
   retakeRole(partition: Partition): void {
     const state = this.#heldBack.get(partition)
     if (state !== undefined) this.#takeRole(partition, state)
+  }
+
+  /** The replicas go on without these logs. */
+  acceptLosses(logs: readonly MissingLog[]): void {
+    for (const log of logs) this.placement.missing.acceptLoss(log)
+    this.#reopenLater(0)
   }
 
   /** To be called before the directories are closed. */
@@ -346,9 +353,9 @@ export class ReplicaManager {
     if (before.isr.some((id) => !after.isr.includes(id))) this.isrCounts.shrinks++
   }
 
-  #reopenLater(): void {
+  #reopenLater(delayMs = REOPEN_MS): void {
     if (this.#reopening !== null || this.placement.unopened.length === 0) return
-    this.#reopening = this.#options.host.timers.after(REOPEN_MS, () => this.#reopen())
+    this.#reopening = this.#options.host.timers.after(delayMs, () => this.#reopen())
   }
 
   async #reopen(): Promise<void> {

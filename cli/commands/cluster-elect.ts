@@ -151,6 +151,7 @@ function replicaText({ brokerId, state, endOffset, lastEpoch }: ReplicaEnd): str
     running: end,
     down: 'is down',
     unreadable: endOffset === null ? 'has no readable log' : `${end}, but cannot be copied`,
+    missing: 'runs without the disk or folder that holds its log',
     unknown: 'does not tell where its log ends',
   }
   return `Broker ${brokerId} ${texts[state]}.`
@@ -160,6 +161,7 @@ function lossText(wait: Wait): string {
   const { without, keptEndOffset, committedEndOffset } = wait
   if (!hasCandidate(wait))
     return 'No replica can be elected. Start one of these brokers, with an empty disk if all theirs are lost.'
+  if (without.length === wait.replicas.length) return `Would lose: the records that were on ${brokersText(without)}.`
   if (keptEndOffset === null) return 'Would lose: every record that the elected replica lacks.'
   const losses = []
   if (committedEndOffset > keptEndOffset)

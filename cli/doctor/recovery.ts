@@ -43,7 +43,14 @@ async function examineBroker(client: KafkaClient, id: number, fault: typeof prob
   if (!configs.some(({ name, value }) => name === MARK && value !== null)) return []
   const { waits, damage } = await operatorCall(client, id, DescribeWaits, {})
   const findings: Finding[] = []
-  const { copying, waiting } = Object.groupBy(waits, ({ reason }) => (reason === 'copying' ? 'copying' : 'waiting'))
+  const { copying, missing, waiting } = Object.groupBy(waits, ({ reason }) =>
+    reason === 'copying' || reason === 'missing' ? reason : 'waiting',
+  )
+  if (missing) {
+    const message = `no leader serves ${namesOf(missing)}, because a disk or folder is missing`
+    const cure = 'Mount the disk and restart the node. If it is lost, run milena cluster elect --unclean.'
+    findings.push(fault('partitions', 'waiting-partitions', message, cure))
+  }
   if (waiting) {
     const message = `no leader serves ${namesOf(waiting)}, because the elected replica waits for another`
     findings.push(fault('partitions', 'waiting-partitions', message, END_WAIT_CURE))

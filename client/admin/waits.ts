@@ -1,6 +1,8 @@
 // Finds the partitions that wait for a replica, says what ending each wait would lose, and ends it.
 //
 //   no leader in the metadata ── ElectLeaders ──▶ the elected replica waits ── EndWaits ──▶ it copies ──▶ it leads
+//
+// A broker whose log is missing gets EndWaits first, because it cannot be elected until it has a log.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { DescribeReplicas, DescribeWaits, EndWaits } from '../../protocol/messages/cluster/recovery-calls.ts'
@@ -17,8 +19,8 @@ import { findTopics, type PartitionDescription } from './topics.ts'
 
 export interface ReplicaEnd {
   readonly brokerId: number
-  /** `unknown`: the broker runs, but has not said where its log ends. */
-  readonly state: 'running' | 'down' | 'unreadable' | 'unknown'
+  /** `unknown`: the broker runs, but has not said where its log ends. `missing`: its disk or folder is gone. */
+  readonly state: 'running' | 'down' | 'unreadable' | 'missing' | 'unknown'
   readonly endOffset: number | null
   /** The leader epoch of the last record; -1 if there is none. */
   readonly lastEpoch: number | null
@@ -27,7 +29,7 @@ export interface ReplicaEnd {
 export interface Wait extends TopicPartition {
   /** The elected replica that waits; null if there is none. */
   readonly leader: number | null
-  /** `no-leader`, or why the elected replica waits: `absent`, `unreadable` or `copying`. */
+  /** `no-leader`, or why the elected replica waits: `absent`, `unreadable`, `missing` or `copying`. */
   readonly reason: string
   readonly awaited: readonly number[]
   /** When a timer ends the wait of an elected replica; null if none does. */
@@ -41,7 +43,11 @@ export interface Wait extends TopicPartition {
   readonly committedEndOffset: number
 }
 
-export const hasCandidate = ({ replicas, without }: Wait): boolean => replicas.length > without.length
+const missingOf = ({ replicas }: Wait): number[] =>
+  replicas.flatMap(({ brokerId, state }) => (state === 'missing' ? brokerId : []))
+
+export const hasCandidate = (wait: Wait): boolean =>
+  wait.replicas.length > wait.without.length || missingOf(wait).length > 0
 
 /** Those of `partitions` that wait. `failures` are the brokers that could not be asked, and may hide further waits. */
 export async function describeWaits(client: KafkaClient, partitions: readonly PartitionDescription[]) {
@@ -62,6 +68,7 @@ export async function describeWaits(client: KafkaClient, partitions: readonly Pa
     const stateOf = (id: number): ReplicaEnd['state'] => {
       if (!live.includes(id)) return 'down'
       if (failures.some(({ brokerId }) => brokerId === id)) return 'unknown'
+      if (elected.get(keyAt(id, one))?.reason === 'missing') return 'missing'
       const isUnreadable = wait?.reason === 'unreadable' && wait.awaited.includes(id)
       return isUnreadable || !logs.has(keyAt(id, one)) ? 'unreadable' : 'running'
     }
@@ -71,7 +78,9 @@ export async function describeWaits(client: KafkaClient, partitions: readonly Pa
     })
     // A broker that this client reaches may still be out of the elected replica's reach.
     const silent = wait?.reason === 'copying' ? [] : (wait?.awaited ?? [])
-    const without = one.replicas.filter((id) => silent.includes(id) || ['down', 'unreadable'].includes(stateOf(id)))
+    const without = one.replicas.filter(
+      (id) => silent.includes(id) || ['down', 'unreadable', 'missing'].includes(stateOf(id)),
+    )
     const logsOf = (ids: readonly number[]) => ids.flatMap((id) => logs.get(keyAt(id, one)) ?? [])
     const [latest] = logsOf(one.replicas.filter((id) => !without.includes(id))).sort(
       (a, b) => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset,
@@ -130,14 +139,16 @@ export async function endWaits(client: KafkaClient, accepted: readonly Wait[], l
     const { failures } = await electLeaders(
       client,
       'unclean',
-      due.filter(({ leader }) => leader === null),
+      due.filter((wait) => wait.leader === null && missingOf(wait).length === 0),
     )
     for (const failure of failures) errors.set(partitionKey(failure), failure.error)
-    for (const [leader, own] of Map.groupBy(due, ({ leader }) => leader)) {
-      if (leader === null) continue
+    const calls = due.flatMap((wait) =>
+      (wait.leader === null ? missingOf(wait) : [wait.leader]).map((brokerId) => ({ ...wait, brokerId })),
+    )
+    for (const [brokerId, own] of Map.groupBy(calls, ({ brokerId }) => brokerId)) {
       for (const batch of batchesOf(own)) {
         const partitions = batch.map(({ topic, partition, without }) => ({ topic, partition, without: [...without] }))
-        await operatorCall(client, leader, EndWaits, { partitions })
+        await operatorCall(client, brokerId, EndWaits, { partitions })
       }
     }
   } while (open.size > 0 && (await retries.wait()))

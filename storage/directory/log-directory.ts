@@ -143,6 +143,29 @@ export class LogDirectory {
     return this.#state.partitions.has(partitionDirectoryName(topic, partition))
   }
 
+  /** Whether a log that is not open has segments here, or lies wholly in the journal. */
+  holdsLog(topic: string, topicId: string, partition: number): boolean {
+    return this.#directories.holdsLog(topic, topicId, partition)
+  }
+
+  /** Whether the partition's folder is that of an earlier topic with the same name. */
+  holdsOtherTopic(topic: string, topicId: string, partition: number): boolean {
+    return this.#directories.holdsOtherTopic(topic, topicId, partition)
+  }
+
+  /** Whether the checkpoints show that a log which is not open has had records here. */
+  hasHadRecords(topic: string, partition: number): boolean {
+    // The high watermark proves nothing here: a power failure may take a segment that was never fsynced.
+    const { recoveryPoint = 0, logStartOffset = 0 } = this.#state.checkpoints.of(topic, partition)
+    return this.hasLostRecords(topic, partition) || recoveryPoint > logStartOffset
+  }
+
+  /** The log is missing and may return, so its journal entries and the note of its loss outlast the start. */
+  awaitLog(topic: string, topicId: string, partition: number): void {
+    this.#state.journal.opening(topicId, partition)
+    this.#opener.awaited.add(partitionDirectoryName(topic, partition))
+  }
+
   /** Returns null if the log is not here, or not open. */
   log(topic: string, partition: number): Log | null {
     return this.#state.log(topic, partition)
@@ -238,6 +261,13 @@ export class LogDirectory {
   /** Renames an unopened partition to …-stray, for the operator to inspect. */
   markStray(topic: string, partition: number): void {
     this.#directories.markStray(topic, partition)
+  }
+
+  /** The partition has left this broker while its log was missing. A later log of its name must inherit nothing. */
+  forgetAwaited(topic: string, partition: number): void {
+    this.forgetLostRecords(topic, partition)
+    if (!this.hasLog(topic, partition)) return
+    this.#state.attempt('renaming of a stray log', () => this.markStray(topic, partition))
   }
 
   /** After `markStray`: a partition that returns after a crash would take its old lines for proof of lost records. */

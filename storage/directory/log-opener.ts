@@ -37,6 +37,8 @@ export class LogOpener {
   #isRecoveryPointAhead = false
   /** The names of logs whose directory was set aside when they were opened. */
   readonly setAside = new Set<string>()
+  /** The names of logs that were missing at the start. */
+  readonly awaited = new Set<string>()
 
   constructor(state: DirectoryState, directories: PartitionDirectories, checkpointWriter: CheckpointWriter) {
     this.#state = state
@@ -146,7 +148,7 @@ export class LogOpener {
     }
     if (hasRecovered) this.removeLeftovers()
     if (this.#isRecoveryPointAhead) this.#checkpointWriter.writeAll(true)
-    state.checkpoints.forgetLost((name) => state.partitions.has(name))
+    state.checkpoints.forgetLost((name) => state.partitions.has(name) || this.awaited.has(name))
     // An offline log needs the journal for its next recovery.
     if (![...state.logs()].some((log) => log.isOffline)) state.journal.recovered()
   }

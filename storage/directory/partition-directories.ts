@@ -1,11 +1,12 @@
 // The partition directories of a log directory: finding them at startup, renaming them to -delete or -stray, and
 // removing the deleted ones. Source: LogManager.asyncDelete.
 
-import { DiskError } from '../../host/disk.ts'
+import { type Disk, DiskError } from '../../host/disk.ts'
 import { replaceFile } from '../checkpoint.ts'
-import { batchesOf, bytesOf } from '../durability/journal/journal-replay.ts'
+import { batchesOf, bytesOf, firstOffset } from '../durability/journal/journal-replay.ts'
 import {
   join,
+  LOG_SUFFIX,
   METADATA_LOG,
   type PartitionDirectoryName,
   parsePartitionDirectory,
@@ -67,6 +68,28 @@ export class PartitionDirectories {
       if (parsed !== null && !this.#isForeign(name)) found.push(parsed)
     }
     return found
+  }
+
+  holdsLog(topic: string, topicId: string, partition: number): boolean {
+    if (firstOffset(this.#state.journal.entriesOf(topicId, partition)) === 0) return true
+    const hasSegment = (disk: Disk, path: string) => disk.list(path).some(({ name }) => name.includes(LOG_SUFFIX))
+    return this.#test(topic, partition, hasSegment) ?? true
+  }
+
+  holdsOtherTopic(topic: string, topicId: string, partition: number): boolean {
+    return this.#test(topic, partition, (disk, path) => (readTopicId(disk, path) ?? topicId) !== topicId) ?? false
+  }
+
+  /** False without a folder. null if it cannot be read, which the opening of its log will report. */
+  #test(topic: string, partition: number, holds: (disk: Disk, path: string) => boolean): boolean | null {
+    const { environment, names, partitions } = this.#state
+    const name = partitionDirectoryName(topic, partition)
+    try {
+      return partitions.has(name) && holds(environment.host.disk, names.pathOf(name))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      return null
+    }
   }
 
   #isForeign(name: string): boolean {

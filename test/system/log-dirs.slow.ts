@@ -168,45 +168,6 @@ t.test('who led a partition is remembered while its directory is away: Kafka has
   await world.stop()
 })
 
-t.test('a disk that was replaced by an empty one: what lay there begins anew, and is led', async (t) => {
-  const world = await SimulatedBroker.start(t, TWO)
-  const client = await world.connect()
-  await client.createTopic('t', 2)
-  const places = await placesOf(client, 't')
-  const index = places.indexOf('/b')
-  await client.produce('t', batch('v'), { index })
-  await world.simulation.run(1000)
-  await world.stop()
-  world.node.host.disk.removeDirectory('/b')
-  await world.restart()
-  await world.simulation.run(1000)
-  const again = await world.connect()
-  const { errorCode, baseOffset } = await again.produce('t', batch('v'), { index })
-  t.same([errorCode, Number(baseOffset)], [ErrorCode.NONE, 0])
-})
-
-t.test('a directory that is taken out of log.dirs: what lay there begins anew in the one that is left', async (t) => {
-  const world = await SimulatedBroker.start(t, TWO)
-  const client = await world.connect()
-  await client.createTopic('t', 2)
-  const index = (await placesOf(client, 't')).indexOf('/b')
-  for (const each of [0, 1]) await client.produce('t', batch('v'), { index: each })
-  await world.stop()
-  const properties = { ...world.properties, 'log.dirs': '/a' }
-  await world.simulation.complete(Broker.start({ host: world.node.restart(), properties }))
-  await world.simulation.run(1000)
-  const again = await world.connect()
-  const { errorCode, baseOffset } = await again.produce('t', batch('v'), { index })
-  t.same([errorCode, Number(baseOffset)], [ErrorCode.NONE, 0])
-  t.equal((await again.fetch('t', 0, { index: 1 - index })).read.length, 1)
-  await world.stop()
-  await world.restart()
-  const both = await world.connect()
-  t.equal((await both.fetch('t', 0, { index })).read.length, 1)
-  t.match(world.logLines(), /ERROR a partition lies in two .* in=\/b served=\/a\/t-/, 'what was there before is kept')
-  t.ok(world.node.host.disk.list('/b').some(({ name }) => name.startsWith(`t-${index}.`) && name.endsWith('-stray')))
-})
-
 t.test('a log that the disk does not give at the start is served once it does, with all it holds', async (t) => {
   for (const reason of ['exhausted', 'denied'] as const) {
     const world = await SimulatedBroker.start(t)
@@ -362,11 +323,10 @@ t.test('the metadata log', async (t) => {
     const world = await SimulatedBroker.start(t, TWO)
     await world.stop()
     const host = world.node.restart()
-    const clusterId = world.broker.clusterId
     host.disk.rename('/a', '/copy')
     host.disk.makeDirectory('/a')
-    t.match(await refusal(world, host), /^StorageFault: \/a\/__cluster_metadata-0 is gone or empty.*: 0\)/)
-    t.equal(readMetaProperties(world.node.restart().disk, '/a')?.clusterId, clusterId)
+    t.match(await refusal(world, host), /^StorageFault: \/a\/__cluster_metadata-0 is gone or empty.*mount its disk/)
+    t.equal(readMetaProperties(world.node.restart().disk, '/a'), null)
   })
 
   t.test('on a disk that is not mounted, without automatic formatting: no start, and nothing is written', async (t) => {

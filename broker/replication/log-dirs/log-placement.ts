@@ -11,6 +11,7 @@ import { DIRECTORIES_METADATA_VERSION } from '../../metadata/features.ts'
 import { DIRECTORY, type TopicImage } from '../../metadata/image.ts'
 import { DirectoryAssignments, type SendAssignments } from './directory-assignments.ts'
 import { IncompleteReplicas } from './incomplete-replicas.ts'
+import { MissingLogs } from './missing-logs.ts'
 import type { MovableReplica } from './replica-move.ts'
 import { ReplicaMoves } from './replica-moves.ts'
 
@@ -25,6 +26,8 @@ export interface LogPlacementOptions {
   readonly isCordoned: (path: string) => boolean
   /** The rate limit of moves between log directories; Infinity: none. */
   readonly moveBytesPerSecond: () => number
+  /** Whether the metadata has been set back, and the operator has not confirmed that yet. */
+  readonly isRestored: () => boolean
   readonly metadataVersion: () => number
   readonly isControllerKafka: () => boolean
 }
@@ -41,6 +44,7 @@ export class LogPlacement {
   readonly directories: readonly LogDirectory[]
   readonly moves: ReplicaMoves
   readonly incomplete: IncompleteReplicas
+  readonly missing: MissingLogs
   readonly #options: LogPlacementOptions
   readonly #assignments: DirectoryAssignments
   /** Replicas whose log could not be opened yet, on a full disk for example; by `topicId-index`. */
@@ -62,6 +66,13 @@ export class LogPlacement {
       hasDirectories: () => options.metadataVersion() >= DIRECTORIES_METADATA_VERSION,
       isControllerKafka: options.isControllerKafka,
     })
+    this.missing = new MissingLogs({
+      ...options,
+      assign: (topicId, index, directoryId) => {
+        if (options.metadataVersion() >= DIRECTORIES_METADATA_VERSION)
+          this.#assignments.add(topicId, index, directoryId)
+      },
+    })
     const onMoved = ({ topicId, index }: MovableReplica, { directoryId }: LogDirectory): void => {
       this.#assignments.add(topicId, index, directoryId)
     }
@@ -75,12 +86,12 @@ export class LogPlacement {
 
   /** The replicas for which opening the log is worth another attempt. */
   get unopened(): readonly ReplicaId[] {
-    return [...this.#unopened.values()]
+    return [...this.#unopened.values(), ...this.missing.all.filter(({ isLossAccepted }) => isLossAccepted)]
   }
 
   isUnavailable(topicId: string, index: number): boolean {
     const key = keyOf(topicId, index)
-    return this.#unopened.has(key) || this.#offline.has(key)
+    return this.#unopened.has(key) || this.#offline.has(key) || this.missing.get(topicId, index) !== undefined
   }
 
   directoryHolding(log: Pick<Log, 'topic' | 'partition'>): LogDirectory | undefined {
@@ -104,6 +115,8 @@ export class LogPlacement {
     const key = keyOf(topic.id, index)
     if (this.#offline.has(key)) return undefined
     const directory = this.#directoryFor(topic, index)
+    if (directory !== undefined && !this.#hasStarted) this.missing.examine(topic, index, directory)
+    if (!this.missing.admits(topic, index)) return undefined
     if (directory !== undefined) {
       this.#assign(topic, index, directory)
       try {
@@ -132,12 +145,14 @@ export class LogPlacement {
 
   /** To be awaited before the broker is unfenced, when it could be elected in place of a complete replica. */
   async whenLossesReported(): Promise<void> {
-    if (this.incomplete.hasUnreported) await this.#assignments.whenAccepted(REPORT_LIMIT_MS)
+    if (this.incomplete.hasUnreported || this.missing.all.length > 0)
+      await this.#assignments.whenAccepted(REPORT_LIMIT_MS)
   }
 
   /** The broker has no such replica any more. */
   forget(topicId: string, index: number): void {
     this.incomplete.forget(topicId, index)
+    this.missing.forget(topicId, index)
     this.#offline.delete(keyOf(topicId, index))
     this.#unopened.delete(keyOf(topicId, index))
   }
@@ -192,19 +207,21 @@ export class LogPlacement {
   #directoryFor(topic: TopicImage, index: number): LogDirectory | undefined {
     const online = this.directories.filter(({ isOffline }) => !isOffline)
     const assigned = this.#assignedDirectory(topic, index)
+    const wanted = online.find(({ directoryId }) => directoryId === assigned)
     const having = online.filter((directory) => directory.hasLog(topic.name, index))
-    const found = having.find(({ directoryId }) => directoryId === assigned) ?? having[0]
+    const found = having.find((directory) => directory === wanted) ?? having[0]
     if (found !== undefined) return found
     const isAssigned = assigned !== DIRECTORY.unassigned && assigned !== DIRECTORY.migrating
-    const wanted = online.find(({ directoryId }) => directoryId === assigned)
     if (isAssigned && wanted !== undefined) return wanted
+    const former = online.find((directory) => directory.hasLostRecords(topic.name, index))
+    if (former !== undefined && assigned === DIRECTORY.lost) return former
     if (this.offlinePaths.length > 0 && (isAssigned || !this.#hasStarted)) {
       // The journals keep their entries of this log for the next start.
       if (!isAssigned) for (const { journal } of online) journal.opening(topic.id, index)
       return undefined
     }
     const withEntries = online.find(({ journal }) => journal.has(topic.id, index))
-    return withEntries ?? this.moves.preferred(topic.name, index) ?? this.#leastLoaded(online)
+    return withEntries ?? former ?? this.moves.preferred(topic.name, index) ?? this.#leastLoaded(online)
   }
 
   #leastLoaded(online: readonly LogDirectory[]): LogDirectory | undefined {

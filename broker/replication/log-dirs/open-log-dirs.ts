@@ -11,7 +11,7 @@ import { claimDirectory } from '../../../storage/directory/claimed-directory.ts'
 import { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
 import type { StorageEnvironment } from '../../../storage/environment.ts'
-import { METADATA_LOG } from '../../../storage/file-names.ts'
+import { META_PROPERTIES, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { logDirPaths } from '../../config/log-dir-path.ts'
@@ -52,6 +52,7 @@ export function openLogDirs(
     const reason = `belongs to cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wantedId}`
     throw new StorageFault(paths.join(','), `${reason}: correct or unset it`)
   }
+  if (clusterId !== null && metadataPath === paths[0]) refuseWithoutFirst(disk, paths)
   for (const path of paths) {
     try {
       const directory = open(
@@ -115,6 +116,17 @@ function refuseUnformatted(disk: Disk, path: string): void {
   }
   const advice = 'mount its disk, or start once with milena.auto.format.enable=true if the directory is new'
   throw new StorageFault(path, `is not formatted: ${advice}`)
+}
+
+/**
+ * The first directory is formatted first, so another formatted one proves that it has existed. It may have held all
+ * partitions. It is left unformatted, so that the next start finds the same.
+ */
+function refuseWithoutFirst(disk: Disk, paths: readonly string[]): void {
+  const first = paths[0]!
+  if (disk.exists(`${first}/${META_PROPERTIES}`) || paths.some((path) => disk.exists(`${path}/${METADATA_LOG}`))) return
+  const advice = 'mount its disk, restore it from a copy, or start with all directories empty'
+  throw new StorageFault(`${first}/${METADATA_LOG}`, `is gone or empty, though other directories are in use: ${advice}`)
 }
 
 function refuseWithoutMetadata(disk: Disk, online: readonly LogDirectory[], metadataPath: string): void {

@@ -5,7 +5,7 @@ import { call } from './operator-call.ts'
 
 const partition = { topic: string(), partition: int32() }
 
-/** What keeps the broker from serving the partitions that it is elected to lead. */
+/** What keeps the broker from serving the partitions that it is elected to lead, or whose logs are `missing`. */
 export const DescribeWaits = call(
   'DescribeWaits',
   {},

@@ -79,8 +79,8 @@ for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, '
 
 await t.test('the only surviving log is elected as soon as every replica has responded', async (t) => {
   const cluster = await start({}, { [WAIT]: '-1' })
-  await stop(cluster, 3)
-  cluster.wipe(2)
+  for (const id of [3, 2]) await stop(cluster, id)
+  new StoppedDisk(cluster.node(2)).write('/data/t-0/00000000000000000000.log', '')
   await cluster.startAll([2])
   await cluster.simulation.run(5000)
   t.equal((await cluster.state()).leaderId, -1)

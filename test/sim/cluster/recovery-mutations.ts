@@ -50,7 +50,7 @@ export const RECOVERY_MUTATIONS = {
   },
   'nobody waits once every replica has responded': {
     file: 'broker/controller/survivor-elections.ts',
-    original: 'partition.replicas.every(canBeAsked)',
+    original: 'replicas.every(canBeAsked)',
     broken: 'false',
     ...IN_RECOVERY_CAMPAIGN,
   },

@@ -8,10 +8,14 @@ import { delayTargetOf } from '../../../metadata/derived-topics.ts'
 import { endOf } from '../../../replication/log-ends.ts'
 import { requireOnCluster, served } from './call.ts'
 
-export const describeWaits = served(DescribeWaits, async ({ services: { replicas }, access }) => {
+export const describeWaits = served(DescribeWaits, async ({ services: { replicas, config }, access }) => {
   const isVisible = ({ topic }: { topic: string }) => access.allows('describe', 'topic', topic)
   const waits = replicas.recovery.waits().map(({ partition: { topic, index }, waitedMs, limitMs, ...wait }) => {
     return { ...wait, topic, partition: index, leftMs: Math.max(0, limitMs - waitedMs) }
+  })
+  const missing = replicas.placement.missing.all.map(({ topic, index: partition }) => {
+    const leftMs = Number.POSITIVE_INFINITY
+    return { topic, partition, reason: 'missing', awaited: [config.nodeId], leftMs, knownEndOffset: 0 }
   })
   const damage = [...replicas.partitions()].flatMap(({ topic, index, isLeader, log }) => {
     const found = isLeader ? log.damage : []
@@ -26,7 +30,7 @@ export const describeWaits = served(DescribeWaits, async ({ services: { replicas
       canTrim,
     }
   })
-  return { waits: waits.filter(isVisible), damage: damage.filter(isVisible) }
+  return { waits: [...waits, ...missing].filter(isVisible), damage: damage.filter(isVisible) }
 })
 
 export const describeReplicas = served(DescribeReplicas, async ({ services, access }, { partitions }) => ({
@@ -44,7 +48,8 @@ export const describeReplicas = served(DescribeReplicas, async ({ services, acce
   }),
 }))
 
-export const endWaits = served(EndWaits, async ({ services: { replicas }, access, audited }, { partitions }) => {
+export const endWaits = served(EndWaits, async ({ services, access, audited }, { partitions }) => {
+  const { replicas, config } = services
   requireOnCluster(access, 'alter')
   const accepted = new Map(
     partitions.map(({ topic, partition, without }) => [replicas.partition(topic, partition), without]),
@@ -54,10 +59,16 @@ export const endWaits = served(EndWaits, async ({ services: { replicas }, access
       const without = accepted.get(partition)
       return reason !== 'copying' && without !== undefined && awaited.every((id) => without.includes(id))
     })
+  const findMissing = () =>
+    partitions.flatMap(({ topic, partition, without }) => {
+      const log = replicas.placement.missing.get(access.image.topics.byName(topic)?.id ?? '', partition)
+      return log !== undefined && without.includes(config.nodeId) ? log : []
+    })
   const resources = partitions.map(({ topic, partition, without }) => ({ topic, partition, without: without.join() }))
   // The waits are looked up after the audit record is written, because they may change meanwhile.
   await audited(resources, () => {
     for (const { partition } of findDue()) replicas.recovery.endWait(partition)
+    replicas.acceptLosses(findMissing())
   })
   return {}
 })
