@@ -1,5 +1,8 @@
 // What an operator can ask about a cluster's restore points, as JSON. Times are in epoch milliseconds.
 
+/** The cluster has this config while a restore awaits its confirmation. */
+export const UNCONFIRMED_CONFIG = 'milena.remote.unconfirmed'
+
 export interface PointSummary {
   readonly id: string
   readonly timeMs: number
@@ -75,6 +78,24 @@ export interface PendingDeletions {
   /** The topics that were restored, and have been deleted since. */
   readonly deletedTopics: readonly string[]
   readonly points: readonly PointSummary[]
+  /** Present if the metadata was set back, or a bucket was adopted. */
+  readonly setBack?: SetBackDeletions
+}
+
+export interface SetBackDeletions {
+  readonly hasBucket: boolean
+  readonly compactedTopics: readonly string[]
+  /** They would lose the records below their source's start. */
+  readonly mirroredTopics: readonly string[]
+  /** The bucket has records of them, but their settings turn tiering or backups off. */
+  readonly unsavedTopics: readonly string[]
+  /** The catalog or the bucket has these, and the metadata does not. Only a restore point knows their names. */
+  readonly unknownTopics: readonly {
+    readonly id: string
+    readonly name: string | null
+    readonly hasDataKey: boolean
+    readonly isInBucket: boolean
+  }[]
 }
 
 export interface BackupRequest {

@@ -1,18 +1,28 @@
 // Starts tiered storage and a restore from its bucket. Only a broker with remote.log.storage.system.enable loads them.
 
+import type { Host } from '../../host/host.ts'
 import { StoreError } from '../../host/object-store.ts'
+import { every } from '../../host/scheduling/every.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
-import { REHEARSAL, RestoreError, restoreProgress, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import {
+  isUnconfirmed,
+  REHEARSAL,
+  RestoreError,
+  restoreProgress,
+  unconfirmedRestore,
+} from '../metadata/restore-progress.ts'
 import type { Restore, Restored } from '../tiering/restore/restore.ts'
 import type { Tiering } from '../tiering/tiering.ts'
 import { type CatalogAndKeys, type Replication, startReplicas } from './replication.ts'
 import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
+
+const REMINDER_MS = 3_600_000
 
 type Loaded = typeof import('../tiering/tiering.ts') & typeof import('../tiering/restore/restore.ts')
 let loaded: Loaded | null = null
@@ -31,12 +41,24 @@ export async function startTiering(
   { replicas, calls }: Replication,
   { catalog }: CatalogAndKeys,
 ): Promise<Tiering | null> {
+  shutdownHooks.push(remindOfConfirmation(hostOf('tiering'), metadata))
   if (!config.get('remote.log.storage.system.enable')) return null
   const { Tiering } = await loadTiering()
   const tiering = new Tiering({ host: hostOf('tiering'), config, metadata, catalog, calls, clusterId, replicas })
   shutdownHooks.push(() => tiering.stop())
   replicas.tiers = tiering
   return tiering
+}
+
+/** Metadata that was set back is a restore too, so this does not depend on a bucket. Returns what stops it. */
+function remindOfConfirmation({ logger, timers }: Host, metadata: ControlPlane['metadata']): () => void {
+  const remind = (): void => {
+    if (!isUnconfirmed(metadata.image.configs)) return
+    logger.warn('restore: retention and other deletions are on hold until you run milena backups confirm')
+  }
+  remind()
+  const reminders = every(timers, REMINDER_MS, remind)
+  return () => reminders.cancel()
 }
 
 const wantsRestore = (config: NodeSetup['config']): boolean =>

@@ -7,12 +7,12 @@
 
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
-import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
+import { AUDIT_TOPIC, CATALOG_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { automaticMoves, notesIn } from '../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
-import { unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { isSetBack, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { auditLogConfig } from './audit-log-config.ts'
 import {
   type BrokerConfigName,
@@ -51,6 +51,7 @@ export class BrokerConfig {
   #defaultLogConfig: LogConfig | undefined
   #dynamicValues: ReadonlyMap<string, string> | undefined
   readonly #logConfigListeners: LogConfigListener[] = []
+  #isAdopting = false
 
   /** `properties` have passed checkProperties. */
   constructor(properties: Properties = {}) {
@@ -195,7 +196,7 @@ export class BrokerConfig {
   /** The settings of a topic's logs. The object stays the same until a change. */
   logConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
-    if (own.size === 0 && topic !== AUDIT_TOPIC) {
+    if (own.size === 0 && topic !== AUDIT_TOPIC && !this.#isAdopting) {
       this.#defaultLogConfig ??= this.#logConfigOf(own)
       return this.#defaultLogConfig
     }
@@ -203,6 +204,10 @@ export class BrokerConfig {
     if (config === undefined) {
       config = this.confirmedLogConfigFor(topic)
       if (this.awaitsConfirmation(topic)) config = { ...config, retentionMs: -1, retentionBytes: -1 }
+      if (this.hasOldSettings(topic)) {
+        // The internal topics have always had their cleanup policy. No ISR of old metadata can be trusted.
+        config = { ...config, isCompactionHeld: !isInternalTopic(topic), uncleanLeaderElectionEnable: false }
+      }
       this.#logConfigs.set(topic, config)
     }
     return config
@@ -210,10 +215,35 @@ export class BrokerConfig {
 
   /** The topic comes from a restore that is not confirmed, so the broker deletes none of its records by itself. */
   awaitsConfirmation(topic: string): boolean {
+    if (this.#isAdopting) return true
     return unconfirmedRestore(this.#configs) !== null && notesIn(this.topicConfigs(topic)).isRestored === true
   }
 
-  /** As `logConfigFor`, but with the retention that an unconfirmed restore turns off. */
+  /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */
+  get isSetBack(): boolean {
+    return this.#isAdopting || isSetBack(this.#configs)
+  }
+
+  /** The topic's records may have been written under later settings than the metadata has. */
+  hasOldSettings(topic: string): boolean {
+    return this.isSetBack && this.awaitsConfirmation(topic)
+  }
+
+  onSetBackConfirmed(listener: () => void): void {
+    let wasSetBack = this.isSetBack
+    this.onLogConfigChange(() => {
+      if (wasSetBack && !this.isSetBack) listener()
+      wasSetBack = this.isSetBack
+    })
+  }
+
+  /** While this is on, the node acts as after a set-back, whatever the metadata says. */
+  setAdopting(isAdopting: boolean): void {
+    this.#isAdopting = isAdopting
+    this.#changeBroker()
+  }
+
+  /** As `logConfigFor`, but with all that an unconfirmed restore turns off. */
   confirmedLogConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
     const valuesOf = (name: string) => this.topicValues(this.topicConfigs(name))

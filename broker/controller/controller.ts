@@ -52,6 +52,7 @@ import { allocateProducerIds } from './producer-ids.ts'
 import type { Quorum } from './quorum.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './quorum-requests.ts'
 import { listReassignments } from './reassignments.ts'
+import { holdForBucket } from './restore-hold.ts'
 import { alterScramCredentials, bootstrapUserRecords } from './scram.ts'
 import { Sessions } from './sessions.ts'
 import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
@@ -77,7 +78,10 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   CreatePartitions: createPartitions,
   AlterConfigs: alterConfigsForUser,
   IncrementalAlterConfigs: (state, request) =>
-    noteDataKey(state, request) ?? changeLinks(state, request) ?? incrementalAlterConfigsForUser(state, request),
+    noteDataKey(state, request) ??
+    changeLinks(state, request) ??
+    holdForBucket(state, request) ??
+    incrementalAlterConfigsForUser(state, request),
   BrokerRegistration: registerBroker,
   BrokerHeartbeat: brokerHeartbeat,
   AllocateProducerIds: allocateProducerIds,

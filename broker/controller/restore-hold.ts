@@ -1,20 +1,47 @@
 // Puts a cluster into the state of an unconfirmed restore, in which it deletes nothing that it has inherited.
 
+import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { REHEARSAL, SET_BACK, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { REHEARSAL, SET_BACK, setBackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
-import { recordMaker } from './decision.ts'
+import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 
 /**
  * For metadata that was set back. No broker may act on that metadata before it has all of these records. The marker of
  * an earlier restore is replaced, because it does not cover the restore points that were taken after it.
  */
-export function holdDeletions(image: MetadataImage): MetadataRecord[] {
+export function holdDeletions(image: MetadataImage, value = SET_BACK): MetadataRecord[] {
   const notes = new NotesEdit(image)
-  for (const { name } of image.topics.values()) notes.set(RESOURCE.topic, name, { isRestored: true })
+  // A topic may have got its data key after this metadata, so the lack of a note proves nothing.
+  for (const { name } of image.topics.values())
+    notes.set(RESOURCE.topic, name, { isRestored: true, areKeysNoted: undefined })
+  return [...notes.records(), ...stateRecords(image, value)]
+}
+
+/**
+ * Serves the keeper of the bucket (tiering/holds.ts), and returns null for any other request. A bare marker only limits
+ * a hold that exists, so a request that arrives after the confirmation changes nothing.
+ */
+export function holdForBucket(
+  { image, principal }: ControllerState,
+  { resources, validateOnly }: RequestOf<'IncrementalAlterConfigs'>,
+): Decision<ResponseInputOf<'IncrementalAlterConfigs'>> | null {
+  const [config, ...others] = resources.flatMap(({ configs }) => configs)
+  if (principal !== BROKER_PRINCIPAL || config?.name !== UNCONFIRMED || others.length > 0 || validateOnly) return null
+  const { value } = config
+  if (!value || resources.some(({ resourceType }) => resourceType !== RESOURCE.broker)) return null
+  const limit = () => (unconfirmedRestore(image.configs) === SET_BACK ? stateRecords(image, setBackUpTo(value)) : [])
+  const records = value.startsWith(SET_BACK) ? holdDeletions(image, value) : limit()
+  const responses = resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...NO_ERROR }))
+  return { records, response: { throttleTimeMs: 0, responses }, divisible: true }
+}
+
+function stateRecords(image: MetadataImage, value: string): MetadataRecord[] {
   const present = unconfirmedRestore(image.configs)
-  if (present === REHEARSAL || present === SET_BACK) return notes.records()
-  const config = { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value: SET_BACK }
-  return [recordMaker(image)('ConfigRecord', config), ...notes.records()]
+  if (present === REHEARSAL || present === value) return []
+  return [
+    recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value }),
+  ]
 }

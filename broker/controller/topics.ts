@@ -9,6 +9,7 @@ import { isInternalTopic, METADATA_TOPIC } from '../../protocol/internal-topics.
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { JOURNAL_NAME } from '../../storage/durability/journal/journal-layout.ts'
 import { describeTopicValues } from '../config/describe.ts'
+import { topicNotes } from '../metadata/controller-notes.ts'
 import { DELAY_ENABLE, enablesDelay, inletName } from '../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
 import { linkConfigs, linkIn } from '../metadata/mirrored-topics.ts'
@@ -302,6 +303,8 @@ function addPartitions(
       ? placeReplicas(image, count, factor, state.random(Math.max(1, image.brokers.size)))
       : topic.assignments.map((assignment) => assignment.brokerIds)
   if ('errorCode' in replicas) return replicas
+  // These partitions may have existed before a restore. Their manifests and share states would fence a lower epoch.
+  const restoredEpoch = topicNotes(image.configs, existing.name).isRestored ? first!.leaderEpoch : 0
   const records: MetadataRecord[] = []
   for (const [index, nodes] of replicas.entries()) {
     const invalid = topic.assignments === null ? null : assignmentError(image, nodes, factor)
@@ -309,8 +312,8 @@ function addPartitions(
     if (!nodes.some((id) => isActive(image.brokers.get(id)))) {
       return allFenced(before + index)
     }
-    records.push(newPartition(state, existing.id, before + index, nodes, firstEpoch))
-    if (inletId !== undefined) records.push(newPartition(state, inletId, before + index, nodes))
+    records.push(newPartition(state, existing.id, before + index, nodes, Math.max(firstEpoch ?? 0, restoredEpoch)))
+    if (inletId !== undefined) records.push(newPartition(state, inletId, before + index, nodes, restoredEpoch))
   }
   if (!state.mutations.admit(records.length)) return QUOTA_EXCEEDED
   return records

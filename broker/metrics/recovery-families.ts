@@ -2,16 +2,20 @@
 
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import type { SetAsideRecords } from '../../storage/set-aside/set-aside.ts'
+import { isUnconfirmed } from '../metadata/restore-progress.ts'
 import type { MetricSources } from './sources.ts'
 
 const WAIT_REASONS = ['absent', 'unreadable', 'copying'] as const
 
-export function recoveryFamilies({ replicas }: MetricSources): Family[] {
+export function recoveryFamilies({ replicas, metadata }: MetricSources): Family[] {
   const setAside = (name: string, help: string, amountOf: (entry: SetAsideRecords) => number) =>
     single(name, 'gauge', help, () =>
       replicas.directories.flatMap((one) => one.setAside.list()).reduce((sum, entry) => sum + amountOf(entry), 0),
     )
   return [
+    single('milena_remote_restore_unconfirmed', 'gauge', '1 while a restore awaits milena backups confirm.', () =>
+      Number(isUnconfirmed(metadata.image.configs)),
+    ),
     family(
       'milena_recovery_waiting_partitions',
       'gauge',

@@ -64,8 +64,5 @@ export function tieringFamilies(tiering: TieringStatus | null): Family[] {
       'The age that a healthy cluster with these settings stays below. Every node has it while a topic is to be saved.',
       () => inSeconds(tiering.backups?.expectedAgeMs ?? null),
     ),
-    single('milena_remote_restore_unconfirmed', 'gauge', '1 while a restore awaits milena backups confirm.', () =>
-      Number(tiering.backups?.restore === 'unconfirmed'),
-    ),
   ]
 }

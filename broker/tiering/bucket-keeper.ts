@@ -6,11 +6,13 @@
 // A keeper reads the points after its first renewal. So the second renewal proves that every later keeper, and every
 // restore, will find this point. A cluster without backups that has never had a tiered topic leaves the bucket alone.
 
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
+import { holdForAdoption, limitInherited } from './holds.ts'
 import { CLAIM_KEY, CLAIMS, NotOwner, renewalMs } from './ownership.ts'
 import { announce, takeCut } from './points/cluster-cut.ts'
 import { compose } from './points/compose.ts'
@@ -35,6 +37,7 @@ export class BucketKeeper {
   lacking: readonly string[] = []
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
+  readonly #client: KafkaClient
   readonly #collector: Collector
   readonly #task: LeaderTask
   readonly #creation: Task
@@ -53,10 +56,17 @@ export class BucketKeeper {
   #cutAtMs = Number.NEGATIVE_INFINITY
   #cutDurationMs = 0
 
-  constructor(context: TieringContext, snapshots: SnapshotStore, onFailed: (error: unknown) => void) {
+  /** `client` acts as the broker. */
+  constructor(
+    context: TieringContext,
+    snapshots: SnapshotStore,
+    client: KafkaClient,
+    onFailed: (error: unknown) => void,
+  ) {
     const { host, config, catalog } = context
     this.#context = context
     this.#snapshots = snapshots
+    this.#client = client
     this.#collector = new Collector(context)
     // A restore takes a cluster whose marker is not renewed for dead.
     const retry = { firstMs: config.get('remote.log.manager.task.retry.backoff.ms'), maxMs: renewalMs(config) }
@@ -144,6 +154,8 @@ export class BucketKeeper {
     const intervalMs = intervalOf(config, isBackup)
     const dueInMs = () => Math.ceil(this.#cutAtMs + intervalMs - host.clock.monotonic())
     if (requests !== null || !writer.isSettled || dueInMs() <= 0) {
+      // A controller of 0.4 refuses this, which only keeps more points.
+      await limitInherited(this.#context, this.#client, writer.points).catch((error) => this.#task.report(error))
       await this.#save(writer, isBackup, requests !== null)
       requests?.resolve(writer.points.at(-1)!)
       this.#hasDeletionsLeft = true
@@ -227,7 +239,8 @@ export class BucketKeeper {
   }
 
   async #renew(): Promise<void> {
-    const { previous, marker } = await this.#context.ownership.renew()
+    const hold = (adopted: string) => holdForAdoption(this.#context, this.#client, adopted)
+    const { previous, marker } = await this.#context.ownership.renew(hold)
     if (previous !== this.#marker) this.#term = null
     this.#marker = marker
     this.#renewedAtMs = this.#context.host.clock.monotonic()

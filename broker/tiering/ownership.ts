@@ -87,9 +87,11 @@ export class Ownership {
 
   /**
    * Writes the next marker, and resolves if this cluster was the only owner after the call had begun. For the catalog's
-   * leader alone. Rejects as `verify`.
+   * leader alone. Rejects as `verify`, or as `beforeAdoption`, which runs before anything is written.
    */
-  async renew(): Promise<{ previous: string | null; marker: string }> {
+  async renew(
+    beforeAdoption?: (marker: string) => Promise<void>,
+  ): Promise<{ previous: string | null; marker: string }> {
     const { host, config, catalog, store, clusterId, adopted } = this.#options
     await catalog.sync()
     const entry = catalog.get(CLAIMS, CLAIM_KEY)
@@ -97,6 +99,7 @@ export class Ownership {
     const isAdopted = adopted !== null && markers.at(-1) === adopted && entry?.value.confirmed !== adopted
     const claim = isAdopted ? { ...NO_CLAIM, confirmed: adopted } : (entry?.value ?? NO_CLAIM)
     check(claim, markers)
+    if (isAdopted) await beforeAdoption?.(adopted)
     for (const prefix of claim.confirmed === null ? [TOPICS_PREFIX, COPIES_PREFIX, keyOf('')] : []) {
       if ((await store.list(prefix, '')).objects.length === 0) continue
       throw new NotOwner(`the bucket has records of another cluster under ${prefix}; restore it, or use another prefix`)
@@ -181,7 +184,7 @@ function problemOf({ confirmed, next }: Claim, markers: readonly string[]): stri
   if (foreign !== undefined) {
     const cure =
       'use another prefix, or if that cluster is gone for good, restore it from the bucket, or set ' +
-      `milena.remote.adopt=${markers.at(-1)}, which deletes the records that this cluster does not know`
+      `milena.remote.adopt=${markers.at(-1)}; milena backups confirm then deletes what this cluster does not know`
     return `another cluster uses the bucket, and has written ${OWNER_PREFIX}${foreign}; ${cure}`
   }
   if (confirmed === null || markers.includes(confirmed) || (next !== null && markers.includes(next))) return null

@@ -1,7 +1,5 @@
 // What tiered storage on one broker shows to metrics and tools.
 
-import type { BackupStatus } from '../../protocol/backups.ts'
-
 export const WORK_KINDS = ['leading', 'uploading', 'retention', 'reading', 'maintenance'] as const
 export type WorkKind = (typeof WORK_KINDS)[number]
 
@@ -32,5 +30,5 @@ export interface TieringStatus {
   /** The age of the last complete restore point; null unless this node writes them. */
   readonly snapshotAgeMs: number | null
   /** null until the broker serves. */
-  readonly backups: { readonly expectedAgeMs: number | null; readonly restore: BackupStatus['restore'] } | null
+  readonly backups: { readonly expectedAgeMs: number | null } | null
 }

@@ -248,7 +248,8 @@ export class TieredLeader {
     await tier.whenCurrent()
     if (this.#claimedEpoch !== partition.leaderEpoch || this.manifest === undefined) await this.#claim()
     const values = this.#values
-    if (!partition.log.config.isTiered && values['remote.log.delete.on.disable']) await this.#writer.disable()
+    const isDisabled = !partition.log.config.isTiered && values['remote.log.delete.on.disable']
+    if (isDisabled && !config.hasOldSettings(partition.topic)) await this.#writer.disable()
     if (this.#task.isStopped) return null
     if (this.manifest === undefined) {
       if (partition.log.config.isTiered) return 0

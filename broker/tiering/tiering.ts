@@ -17,15 +17,16 @@ import { every } from '../../host/scheduling/every.ts'
 import { queueMicrotask } from '../../host/scheduling/microtask.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { sharedRuns } from '../../host/scheduling/shared-runs.ts'
+import type { Task } from '../../host/scheduling/task.ts'
 import { BucketReader } from '../../storage/remote/bucket-reader.ts'
 import { partitionKey } from '../../storage/remote/manifest.ts'
 import type { PartitionImage } from '../metadata/image.ts'
-import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { TierGate } from '../replication/tier-gate.ts'
 import { BucketKeeper } from './bucket-keeper.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
+import { holdUntilAdopted } from './holds.ts'
 import { openStore } from './open-store.ts'
 import { Backups } from './operations/backups.ts'
 import { Ownership } from './ownership.ts'
@@ -41,7 +42,6 @@ const PARALLEL_CLAIMS = 16
 /** Heads and pages are kept in memory, so remote.log.index.file.cache.total.size.bytes counts only up to this. */
 const MAX_HEAD_CACHE_SIZE = 32 * 1024 * 1024
 const TRIM_MS = 30_000
-const REMINDER_MS = 3_600_000
 /** The leaderRecoveryState after an unclean election. */
 const RECOVERING = 1
 
@@ -64,6 +64,7 @@ export class Tiering implements TierGate, TieringStatus {
   readonly #leaders = new Map<Partition, TieredLeader>()
   readonly #log: RateLimitedLog
   readonly #trimming: Timer
+  readonly #adoption: Task | null
   readonly #requests = new AbortController()
   #isStopped = false
 
@@ -87,6 +88,8 @@ export class Tiering implements TierGate, TieringStatus {
       claims: new Semaphore(PARALLEL_CLAIMS),
     }
     this.#replicas = replicas
+    const adopts = config.get('milena.remote.adopt') !== null && !config.get('milena.remote.read.only')
+    this.#adoption = adopts ? holdUntilAdopted(this.#context) : null
     this.#log = new RateLimitedLog(host.logger, host.timers)
     this.#trimming = every(host.timers, TRIM_MS, () => reader.trim())
     // A partition whose tiering is off may still have a manifest, of which this node learns late.
@@ -100,29 +103,19 @@ export class Tiering implements TierGate, TieringStatus {
   /** Takes part in cuts from now on, and keeps the bucket whenever this node leads the catalog. */
   keepBucket(coordinators: Coordinators, client: KafkaClient, master: KeyWrapper): void {
     const context = this.#context
-    const { host, config, metadata, store } = context
+    const { host, config, store } = context
     const snapshots = new SnapshotStore(host, store, master)
     if (config.get('milena.remote.read.only')) {
-      this.backups = new Backups(context, snapshots, client, null)
+      this.backups = new Backups(context, snapshots, null)
       host.logger.warn('restore: this is a rehearsal, and nothing that clients write here is saved in the bucket')
       return
     }
     const parts = { context, coordinators, replicas: this.#replicas, tieredLeaders: this.#leaders }
     const endCut = serveCuts({ ...parts, copier: new Copier(context) })
-    this.#keeper = new BucketKeeper(context, snapshots, (error) => this.#onFailed('maintenance', error, {}))
-    this.backups = new Backups(context, snapshots, client, this.#keeper)
-    const remind = (): void => {
-      if (unconfirmedRestore(metadata.image.configs) === null) return
-      host.logger.warn(
-        'restore: retention and deletions in the bucket are on hold until you run milena backups confirm',
-      )
-    }
-    remind()
-    const reminders = every(host.timers, REMINDER_MS, remind)
-    this.#requests.signal.addEventListener('abort', () => {
-      endCut()
-      reminders.cancel()
-    })
+    this.#keeper = new BucketKeeper(context, snapshots, client, (error) => this.#onFailed('maintenance', error, {}))
+    this.backups = new Backups(context, snapshots, this.#keeper)
+    this.#adoption?.wake()
+    this.#requests.signal.addEventListener('abort', () => endCut())
   }
 
   /** null until the broker serves, and in a rehearsal. */
@@ -168,6 +161,7 @@ export class Tiering implements TierGate, TieringStatus {
   stop(): void {
     this.#isStopped = true
     this.#trimming.cancel()
+    this.#adoption?.stop()
     this.#keeper?.stop()
     this.#requests.abort()
     for (const leader of this.#leaders.values()) leader.stop()

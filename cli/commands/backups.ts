@@ -5,11 +5,12 @@ import { callBackups } from '../../client/admin/backups.ts'
 import { isPointName, type VerifyStep } from '../../protocol/backups.ts'
 import type { Context } from '../context.ts'
 import { ExitCode } from '../failure.ts'
-import { destructive, examples } from '../options.ts'
+import { examples } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { countOf, sizeText } from '../output/units.ts'
-import { printPending, printPoint, printPoints, progressBar } from './backups/show.ts'
+import { printPoint, printPoints, progressBar } from './backups/show.ts'
 import { type Source, type SourceOptions, sourceOf } from './backups/source.ts'
+import { registerConfirm } from './confirm-restore.ts'
 
 const POINT = [
   '[point]',
@@ -63,9 +64,7 @@ export function register(backups: Command, context: Context): void {
       if (point.completeMs !== point.timeMs) context.exitCode = ExitCode.FAILED
     })
 
-  examples(destructive(backups.command('confirm')), 'milena backups confirm --dry-run')
-    .description('Show what a restored cluster would delete, and let its retention and deletions begin')
-    .action(() => confirm(context))
+  registerConfirm(backups, context)
 }
 
 async function verify(context: Context, source: Source, name: string | null): Promise<void> {
@@ -87,18 +86,4 @@ async function verify(context: Context, source: Source, name: string | null): Pr
     output.line(`Restore point ${point} ${verdict}; ${sizeText(size)} were checked.`)
   })
   if (faults.length > 0) context.exitCode = ExitCode.FAILED
-}
-
-async function confirm(context: Context): Promise<void> {
-  const { output, isDryRun } = context
-  const client = await context.kafka()
-  const pending = await callBackups(client, 'pending')
-  if (pending === null) return output.result({ is_confirmed: true }, 'No restore awaits a confirmation.')
-  if (!output.isJson) printPending(output, pending)
-  await context.confirm('Is the old cluster gone for good, and may this one delete that?')
-  if (!isDryRun) await callBackups(client, 'confirm')
-  output.result(
-    snakeCase({ ...pending, isConfirmed: !isDryRun }),
-    isDryRun ? 'Nothing was changed.' : 'Confirmed the restore.',
-  )
 }

@@ -1,12 +1,15 @@
 // Examines what the metadata does not show: elected replicas that wait, damage, set-aside records, a lagging clock,
-// mirrors and schemas.
+// an unconfirmed restore, mirrors and schemas.
 
+import { UNCONFIRMED_RESTORE } from '../../client/admin/backup-review.ts'
+import { callBackups } from '../../client/admin/backups.ts'
 import { confirmClock } from '../../client/admin/clock.ts'
 import { describeConfigs } from '../../client/admin/configs.ts'
 import { operatorCall } from '../../client/admin/operator-call.ts'
 import { listSetAside } from '../../client/admin/set-aside.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionKey, type TopicPartition } from '../../client/partitions.ts'
+import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import { DescribeWaits } from '../../protocol/messages/cluster/recovery-calls.ts'
 import type { Finding } from './finding.ts'
@@ -30,6 +33,7 @@ export async function examineRecovery(client: KafkaClient, brokerIds: readonly n
   )
   const [first] = brokerIds
   if (first !== undefined) {
+    findings.push(...(await attempt('backups', () => examineRestore(client))))
     findings.push(...(await attempt('mirrors', () => examineMirrors(client, first, fault))))
     findings.push(...(await attempt('schemas', () => examineSchemas(client, first))))
   }
@@ -71,6 +75,13 @@ async function examineBroker(client: KafkaClient, id: number, fault: typeof prob
     findings.push(fault('partitions', 'damaged-log', message, cure))
   }
   return [...findings, ...(await examineSetAside(client, id)), ...(await examineClock(client, id))]
+}
+
+async function examineRestore(client: KafkaClient): Promise<Finding[]> {
+  const configs = await describeConfigs(client, { type: 'broker', name: '' }, { keys: [UNCONFIRMED_CONFIG] })
+  if (!configs.some(({ name }) => name === UNCONFIRMED_CONFIG)) return []
+  const isRehearsal = (await callBackups(client, 'status'))?.restore === 'rehearsal'
+  return isRehearsal ? [] : [{ subject: 'backups', ...UNCONFIRMED_RESTORE }]
 }
 
 async function examineClock(client: KafkaClient, id: number): Promise<Finding[]> {

@@ -25,6 +25,14 @@ const risk = (status: BackupRisk['status'], cause: BackupRisk['cause'], message:
   cure,
 })
 
+/** A cluster without a bucket has this risk too, after its metadata was set back. */
+export const UNCONFIRMED_RESTORE = risk(
+  'warning',
+  'unconfirmed-restore',
+  'the restore is not confirmed, so retention is off for the restored topics',
+  'Check the restored data and settings, and run milena backups confirm.',
+)
+
 /** `backup` is null without a bucket. `isOn` is a broker's milena.backup.enable. The most severe risks come first. */
 export function* backupRisks(
   backup: BackupStatus | null,
@@ -71,10 +79,7 @@ function* risksOfBucket(backup: BackupStatus): Generator<BackupRisk> {
       'Run milena backups take, which names what it cannot save.',
     )
   }
-  if (backup.restore === 'unconfirmed') {
-    const message = 'the restore is not confirmed, so retention is off for the restored topics'
-    yield risk('warning', 'unconfirmed-restore', message, 'Check the restored data, and run milena backups confirm.')
-  }
+  if (backup.restore === 'unconfirmed') yield UNCONFIRMED_RESTORE
   if (unsavedTopicCount > 0) {
     const names = unsavedTopics.length === 0 ? '' : `: ${listOf(unsavedTopics, unsavedTopicCount)}`
     const message = `a restore lacks the records of ${countOf(unsavedTopicCount, 'topic')}${names}`

@@ -147,7 +147,7 @@ export class SchemasTopic {
 
   /** Whether retention may delete schemas. */
   get losesRecords(): boolean {
-    const { cleanupPolicy, retentionMs, retentionBytes } = this.#services.config.logConfigFor(this.name)
+    const { cleanupPolicy, retentionMs, retentionBytes } = this.#services.config.confirmedLogConfigFor(this.name)
     return cleanupPolicy.includes('delete') && (retentionMs >= 0 || retentionBytes >= 0)
   }
 

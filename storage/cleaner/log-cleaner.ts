@@ -242,4 +242,4 @@ export class LogCleaner {
 }
 
 /** cleanup.policy may change while a log is being cleaned. */
-const isCompacted = ({ config }: Log): boolean => config.cleanupPolicy.includes('compact')
+const isCompacted = ({ config }: Log): boolean => config.cleanupPolicy.includes('compact') && !config.isCompactionHeld

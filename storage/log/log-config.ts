@@ -20,6 +20,8 @@ export interface LogConfig {
   /** The topic's milena.flush.on.acks.all. */
   readonly flushOnAcksAll: boolean
   readonly indexIntervalBytes: number
+  /** The cleaner leaves the log alone, whatever `cleanupPolicy` says. */
+  readonly isCompactionHeld: boolean
   /** What the config asks for. A topic that has keys is encrypted without it: see Log.cipher. */
   readonly isEncrypted: boolean
   /** The topic's remote.storage.enable. */
@@ -95,6 +97,7 @@ export const defaultLogConfig: LogConfig = {
   flushMs: UNLIMITED,
   flushOnAcksAll: true,
   indexIntervalBytes: 4096,
+  isCompactionHeld: false,
   isEncrypted: false,
   isTiered: false,
   keyRotationMs: 7_776_000_000,

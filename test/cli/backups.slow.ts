@@ -110,3 +110,21 @@ t.test('a dry run shows what a restored cluster would delete, and confirms nothi
   t.match(await milena('backups confirm --json', broker), /^0 \{.*"expired_count": ?2.*"is_confirmed": ?true/s)
   t.equal(await milena('backups confirm', broker), '0 No restore awaits a confirmation.\n')
 })
+
+t.test('the hold of an adoption is shown and confirmed, also once the node has no bucket', async (t) => {
+  const own = { 'log.dirs': join(cwd, 'adopter'), 'milena.encryption.key.file': BACKUP['milena.encryption.key.file'] }
+  const marker = readdirSync(join(bucket, 'v1/owner')).sort().at(-1)
+  {
+    await using plain = await start(own)
+    await milena('topics create table --config cleanup.policy=compact', plain)
+  }
+  {
+    await using adopter = await start({ ...BACKUP, ...own, 'milena.remote.adopt': marker })
+    await milena('backups take', adopter)
+    t.match(await milena('backups confirm --dry-run', adopter), /^0 .*records of these unknown topics: .*orders \(/s)
+  }
+  await using broker = await start(own)
+  t.match(await milena('doctor', broker), /^WARNING +backups: the restore is not confirmed/m)
+  t.match(await milena('backups confirm', broker), /^0 .*each key in: table\..*Confirmed the restore/s)
+  t.notMatch(await milena('doctor', broker), /not confirmed/)
+})

@@ -26,18 +26,12 @@ import { Dispatch } from '../dispatch.ts'
 import { servedVersions } from '../handlers/handler.ts'
 import { handlers, privateHandlers } from '../handlers/table.ts'
 import type { Services } from '../services.ts'
+import { BROKER } from './broker-requester.ts'
 import { CallerClient } from './caller-client.ts'
 import { dispatchInProcess } from './in-process.ts'
 import { mayArriveLate } from './late-arrival.ts'
 
-/** The broker as a caller. ACLs do not restrict it. */
-export const BROKER: Requester = {
-  principal: BROKER_PRINCIPAL,
-  clientHost: '127.0.0.1',
-  clientPort: 0,
-  listener: 'INTERNAL',
-  clientId: 'milena',
-}
+export { BROKER }
 
 const forwarded = { principal: string(), host: string(), port: int32(), listener: string(), frame: bytes() }
 const ForwardRequest = privateCall('ForwardRequest', versions(0, 0, { flexible: 0 }), forwarded, {

@@ -151,7 +151,7 @@ export const remoteStorageConfigs = {
   }),
   'milena.remote.adopt': string(null, {
     nonEmpty: true,
-    doc: 'Takes a bucket over from a cluster that is gone, by the name of its last marker, and deletes its records.',
+    doc: 'Takes a bucket over from a cluster that is gone, by the name of its last marker. This counts as a restore.',
   }),
   'milena.remote.damage.wait.ms': long(86_400_000, {
     min: -1,

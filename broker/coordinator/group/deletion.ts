@@ -112,12 +112,25 @@ export function deleteOffsetsOfTopics(machine: GroupMachine, topics: readonly st
   return { records, inPieces: true, refused: () => {} }
 }
 
+/** These topics are new. An offset that a set-back has kept would pass for theirs unless it has a topic id. */
+export function deleteOffsetsWithoutId({ offsets }: GroupMachine, topics: readonly string[]): GroupOutcome {
+  const names = new Set(topics)
+  const records = [...offsets.groupsWith(names)].flatMap((groupId) =>
+    offsets
+      .partitionsOf(groupId, names)
+      .filter(({ topic, partition }) => offsets.get(groupId, topic, partition)?.topicId === ZERO_UUID)
+      .map(({ topic, partition }) => offsetTombstone(groupId, topic, partition)),
+  )
+  return { records, inPieces: true, refused: () => {} }
+}
+
 /**
  * The log is loaded: offsets go whose topic was deleted before their tombstones were written, or while nobody here led
  * the log. Nothing commits an offset of a topic that there is not. Kafka keeps them until they expire.
  */
 export function deleteOffsetsOfLostTopics(machine: GroupMachine): GroupOutcome {
   const { offsets, topics, groups, host } = machine
+  if (machine.config.isSetBack) return NOTHING
   const records: GroupRecord[] = []
   const lost = new Set<string>()
   for (const groupId of groups.keys()) {

@@ -30,7 +30,9 @@ import {
   type DeleteOffsetsResponse,
   deleteGroup,
   deleteOffsets,
+  deleteOffsetsOfLostTopics,
   deleteOffsetsOfTopics,
+  deleteOffsetsWithoutId,
 } from './deletion.ts'
 import { GroupStateMachine } from './group-state-machine.ts'
 import { listGroups } from './list.ts'
@@ -102,6 +104,14 @@ export class GroupCoordinator implements GroupShards {
   /** Shards that are loading forget their offsets once they are loaded. */
   onTopicsDeleted(names: readonly string[]): void {
     this.#runtime.runOnAllOnceLoaded((machine) => deleteOffsetsOfTopics(machine, names))
+  }
+
+  onTopicsCreated(names: readonly string[]): void {
+    if (this.config.isSetBack) this.#runtime.runOnAllOnceLoaded((machine) => deleteOffsetsWithoutId(machine, names))
+  }
+
+  onSetBackConfirmed(): void {
+    this.#runtime.runOnAllOnceLoaded(deleteOffsetsOfLostTopics)
   }
 
   /** These topics were created, deleted or changed: the groups that subscribe to them refresh their metadata. */

@@ -37,11 +37,15 @@ export function createGroupServices(dependencies: CoordinatorDependencies): Grou
     else groups.onElected(index, new ReplicaPartition(partition))
   })
   metadata.subscribe((_image, delta) => {
-    if (delta.createdTopics.length > 0) topics.onNewTopics()
+    if (delta.createdTopics.length > 0) {
+      topics.onNewTopics()
+      groups.onTopicsCreated(delta.createdTopics.map(({ name }) => name))
+    }
     const changed = [...delta.changedPartitions.keys()].flatMap((topicId) => topics.nameOf(topicId) ?? [])
     groups.onTopicsChanged([...changed, ...delta.deletedTopics.map(({ name }) => name)])
     if (delta.deletedTopics.length > 0) groups.onTopicsDeleted(delta.deletedTopics.map(({ name }) => name))
   })
+  config.onSetBackConfirmed(() => groups.onSetBackConfirmed())
   const topic = new InternalTopic(
     GROUP_TOPIC,
     host.logger,

@@ -48,6 +48,8 @@ export interface ShareCoordinatorOptions {
   readonly config: ShareStateConfig
   readonly partitionCount: () => number
   readonly hasPartition: PartitionCheck
+  /** As in BrokerConfig. */
+  readonly isSetBack: () => boolean
   readonly epochs: PartitionEpochs
   readonly writeTimeoutMs: () => number
   readonly compression: () => Codec
@@ -83,10 +85,17 @@ export class ShareCoordinator {
 
   onElected(index: number, partition: CoordinatorPartition): void {
     this.#runtime.onElected(index, partition)
-    const { hasPartition } = this.#options
     // A crash may have happened between a topic's deletion and that of its share state.
-    const isGone = ({ topicId, partition }: ShareKey): boolean => !hasPartition(topicId, partition)
-    this.#runtime.shard(index)?.runOnceLoaded((machine) => deleteStates(machine, isGone))
+    this.#runtime.shard(index)?.runOnceLoaded((machine) => this.#deleteUnknown(machine))
+  }
+
+  onSetBackConfirmed(): void {
+    this.#runtime.runOnAllOnceLoaded((machine) => this.#deleteUnknown(machine))
+  }
+
+  #deleteUnknown(machine: ShareMachine): ShareOutcome {
+    const { hasPartition, isSetBack } = this.#options
+    return deleteStates(machine, ({ topicId, partition }) => !hasPartition(topicId, partition) && !isSetBack())
   }
 
   onResigned(index: number): void {

@@ -49,6 +49,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
     },
     partitionCount: () => metadata.image.topics.byName(SHARE_TOPIC)?.partitions.length ?? 0,
     hasPartition: (topicId, partition) => metadata.image.topics.byId(topicId)?.partitions[partition] !== undefined,
+    isSetBack: () => config.isSetBack,
     epochs: new PartitionEpochs(dependencies),
     writeTimeoutMs: () => config.get('share.coordinator.write.timeout.ms'),
     compression: () => CODECS[config.get('share.coordinator.state.topic.compression.codec')] ?? 'none',
@@ -62,6 +63,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
   metadata.subscribe((_image, delta) => {
     if (delta.deletedTopics.length > 0) coordinator.onTopicsDeleted(new Set(delta.deletedTopics.map(({ id }) => id)))
   })
+  config.onSetBackConfirmed(() => coordinator.onSetBackConfirmed())
   const prune = () => {
     const pruning = host.timers.after(config.get('share.coordinator.state.topic.prune.interval.ms'), prune)
     coordinator.onClose = () => pruning.cancel()

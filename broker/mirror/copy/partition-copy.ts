@@ -91,7 +91,13 @@ export class PartitionCopy {
   }
 
   get isVerified(): boolean {
-    return this.route !== null && !this.isComparing && this.partition.log.earliestOffset >= this.#sourceStartOffset
+    const isTrimmed = this.partition.log.earliestOffset >= this.#sourceStartOffset
+    return this.route !== null && !this.isComparing && (isTrimmed || this.#keepsRecords)
+  }
+
+  /** The topic may have been promoted after this metadata, and then has records that the source never had. */
+  get #keepsRecords(): boolean {
+    return this.#context.config.hasOldSettings(this.partition.topic)
   }
 
   get #notes(): PartitionNotes {
@@ -227,7 +233,7 @@ export class PartitionCopy {
     if (log.logEndOffset >= highWatermark) this.#onCaughtUp(fetched)
     this.#sourceStartOffset = Math.max(this.#sourceStartOffset, Number(fetched.logStartOffset))
     const startOffset = Math.min(this.#sourceStartOffset, log.logEndOffset)
-    if (startOffset > log.earliestOffset) this.whileBusy(this.#deleteBefore(startOffset))
+    if (startOffset > log.earliestOffset && !this.#keepsRecords) this.whileBusy(this.#deleteBefore(startOffset))
   }
 
   /** The markers of the open transactions may be among the lost records. Their own records are deleted next. */

@@ -121,7 +121,8 @@ export class KeyMaintenance {
     const { image } = metadata
     const topic = image.topics.byId(entry.key)
     if (topic === undefined) {
-      if (image.offset > entry.value.metadataOffset) await catalog.write([remove(DATA_KEYS, entry.key, entry.revision)])
+      const isDeleted = image.offset > entry.value.metadataOffset && !config.isSetBack
+      if (isDeleted) await catalog.write([remove(DATA_KEYS, entry.key, entry.revision)])
       return
     }
     await notes.add(topic)

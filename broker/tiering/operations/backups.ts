@@ -1,19 +1,17 @@
 // The operations of protocol/backups.ts, on any broker. What only the keeper of the bucket knows is asked of it.
 
-import { alterConfigs } from '../../../client/admin/configs.ts'
-import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Retries } from '../../../client/retries.ts'
 import { BackupError, type BackupResults, type BackupStatus } from '../../../protocol/backups.ts'
 import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
-import { REHEARSAL, UNCONFIRMED, unconfirmedRestore } from '../../metadata/restore-progress.ts'
+import { REHEARSAL, unconfirmedRestore } from '../../metadata/restore-progress.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
 import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import { NotOwner } from '../ownership.ts'
 import { type Scope, scopeOf } from '../points/scope.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
-import { pendingDeletions } from './pending-deletions.ts'
+import { type InheritedObjects, inheritedObjects } from './inherited-objects.ts'
 import { PointBrowser, summaryOf } from './point-browser.ts'
 
 const AskKeeper = privateCall(
@@ -37,15 +35,13 @@ export class Backups {
   readonly browser: PointBrowser
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
-  readonly #client: KafkaClient
   readonly #keeper: BucketKeeper | null
 
-  /** `client` acts as the broker. A rehearsal has no keeper. */
-  constructor(context: TieringContext, snapshots: SnapshotStore, client: KafkaClient, keeper: BucketKeeper | null) {
+  /** A rehearsal has no keeper. */
+  constructor(context: TieringContext, snapshots: SnapshotStore, keeper: BucketKeeper | null) {
     this.browser = new PointBrowser(context.host, context.store, snapshots)
     this.#context = context
     this.#snapshots = snapshots
-    this.#client = client
     this.#keeper = keeper
     context.calls.serve(AskKeeper, async ({ takesPoint }) => {
       try {
@@ -82,25 +78,13 @@ export class Backups {
 
   async take(): Promise<BackupResults['take']> {
     const { catalog } = this.#context
-    this.#refuseInRehearsal()
+    if (this.#keeper === null) throw new BackupError('this node is a rehearsal, which never changes the bucket')
     if (!catalog.exists) await catalog.write([])
     return await this.#askKeeper(true)
   }
 
-  async pending(): Promise<BackupResults['pending']> {
-    this.#refuseInRehearsal()
-    const marker = unconfirmedRestore(this.#context.metadata.image.configs)
-    return marker === null ? null : await pendingDeletions(this.#context, this.#snapshots, this.#client, marker)
-  }
-
-  async confirm(): Promise<null> {
-    this.#refuseInRehearsal()
-    await alterConfigs(this.#client, { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
-    return null
-  }
-
-  #refuseInRehearsal(): void {
-    if (this.#keeper === null) throw new BackupError('this node is a rehearsal, which never changes the bucket')
+  inherited(): Promise<InheritedObjects> {
+    return inheritedObjects(this.#context, this.#snapshots)
   }
 
   async #askKeeper<Result>(takesPoint: boolean): Promise<Result> {

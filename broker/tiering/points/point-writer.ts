@@ -3,7 +3,7 @@
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
-import { unconfirmedRestore } from '../../metadata/restore-progress.ts'
+import { inheritedMarker } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import { type Keeping, keptPoints } from './kept-points.ts'
 import { figuresOf, type Snapshot } from './snapshot.ts'
@@ -119,7 +119,7 @@ export class PointWriter {
 }
 
 export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
-  const marker = unconfirmedRestore(metadata.image.configs)
+  const marker = inheritedMarker(metadata.image.configs)
   return {
     nowMs: earliestTime(host.clock),
     backupRetentionMs: config.get('milena.backup.retention.ms'),

@@ -1,8 +1,8 @@
 // Prints restore points for people.
 
-import type { BackupResults, PendingDeletions, PointSummary } from '../../../protocol/backups.ts'
+import type { BackupResults, PointSummary } from '../../../protocol/backups.ts'
 import type { Output } from '../../output/output.ts'
-import { countOf, sizeText } from '../../output/units.ts'
+import { sizeText } from '../../output/units.ts'
 
 const BAR_WIDTH = 30
 const PINS = { manual: 'taken by hand', deletion: 'last with a deleted topic' }
@@ -47,25 +47,6 @@ export function printPoint(output: Output, point: BackupResults['describe']): vo
     ['OFFSETS', ({ partitions }) => partitions.reduce((all, { start, end }) => all + end - start, 0)],
     ['SIZE', ({ size }) => sizeText(size), 'right'],
   ])
-}
-
-export function printPending(output: Output, { topics, deletedTopics, points }: PendingDeletions): void {
-  output.line(topics.length === 0 ? 'Retention would delete no record now.' : 'Retention would delete up to this much:')
-  if (topics.length > 0) {
-    output.table(topics, [
-      ['TOPIC', ({ name }) => name],
-      ['RETENTION-MS', ({ retentionMs }) => retentionMs],
-      ['EXPIRED-OFFSETS', ({ expiredCount }) => expiredCount ?? 'unknown', 'right'],
-      ['OF', ({ offsetCount }) => offsetCount],
-      ['ABOVE-SIZE-LIMIT', ({ excessSize }) => sizeText(excessSize), 'right'],
-    ])
-  }
-  if (deletedTopics.length > 0) output.line(`These topics were deleted after the restore: ${deletedTopics.join(', ')}.`)
-  output.line(`${countOf(points.length, 'inherited restore point')} would expire now.`)
-  if (points.length > 0) printPoints(output, points)
-  output.line(
-    "The bucket would lose all records that no remaining point has, including the old cluster's last uploads.",
-  )
 }
 
 export function progressBar(size: number, totalSize: number): string {

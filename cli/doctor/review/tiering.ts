@@ -37,7 +37,9 @@ export async function reviewBackups(client: KafkaClient, brokers: readonly Confi
   return await attempt(subject, async () => {
     const backup = await callBackups(client, 'status')
     const settings = brokers.map((broker) => ({ id: broker.id, isOn: textOf(broker, ENABLE) === 'true' }))
-    const findings = Array.from(backupRisks(backup, settings), (risk) => ({ subject, ...risk }))
+    // The examination of recovery reports an unconfirmed restore.
+    const risks = [...backupRisks(backup, settings)].filter(({ cause }) => cause !== 'unconfirmed-restore')
+    const findings = risks.map((risk) => ({ subject, ...risk }))
     const isFresh = backup?.ageMs != null && backup.ageMs <= backup.expectedAgeMs
     return isFresh ? [ok(subject, ageText(backup.ageMs)), ...findings] : findings
   })

@@ -1,4 +1,7 @@
 import t from 'tap'
+import { Controller } from '../../../broker/controller/controller.ts'
+import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
+import { callBackups } from '../../../client/admin/backups.ts'
 import { describeConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { deleteTopic } from '../../../client/admin/topics.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
@@ -208,4 +211,24 @@ t.test('a source that has stood still once is followed as closely as before', as
   await world.source.create('b')
   await world.simulation.run(4000)
   t.equal((await world.operate('describe')).topics.length, 2)
+})
+
+t.test('after a set-back, a copy keeps what its source has deleted until the confirmation', async (t) => {
+  const { send } = Controller.prototype
+  let controller: Controller
+  t.capture(Controller.prototype, 'send', function (...args) {
+    if (args[0] === 'CreateTopics') controller = this
+    return send.apply(this, args)
+  })
+  const { world, source, target } = await ScriptedSource.with()
+  const log = source.create('a').add(['old'])
+  await world.mirror()
+  await world.caughtUp()
+  await world.simulation.complete(controller.appendRestored(holdDeletions(controller.image)))
+  log.add(['new']).startOffset = 1
+  await world.simulation.run(5000)
+  t.same(await valuesOf(target, 'a'), ['old', 'new'])
+  await target.run(callBackups, 'confirm')
+  await world.simulation.run(5000)
+  t.same(await valuesOf(target, 'a'), ['new'])
 })

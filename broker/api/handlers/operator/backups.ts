@@ -8,22 +8,26 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { BACKUP_CALLS } from '../../../../protocol/messages/cluster/backup-calls.ts'
 import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
 import type { Backups } from '../../../tiering/operations/backups.ts'
+import type { Services } from '../../services.ts'
 import { Refusal, requireOnCluster, served } from './call.ts'
+import { confirmRestore, pendingDeletions } from './confirm-restore.ts'
 
 const asJson = (result: unknown) => ({ json: Buffer.from(JSON.stringify(result)) })
 
 function serve(
   kind: keyof typeof BACKUP_CALLS,
-  operation: (backups: Backups, request: BackupRequest) => Promise<unknown>,
+  operation: (services: Services, request: BackupRequest) => Promise<unknown>,
 ) {
   return served(BACKUP_CALLS[kind], async ({ services, access, audited }, { point, topic, ...cursor }) => {
     requireOnCluster(access, 'alter')
-    const backups = services.tiering?.backups
-    if (!backups)
-      throw new Refusal(ErrorCode.INVALID_REQUEST, 'there is no bucket; set milena.backup.enable and milena.remote.url')
-    const run = () => operation(backups, { point, topic, cursor }).catch(refuse)
+    const run = () => operation(services, { point, topic, cursor }).catch(refuse)
     return asJson(await (kind === 'take' || kind === 'confirm' ? audited([], run) : run()))
   })
+}
+
+function backupsOf({ tiering }: Services): Backups {
+  if (tiering?.backups) return tiering.backups
+  throw new Refusal(ErrorCode.INVALID_REQUEST, 'there is no bucket; set milena.backup.enable and milena.remote.url')
 }
 
 function refuse(error: unknown): never {
@@ -38,10 +42,10 @@ export const backupCalls = [
     const status = (await services.tiering?.backups?.status()) ?? null
     return asJson(status === null || access.allowsCluster('alter') ? status : redacted(status, () => false))
   }),
-  serve('list', ({ browser }, request) => browser.list(request)),
-  serve('describe', ({ browser }, request) => browser.describe(request)),
-  serve('verify', ({ browser }, request) => browser.verify(request)),
-  serve('take', (backups) => backups.take()),
-  serve('pending', (backups) => backups.pending()),
-  serve('confirm', (backups) => backups.confirm()),
+  serve('list', (services, request) => backupsOf(services).browser.list(request)),
+  serve('describe', (services, request) => backupsOf(services).browser.describe(request)),
+  serve('verify', (services, request) => backupsOf(services).browser.verify(request)),
+  serve('take', (services) => backupsOf(services).take()),
+  serve('pending', pendingDeletions),
+  serve('confirm', confirmRestore),
 ]

@@ -22,6 +22,8 @@ export interface GroupConfig {
   readonly offsetsTopicCompression: Codec
   /** milena.old.api.versions.enable */
   readonly servesOldClients: boolean
+  /** As in BrokerConfig. */
+  readonly isSetBack: boolean
 }
 
 export function groupConfigOf(config: BrokerConfig, ownValues: GroupConfig['ownValues']): GroupConfig {
@@ -29,6 +31,9 @@ export function groupConfigOf(config: BrokerConfig, ownValues: GroupConfig['ownV
     ownValues,
     get(name) {
       return config.get(name)
+    },
+    get isSetBack() {
+      return config.isSetBack
     },
     get groupMinSessionTimeoutMs() {
       return config.get('group.min.session.timeout.ms')

@@ -1,7 +1,7 @@
 // The overview of the cluster, and that of one project's queues (docs/guides/console.md).
 
 import type { Static } from 'typebox'
-import { backupRisks } from '../../../../client/admin/backup-review.ts'
+import { backupRisks, UNCONFIRMED_RESTORE } from '../../../../client/admin/backup-review.ts'
 import { formatAddress } from '../../../../host/network.ts'
 import { type BackupStatus, redacted } from '../../../../protocol/backups.ts'
 import { owningGroup } from '../../../../protocol/subscribers.ts'
@@ -76,6 +76,8 @@ function clusterOverview(
   )
   const groups = [...latest.groups.values()].filter(({ id }) => visibility.shows('group', id))
   const settings = [...latest.reports].flatMap(([id, report]) => (report ? { id, isOn: report.backsUp } : []))
+  const risks = [...backupRisks(backup && redacted(backup, isVisible), settings)]
+  if (backup === null && services.config.isSetBack) risks.unshift(UNCONFIRMED_RESTORE)
   return {
     cluster_id: services.clusterId,
     bootstrap_servers: live.flatMap(({ endPoints }) => endPoints.slice(0, 1).map(formatAddress)),
@@ -93,7 +95,7 @@ function clusterOverview(
       ...tierFindings(latest, subjects, isVisible),
       ...groupFindings(groups, latest, subjects),
     ]),
-    backup: { age_ms: backup?.ageMs ?? null, risks: [...backupRisks(backup && redacted(backup, isVisible), settings)] },
+    backup: { age_ms: backup?.ageMs ?? null, risks },
     history: history.map(({ timeMs, rates, lag, isLagComplete }) => ({
       time: timeMs,
       messages_in: rates && rounded(rates.recordsIn),

@@ -1,0 +1,107 @@
+// Shows what a cluster would delete if its restore were confirmed now, and confirms it. Neither needs a bucket.
+
+import { alterConfigs } from '../../../../client/admin/configs.ts'
+import { replicaSizes } from '../../../../client/admin/log-dirs.ts'
+import { listOffsets, offsetRanges } from '../../../../client/admin/offsets.ts'
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
+import { BackupError, type PendingDeletions, type SetBackDeletions } from '../../../../protocol/backups.ts'
+import { keptMs } from '../../../../storage/log/retention.ts'
+import type { TopicImage } from '../../../metadata/image.ts'
+import { REHEARSAL, UNCONFIRMED, unconfirmedRestore } from '../../../metadata/restore-progress.ts'
+import { DATA_KEYS, SECRETS } from '../../../security/encryption/key-store.ts'
+import type { InheritedObjects } from '../../../tiering/operations/inherited-objects.ts'
+import { BROKER } from '../../local-client/broker-requester.ts'
+import type { Services } from '../../services.ts'
+
+export async function confirmRestore(services: Services): Promise<null> {
+  refuseInRehearsal(services)
+  await alterConfigs(services.clientAs(BROKER), { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
+  return null
+}
+
+/** null if no restore awaits its confirmation. Rejects as the methods of Backups. */
+export async function pendingDeletions(services: Services): Promise<PendingDeletions | null> {
+  const { config, metadata, catalog, tiering } = services
+  refuseInRehearsal(services)
+  if (unconfirmedRestore(metadata.image.configs) === null) return null
+  if (config.isSetBack) await catalog.sync()
+  if (tiering?.backups === null) throw new BackupError('the broker is still starting')
+  const bucket = await tiering?.backups.inherited()
+  const held = [...metadata.image.topics.values()].filter(({ name }) => config.awaitsConfirmation(name))
+  const limitsOf = async (topic: TopicImage) => ({
+    name: topic.name,
+    ...(await expiryOf(services, topic)),
+    excessSize: await excessOf(services, topic, bucket),
+  })
+  const topics = await mapInWindows(held, limitsOf, OUTER_WINDOW_SIZE)
+  return {
+    topics: topics.filter(({ expiredCount, excessSize }) => expiredCount !== 0 || excessSize > 0),
+    deletedTopics: config.isSetBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
+    points: bucket?.points ?? [],
+    ...(config.isSetBack && { setBack: setBackDeletions(services, held, bucket) }),
+  }
+}
+
+function refuseInRehearsal({ metadata }: Services): void {
+  if (unconfirmedRestore(metadata.image.configs) !== REHEARSAL) return
+  throw new BackupError('this node is a rehearsal, which never changes the bucket')
+}
+
+function setBackDeletions(
+  { config, metadata, catalog }: Services,
+  held: readonly TopicImage[],
+  bucket: InheritedObjects | undefined,
+): SetBackDeletions {
+  const namesOf = (isListed: (topic: TopicImage) => boolean) =>
+    held
+      .filter(isListed)
+      .map(({ name }) => name)
+      .sort()
+  const withKeys = new Set(catalog.list(DATA_KEYS).flatMap(({ key }) => (key === SECRETS ? [] : key)))
+  const inBucket = new Set([...(bucket?.topicIds ?? []), ...(bucket?.absentTopics.keys() ?? [])])
+  return {
+    hasBucket: bucket !== undefined,
+    compactedTopics: namesOf(({ name }) => {
+      const { isCompactionHeld, cleanupPolicy } = config.logConfigFor(name)
+      return isCompactionHeld && cleanupPolicy.includes('compact')
+    }),
+    mirroredTopics: namesOf(({ name }) => (config.logConfigFor(name).mirror?.state ?? 'promoted') !== 'promoted'),
+    unsavedTopics: namesOf((topic) => bucket?.dropsObjectsOf(topic) ?? false),
+    unknownTopics: [...new Set([...withKeys, ...inBucket])]
+      .filter((id) => metadata.image.topics.byId(id) === undefined)
+      .map((id) => ({
+        id,
+        name: bucket?.absentTopics.get(id) ?? null,
+        hasDataKey: withKeys.has(id),
+        isInBucket: inBucket.has(id),
+      })),
+  }
+}
+
+async function expiryOf(services: Services, topic: TopicImage) {
+  const limits = services.config.confirmedLogConfigFor(topic.name)
+  const retentionMs = limits.cleanupPolicy.includes('delete') ? keptMs(limits) : -1
+  if (retentionMs < 0) return { retentionMs, expiredCount: 0, offsetCount: null }
+  const unknown = { retentionMs, expiredCount: null, offsetCount: null }
+  // The client would wait for a leader, and after a set-back many partitions may have none.
+  if (topic.partitions.some(({ leader }) => leader < 0)) return unknown
+  const client = services.clientAs(BROKER)
+  const ranges = await offsetRanges(client, partitionsOf(topic))
+  const firstKept = await listOffsets(client, partitionsOf(topic), Math.max(0, services.host.clock.now() - retentionMs))
+  if ([...ranges, ...firstKept].some(({ error }) => error !== null)) return unknown
+  const expiredCount = sum(ranges.map(({ start, end }, at) => Number((firstKept[at]!.offset ?? end!) - start!)))
+  return { retentionMs, expiredCount, offsetCount: sum(ranges.map(({ start, end }) => Number(end! - start!))) }
+}
+
+async function excessOf(services: Services, topic: TopicImage, bucket: InheritedObjects | undefined): Promise<number> {
+  const { cleanupPolicy, retentionBytes } = services.config.confirmedLogConfigFor(topic.name)
+  if (!cleanupPolicy.includes('delete') || retentionBytes < 0) return 0
+  const partitions = partitionsOf(topic)
+  const [local, saved] = [await replicaSizes(services.clientAs(BROKER), partitions), bucket?.sizesOf(topic.id)]
+  const sizes = partitions.map((one) => Math.max(local.of(one) ?? 0, saved?.get(one.partition) ?? 0))
+  return sum(sizes.map((size) => Math.max(0, size - retentionBytes)))
+}
+
+const partitionsOf = ({ name, partitions }: TopicImage) =>
+  partitions.map((_, partition) => ({ topic: name, partition }))
+const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0)
