@@ -3,8 +3,8 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 1000             seeds 1 to 1000, of logs and of brokers
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
-//   … --kind log|compaction|broker|txn|cluster|tiered|backup|recovery|mirror     without it, the first five
-//   … --only share,rot,blackout                  only these workloads and faults of the last five kinds
+//   … --kind log|compaction|broker|txn|cluster|tiered|backup|recovery|mirror|combined     without it, the first five
+//   … --only share,rot,blackout                  only these workloads and faults of the last six kinds
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
@@ -12,6 +12,8 @@ import { parseArgs } from 'node:util'
 import { runBackup } from './backup/campaign.ts'
 import { runBrokerCrash } from './broker-crash.ts'
 import { onlyRows, runCampaign } from './cluster/campaign.ts'
+import { runCombined } from './combined/campaign.ts'
+import { Meetings } from './combined/meetings.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runMirror } from './mirror/campaign.ts'
@@ -33,11 +35,13 @@ const { values } = parseArgs({
 
 /** Failures shown in full; of the rest a line says enough. */
 const maxShown = 5
+const defaultKinds = ['log', 'compaction', 'broker', 'txn', 'cluster']
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 type Run = (seed: number, onLog?: (line: string) => void) => Promise<object>
 const faults = values.faults === 'all' ? 'all' : 'logs'
 const only = values.only?.split(',') ?? []
+const meetings = new Meetings()
 const kinds: Record<string, Run> = {
   log: runLogCrash,
   compaction: runCompactionCrash,
@@ -48,6 +52,7 @@ const kinds: Record<string, Run> = {
   backup: (seed, onLog) => runBackup(seed, only, onLog),
   mirror: (seed, onLog) => runMirror(seed, only, onLog),
   recovery: (seed, onLog) => runRecovery(seed, only, onLog),
+  combined: (seed, onLog) => runCombined(seed, { only, onLog, meetings }),
 }
 const first = Number(values.seed ?? values.from)
 const seedCount = values.seed === undefined ? Number(values.seeds) : 1
@@ -70,8 +75,7 @@ function orUnhandled<T>(run: Promise<T>): Promise<T> {
 }
 
 for (const [kind, run] of Object.entries(kinds)) {
-  if (values.kind === undefined ? ['tiered', 'backup', 'recovery', 'mirror'].includes(kind) : values.kind !== kind)
-    continue
+  if (values.kind === undefined ? !defaultKinds.includes(kind) : values.kind !== kind) continue
   const start = performance.now()
   const sums: Record<string, number> = {}
   let failedOfKind = 0
@@ -90,5 +94,10 @@ for (const [kind, run] of Object.entries(kinds)) {
   const totals = Object.entries(sums).map(([name, value]) => `${value} ${name}`)
   const seconds = ((performance.now() - start) / 1000).toFixed(1)
   print(`${kind}: ${seedCount} seeds from ${first}, ${failedOfKind} failed; ${totals.join(', ')}; ${seconds} s`)
+}
+if (values.kind === 'combined' && seedCount > 1 && only.length === 0) {
+  print(meetings.table())
+  for (const pair of meetings.missing()) print(`combined: ${pair} never met`)
+  failed += meetings.missing().length
 }
 process.exitCode = failed > 0 ? 1 : 0

@@ -44,7 +44,7 @@ export class StoppedDisk {
     this.#unhindered((disk) => {
       disk.makeDirectory(parentOf(path))
       writeFile(disk, path, content, true)
-      for (const directory of [parentOf(path), DATA]) disk.syncDirectory(directory)
+      for (let above = parentOf(path); above.startsWith(DATA); above = parentOf(above)) disk.syncDirectory(above)
     })
   }
 

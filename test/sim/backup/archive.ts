@@ -16,7 +16,7 @@ import { type BackupStage, type BackupWorkload, call, inspect, offsetOf, readAll
 
 export const ARCHIVE = 'archive'
 export const EXPIRY_MS = 3_600_000
-const EXPIRING = 'expiring'
+export const EXPIRING = 'expiring'
 
 /** Notes how far the archive has left the disk, and how far it is committed. */
 class Watcher extends LastingClient {

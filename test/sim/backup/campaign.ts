@@ -60,7 +60,7 @@ export const BACKUP_ROWS = { ...BACKENDS, ...MODES, ...WORKLOADS, ...SAMPLES, ..
 const RETENTION = { lost: { 'log.retention.ms': '-1' }, restored: { 'log.retention.ms': '1000' } }
 const SEARCH_MS = 125_000
 
-interface Run extends BackupStage, Target {
+export interface Run extends BackupStage, Target {
   readonly pace: BurstPace
   readonly workloads: readonly BackupWorkload[]
   readonly rehearsals: Rehearsals
@@ -99,7 +99,7 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
       endSlowCuts()
       const rehearsed = await rehearsals.sample(sampleCount)
       Object.assign(properties, RETENTION.restored)
-      const restored = await restoreAndResume(run)
+      const restored = await restoreAndResume(run, random.chance(0.6) ? 2 * EXPIRY_MS : 0)
       if (isCollected) await collect(run)
       const counts = { deletedObjects: stage.audit.deletionCount, events: cluster.simulation.eventCount }
       return { [name]: 1, tieringOnly: Number(!isBackup), ...injected, ...rehearsed, ...restored, ...counts }
@@ -138,12 +138,19 @@ async function startCluster(cluster: FaultyCluster, key: string | null, random: 
 }
 
 async function liveAndDie(run: Run, isRehearsed: boolean): Promise<Record<string, number>> {
-  const { cluster, random, pace, workloads, rehearsals, faults, audit } = run
+  const { cluster, pace, rehearsals, faults, audit } = run
   await awaitCompletePoint(run)
   const workload = { eventsPerOperation: 300, check: () => cluster.check() }
   const injected = await injectFaults(run, faults, pace, { audit: null, workload, liveness: null })
   await awaitCompletePoint(run)
   if (isRehearsed) await rehearsals.rehearse(rehearsals.momentOf(audit.points.at(-1)!.id)!)
+  const lastCount = await loseAllNodes(run)
+  return { faults: Object.values(injected).reduce((a, b) => a + b, lastCount), liveRehearsals: Number(isRehearsed) }
+}
+
+/** The nodes are lost amid faults and requests. Resolves to the number of those faults. */
+export async function loseAllNodes(run: Run): Promise<number> {
+  const { cluster, random, pace, workloads, faults } = run
   const ends = []
   for (let left = random.between(0, 2); left > 0; left--) ends.push(await draw(faults, random)[1](run))
   await cluster.simulation.run(2000 * random.fraction())
@@ -151,11 +158,11 @@ async function liveAndDie(run: Run, isRehearsed: boolean): Promise<Record<string
   for (const one of workloads) one.stop()
   for (const end of ends) end?.()
   destroy(run)
-  return { faults: Object.values(injected).reduce((a, b) => a + b, ends.length), liveRehearsals: Number(isRehearsed) }
+  return ends.length
 }
 
 /** The archive's producer is at work, so the cluster has something new to save. */
-async function awaitCompletePoint({ cluster, audit }: Run): Promise<void> {
+export async function awaitCompletePoint({ cluster, audit }: Run): Promise<void> {
   const nowMs = cluster.clientHost.clock.now()
   await cluster
     .runUntil(() => (audit.points.at(-1)?.completeMs ?? 0) > nowMs)
@@ -164,11 +171,11 @@ async function awaitCompletePoint({ cluster, audit }: Run): Promise<void> {
     })
 }
 
-async function restoreAndResume(run: Run): Promise<Record<string, number>> {
+export async function restoreAndResume(run: Run, waitMs: number): Promise<Record<string, number>> {
   const { cluster, random, audit, rehearsals, workloads } = run
   // Without the wait, requests of the lost cluster arrive during the restore, and may drop an older point.
-  const isLate = random.chance(0.6)
-  if (isLate) await cluster.simulation.run(2 * EXPIRY_MS)
+  const isLate = waitMs > 0
+  if (isLate) await cluster.simulation.run(waitMs)
   const known = audit.points.filter(({ id }) => rehearsals.momentOf(id) !== undefined)
   const named = isLate && random.chance(0.6) ? { 'milena.remote.restore.point': random.pick(known).id } : null
   await restore(run, flakyBucket(run), { ...named })
@@ -183,7 +190,7 @@ async function restoreAndResume(run: Run): Promise<Record<string, number>> {
   assert.ok(!(await hasExpired(cluster)), 'no record expires before the restore is confirmed')
   await confirm(run)
   await cluster.simulation.run(1500)
-  if (isLate) await retry(cluster, async () => (await hasExpired(cluster)) || 'retention has not resumed')
+  if (waitMs > EXPIRY_MS) await retry(cluster, async () => (await hasExpired(cluster)) || 'retention has not resumed')
   assert.equal(await checkArchive(cluster), count)
   return { namedPoints: Number(named !== null), records: count }
 }

@@ -50,11 +50,12 @@ export class Rehearsals {
     return this.#moments.findLast(({ point }) => point.id === id)
   }
 
-  /** Rehearses up to `count` points of each kind, and returns how many. */
-  async sample(count: number): Promise<Record<string, number>> {
+  /** Rehearses up to `count` points of each of up to `kindCount` kinds, and returns how many. */
+  async sample(count: number, kindCount?: number): Promise<Record<string, number>> {
     const { random, seed, nowMs } = this.#cluster.simulation
     const counts: Record<string, number> = {}
-    for (const [kind, moments] of Map.groupBy(shuffled(this.#moments, random), (moment) => moment.kind)) {
+    const kinds = [...Map.groupBy(shuffled(this.#moments, random), (moment) => moment.kind)]
+    for (const [kind, moments] of kinds.slice(0, kindCount)) {
       // Of the partial points in a row, the last differs most from the complete one before them.
       const isFollowed = (one: Moment) => this.#moments[this.#moments.indexOf(one) + 1]?.kind === 'partial'
       if (kind === 'partial') moments.sort((a, b) => Number(isFollowed(a)) - Number(isFollowed(b)))

@@ -9,10 +9,11 @@ import { LOG_SUFFIX } from '../../../storage/file-names.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { blackout, type Fault, outage, type Target } from './faults.ts'
 import { DAMAGE } from './rot.ts'
+import { folderOf } from './stored-logs.ts'
 
 const DERIVED_FILE = /(checkpoint|\.crc|\.snapshot|partition\.metadata|\.milena-journal-\d|\.kafka_cleanshutdown)$/
 
-type Change = (disk: StoppedDisk, target: Target) => void
+type Change = (disk: StoppedDisk, target: Target, id: number) => void
 
 /** `prepare` runs when the fault begins, and the change that it returns when the broker is down. */
 function whileDown(prepare: (target: Target, id: number) => Change): Fault {
@@ -27,7 +28,7 @@ function whileDown(prepare: (target: Target, id: number) => Change): Fault {
       const restorePower = isBlackout ? blackout(target) : undefined
       if (!isBlackout && cluster.stateOf(id) !== 'down') cluster.takeDown(id, random.pick(['crash', 'kill']))
       cluster.expectErrors(id, DAMAGE)
-      change(new StoppedDisk(cluster.node(id)), target)
+      change(new StoppedDisk(cluster.node(id)), target, id)
       return restorePower
     }
     if (!isBlackout && random.chance(0.5)) cluster.takeDown(id, 'stop')
@@ -36,12 +37,13 @@ function whileDown(prepare: (target: Target, id: number) => Change): Fault {
   }
 }
 
-const foldersOf = ({ partitions }: Target) => partitions.map(({ topic, partition }) => `/data/${topic}-${partition}`)
+const foldersOf = ({ cluster, partitions }: Target, id: number) =>
+  partitions.map((one) => folderOf(cluster.node(id).disk, one))
 
 /** In each log, one of the last batches has a flipped bit, or is gone with those behind it. */
-export const damagedTail = whileDown(() => (disk, target) => {
+export const damagedTail = whileDown(() => (disk, target, id) => {
   const { cluster, random } = target
-  for (const folder of foldersOf(target)) {
+  for (const folder of foldersOf(target, id)) {
     const path = disk.files(folder).findLast((one) => one.endsWith(LOG_SUFFIX) && disk.read(one).length > 0)
     if (path === undefined) continue
     const bytes = disk.read(path)
@@ -60,8 +62,8 @@ export const damagedTail = whileDown(() => (disk, target) => {
   }
 })
 
-export const deletedFolders = whileDown(() => (disk, target) => {
-  for (const folder of foldersOf(target).filter(() => target.random.chance(0.7))) {
+export const deletedFolders = whileDown(() => (disk, target, id) => {
+  for (const folder of foldersOf(target, id).filter(() => target.random.chance(0.7))) {
     target.cluster.note('a folder is deleted', { folder })
     disk.remove(folder)
   }

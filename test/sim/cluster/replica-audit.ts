@@ -5,9 +5,10 @@
 import { strict as assert } from 'node:assert'
 import type { ResponseOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { batchLastOffset, viewOf } from '../../../protocol/records/batch.ts'
+import { viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
+import { fetchedRecords } from '../fetched.ts'
 import { connectTo, type Requester } from '../routing-client.ts'
 import { committedBatches, contentsOf, differenceOf, ServedRecords } from './compacted-log.ts'
 
@@ -149,9 +150,10 @@ export class ReplicaAudit {
     const cursor = new BatchCursor()
     cursor.reset(records, view, 0, records.length)
     while (cursor.next()) {
-      const { baseOffset, position } = cursor
+      const { lastOffset, position } = cursor
       const bytes = records.subarray(position, position + cursor.size)
-      const lastOffset = batchLastOffset(view, position)
+      // A compressed message of the old formats states only its last offset.
+      const baseOffset = cursor.magic === 2 ? cursor.baseOffset : fetchedRecords(bytes)[0]!.offset
       assert.ok(baseOffset <= reading.offset, `${name} on node ${nodeId} has no gap at ${reading.offset}`)
       const first = served.get(baseOffset) ?? { bytes, lastOffset, nodeId }
       served.set(baseOffset, first)

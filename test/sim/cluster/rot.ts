@@ -14,6 +14,7 @@ export const DAMAGE = new RegExp(
   [
     'damage|must be repaired|(records are|a segment is) missing|not all of the journal fits',
     'a read failed|its log cannot be loaded yet|CORRUPT_MESSAGE|the source records cannot be read',
+    'was changed, or was sealed with another key',
   ].join('|'),
 )
 

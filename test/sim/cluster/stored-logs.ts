@@ -19,6 +19,7 @@ export interface StoredBatch {
   readonly size: number
   readonly baseOffset: number
   readonly lastOffset: number
+  /** -1 for a message of the old formats. */
   readonly epoch: number
 }
 
@@ -35,17 +36,30 @@ export function storedBatches(bytes: Uint8Array, position = 0): StoredBatch[] {
   const cursor = new BatchCursor()
   const batches: StoredBatch[] = []
   cursor.reset(bytes, view, position, bytes.length)
-  while (cursor.next() && cursor.magic === 2 && cursor.verifyCrc()) {
+  while (cursor.next() && cursor.verifyCrc()) {
     const { position, size, baseOffset, lastOffset } = cursor
-    batches.push({ position, size, baseOffset, lastOffset, epoch: batchLeaderEpoch(view, position) })
+    batches.push({
+      position,
+      size,
+      baseOffset,
+      lastOffset,
+      epoch: cursor.magic === 2 ? batchLeaderEpoch(view, position) : -1,
+    })
   }
   return batches
 }
 
-const folderOf = ({ topic, partition }: PartitionId): string => `/data/${topic}-${partition}`
+/** The log directories of a node with several disks. They lie below /data, so a wipe or a snapshot takes both. */
+export const SEVERAL_DISKS = ['/data/a', '/data/b']
+
+export const logDirOf = (disk: SimulatedDisk, { topic, partition }: PartitionId): string =>
+  SEVERAL_DISKS.find((path) => disk.names(path).includes(`${topic}-${partition}`)) ?? '/data'
+
+export const folderOf = (disk: SimulatedDisk, id: PartitionId): string =>
+  `${logDirOf(disk, id)}/${id.topic}-${id.partition}`
 
 export function storedSegments(disk: SimulatedDisk, partition: PartitionId): StoredSegment[] {
-  const folder = folderOf(partition)
+  const folder = folderOf(disk, partition)
   const names = disk.names(folder).filter((name) => offsetOfFileName(name, LOG_SUFFIX) >= 0)
   const bases = names.map((name) => offsetOfFileName(name, LOG_SUFFIX))
   return names.map((name, index) => {
@@ -62,7 +76,8 @@ function linesOf(disk: SimulatedDisk, folder: string, name: string): string[] {
 }
 
 export function checkpointed(disk: SimulatedDisk, name: string, { topic, partition }: PartitionId): number {
-  const line = linesOf(disk, '/data', name).find((each) => each.startsWith(`${topic} ${partition} `))
+  const lines = linesOf(disk, logDirOf(disk, { topic, partition }), name)
+  const line = lines.find((each) => each.startsWith(`${topic} ${partition} `))
   return Number(line?.split(' ')[2] ?? 0)
 }
 
@@ -74,7 +89,7 @@ export async function damageOnDisks(cluster: FaultyCluster): Promise<string | un
     const epochs = new Map<number, number>()
     const ends = disks.map((disk) => endOrProblem(disk, state, startOffset, epochs))
     if (ends.every((end) => typeof end === 'number' && end === ends[0])) continue
-    return `the files of ${folderOf(state)} on nodes ${state.replicas} end at: ${ends.join('; ')}`
+    return `the files of ${state.topic}-${state.partition} on nodes ${state.replicas} end at: ${ends.join('; ')}`
   }
   return undefined
 }
@@ -83,7 +98,7 @@ export async function damageOnDisks(cluster: FaultyCluster): Promise<string | un
 function endOrProblem(disk: SimulatedDisk, partition: PartitionId, startOffset: number, epochs: Map<number, number>) {
   const segments = storedSegments(disk, partition).filter(({ endOffset }) => endOffset > startOffset)
   if ((segments[0]?.baseOffset ?? 0) > startOffset) return `nothing before ${segments[0]!.path}`
-  const stated = linesOf(disk, folderOf(partition), LEADER_EPOCH_CHECKPOINT)
+  const stated = linesOf(disk, folderOf(disk, partition), LEADER_EPOCH_CHECKPOINT)
     .slice(2, -1)
     .map((line) => line.split(' ').map(Number))
   let offset = startOffset
@@ -102,7 +117,7 @@ function endOrProblem(disk: SimulatedDisk, partition: PartitionId, startOffset: 
       offset = batch.lastOffset + 1
     }
     if (position < bytes.length) return `damage at ${position} of ${path}`
-    const listed = linesOf(disk, folderOf(partition), SEGMENT_LIST).map((line) => line.split(' ').map(Number))
+    const listed = linesOf(disk, folderOf(disk, partition), SEGMENT_LIST).map((line) => line.split(' ').map(Number))
     const isCompacted = listed.some(
       ([base, size, end]) => base === baseOffset && size === position && end! >= endOffset,
     )

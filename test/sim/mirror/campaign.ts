@@ -24,7 +24,7 @@ const BACKENDS: Choices<number> = { oneController: [2, 0], oneEtcd: [1, 1] }
 const SIZES: Choices<number[]> = { replicated: [4, [1, 2, 3]], single: [1, [1]] }
 
 const ENCRYPTED = { 'milena.encryption.enable': 'true' }
-const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'milena.remote.max.delay.ms': '0' }
+export const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'milena.remote.max.delay.ms': '0' }
 /** The configs of the target's topics. */
 const STORAGE: Choices<Record<string, string>> = {
   plain: [5, {}],
@@ -36,7 +36,7 @@ const STORAGE: Choices<Record<string, string>> = {
 type Fault = (side: faults.Target, world: World) => ReturnType<faults.Fault>
 
 /** Cuts some or all links between the clusters. */
-const separation: Fault = ({ random }, { source, target }) => {
+export const separation: Fault = ({ random }, { source, target }) => {
   const chance = random.pick([0.3, 1])
   const links = source.machines.flatMap((from) => target.machines.map((to) => [from, to] as const))
   return faults.cutAll(
@@ -119,12 +119,19 @@ function propertiesOf(random: SeededRandom, nodeCount: number): Record<string, s
   }
 }
 
+export function createSource({ simulation }: FaultyCluster, random: SeededRandom, nodeCount: number): FaultyCluster {
+  // A journal would undo the truncation of FRAGILE. The scrub of the source would only cost time.
+  const own = { 'milena.journal.size': '0', 'milena.scrub.period.ms': '86400000' }
+  return new FaultyCluster({ ...propertiesOf(random, nodeCount), ...own }, simulation.seed, {
+    simulation,
+    prefix: 'source',
+  })
+}
+
 function createWorld(seed: number, random: SeededRandom, etcdMembers: number, properties: Record<string, string>) {
   const target = new FaultyCluster(properties, seed, { etcdMembers })
   const { simulation } = target
-  // A journal would undo the truncation of FRAGILE. The scrub of the source would only cost time.
-  const ofSource = { ...propertiesOf(random, 3), 'milena.journal.size': '0', 'milena.scrub.period.ms': '86400000' }
-  const source = new FaultyCluster(ofSource, seed, { simulation, prefix: 'source' })
+  const source = createSource(target, random, 3)
   simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
   const world = { source, target, random, pace: new BurstPace(simulation) }
   forbidWrites(world)
@@ -160,13 +167,18 @@ async function injectFaults(move: Move, kinds: readonly Fault[], audit: ReplicaA
     target.note('all faults end')
     repair(1)
     for (const { cluster } of sides) await cluster.startAll()
-    await target
-      .runUntil(() => move.phase !== phase, PHASE_LIMIT_MS)
-      .catch((cause) => {
-        target.check()
-        throw new Error(`the mirror is still ${phase}: ${JSON.stringify(move.operator.lastStatus)}`, { cause })
-      })
+    await awaitEndOf(phase, move)
   }
+}
+
+export async function awaitEndOf(phase: string, move: Move): Promise<void> {
+  const { target } = move.world
+  await target
+    .runUntil(() => move.phase !== phase, PHASE_LIMIT_MS)
+    .catch((cause) => {
+      target.check()
+      throw new Error(`the mirror is still ${phase}: ${JSON.stringify(move.operator.lastStatus)}`, { cause })
+    })
 }
 
 /** The steps of a promotion are short. They follow its request, and the half second for which the source must rest. */

@@ -121,6 +121,8 @@ export class Move {
   /** The status after the promotion, unless the mirror was deleted instead. */
   promoted: MirrorStatus | null = null
   phase: 'copying' | 'promoting' | 'done' = 'copying'
+  /** The ending waits for this step. */
+  beforeEnding: Step | null = null
   readonly #targetProducers: ((place: TopicPartition) => Promise<void>)[] = []
 
   constructor(world: World) {
@@ -167,6 +169,7 @@ export class Move {
     }
     if (diverge !== null) await this.#diverge(diverge)
     this.phase = 'promoting'
+    if (this.beforeEnding !== null) await this.beforeEnding(this)
     await this.rest(3)
     await end?.(this)
     if (end !== null) this.promoted = await operator.awaitPromotion(null)

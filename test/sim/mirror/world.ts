@@ -19,12 +19,12 @@ export interface World {
 }
 
 /** A group reads it. */
-export const EVENTS = { topic: 'events', partition: 0 }
-export const TABLE = { topic: 'table', partition: 0 }
+export const EVENTS = { topic: 'orders', partition: 0 }
+export const TABLE = { topic: 'prices', partition: 0 }
 /** Its oldest records are deleted again and again. */
-export const TRIMMED = { topic: 'trimmed', partition: 0 }
+export const TRIMMED = { topic: 'clicks', partition: 0 }
 /** In some runs, the source gets these two while it is mirrored. */
-export const ADDED = { topic: 'events', partition: 1 }
+export const ADDED = { topic: 'orders', partition: 1 }
 export const LATE = { topic: 'late', partition: 0 }
 /** In some runs, the source replaces its records. */
 export const FRAGILE = { topic: 'fragile', partition: 0 }

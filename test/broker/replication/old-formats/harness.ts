@@ -96,10 +96,10 @@ function batchOf({ magic, codec, upgradeOffset = Number.POSITIVE_INFINITY }: For
 export const bytesOf = (format: Format, entries: readonly Entry[]) =>
   Buffer.concat(Array.from(groupsOf(entries, 3).values(), (group) => batchOf(format, group)))
 
-export function writeDirectory(disk: StoppedDisk, topic: string, directory: Directory): void {
+export function writeDirectory(disk: StoppedDisk, topic: string, directory: Directory, logDir = '/data'): void {
   const { format, entries } = directory
   const { upgradeOffset = Number.POSITIVE_INFINITY } = format
-  const folder = `/data/${topic}-0`
+  const folder = `${logDir}/${topic}-0`
   const endOffset = entries.at(-1)!.offset + 1
   const { epochs = upgradeOffset < endOffset ? [`0 ${upgradeOffset}`] : [] } = directory
   for (const path of disk.files(folder)) if (!path.endsWith('partition.metadata')) disk.remove(path)
@@ -124,9 +124,12 @@ export function writeDirectory(disk: StoppedDisk, topic: string, directory: Dire
     cleaner: directory.cleanedOffset,
   }
   for (const [name, offset] of Object.entries(checkpoints)) {
-    disk.write(`/data/${name}-offset-checkpoint`, checkpointText(offset === undefined ? [] : [`${topic} 0 ${offset}`]))
+    disk.write(
+      `${logDir}/${name}-offset-checkpoint`,
+      checkpointText(offset === undefined ? [] : [`${topic} 0 ${offset}`]),
+    )
   }
-  if (directory.hasCrashed) disk.remove('/data/.kafka_cleanshutdown')
+  if (directory.hasCrashed) disk.remove(`${logDir}/.kafka_cleanshutdown`)
 }
 
 // The cluster

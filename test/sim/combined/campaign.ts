@@ -1,0 +1,150 @@
+// One run of the combined campaign, in which the features, workloads, faults and checkers of the other campaigns meet.
+//
+//   start ──▶ faults and commands ──▶ finish and verify ──▶ with backups, rehearse a point
+//         ──▶ with a restore: lose all nodes ──▶ restore ──▶ promote a standby ──▶ verify again
+
+import { SeededRandom } from '../../../host/simulated/random.ts'
+import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResume } from '../backup/campaign.ts'
+import { Rehearsals } from '../backup/rehearsals.ts'
+import { slowCuts } from '../backup/slow-cuts.ts'
+import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
+import { Liveness } from '../cluster/liveness.ts'
+import type { ReplicaAudit } from '../cluster/replica-audit.ts'
+import type { Workload } from '../cluster/workload.ts'
+import { directCounts } from '../direct-io.ts'
+import { type PartitionState, withCluster } from '../faulty-cluster.ts'
+import { auditOf, checkEncrypted, checkFiles, lastingPartitions, readLogs } from './checks.ts'
+import { drawFaults, FAULT_ROWS } from './faults.ts'
+import { drawFeatures, FEATURE_NAMES, FEATURES, type Feature } from './features.ts'
+import type { Meetings } from './meetings.ts'
+import { Mirror, MOVE_ROWS } from './mirror.ts'
+import { type CombinedStage, createStage, NODE_IDS } from './stage.ts'
+import { isInternal, startFinishing, startLasting, tierTopics } from './workloads.ts'
+
+/** The names that `only` may have. */
+export const COMBINED_ROWS = { ...FEATURES, ...FAULT_ROWS, ...MOVE_ROWS }
+
+export interface CombinedOptions {
+  /** Narrows each table of which it names a row. */
+  readonly only?: readonly string[]
+  readonly onLog?: ((line: string) => void) | undefined
+  /** Gets the features that were at work, if the run passes. */
+  readonly meetings?: Meetings
+}
+
+type Counts = Record<string, number>
+
+type Run = CombinedStage &
+  BackupRun & {
+    readonly finishing: Workload
+    /** The partitions to which only `finishing` writes. */
+    readonly finished: readonly PartitionState[]
+    readonly mirror: Mirror | null
+    readonly liveness: Liveness | null
+    readonly replicas: ReplicaAudit
+  }
+
+/** These features can be on and yet have nothing to do. They meet the others only if this count is above zero. */
+const EVIDENCE: Partial<Record<Feature, string>> = {
+  compaction: 'compactions',
+  tiering: 'manifests',
+  mirror: 'copiedOffsets',
+  directIo: 'directWrites',
+}
+
+/** Returns counts of what happened. Throws if a check fails. */
+export async function runCombined(seed: number, { only = [], onLog, meetings }: CombinedOptions = {}): Promise<Counts> {
+  const unknown = only.filter((name) => !(name in COMBINED_ROWS))
+  if (unknown.length > 0) throw new Error(`the combined campaign has no row named ${unknown}`)
+  const random = new SeededRandom(-seed).fork()
+  const stage = createStage(seed, drawFeatures(random, only), random)
+  const features = FEATURE_NAMES.filter((name) => stage.has[name])
+  const counts = await withCluster(stage.cluster, onLog, () => play(stage, only)).catch((cause: Error) => {
+    throw new Error(`with ${features}: ${cause.stack}`, { cause })
+  })
+  meetings?.add(features.filter((name) => !(name in EVIDENCE) || counts[EVIDENCE[name]!]! > 0))
+  return counts
+}
+
+async function play(stage: CombinedStage, only: readonly string[]): Promise<Counts> {
+  const { cluster, has, pace } = stage
+  let manifests = 0
+  stage.audit.onManifest = (_, { extents }) => {
+    if (extents.length > 0) manifests++
+  }
+  const run = await start(stage, only)
+  const endSlowCuts = slowCuts(cluster, pace)
+  try {
+    const survived = await survive(run)
+    endSlowCuts()
+    if (has.backups) await run.rehearsals.sample(1, 1)
+    const restored = has.restore ? await loseAndRestore(run) : {}
+    const { directWrites, directRecords } = directCounts(NODE_IDS.map((id) => cluster.node(id)))
+    const work = { compactions: cluster.countLogged('log compacted'), directWrites: directWrites + directRecords }
+    return { ...survived, ...restored, ...work, manifests, events: cluster.simulation.eventCount }
+  } finally {
+    endSlowCuts()
+    // What a client has found says more than the timeout that it causes.
+    for (const workload of [run.finishing, ...run.workloads]) workload.check()
+  }
+}
+
+async function start(stage: CombinedStage, only: readonly string[]): Promise<Run> {
+  const { cluster, has, properties } = stage
+  await cluster.startAll(NODE_IDS)
+  const finishing = await startFinishing(stage)
+  const finished = (await cluster.partitions()).filter(({ topic }) => !isInternal(topic))
+  const workloads = await startLasting(stage)
+  if (has.tiering) await tierTopics(stage)
+  const mirror = has.mirror ? await Mirror.start(stage, only) : null
+  // A write to an encrypted topic also needs the catalog, of which the liveness checker knows nothing.
+  const liveness = has.encryption ? null : await Liveness.start(stage)
+  const partitions = await cluster.partitions()
+  return {
+    ...stage,
+    finishing,
+    finished,
+    workloads,
+    mirror,
+    liveness,
+    partitions,
+    mayDestroyCopy: true,
+    replicas: await auditOf(cluster, partitions, finishing.keptOffset),
+    rehearsals: new Rehearsals(stage, workloads, properties),
+    faults: drawFaults(stage, mirror?.faults ?? {}, only),
+  }
+}
+
+async function survive(run: Run): Promise<Counts> {
+  const { cluster, has, finishing, mirror, liveness, replicas } = run
+  const injected = await injectFaults(run, run.faults, run.pace, { audit: replicas, workload: finishing, liveness })
+  await retry(cluster, () => whyNotInSync(cluster))
+  await finishing.drain()
+  const moved = mirror?.isStandby ? await mirror.awaitCopy() : await mirror?.finish()
+  if (has.backups) await awaitCompletePoint(run)
+  if (has.restore) checkEncrypted(run)
+  else {
+    for (const workload of run.workloads) workload.stop()
+    await checkFiles(run)
+  }
+  const verified = finishing.verify(await readLogs(cluster, replicas, has.restore ? run.finished : run.partitions))
+  const faults = Object.values(injected).reduce((a, b) => a + b)
+  return { faults, liveWrites: liveness?.writeCount ?? 0, ...verified, ...moved }
+}
+
+async function loseAndRestore(run: Run): Promise<Counts> {
+  const { cluster, random, finishing, mirror, audit } = run
+  const finishedMs = audit.points.at(-1)!.completeMs!
+  await loseAllNodes(run)
+  await restoreAndResume(run, random.pick([0, cluster.simulation.bucket.maxLatenessMs + 1000]))
+  const { point } = run.rehearsals.momentOf(String(cluster.lastLogged('restore: the cluster is restored')!['point']))!
+  // An older point lacks some of the finished work, so only the lasting workloads can judge it.
+  const hasAll = point.completeMs! >= finishedMs
+  const moved = hasAll || mirror?.isStandby ? await mirror?.finish() : await mirror?.awaitCopy()
+  await checkFiles(run)
+  if (hasAll) finishing.verify(await readLogs(cluster, run.replicas, run.finished))
+  const partitions = await lastingPartitions(cluster)
+  const keptOffset = (topic: string) => (finishing.keptOffset!(topic) > 0 ? Number.POSITIVE_INFINITY : 0)
+  await readLogs(cluster, await auditOf(cluster, partitions, keptOffset), partitions)
+  return { restores: 1, ...moved }
+}

@@ -1,0 +1,63 @@
+// The checks of all logs, whichever workload has written them.
+
+import { strict as assert } from 'node:assert'
+import { retry, whyNotInSync } from '../cluster/campaign.ts'
+import { compactedOf, partitionsWith } from '../cluster/compacted-log.ts'
+import { type CommittedLogs, ReplicaAudit } from '../cluster/replica-audit.ts'
+import { damageOnDisks } from '../cluster/stored-logs.ts'
+import type { Workload } from '../cluster/workload.ts'
+import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
+import { nameOf, TRIMMED } from '../mirror/world.ts'
+import { StoppedDisk } from '../stopped-disk.ts'
+import { SCRATCH } from './commands.ts'
+import type { CombinedStage } from './stage.ts'
+import { isInlet } from './workloads.ts'
+
+/** How the values of most workloads begin. */
+const CLEAR_TEXT = /(events\d|trimmed0|producer|before|after|source|target|legacy):\d|value\d/
+
+/** The operator's topic may be deleted at any moment. */
+export async function lastingPartitions(cluster: FaultyCluster): Promise<PartitionState[]> {
+  return (await cluster.partitions()).filter(({ topic }) => topic !== SCRATCH)
+}
+
+export async function auditOf(
+  cluster: FaultyCluster,
+  partitions: readonly PartitionState[],
+  keptOffset: Workload['keptOffset'],
+) {
+  // These drop what has been processed, and their workloads notice if they lose anything else.
+  const isTrimmed = (topic: string) => isInlet(topic) || topic === TRIMMED.topic || topic === 'repartition'
+  const keptOf = (topic: string) => (isTrimmed(topic) ? Number.POSITIVE_INFINITY : keptOffset!(topic))
+  return new ReplicaAudit(cluster, partitions, await compactedOf(cluster, partitions), keptOf)
+}
+
+/** Nobody may write to these partitions. A tiered one is read from its leader, which alone serves all of it. */
+export async function readLogs(cluster: FaultyCluster, audit: ReplicaAudit, partitions: readonly PartitionState[]) {
+  const names = new Set(partitions.map(nameOf))
+  const tiered = new Set((await partitionsWith(cluster, partitions, 'remote.storage.enable', 'true')).map(nameOf))
+  return await retry(cluster, async (): Promise<CommittedLogs | string> => {
+    const states = (await cluster.partitions()).filter((one) => names.has(nameOf(one)))
+    const read = states.map((one) => (tiered.has(nameOf(one)) ? { ...one, replicas: [one.leaderId] } : one))
+    if (read.some(({ leaderId }) => leaderId < 0)) return `a partition has no leader: ${JSON.stringify(read)}`
+    return (await whyNotInSync(cluster)) ?? (await audit.readAll(read))
+  })
+}
+
+/** All clients have stopped. */
+export async function checkFiles(stage: CombinedStage): Promise<void> {
+  const { cluster } = stage
+  await retry(cluster, async () => (await whyNotInSync(cluster)) ?? damageOnDisks(cluster))
+  checkEncrypted(stage)
+}
+
+export function checkEncrypted({ cluster, has }: CombinedStage): void {
+  if (!has.encryption) return
+  const disks = cluster.nodeIds.map((id) => [`node ${id}`, StoppedDisk.copyOf(cluster, id)] as const)
+  for (const [place, files] of [...disks, ['the bucket', cluster.simulation.bucket.objects] as const]) {
+    for (const [path, bytes] of files) {
+      const found = CLEAR_TEXT.exec(Buffer.from(bytes).toString('latin1'))
+      assert.ok(found === null, `${place} has ${found?.[0]} unencrypted in ${path}`)
+    }
+  }
+}
