@@ -106,11 +106,11 @@ export function restoreGroups(
   node: NodeSetup,
   storage: LogStorage,
   control: ControlPlane,
-  { services: { catalog, shareState }, localClient }: { services: Services; localClient: LocalClient },
+  { services: { catalog, groups, shareState }, localClient }: { services: Services; localClient: LocalClient },
   restored: Restored | null,
 ): Promise<void> {
   return restoring(node, storage, control, catalog, (restore) =>
-    restore.writeGroups({ client: localClient.as(BROKER), shareState }, restored),
+    restore.writeGroups({ client: localClient.as(BROKER), groups, shareState }, restored),
   )
 }
 

@@ -9,12 +9,17 @@ import { asClientError, ClientError } from '../../../client/errors.ts'
 import { partitionKey } from '../../../client/partitions.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import {
+  copiedOffsetRecord,
+  copiedShareGroupRecord,
+  isCopiedOffset,
+  isCopiedShareGroup,
+} from '../../coordinator/group/copy-marks.ts'
 import type { GroupMachine, GroupOutcome } from '../../coordinator/group/model/group-machine.ts'
 import type { GroupRecord } from '../../coordinator/group/model/group-records.ts'
-import type { CommittedOffset } from '../../coordinator/group/model/offset-store.ts'
 import { initializeState } from '../../coordinator/group/share/requests.ts'
 import { shareGroup } from '../../coordinator/group/share/share-group.ts'
-import { groupEpochRecord, stateRecord } from '../../coordinator/group/share/share-records.ts'
+import { stateRecord } from '../../coordinator/group/share/share-records.ts'
 import { stateInitialized } from '../../coordinator/group/share/state-plans.ts'
 import { NO_STATE, type StatePartitions, withPartitions } from '../../coordinator/group/share/state-topics.ts'
 import { ADDS_STATE } from '../../coordinator/runtime/coordinator-runtime.ts'
@@ -22,10 +27,6 @@ import { mirrorLinks } from '../../metadata/mirrored-topics.ts'
 import { type CopiedGroup, CopyOffsets, type CopyResult } from '../calls.ts'
 import type { MirrorContext } from '../context.ts'
 
-/** Kafka skips the tagged fields that it does not know, and counts its own from 0. */
-const COPY_MARK = { tag: 10_000, bytes: Uint8Array.of(1) }
-/** A copied share group has this as its metadata hash. A join or a reset raises the epoch, which voids the mark. */
-const shareMark = (groupEpoch: number): bigint => 0x4d69_7231_0000_0000n + BigInt(groupEpoch)
 /** A copy is written again after this part of its retention, so it does not expire while the source has it. */
 const RENEWAL_FRACTION = 0.1
 
@@ -65,17 +66,15 @@ function write({ groups, metadata }: MirrorContext, copy: CopiedGroup, plan: (ma
   )
 }
 
-const isCopy = ({ unknownTaggedFields }: CommittedOffset) =>
-  unknownTaggedFields?.some(({ tag }) => tag === COPY_MARK.tag)
-
 function planCommits(machine: GroupMachine, { groupId, topics }: CopiedGroup): Plan {
   const { offsets, config } = machine
   const group = machine.groups.get(groupId)
   if (group?.type === 'share') return [{ ...COPIED, hasMoved: true, isBehind: true }, []]
   const hasMembers = group?.isEmpty === false
-  const own = offsets.partitionsOf(groupId).filter((at) => !offsets.all(groupId, at.topic, at.partition).every(isCopy))
+  const own = offsets
+    .partitionsOf(groupId)
+    .filter((at) => !offsets.all(groupId, at.topic, at.partition).every(isCopiedOffset))
   const moved = new Set(own.map(({ topic }) => topic))
-  const stamp = { leaderEpoch: -1, commitTimestamp: BigInt(machine.now()), expireTimestamp: -1n }
   const renewBeforeMs = machine.now() - RENEWAL_FRACTION * config.offsetsRetentionMs
   const result = { ...COPIED }
   const records: GroupRecord[] = []
@@ -88,8 +87,7 @@ function planCommits(machine: GroupMachine, { groupId, topics }: CopiedGroup): P
       if (hasMoved) result.isBehind ||= (stored?.offset ?? 0n) < offset
       else if (hasMembers) result.errorCode ||= isSame ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP
       else if (!isSame || stored.commitTimestamp < renewBeforeMs) {
-        const value = { offset, metadata, topicId, ...stamp, unknownTaggedFields: [COPY_MARK] }
-        records.push({ kind: 'offset', groupId, topic, partition, value })
+        records.push(copiedOffsetRecord({ groupId, topic, partition }, { offset, metadata, topicId }, machine.now()))
       }
     }
   }
@@ -118,8 +116,8 @@ async function copyShareGroup(context: MirrorContext, copy: CopiedGroup): Promis
   let topics: StatePartitions[] = []
   const result = await write(context, copy, (machine) => {
     const group = shareGroup(machine, groupId)
-    const { groupEpoch = 0, metadataHash, state = NO_STATE } = group ?? {}
-    const hasMoved = machine.groups.has(groupId) && metadataHash !== shareMark(groupEpoch)
+    const { groupEpoch = 0, state = NO_STATE } = group ?? {}
+    const hasMoved = machine.groups.has(groupId) && !isCopiedShareGroup(machine, groupId)
     if (hasMoved) return [{ ...COPIED, hasMoved, isBehind }, []]
     if (differing.length === 0) return [COPIED, []]
     const stateEpoch = groupEpoch + 1
@@ -129,7 +127,7 @@ async function copyShareGroup(context: MirrorContext, copy: CopiedGroup): Promis
       // A member that joins meanwhile leaves these partitions alone.
       shareGroup(machine, groupId)!.initializingSince = machine.host.clock.monotonic()
     }
-    return [COPIED, [groupEpochRecord(groupId, stateEpoch, shareMark(stateEpoch)), stateRecord(groupId, next)], reserve]
+    return [COPIED, [copiedShareGroupRecord(groupId, stateEpoch), stateRecord(groupId, next)], reserve]
   })
   if (result.errorCode !== ErrorCode.NONE || topics.length === 0) return result
   const startOf = (topicId: string, partition: number) => wanted.get(`${topicId}/${partition}`)!

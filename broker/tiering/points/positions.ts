@@ -2,7 +2,9 @@
 // whose commit is decided but not complete.
 
 import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
+import { isCopiedOffset, isCopiedShareGroup } from '../../coordinator/group/copy-marks.ts'
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts'
+import type { CommittedOffset } from '../../coordinator/group/model/offset-store.ts'
 import type { ShareCoordinator } from '../../coordinator/share/share-coordinator.ts'
 import type { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.ts'
 import type { SavedGroup, SavedOffset, SavedShare, Snapshot } from './snapshot.ts'
@@ -34,7 +36,9 @@ export function readPositions(parts: Coordinators, onLoaded: (topic: string, ind
       const offsets = [...machine.offsets.of(id)].flatMap(([topic, partitions]) =>
         Array.from(partitions, ([partition, value]) => savedOffset(topic, partition, value)),
       )
-      if (offsets.length > 0) groups.push({ id, type, offsets })
+      if (isCopiedShareGroup(machine, id)) groups.push({ id, type, offsets, isCopy: true })
+      // Any other share group is listed too, because it may have had the mark in the previous point.
+      else if (offsets.length > 0 || type === 'share') groups.push({ id, type, offsets })
       for (const { producerId, topic, partition, value } of machine.offsets.pendingOf(id)) {
         pending.push({ id, type, producerId: String(producerId), offsets: [savedOffset(topic, partition, value)] })
       }
@@ -57,8 +61,9 @@ export function readPositions(parts: Coordinators, onLoaded: (topic: string, ind
   return { groups, pending, commits, shares }
 }
 
-function savedOffset(topic: string, partition: number, value: { offset: bigint; metadata: string }): SavedOffset {
-  return [topic, partition, Number(value.offset), value.metadata]
+function savedOffset(topic: string, partition: number, value: CommittedOffset): SavedOffset {
+  const saved = [topic, partition, Number(value.offset), value.metadata] as const
+  return isCopiedOffset(value) ? [...saved, true] : saved
 }
 
 /** The positions of all brokers, as if the decided transactions were complete and all others aborted. */
@@ -70,15 +75,16 @@ export function settledPositions(all: readonly CutPositions[]): Positions {
 
 /** Where two have a position of the same group and partition, the later one counts. */
 export function mergedPositions(all: readonly Positions[]): Positions {
-  const groups = new Map<string, { type: SavedGroup['type']; offsets: Map<string, SavedOffset> }>()
-  for (const { id, type, offsets } of all.flatMap((one) => one.groups)) {
-    const known = groups.get(id)?.offsets ?? new Map<string, SavedOffset>()
-    for (const offset of offsets) known.set(`${offset[0]}/${offset[1]}`, offset)
-    groups.set(id, { type, offsets: known })
+  const groups = new Map<string, { group: SavedGroup; offsets: Map<string, SavedOffset> }>()
+  for (const group of all.flatMap((one) => one.groups)) {
+    const known = groups.get(group.id)?.offsets ?? new Map<string, SavedOffset>()
+    for (const offset of group.offsets) known.set(`${offset[0]}/${offset[1]}`, offset)
+    groups.set(group.id, { group, offsets: known })
   }
+  const merged = Array.from(groups.values(), ({ group, offsets }) => ({ ...group, offsets: [...offsets.values()] }))
   const shares = all.flatMap((one) => one.shares)
   return {
-    groups: Array.from(groups, ([id, { type, offsets }]) => ({ id, type, offsets: [...offsets.values()] })),
+    groups: merged.filter(({ type, offsets, isCopy }) => type !== 'share' || offsets.length > 0 || isCopy),
     shares: [...new Map(shares.map((one) => [`${one.topicId}/${one.partition}/${one.groupId}`, one])).values()],
   }
 }

@@ -33,12 +33,15 @@ export interface SavedTopic {
   readonly leaderEpoch: number
 }
 
-export type SavedOffset = readonly [topic: string, partition: number, offset: number, metadata?: string]
+/** `isCopy`: a mirror has written it, and goes on updating it. */
+export type SavedOffset = readonly [topic: string, partition: number, offset: number, metadata?: string, isCopy?: true]
 
 export interface SavedGroup {
   readonly id: string
   readonly type: GroupType
   readonly offsets: readonly SavedOffset[]
+  /** A share group that a mirror has copied. Its positions are in `shares`. */
+  readonly isCopy?: true
 }
 
 export type SavedShare = ShareKey & ShareProgress

@@ -103,7 +103,10 @@ export class Restore {
   }
 
   /** The second start. `known` is the result of the first, because a live cluster may have dropped the point since. */
-  async writeGroups(parts: Pick<PositionsOptions, 'client' | 'shareState'>, known: Restored | null): Promise<void> {
+  async writeGroups(
+    parts: Pick<PositionsOptions, 'client' | 'groups' | 'shareState'>,
+    known: Restored | null,
+  ): Promise<void> {
     const { host, config, catalog, metadata, signal } = this.#options
     const { point, snapshot: whole } = known ?? (await this.#read())
     const snapshot = selected(whole, config)

@@ -7,9 +7,15 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Host } from '../../../host/host.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { copiedOffsetRecord, copiedShareGroupRecord } from '../../coordinator/group/copy-marks.ts'
+import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts'
+import type { GroupMachine } from '../../coordinator/group/model/group-machine.ts'
+import type { GroupRecord } from '../../coordinator/group/model/group-records.ts'
+import { shareGroup } from '../../coordinator/group/share/share-group.ts'
 import { truncated } from '../../coordinator/share/share-state.ts'
 import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -29,6 +35,7 @@ export interface PositionsOptions {
   readonly image: MetadataImage
   /** Acts as the broker. */
   readonly client: KafkaClient
+  readonly groups: Pick<GroupCoordinator, 'run'>
   readonly shareState: Pick<ShareStateClient, 'read' | 'write'>
   readonly snapshot: Snapshot
   readonly signal: AbortSignal
@@ -59,6 +66,8 @@ export async function writePositions(options: PositionsOptions): Promise<void> {
     const states = shares.filter(({ groupId }) => isSubscriber(groupId) === ofSubscribers)
     await mapInWindows(states, (share) => withRetries(options, () => writeShare(options, share)))
   }
+  const copied = snapshot.groups.filter((group) => group.isCopy || group.offsets.some(([, , , , isCopy]) => isCopy))
+  await mapInWindows(copied, (group) => withRetries(options, () => markCopies(options, group)))
 }
 
 const endOf = ({ partitions }: Snapshot, topicId: string, index: number): number =>
@@ -89,6 +98,30 @@ async function writeShare({ image, shareState, snapshot }: PositionsOptions, sha
   const state = truncated(saved, endOf(snapshot, topicId, partition)) ?? saved
   const { stateEpoch } = checked(await shareState.read(key, leaderEpoch), `group ${groupId}`)
   checked(await shareState.write(key, { ...state, stateEpoch, leaderEpoch }), `group ${groupId}`)
+}
+
+/** No request can write the marks of a mirror, so the coordinator adds them to what the requests have written. */
+async function markCopies({ groups }: PositionsOptions, group: SavedGroup): Promise<void> {
+  const errorCode = await groups.run<number>(
+    group.id,
+    (machine, reply) => ({
+      records: markedRecords(machine, group),
+      inPieces: true,
+      applied: () => reply.send(ErrorCode.NONE),
+      refused: (code) => reply.sendError(code),
+    }),
+    (code) => code,
+  )
+  checked({ errorCode }, `group ${group.id}`)
+}
+
+function markedRecords(machine: GroupMachine, { id: groupId, offsets }: SavedGroup): GroupRecord[] {
+  const share = shareGroup(machine, groupId)
+  if (share !== undefined) return [copiedShareGroupRecord(groupId, share.groupEpoch)]
+  return offsets.flatMap(([topic, partition, , , isCopy]) => {
+    const stored = isCopy && machine.offsets.get(groupId, topic, partition)
+    return stored ? copiedOffsetRecord({ groupId, topic, partition }, stored, machine.now()) : []
+  })
 }
 
 async function withRetries({ host, signal }: PositionsOptions, write: () => Promise<void>): Promise<void> {
