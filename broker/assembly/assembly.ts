@@ -167,6 +167,7 @@ export async function assemble(
     scrubber,
     health,
     settingProblems,
+    controllerDoubt: () => control.doubt,
   })
   if (node.config.get('milena.core.role') !== null) await http.reportToFirstCore(services.privateCalls)
   return {

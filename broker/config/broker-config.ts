@@ -11,6 +11,7 @@ import { AUDIT_TOPIC, CATALOG_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { automaticMoves, notesIn } from '../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
+import { isHistory } from '../metadata/history.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
 import { isSetBack, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { auditLogConfig } from './audit-log-config.ts'
@@ -264,7 +265,8 @@ export class BrokerConfig {
 
   /** Takes the dynamic values and topic configs of a new image. */
   apply(configs: ConfigsImage, changed: readonly { readonly type: number; readonly name: string }[] | null): void {
-    const brokerChanged = changed === null || changed.some((one) => one.type === RESOURCE.broker)
+    const brokerChanged =
+      changed === null || changed.some(({ type, name }) => type === RESOURCE.broker && !isHistory(type, name))
     // What an inlet accepts depends on the configs of its topic.
     const withInlet = (name: string) => (hasInlet(configs, name) ? [name, inletName(name)] : name)
     const topics = changed?.filter((one) => one.type === RESOURCE.topic).flatMap((one) => withInlet(one.name)) ?? null

@@ -14,6 +14,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { heartbeatIntervalMs, sessionTimeoutMs } from '../config/session-timing.ts'
 import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/controller-channel.ts'
+import { termRecords } from '../metadata/history.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
@@ -415,6 +416,7 @@ export class Controller {
       const users = bootstrapUserRecords(this.#config, this.#host.random)
       this.#append(bootstrapRecords(quorum.bootstrapSnapshot, minIsr, users), false)
     }
+    this.#beginTerm()
     this.#config.apply(this.image.configs, null)
     // Unfenced brokers get a full session. This node's broker gets none, if it has restarted with the controller.
     for (const { id, epoch, fenced } of this.image.brokers.values())
@@ -425,6 +427,13 @@ export class Controller {
       this.#host.logger.warn('metadata records of unknown types are preserved', { count: unknown.length, types })
     }
     return { snapshot: bytes?.length ?? 0, log: logSize }
+  }
+
+  #beginTerm(): void {
+    const { leaderEpoch: epoch, logStartOffset, logEndOffset: offset } = this.quorum
+    const priorEndOffset = Math.max(this.quorum.endOffsetForEpoch(epoch - 1).endOffset, logStartOffset)
+    const term = { id: randomUuid(this.#host.random), priorEndOffset, offset, epoch, timeMs: this.#host.clock.now() }
+    this.#append(termRecords(this.image, term), false)
   }
 
   #scheduleTick(): void {
@@ -438,7 +447,9 @@ export class Controller {
       this.#runIfDue('absent', absenceCheckIntervalMs(config), (state) =>
         this.#absentReplicas.elect(state, this.#host.clock.monotonic()),
       )
-      this.#runIfDue('survivors', SURVIVOR_INTERVAL_MS, (state) => this.#survivors.elect(state, this.#peers()))
+      this.#runIfDue('survivors', SURVIVOR_INTERVAL_MS, (state) =>
+        this.#survivors.elect(state, this.#peers(), this.#host.clock.monotonic()),
+      )
       if (config.get('auto.leader.rebalance.enable')) {
         const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
         this.#runIfDue('preferred', intervalMs, electPreferredLeaders)

@@ -3,6 +3,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { isHistory } from '../metadata/history.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { ControllerState } from './decision.ts'
 
@@ -36,7 +37,8 @@ export function configEntries(resourceName: string, values: Iterable<readonly [s
 function sizeOfImage({ keyedRecords, configs }: MetadataImage): number {
   let size = 0
   for (const { value } of keyedRecords.values()) size += sizeOf(value)
-  for (const [{ name }, values] of configs) size += sizeOf(configEntries(name, values))
+  for (const [{ type, name }, values] of configs)
+    if (!isHistory(type, name)) size += sizeOf(configEntries(name, values))
   return size
 }
 

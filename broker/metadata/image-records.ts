@@ -52,7 +52,7 @@ export function brokerRecord(metadataVersion: number, broker: BrokerImage): Meta
   })
 }
 
-function* topicRecords(metadataVersion: number, topic: TopicImage): IterableIterator<MetadataRecord> {
+export function* topicRecords(metadataVersion: number, topic: TopicImage): IterableIterator<MetadataRecord> {
   yield newRecord('TopicRecord', metadataVersion, { name: topic.name, topicId: topic.id })
   for (const [partitionId, partition] of topic.partitions.entries()) {
     const { eligibleLeaderReplicas: elr, lastKnownElr, ...rest } = partition

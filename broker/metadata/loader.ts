@@ -8,7 +8,7 @@ import { sleep } from '../../host/scheduling/sleep.ts'
 import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
 import type { MetadataDelta } from './delta.ts'
 import { MetadataImage, type TopicImage } from './image.ts'
-import { type LogMark, MetadataLost, MetadataObserver } from './observer.ts'
+import { type KnownHistory, type LogMark, MetadataLost, MetadataObserver } from './observer.ts'
 import { OutageLog } from './outage-log.ts'
 
 export type MetadataSubscriber = (image: MetadataImage, delta: MetadataDelta) => void
@@ -24,10 +24,9 @@ interface Waiting {
 export interface MetadataLoaderOptions {
   readonly host: Host
   readonly channel: ControllerChannel
-  /** How far an earlier process of this node had replayed the log. */
-  readonly since?: LogMark | null | undefined
+  readonly known?: KnownHistory | undefined
   /** What the operator can do about a log that lacks committed records. */
-  readonly lossAdvice?: ((mark: LogMark) => string) | undefined
+  readonly lossAdvice?: (() => string) | undefined
 }
 
 const RESTORED = 'it was restored from a backup or wiped; restore the newer log'
@@ -36,7 +35,8 @@ export class MetadataLoader {
   /** Asked before each image is published. A reason halts the loader, and the image is not published. */
   veto: (image: MetadataImage) => string | null = () => null
   onHalt: (reason: string) => void = () => {}
-  readonly #lossAdvice: (mark: LogMark) => string
+  readonly #lossAdvice: () => string
+  readonly #known: KnownHistory | undefined
   readonly #host: Host
   readonly #channel: ControllerChannel
   readonly #observer: MetadataObserver
@@ -49,11 +49,12 @@ export class MetadataLoader {
   #hasLostRecords = false
   #isStopped = false
 
-  constructor({ host, channel, since = null, lossAdvice = () => RESTORED }: MetadataLoaderOptions) {
+  constructor({ host, channel, known, lossAdvice = () => RESTORED }: MetadataLoaderOptions) {
     this.#lossAdvice = lossAdvice
     this.#host = host
     this.#channel = channel
-    this.#observer = new MetadataObserver(channel, since)
+    this.#observer = new MetadataObserver(channel, known)
+    this.#known = known
     this.#outage = new OutageLog(host, {
       failing: 'metadata cannot be fetched from the controller; retrying',
       recovered: 'metadata is fetched from the controller again',
@@ -88,7 +89,7 @@ export class MetadataLoader {
   /** Why the controller is not followed although it may respond, and what to do about it; otherwise null. */
   get refusal(): string | null {
     const mismatch = this.#channel.mismatch ?? null
-    return this.#haltReason ?? (mismatch === null ? null : `${mismatch}: ${this.#lossAdvice(this.mark)}`)
+    return this.#haltReason ?? (mismatch === null ? null : `${mismatch}: ${this.#lossAdvice()}`)
   }
 
   subscribe(subscriber: MetadataSubscriber): void {
@@ -167,8 +168,7 @@ export class MetadataLoader {
       this.#backoff.reset()
     } catch (error) {
       if (this.#isStopped) return
-      this.#hasLostRecords = error instanceof MetadataLost
-      if (error instanceof MetadataLost) return this.halt(`${error.message}: ${this.#lossAdvice(this.mark)}`)
+      if (error instanceof MetadataLost) return this.haltAtLoss(error.message)
       if (!(error instanceof NotCommitted)) throw error
       const reason = this.refusal
       if (reason !== formerRefusal) this.#host.logger.error('the controller is not followed', { reason })
@@ -176,6 +176,12 @@ export class MetadataLoader {
       if (this.#channel.fault === null) this.#outage.failed(error.message)
       await sleep(this.#host.timers, this.#backoff.next())
     }
+  }
+
+  /** `loss` says how the log lacks what this node has seen committed. */
+  haltAtLoss(loss: string): void {
+    this.#hasLostRecords = true
+    this.halt(`${loss}: ${this.#lossAdvice()}`)
   }
 
   /** Stops following the log for good. The broker goes on with the last image. */
@@ -190,6 +196,10 @@ export class MetadataLoader {
   /** null if the image was vetoed. */
   #publish(): MetadataDelta | null {
     const { image, delta } = this.#observer.publish()
+    if (this.#image.offset < 0 && this.#known?.accepts(image) === false) {
+      this.haltAtLoss("the controller's metadata does not continue what this node has seen")
+      return null
+    }
     const reason = this.veto(image)
     if (reason !== null) {
       this.halt(reason)

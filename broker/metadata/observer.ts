@@ -5,7 +5,8 @@
 //                          #committed           position of the next fetch
 //
 // A log that was restored from a backup may have grown again to the same offset and epoch. So after each interruption
-// the last replayed batch is fetched again, and its CRC is compared.
+// the last replayed batch is fetched again, and its CRC is compared. If a snapshot has replaced that batch, the
+// snapshot's history is compared instead (history.ts).
 
 import { batchCrc, batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -16,6 +17,7 @@ import {
   type LogPosition,
 } from './controller-channel.ts'
 import { deltaBetween } from './delta-between.ts'
+import { continues, positionOf } from './history.ts'
 import { MetadataImage } from './image.ts'
 import { MetadataReplay, type Replayed } from './replay.ts'
 
@@ -28,6 +30,13 @@ const MAX_SNAPSHOT_BYTES = 1024 * 1024 * 1024
 export interface LogMark extends LogPosition {
   /** The batch that ends here. Absent at the end of a snapshot. */
   readonly batch?: { readonly before: LogPosition; readonly crc: number }
+}
+
+/** What a node has seen of the metadata, also in earlier processes. */
+export interface KnownHistory {
+  readonly applied: LogMark | null
+  /** Whether the image has all of it, or comes from a restore that has given the rest up. */
+  readonly accepts: (image: MetadataImage) => boolean
 }
 
 /** The controller's log lacks records that this broker has seen committed. */
@@ -52,13 +61,14 @@ export class MetadataObserver {
   #held: Batch[] = []
   #highWatermark = -1
   readonly #since: LogMark | null
+  readonly #accepts: (image: MetadataImage) => boolean
   /** The leadership whose log is known to hold `mark`. */
   #verified: string | null = null
 
-  /** `since`: how far an earlier process of this node had replayed the log. */
-  constructor(channel: ControllerChannel, since: LogMark | null = null) {
+  constructor(channel: ControllerChannel, known: KnownHistory | null = null) {
     this.#channel = channel
-    this.#since = since
+    this.#since = known?.applied ?? null
+    this.#accepts = known?.accepts ?? (() => true)
   }
 
   /** The end of what this node has ever seen committed. */
@@ -94,10 +104,13 @@ export class MetadataObserver {
   async verify(): Promise<void> {
     const { mark } = this
     const fetched = await this.#channel.fetch(mark.batch?.before ?? mark, -1, mark.batch !== undefined)
-    // What a snapshot has replaced cannot be compared.
-    const isLost = fetched.snapshot === null ? fetched.isDiverged : fetched.snapshot.endOffset < mark.endOffset
+    const { snapshot } = fetched
+    const isLost =
+      snapshot === null
+        ? fetched.isDiverged
+        : snapshot.endOffset < mark.endOffset || !this.#accepts((await this.#replayOf(snapshot)).publish().image)
     if (isLost) throw new MetadataLost(mark)
-    if (fetched.snapshot === null && mark.batch !== undefined) {
+    if (snapshot === null && mark.batch !== undefined) {
       const cursor = cursorOver(fetched.batches[0] ?? new Uint8Array(0))
       if (!cursor.next() || !cursor.verifyCrc()) {
         throw new ControllerUnavailable(`the controller does not serve offset ${mark.endOffset - 1} yet`)
@@ -174,14 +187,24 @@ export class MetadataObserver {
 
   async #loadSnapshot(id: LogPosition): Promise<void> {
     if (id.endOffset < this.#committed.endOffset) throw new MetadataLost(this.#committed)
-    const replay = new MetadataReplay(MetadataImage.empty)
-    replay.addSnapshot(await this.#download(id), id)
-    if (this.#replay.image.offset >= 0) this.#replaced ??= this.#replay.image
+    const replay = await this.#replayOf(id)
+    const published = this.#replaced ?? this.#replay.image
+    if (published.offset >= 0) {
+      // Even after a restore, a running broker must not take the topics that a snapshot lacks for deleted ones.
+      if (!continues(replay.publish().image, positionOf(published))) throw new MetadataLost(this.#committed)
+      this.#replaced = published
+    }
     this.#replay = replay
     this.#committed = id
     this.#held = []
     // The log may go on behind the snapshot.
     this.#highWatermark = -1
+  }
+
+  async #replayOf(id: LogPosition): Promise<MetadataReplay> {
+    const replay = new MetadataReplay(MetadataImage.empty)
+    replay.addSnapshot(await this.#download(id), id)
+    return replay
   }
 
   async #download(id: LogPosition): Promise<Uint8Array> {

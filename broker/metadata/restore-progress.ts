@@ -33,6 +33,13 @@ export const setBackUpTo = (marker: string): string => `${SET_BACK}:${marker}`
 export const inheritedMarker = (configs: ConfigsImage): string | null =>
   unconfirmedRestore(configs)?.replace(setBackUpTo(''), '') ?? null
 
+/**
+ * Clients and logs that outlive a disaster know leader epochs and producer ids that the restored metadata lacks.
+ * Clients ignore a leader of a lower epoch, and a producer id that is given out twice would mix up two producers.
+ */
+export const EPOCH_GAP = 10_000
+export const PRODUCER_ID_GAP = 1_000_000_000n
+
 /** What is still to be written: the metadata, the catalog and the logs, or only the groups' positions. */
 export type RestoreStep = 'state' | 'groups'
 

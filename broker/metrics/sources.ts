@@ -64,4 +64,6 @@ export interface MetricSources {
   readonly serviceFamilies: readonly (Family | (() => Promise<Family[]>))[]
   /** One line for each setting that cannot work with the current number of brokers. */
   readonly settingProblems: () => readonly string[]
+  /** Why this node's controller may be serving the wrong metadata, if a caller has said so. */
+  readonly controllerDoubt: () => string | null
 }

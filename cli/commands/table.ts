@@ -45,6 +45,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'clients', summary: 'Show who is connected, and who was refused', load: () => import('./clients.ts') },
   { name: 'cluster', summary: 'Describe brokers, and move replicas between them', load: () => import('./cluster.ts') },
   { name: 'backups', summary: 'List, take and verify restore points', load: () => import('./backups.ts') },
+  { name: 'metadata', summary: 'Recover lost metadata from its copies', load: () => import('./metadata.ts') },
   { name: 'mirrors', summary: 'Copy another cluster with the same offsets', load: () => import('./mirrors.ts') },
   { name: 'set-aside', summary: 'List and export records that recovery has cut', load: () => import('./set-aside.ts') },
   { name: 'login', summary: 'Log in to the REST API', load: () => import('./login.ts') },

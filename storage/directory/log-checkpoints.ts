@@ -33,6 +33,8 @@ export class LogCheckpoints {
   readonly lost: LogList
   /** The logs of followers of release e62d87cf that hold a part of a compacted log. No entry is added any more. */
   readonly copiedGaps: LogList
+  /** The logs that were written under metadata which a recovery has not taken. They are emptied when they open. */
+  readonly distrusted: LogList
   readonly #lists: readonly LogList[]
   /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */
   readonly areEndsKnown: boolean
@@ -48,7 +50,8 @@ export class LogCheckpoints {
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
     this.lost = new LogList(host, directory, '.milena-lost-records')
     this.copiedGaps = new LogList(host, directory, '.milena-copied-gaps')
-    this.#lists = [this.lost, this.copiedGaps]
+    this.distrusted = new LogList(host, directory, '.milena-distrusted-logs')
+    this.#lists = [this.lost, this.copiedGaps, this.distrusted]
     this.#adoptUnfinishedCopies(new LogList(host, directory, '.milena-unfinished-copies'))
     this.areEndsKnown = this.recoveryPoints.entries().next().done !== true
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)

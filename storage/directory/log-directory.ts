@@ -14,7 +14,7 @@
 // never opened is stray. Checkpoints keep the lines of logs that are not open. A directory whose checkpoints cannot be
 // written is offline.
 
-import type { DiskError, DiskLock } from '../../host/disk.ts'
+import { DiskError, type DiskLock } from '../../host/disk.ts'
 import type { Timer } from '../../host/host.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
@@ -219,6 +219,26 @@ export class LogDirectory {
     const { lost } = this.#state.checkpoints
     lost.raise(partitionDirectoryName(topic, partition), endOffset)
     this.#writeAfterTurn(lost)
+  }
+
+  /** Notes durably that the records of these unopened logs must not be used. Throws DiskError. */
+  distrust(logs: readonly { readonly topic: string; readonly partition: number }[]): void {
+    const { distrusted } = this.#state.checkpoints
+    const names = logs.map(({ topic, partition }) => partitionDirectoryName(topic, partition))
+    for (const name of names) distrusted.set(name, 0)
+    distrusted.write()
+    if (names.some((name) => !distrusted.isWritten(name))) throw new DiskError('failed', this.path, 'cannot be written')
+  }
+
+  isDistrusted(topic: string, partition: number): boolean {
+    return this.#state.checkpoints.distrusted.get(partitionDirectoryName(topic, partition)) !== undefined
+  }
+
+  /** For a distrusted log that has been emptied. */
+  trust(topic: string, partition: number): void {
+    const { distrusted } = this.#state.checkpoints
+    distrusted.delete(partitionDirectoryName(topic, partition))
+    this.#writeAfterTurn(distrusted)
   }
 
   isPartialCopy(topic: string, partition: number): boolean {

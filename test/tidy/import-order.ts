@@ -51,6 +51,7 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
     'assembly/broker.ts',
     'assembly/move-to-etcd.ts',
     'assembly/options.ts',
+    'assembly/recover-metadata.ts',
     'config',
     // The command and a waiting broker name the missing nodes in the same words.
     'controller/backends/move/move-record.ts',

@@ -29,6 +29,6 @@ export const etcdConfigs = {
   'milena.etcd.ssl.truststore.type': string('JKS', asKafka('truststore.type')),
   'milena.etcd.restore.offset': long(null, {
     min: 1,
-    doc: "If etcd has lost metadata and this node's copy ends at this offset, the start writes the copy to etcd.",
+    doc: "If etcd has lost metadata and this node's copy ends at this offset, the start recovers the metadata.",
   }),
 }

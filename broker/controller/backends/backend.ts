@@ -13,11 +13,12 @@ import type { LOGGERS } from '../../config/loggers.ts'
 import type { Properties } from '../../config/properties.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
-import type { LogMark } from '../../metadata/observer.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import type { ListenerAddress } from '../../network/listeners.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Controller } from '../controller.ts'
+import type { Probation } from './probation.ts'
+import type { SeenMetadata } from './seen-metadata.ts'
 import type { Startup } from './startup.ts'
 
 export interface NodeContext {
@@ -76,6 +77,7 @@ export interface MetadataBackend {
 }
 
 export interface OpenBackend {
+  readonly seen: SeenMetadata
   readonly channel: ControllerChannel
   /** The controller in this process, while this node has that role. Looked up for each request of another broker. */
   readonly activeController: () => Controller | null
@@ -88,15 +90,13 @@ export interface OpenBackend {
   /** Present if the controller is another node, for good. */
   readonly copy?: MetadataCopy
   /** Present if this node is the controller, for good, and other brokers can reach it. */
-  readonly probation?: { readonly held: Promise<void>; readonly failure: Promise<Error> }
+  readonly probation?: Pick<Probation, 'held' | 'failure' | 'doubt'>
 }
 
 /** A node's copy of the metadata, by which it notices that the original has lost records. */
 export interface MetadataCopy {
-  /** How far an earlier process of this node had replayed the log. */
-  readonly since: LogMark | null
   /** What the operator can do about a log that lacks committed records. */
-  readonly lossAdvice: (mark: LogMark) => string
+  readonly lossAdvice: () => string
   /** Begins to keep the copy, and to take part in elections if there are any. */
   start(metadata: MetadataLoader): void
 }

@@ -35,8 +35,6 @@ export class ControlPlane {
   /** The listener for clients that also takes the requests of brokers to the controller, if one does. */
   readonly sharedListener: string | null
   readonly metadata: MetadataLoader
-  /** The node has its own copy of the metadata from before this start, and so refuses older metadata. */
-  readonly hasMetadataCopy: boolean
   readonly lifecycle: BrokerLifecycle
   /** Resolves when this broker has to stop, because its node id is taken or its metadata is not the cluster's. */
   readonly failure: Promise<Error>
@@ -59,11 +57,10 @@ export class ControlPlane {
     const hasKey = config.get('milena.core.listener.key') !== null
     const ofCores = this.#hasOwnController && hasKey ? node.listeners.interBroker : null
     this.sharedListener = controllerListener === null ? (elected?.listenerName ?? ofCores) : null
-    this.hasMetadataCopy = (copy?.since ?? null) !== null
     this.metadata = new MetadataLoader({
       host: hostOf('metadata'),
       channel,
-      since: copy?.since,
+      known: copy && backend.seen,
       lossAdvice: copy?.lossAdvice,
     })
     shutdownHooks.push(() => this.metadata.stop())
@@ -106,6 +103,16 @@ export class ControlPlane {
     return this.#hasOwnController && [...this.metadata.image.brokers.values()].every(({ id }) => id === nodeId)
   }
 
+  /** The node has its own copy of the metadata from before this start, and the metadata continues that copy. */
+  get hasMetadataCopy(): boolean {
+    return this.#backend.seen.isContinuous
+  }
+
+  /** Why this node's controller may be serving the wrong metadata; null if nobody has said so. */
+  get doubt(): string | null {
+    return this.#backend.probation?.doubt ?? null
+  }
+
   /** Undefined unless the metadata is in etcd. */
   get removeEtcdCluster(): ((name: string) => Promise<void>) | undefined {
     return this.#backend.elected?.removeCluster
@@ -133,6 +140,12 @@ export class ControlPlane {
     const { probation } = this.#backend
     if (probation !== undefined) {
       await this.#node.startup.wait('brokers that have used this controller before', () => null, probation.held)
+    }
+    // A controller that its brokers have stopped has served nothing, and so must not record its log as seen.
+    if (this.#hasOwnController) {
+      const record = () => this.#backend.seen.update(this.metadata.image, this.metadata.mark)
+      this.metadata.subscribe(record)
+      record()
     }
     if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
   }

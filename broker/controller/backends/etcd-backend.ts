@@ -1,12 +1,10 @@
 // The metadata is in etcd, and any node may become the controller. Loaded only if milena.etcd.endpoints is set.
 
-import type { Timer } from '../../../host/host.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { etcdEndpoints } from '../../config/etcd.ts'
 import { sessionTimeoutMs } from '../../config/session-timing.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
-import type { LogMark } from '../../metadata/observer.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { Controller } from '../controller.ts'
 import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
@@ -16,10 +14,10 @@ import { Election } from './etcd/election.ts'
 import { EtcdSlowdown } from './etcd/etcd-slowdown.ts'
 import { endOf, Keys } from './etcd/layout.ts'
 import { LogStore } from './etcd/store.ts'
-import { announceSurvivor, survivorIds } from './etcd/survivors.ts'
+import { Survivor } from './etcd/survivors.ts'
 import { EtcdJoin, hasOwnMetadata, lossIn, restoreAdvice } from './etcd-join.ts'
-import { CopyWriter } from './metadata-copy.ts'
 import { MoveStore } from './move/move-store.ts'
+import { SeenMetadata } from './seen-metadata.ts'
 
 interface Connected {
   readonly client: EtcdClient
@@ -31,12 +29,16 @@ export async function etcdBackend(node: NodeContext): Promise<MetadataBackend> {
   const { host, config } = node
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
   const { client, store, moves } = await connectEtcd(node, () => slowdown.factor)
-  const join = new EtcdJoin(node, store, moves, () => survivorIds(client, store.keys))
+  const join = new EtcdJoin(node, client, store, moves)
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     asksOthersForClusterId: true,
     clusterIdForNewDirectories: () => join.clusterId(),
-    open: async (storage, own) => open(node, { client, store, slowdown }, storage, own, await join.admit(storage, own)),
+    async open(storage, own) {
+      const seen = new SeenMetadata(node, storage)
+      await join.admit(storage, own, seen)
+      return open(node, { client, store, slowdown }, storage, own, seen)
+    },
   }
 }
 
@@ -59,13 +61,13 @@ function open(
   { client, store, slowdown }: Connected,
   { clusterId, first }: NodeStorage,
   { advertised, controllerListener }: NodeEndpoints,
-  since: LogMark | null,
+  seen: SeenMetadata,
 ): OpenBackend {
   const { properties, config, nodeId, hostOf, shutdownHooks, listeners, starvation } = node
   const host = hostOf('controller')
   const endpoint = controllerListener ?? advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!
-  const copy = new CopyWriter(hostOf('metadata'), first.path)
-  shutdownHooks.push(() => copy.flush())
+  const survivor = new Survivor({ host, config, client, store, clusterId, seen })
+  shutdownHooks.push(() => survivor.stop())
   const channel = new EtcdChannel({
     host,
     nodeId,
@@ -77,8 +79,6 @@ function open(
   })
   let metadata: MetadataLoader | undefined
   let peers: PrivateCalls | null = null
-  let announcing: Timer | undefined
-  shutdownHooks.push(() => announcing?.cancel())
   const election = new Election({
     host,
     client,
@@ -105,8 +105,7 @@ function open(
     accepts(state, applied) {
       const loss = lossIn(state, store, clusterId, applied)
       if (loss === null) return true
-      metadata!.halt(`${loss}: ${restoreAdvice(metadata!.mark)}`)
-      announcing ??= announceSurvivor(host, client, store.keys, nodeId)
+      metadata!.haltAtLoss(loss)
       return false
     },
   })
@@ -116,6 +115,7 @@ function open(
   }
   shutdownHooks.push(() => close('the broker is stopping'))
   return {
+    seen,
     channel,
     activeController: () => election.controller,
     errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
@@ -127,13 +127,17 @@ function open(
     },
     elected: {
       listenerName: endpoint.name,
-      since,
-      lossAdvice: (mark) =>
-        `delete the keys below ${store.keys.prefix} if this log is the wrong one; ${restoreAdvice(mark)}`,
+      lossAdvice: () => restoreAdvice(seen),
       start(loader) {
         metadata = loader
-        loader.subscribe((image) => copy.update(image, loader.mark))
-        loader.onHalt = (reason) => void Promise.all([close(reason), copy.flush()])
+        loader.subscribe((image, { from }) => {
+          seen.update(image, { ...loader.mark, etcdPrefix: store.keys.prefix })
+          if (from.offset < 0) void survivor.withdraw()
+        })
+        loader.onHalt = (reason) => {
+          void close(reason)
+          if (loader.isLogLost) survivor.announce()
+        }
         election.poll()
       },
       onReachable() {

@@ -1,11 +1,14 @@
 // What a starting node and etcd must agree on before the node takes part.
 //
 //   log directories      etcd has no cluster          etcd has this cluster           etcd has another
-//   empty                create, unless nodes run     join                            join
+//   empty                create, unless nodes object  join                            join
 //   a single node's      import its metadata log      refuse: two histories           refuse
 //   a member's           refuse, or restore           join; if etcd is behind,        refuse
 //                                                     refuse, or restore
 //   sealed for a move    wait for that move           join, if it is that move's      refuse
+//
+// A member that refuses offers its copy for `milena metadata recover`. It restores the metadata by itself only if the
+// operator has set milena.etcd.restore.offset, or if its copy has nothing that etcd lacks.
 //
 // An import marks the directories, writes etcd, and renames the metadata log, in this order. From the mark on the
 // directory cannot start as a single node, and a start after a crash finishes the import. Another node may
@@ -19,22 +22,28 @@ import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { LogPosition } from '../../metadata/controller-channel.ts'
+import { objectionTo } from '../../metadata/history.ts'
 import { MetadataImage } from '../../metadata/image.ts'
-import type { LogMark } from '../../metadata/observer.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
 import { MetadataReplay } from '../../metadata/replay.ts'
 import { unsupportedFeature } from '../../metadata/unsupported-features.ts'
 import { hasMetadataLog } from '../log-check.ts'
 import { encodeSnapshot } from '../snapshot-file.ts'
 import type { NodeContext, NodeEndpoints, NodeStorage } from './backend.ts'
+import type { EtcdClient } from './etcd/client.ts'
 import { EtcdError } from './etcd/etcd-error.ts'
 import type { ClusterState, LogStore, Snapshot } from './etcd/store.ts'
+import { survivorIds } from './etcd/survivors.ts'
 import { openLocalQuorum } from './local-backend.ts'
 import { findMarker, mark, unmark } from './marker.ts'
-import { readCopy } from './metadata-copy.ts'
 import { chooseLog, type MoveRecord, missingText, otherMoveText } from './move/move-record.ts'
 import type { MoveStore } from './move/move-store.ts'
 import { IMPORTED_SUFFIX, Seal } from './move/seal.ts'
+import { EtcdCopies, mayOffer, offerCopies } from './recovery/etcd-copies.ts'
+import { findEtcdLog } from './recovery/etcd-log.ts'
+import { recoverAtStart } from './recovery/plan.ts'
+import { statesOfNode, withOwn } from './recovery/sources.ts'
+import { RECOVER, type SeenMetadata } from './seen-metadata.ts'
 
 const RETRY_MS = 250
 const ANNOUNCED_WITHIN_MS = 1500
@@ -66,11 +75,8 @@ export function lossIn(
   return `the metadata log in etcd ends at offset ${head.endOffset} of epoch ${head.epoch}, so etcd was set back`
 }
 
-export function restoreAdvice({ endOffset }: LogPosition): string {
-  if (endOffset === 0) return 'this node has no copy of the metadata, so start a node that has it first'
-  const advice = `stop all nodes, and start the one with the highest offset first, with ${RESTORE}=OFFSET`
-  return `this node's copy of the metadata ends at offset ${endOffset}; to write it back, ${advice}`
-}
+export const restoreAdvice = ({ description }: SeenMetadata): string =>
+  `${description}; ${RECOVER}, and then restart this node`
 
 function unfinished(move: MoveRecord): EtcdError {
   const { log, missingIds } = chooseLog(move, [])
@@ -82,13 +88,15 @@ export class EtcdJoin {
   readonly #node: NodeContext
   readonly #store: LogStore
   readonly #moves: MoveStore
-  readonly #survivorIds: () => Promise<string[]>
+  readonly #client: EtcdClient
+  readonly #copies: EtcdCopies
   #isStopped = false
   /** When a step last failed, on the monotonic clock. */
   #outageMs = Number.NEGATIVE_INFINITY
 
-  constructor(node: NodeContext, store: LogStore, moves: MoveStore, survivorIds: () => Promise<string[]>) {
-    this.#survivorIds = survivorIds
+  constructor(node: NodeContext, client: EtcdClient, store: LogStore, moves: MoveStore) {
+    this.#client = client
+    this.#copies = new EtcdCopies(client, node.config.get('milena.cluster.name'))
     this.#node = node
     this.#store = store
     this.#moves = moves
@@ -114,15 +122,14 @@ export class EtcdJoin {
     })
   }
 
-  /** Returns how far this node had applied the log when it last ran. Throws if it must not join. */
-  async admit(storage: NodeStorage, endpoints: NodeEndpoints): Promise<LogMark | null> {
+  /** Throws if the node must not join. */
+  async admit(storage: NodeStorage, endpoints: NodeEndpoints, seen: SeenMetadata): Promise<void> {
     const { host, config } = this.#node
     const { clusterId, directories, first, metadata } = storage
     const store = this.#store
     const paths = directories.map(({ path }) => path)
-    const copy = readCopy(this.#node.hostOf('metadata'), paths)
     await this.#finishMove(storage)
-    const applied = copy?.mark ?? { endOffset: 0, epoch: 0 }
+    const applied = seen.applied ?? { endOffset: 0, epoch: 0 }
     const ownLog = metadata === null ? null : `${metadata.path}/${METADATA_LOG}`
     const isImport = ownLog !== null && hasMetadataLog(host.disk, ownLog)
     const markAll = () => {
@@ -138,8 +145,7 @@ export class EtcdJoin {
       const create = async (snapshot: Snapshot | null) => {
         // The snapshot may have a tiered topic. If it has none, the controller's first append removes the mark.
         const isTiered = snapshot !== null && config.get('remote.log.storage.system.enable')
-        const importedFrom = ownId ?? cluster?.importedFrom
-        await store.create(clusterId, randomUuid(host.random), snapshot, head, { importedFrom, isTiered })
+        await store.create(clusterId, randomUuid(host.random), snapshot, null, { importedFrom: ownId, isTiered })
         return null
       }
       if (isFromKraft && cluster?.clusterId === clusterId && (await this.#hasMoved())) {
@@ -162,14 +168,14 @@ export class EtcdJoin {
         throw new StorageFault(first.path, `${found}: ${advice}`)
       }
       const loss = lossIn(state, store, clusterId, applied)
-      if (loss === null) return { result: null }
-      if (copy === null || config.get(RESTORE) !== applied.endOffset) {
-        const otherwise = isFromKraft && copy === null ? MOVE_FIRST : restoreAdvice(applied)
-        const advice = copy?.mark.controllers === undefined ? otherwise : CONTROLLER_FIRST
-        throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${advice}`)
-      }
-      host.logger.warn("writing this node's copy of the metadata to etcd", { endOffset: applied.endOffset })
-      return create({ endOffset: applied.endOffset, epoch: applied.epoch, bytes: copy.snapshot })
+      const mayBeSetBack = seen.applied !== null && (loss !== null || seen.copied === null)
+      if (mayBeSetBack && (await this.#restores(storage, seen, loss !== null))) return { result: null }
+      // Another node may have restored the log meanwhile.
+      if (loss === null || lossIn(await store.readState(), store, clusterId, applied) === null) return { result: null }
+      if (wasMarked && mayOffer(seen, store.keys)) await offerCopies(host, config, this.#client)
+      const otherwise = isFromKraft && seen.copied === null ? MOVE_FIRST : restoreAdvice(seen)
+      const advice = seen.applied?.controllers === undefined ? otherwise : CONTROLLER_FIRST
+      throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${advice}`)
     })
     markAll()
     if (isImport) {
@@ -177,7 +183,25 @@ export class EtcdJoin {
       host.disk.syncDirectory(metadata!.path)
       host.logger.info('the metadata has moved to etcd', { prefix: store.keys.prefix, old: ownLog + IMPORTED_SUFFIX })
     }
-    return copy?.mark ?? null
+  }
+
+  /** Whether the log in etcd has been restored. `isBehind`: its head already shows that it was set back. */
+  async #restores({ clusterId, first }: NodeStorage, seen: SeenMetadata, isBehind: boolean): Promise<boolean> {
+    const { config, hostOf } = this.#node
+    const host = hostOf('metadata')
+    const options = { host, client: this.#client, store: this.#store, clusterId, directory: first.path }
+    const log = await findEtcdLog(options).catch((error: unknown) => {
+      // A busy controller may interrupt every read. The broker still compares the histories when it fetches the log.
+      if (isBehind || !(error instanceof EtcdError)) throw error
+      return null
+    })
+    if (log === null || log.otherClusterId !== null) return false
+    const objection = log.image === null ? 'newer copy' : objectionTo(log.image, seen)
+    const isAsked = config.get(RESTORE) === seen.copied?.endOffset
+    if (objection === null || (objection === 'newer copy' && !isAsked)) return false
+    const { states } = await this.#copies.read(clusterId)
+    await recoverAtStart(host, log, withOwn(states, statesOfNode(host, config)))
+    return true
   }
 
   /** A node that is sealed joins only the cluster that its own move has created. */
@@ -202,10 +226,15 @@ export class EtcdJoin {
   /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
   async #mayCreate(): Promise<boolean> {
     const { clock, timers } = this.#node.host
-    const ids = await this.#survivorIds()
-    if (ids.length > 0) {
-      const found = `etcd has lost the cluster at ${this.#store.keys.prefix}, whose nodes ${ids.join(', ')} still run`
-      throw new EtcdError('unavailable', `${found}: restore it as "Backup and restore" in docs/guides/etcd.md says`)
+    const { keys } = this.#store
+    const lost = `etcd has lost the cluster at ${keys.prefix}`
+    const ids = await survivorIds(this.#client, keys)
+    if (ids.length > 0)
+      throw new EtcdError('unavailable', `${lost}, whose nodes ${ids.join(', ')} still run: ${RECOVER}`)
+    const offeringIds = await this.#copies.offeringIds()
+    if (offeringIds.length > 0) {
+      const advice = `${RECOVER}, or choose another milena.cluster.name for a new cluster`
+      throw new EtcdError('unavailable', `${lost}, of which brokers ${offeringIds.join(', ')} have copies: ${advice}`)
     }
     const { cluster, move } = await this.#moves.read()
     if (cluster === null && move !== null && move.reports.length > 0) throw unfinished(move)
@@ -218,7 +247,7 @@ export class EtcdJoin {
     const found = `belongs to cluster ${clusterId}, but ${this.#store.keys.prefix} in etcd has cluster ${theirs}`
     const advice = isImport
       ? IMPORT_ADVICE
-      : 'correct milena.etcd.endpoints or milena.cluster.name, or use an empty directory'
+      : `correct milena.etcd.endpoints or milena.cluster.name; if etcd has lost this cluster, ${RECOVER}`
     return new StorageFault(first.path, `${found}: ${advice}`)
   }
 

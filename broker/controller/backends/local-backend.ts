@@ -1,7 +1,9 @@
 // The metadata log is on this node's disk, and the controller runs in this process. Other brokers may join through
 // the controller's listener.
 
-import { METADATA_COPY, METADATA_LOG } from '../../../storage/file-names.ts'
+import { claimDirectory } from '../../../storage/directory/claimed-directory.ts'
+import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
+import { LOCK, METADATA_COPY, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
@@ -11,22 +13,58 @@ import { LocalQuorum } from '../local-quorum.ts'
 import { hasMetadataLog } from '../log-check.ts'
 import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
 import { exists, refuseMarkedDirectories } from './marker.ts'
+import { readCopyFile, replacedName } from './metadata-copy.ts'
 import { beforeFirstRecord, Probation, refuseSuperseded } from './probation.ts'
+import { findLocalLog, finishReplacement, isBeingReplaced } from './recovery/local-log.ts'
+import { recoverAtStart } from './recovery/plan.ts'
+import { statesOfNode } from './recovery/sources.ts'
+import { SeenMetadata } from './seen-metadata.ts'
 
 export async function localBackend(node: NodeContext): Promise<MetadataBackend> {
   const { host, config } = node
   refuseMarkedDirectories(host.disk, config)
   const path = config.metadataDirPath
-  const hasCopy = exists(host.disk, `${path}/${METADATA_COPY}`)
-  const restored = hasCopy ? await (await import('./broker-copy.ts')).restoreFromCopy(node, path) : null
+  const placedId = exists(host.disk, `${path}/${METADATA_COPY}`) ? await restorePlacedCopy(node) : null
+  if (isBeingReplaced(host.disk, path)) {
+    const lock = host.disk.lock(`${path}/${LOCK}`)
+    try {
+      finishReplacement(host, path)
+    } finally {
+      lock.release()
+    }
+  }
   return {
     isLocal: true,
-    clusterIdForNewDirectories: async () => restored?.clusterId ?? null,
-    async open(storage, endpoints) {
-      restored?.removeCopy()
-      return open(node, storage, endpoints)
-    },
+    clusterIdForNewDirectories: async () => placedId,
+    open: (storage, endpoints) => open(node, storage, endpoints),
   }
+}
+
+/** Recovers from a broker's copy that the operator has put beside the log. Resolves to the cluster's id. */
+async function restorePlacedCopy({ hostOf, config, nodeId }: NodeContext): Promise<string> {
+  const host = hostOf('metadata')
+  const { disk } = host
+  const path = config.metadataDirPath
+  const file = `${path}/${METADATA_COPY}`
+  const copy = readCopyFile(host, file)
+  const clusterId = copy?.mark.clusterId
+  if (copy?.mark.controllers === undefined || clusterId === undefined) {
+    throw new StorageFault(file, "is damaged, or is not from a broker of one controller: use another broker's copy")
+  }
+  const ownId = readMetaProperties(disk, path)?.clusterId ?? clusterId
+  if (ownId !== clusterId) {
+    throw new StorageFault(file, `is of cluster ${clusterId}, but its directory is of ${ownId}: use an empty directory`)
+  }
+  const { lock } = claimDirectory(host, path, { clusterId, nodeId })
+  try {
+    const states = [{ name: file, copy, applied: copy.mark }, ...statesOfNode(host, config)]
+    await recoverAtStart(host, findLocalLog(host, path, clusterId), states)
+    disk.rename(file, `${path}/${replacedName(copy.mark)}`)
+    disk.syncDirectory(path)
+  } finally {
+    lock.release()
+  }
+  return clusterId
 }
 
 export function openLocalQuorum(
@@ -47,33 +85,39 @@ export function openLocalQuorum(
   })
 }
 
-function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): OpenBackend {
-  const { host, properties, hostOf, shutdownHooks, starvation } = node
+async function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): Promise<OpenBackend> {
+  const { host, config, properties, hostOf, shutdownHooks, starvation } = node
   const { clusterId } = storage
   const { path } = storage.metadata!
   const { controllerListener: listener } = endpoints
   const directory = `${path}/${METADATA_LOG}`
   refuseSuperseded(host.disk, directory)
   if (listener !== null && !hasMetadataLog(host.disk, directory)) beforeFirstRecord(host.disk, directory)
-  const quorum = openLocalQuorum(node, storage, endpoints)
-  shutdownHooks.push(() => quorum.close())
-  // The controller has its own configuration, because its image is ahead of the broker's.
-  const controllerConfig = new BrokerConfig(properties)
+  const seen = new SeenMetadata(node, storage, true)
   let peers: PrivateCalls | null = null
-  const controller = new Controller({
-    peers: () => peers,
-    host: hostOf('controller'),
-    quorum,
-    clusterId,
-    config: controllerConfig,
-    starvation,
-  })
-  shutdownHooks.push(() => controller.close())
+  const startController = (): Controller => {
+    const quorum = openLocalQuorum(node, storage, endpoints)
+    shutdownHooks.push(() => quorum.close())
+    // The controller has its own configuration, because its image is ahead of the broker's.
+    const own = { host: hostOf('controller'), config: new BrokerConfig(properties) }
+    const started = new Controller({ ...own, peers: () => peers, quorum, clusterId, starvation })
+    shutdownHooks.push(() => started.close())
+    return started
+  }
+  const hookCount = shutdownHooks.length
+  let controller = startController()
+  // The log is older than this node's other files. Nothing has been served from it yet.
+  if (!seen.accepts(controller.image)) {
+    for (const stop of shutdownHooks.splice(hookCount).reverse()) await stop()
+    await recoverAtStart(hostOf('metadata'), findLocalLog(host, path, clusterId), statesOfNode(host, config))
+    controller = startController()
+  }
   const probation =
     listener && new Probation({ host: hostOf('controller'), controller, clusterId, directory, listener })
   shutdownHooks.push(() => probation?.close())
   return {
     ...(probation && { probation }),
+    seen,
     channel: new LocalChannel(host, controller),
     activeController: () => controller,
     usePeers(calls) {

@@ -38,9 +38,12 @@ export function unmark(disk: Disk, directory: string, kind: Kind): void {
   disk.syncDirectory(directory)
 }
 
+export const isMarked = (disk: Disk, directory: string, kind: Kind): boolean =>
+  exists(disk, `${directory}/${MARKERS[kind].file}`)
+
 export function findMarker(disk: Disk, config: BrokerConfig, kinds = KINDS): { path: string; kind: Kind } | null {
   for (const kind of kinds) {
-    const path = logDirPaths(config.get('log.dirs')).find((one) => exists(disk, `${one}/${MARKERS[kind].file}`))
+    const path = logDirPaths(config.get('log.dirs')).find((one) => isMarked(disk, one, kind))
     if (path !== undefined) return { path, kind }
   }
   return null

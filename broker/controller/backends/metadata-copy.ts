@@ -1,118 +1,118 @@
-// Each node's copy of the metadata, in its first log directory. It is never served. Its position lets a restarted node
-// notice that etcd, or the one controller, has lost committed records, and its snapshot can restore them.
+// The files in which a broker records the metadata that it has seen. They are never served. By them a restarted broker
+// notices metadata that was set back, and from a copy the metadata can be recovered (recovery/).
 //
-//   milena-metadata-copy     a line of JSON (the CopyMark), a KRaft snapshot, and the CRC-32C of both
+//   milena-metadata-copy        in the first log directory: a line of JSON (the CopyMark), and a KRaft snapshot
+//   milena-controller-copy      the same on the controller's node, where the first name asks for a restore
+//   milena-metadata-position    in every log directory: that line alone, which is written without delay
+//
+// Each ends with the CRC-32C of its other bytes.
 
-import type { Host, Timer } from '../../../host/host.ts'
+import { DiskError } from '../../../host/disk.ts'
+import type { Host } from '../../../host/host.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { readFile } from '../../../storage/checkpoint.ts'
 import { METADATA_COPY } from '../../../storage/file-names.ts'
+import { type HistoryPosition, positionOf } from '../../metadata/history.ts'
 import { MetadataImage } from '../../metadata/image.ts'
 import type { LogMark } from '../../metadata/observer.ts'
-import { OutageLog } from '../../metadata/outage-log.ts'
 import { newRecord } from '../../metadata/records.ts'
-import { encodeSnapshot, writeSnapshotFile } from '../snapshot-file.ts'
+import { MetadataReplay } from '../../metadata/replay.ts'
+import { encodeSnapshot } from '../snapshot-file.ts'
 
+export const CONTROLLER_COPY = 'milena-controller-copy'
+export const METADATA_POSITION = 'milena-metadata-position'
+/** The name under which a copy or a log is kept when a restore has replaced it. */
+export const replacedName = ({ endOffset, termId }: HistoryPosition): string =>
+  `milena-metadata-replaced-${endOffset}${termId && '-'}${termId}`
+
+const VERSION = 2
 const MAX_FILE_SIZE = 1024 * 1024 * 1024
 const CRC_SIZE = 4
-/** The delay between a change and its write. It grows with the copy, which bounds the share of CPU and disk. */
-const MIN_DELAY_MS = 1000
-const BYTES_PER_MS = 200
 /** A thousand blocks, which is far more than the brokers of a cluster can take while a copy is out of date. */
 const SKIPPED_PRODUCER_IDS = 1_000_000n
 
-export interface CopyMark extends LogMark {
-  /** Both are set by the brokers of one controller. `controllers` has the addresses from which the copy came. */
-  readonly clusterId?: string
-  readonly controllers?: string
+/** Version 1 has no `termId` and no `brokerId`, and on etcd no `clusterId`. */
+export interface CopyMark extends LogMark, HistoryPosition {
+  readonly clusterId?: string | undefined
+  readonly brokerId?: number | undefined
+  /** On a broker of one controller: the addresses from which the copy came. */
+  readonly controllers?: string | undefined
+  /** On etcd: the keys from which it came. */
+  readonly etcdPrefix?: string | undefined
 }
 
 export interface StoredCopy {
   readonly mark: CopyMark
+  /** Empty in the file of a position. */
   readonly snapshot: Uint8Array
 }
 
-/** The newest copy in the directories. A damaged one is logged and ignored, because it is not the original. */
-export function readCopy({ disk, logger }: Host, directories: readonly string[]): StoredCopy | null {
-  let newest = null as StoredCopy | null
-  for (const directory of directories) {
-    const path = `${directory}/${METADATA_COPY}`
-    const bytes = readFile(disk, path, MAX_FILE_SIZE)
-    const copy = bytes === null ? null : decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
-    if (bytes !== null && copy === null) logger.warn('the copy of the metadata is damaged, and is replaced', { path })
-    if (copy !== null && copy.mark.endOffset > (newest?.mark.endOffset ?? -1)) newest = copy
-  }
-  return newest
+export interface BrokerFiles {
+  readonly copy: StoredCopy | null
+  /** The later one of the position and the copy's mark. */
+  readonly applied: CopyMark | null
 }
 
-function decode(bytes: Buffer): StoredCopy | null {
-  const end = bytes.length - CRC_SIZE
+/** The newest files of this cluster in one broker's directories. */
+export function readBrokerFiles(host: Host, directories: readonly string[], clusterId: string | null): BrokerFiles {
+  const read = (...names: string[]) =>
+    directories
+      .flatMap((directory) => names.flatMap((name) => readCopyFile(host, `${directory}/${name}`) ?? []))
+      .filter(({ mark }) => clusterId === null || (mark.clusterId ?? clusterId) === clusterId)
+  const newest = (all: readonly StoredCopy[]) => all.toSorted((a, b) => b.mark.endOffset - a.mark.endOffset)[0] ?? null
+  const copies = read(METADATA_COPY, CONTROLLER_COPY)
+  return { copy: newest(copies), applied: newest([...copies, ...read(METADATA_POSITION)])?.mark ?? null }
+}
+
+/** A file that is damaged or unreadable is logged and counts as absent, because it is not the original. */
+export function readCopyFile({ disk, logger }: Host, path: string): StoredCopy | null {
+  try {
+    const bytes = readFile(disk, path, MAX_FILE_SIZE)
+    const copy = bytes && decodeCopy(bytes)
+    if (bytes !== null && copy === null) logger.warn('the copy of the metadata is damaged, and is replaced', { path })
+    return copy
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    logger.warn('the copy of the metadata cannot be read', { path, error: error.message })
+    return null
+  }
+}
+
+/** null if the checksum does not match. */
+export function decodeCopy({ buffer, byteOffset, length }: Uint8Array): StoredCopy | null {
+  const bytes = Buffer.from(buffer, byteOffset, length)
+  const end = length - CRC_SIZE
   if (end <= 0 || bytes.readUInt32BE(end) !== crc32c(bytes, 0, end) >>> 0) return null
   const lineEnd = bytes.indexOf('\n')
-  return { mark: JSON.parse(bytes.toString('utf8', 0, lineEnd)), snapshot: bytes.subarray(lineEnd + 1, end) }
+  const copy = { mark: JSON.parse(bytes.toString('utf8', 0, lineEnd)), snapshot: bytes.subarray(lineEnd + 1, end) }
+  copy.mark.termId ??= positionOf(imageOf(copy)).termId
+  return copy
 }
 
-/**
- * A copy may lack the latest blocks of producer ids. If a cluster that is restored from it gave one of those ids to a
- * second producer, a partition could take that producer's batches for duplicates and drop them.
- */
-function withSkippedProducerIds(image: MetadataImage): MetadataImage {
-  const producerIds = newRecord('ProducerIdsRecord', image.metadataVersion, {
+export function encodeCopy({ mark, snapshot }: StoredCopy): Buffer {
+  const line = Buffer.from(`${JSON.stringify({ version: VERSION, ...mark })}\n`)
+  const bytes = Buffer.concat([line, snapshot, Buffer.alloc(CRC_SIZE)])
+  bytes.writeUInt32BE(crc32c(bytes, 0, bytes.length - CRC_SIZE) >>> 0, bytes.length - CRC_SIZE)
+  return bytes
+}
+
+export function imageOf({ mark, snapshot }: StoredCopy): MetadataImage {
+  const replay = new MetadataReplay(MetadataImage.empty)
+  replay.addSnapshot(snapshot, mark)
+  return replay.publish().image
+}
+
+/** The producer ids skip ahead in the copy itself, because release 0.4 restores a copy as it is. */
+export async function copyOf(host: Host, image: MetadataImage, mark: Partial<CopyMark>): Promise<StoredCopy> {
+  const skipped = new MetadataImage({ ...image, producerIds: skippedProducerIds(image, SKIPPED_PRODUCER_IDS) })
+  return { mark: { ...mark, ...positionOf(image) }, snapshot: Buffer.concat(await encodeSnapshot(host, skipped, null)) }
+}
+
+export function skippedProducerIds(image: MetadataImage, count: bigint) {
+  const record = newRecord('ProducerIdsRecord', image.metadataVersion, {
     ...(image.producerIds?.value ?? { brokerId: -1, brokerEpoch: -1n }),
-    nextProducerId: image.nextProducerId + SKIPPED_PRODUCER_IDS,
+    nextProducerId: image.nextProducerId + count,
   })
-  if (producerIds.type !== 'ProducerIdsRecord') throw new Error('assertion: the type of a new record is known')
-  return new MetadataImage({ ...image, producerIds })
-}
-
-export class CopyWriter {
-  readonly #host: Host
-  readonly #directory: string
-  readonly #outage: OutageLog
-  #unwritten: { readonly image: MetadataImage; readonly mark: LogMark } | null = null
-  #timer: Timer | null = null
-  #writing: Promise<void> = Promise.resolve()
-  #size = 0
-
-  constructor(host: Host, directory: string) {
-    this.#host = host
-    this.#directory = directory
-    this.#outage = new OutageLog(host, {
-      failing: 'the copy of the metadata cannot be written',
-      recovered: 'the copy of the metadata is written again',
-    })
-  }
-
-  update(image: MetadataImage, mark: CopyMark): void {
-    this.#unwritten = { image, mark }
-    this.#timer ??= this.#host.timers.after(Math.max(MIN_DELAY_MS, this.#size / BYTES_PER_MS), () => void this.flush())
-  }
-
-  /** Resolves when the last update is on disk, or its failure is logged. The next change tries again. */
-  flush(): Promise<void> {
-    this.#timer?.cancel()
-    this.#timer = null
-    this.#writing = this.#writing.then(() => this.#write())
-    return this.#writing
-  }
-
-  async #write(): Promise<void> {
-    const unwritten = this.#unwritten
-    if (unwritten === null) return
-    const host = this.#host
-    const batches = await encodeSnapshot(host, withSkippedProducerIds(unwritten.image), null)
-    const bytes = Buffer.concat([
-      Buffer.from(`${JSON.stringify(unwritten.mark)}\n`),
-      ...batches,
-      Buffer.alloc(CRC_SIZE),
-    ])
-    bytes.writeUInt32BE(crc32c(bytes, 0, bytes.length - CRC_SIZE) >>> 0, bytes.length - CRC_SIZE)
-    this.#size = bytes.length
-    const error = await new Promise<Error | null>((done) => {
-      writeSnapshotFile(host.disk, this.#directory, METADATA_COPY, [bytes], done)
-    })
-    if (error !== null) return this.#outage.failed(error.message)
-    if (this.#unwritten === unwritten) this.#unwritten = null
-    this.#outage.succeeded()
-  }
+  if (record.type !== 'ProducerIdsRecord') throw new Error('assertion: the type of a new record is known')
+  return record
 }

@@ -9,7 +9,8 @@
 // A new log yields to a broker of any cluster, until its node has run for NEW_LOG_MS.
 //
 // A new log knows no broker, so only a login and ACLs can tell its former brokers from strangers. An objection without
-// that proof counts only during the hold. A log that has yielded is no longer new, so the operator's decision is final.
+// that proof stops the node only during the hold, and later makes it fail /readyz. A log that has yielded is no longer
+// new, so the operator's decision is final.
 
 import { type Disk, DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
@@ -22,11 +23,11 @@ import { replaceFile } from '../../../storage/checkpoint.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import { OBJECTION } from '../../metadata/fetch-messages.ts'
 import type { Controller } from '../controller.ts'
+import { RECOVER } from './seen-metadata.ts'
 
 /** A broker calls every 100 ms, or within 1.6 s of the return of a machine that has dropped its packets. */
 const HOLD_MS = 2000
 const NEW_LOG_MS = 3_600_000
-const RESTORE = 'restore it as "Losing the controller\'s disk" in docs/guides/backup-and-upgrade.md says'
 /** Files in the directory of the metadata log, so that they go when the log is replaced. Kafka ignores them. */
 const NEW_FILE = 'milena-new-log'
 const SUPERSEDED_FILE = 'milena-superseded'
@@ -39,14 +40,17 @@ export function beforeFirstRecord(disk: Disk, directory: string): void {
   replaceFile(disk, directory, NEW_FILE, 'No other broker has followed this metadata log yet.\n')
 }
 
+export const isSuperseded = (disk: Disk, directory: string): boolean => disk.exists(`${directory}/${SUPERSEDED_FILE}`)
+
 /** @throws {StorageFault} */
 export function refuseSuperseded(disk: Disk, directory: string): void {
-  if (disk.exists(`${directory}/${SUPERSEDED_FILE}`)) throw supersededFault(directory, 'a broker')
+  if (isSuperseded(disk, directory)) throw supersededFault(directory, 'a broker')
 }
 
 function supersededFault(directory: string, caller: string): StorageFault {
   const found = `lacks the metadata that ${caller} has had from this controller, so it was replaced or set back`
-  return new StorageFault(directory, `${found}: ${RESTORE}, or delete ${SUPERSEDED_FILE} in it if this log is right`)
+  const ifRight = `delete ${SUPERSEDED_FILE} in it only if the caller is no broker of this cluster`
+  return new StorageFault(directory, `${found}: mount its disk, or ${RECOVER}; ${ifRight}`)
 }
 
 export interface ProbationOptions {
@@ -62,6 +66,8 @@ export class Probation {
   /** Resolves when this node's broker may start. Rejects with the failure, if that comes first. */
   readonly held: Promise<void>
   readonly failure: Promise<Error>
+  /** For /readyz: an objection that could not be verified. It stands until a broker follows, or until a restart. */
+  doubt: string | null = null
   readonly #options: ProbationOptions
   readonly #hold = Promise.withResolvers<void>()
   readonly #failure = Promise.withResolvers<Error>()
@@ -123,6 +129,7 @@ export class Probation {
     } else if (offset === quorum.highWatermark && position.lastFetchedEpoch === quorum.leaderEpoch) {
       // A broker names no high watermark while it is still comparing this log with the one that it knows.
       if (position.highWatermark < 0n) return
+      this.doubt = null
       this.#end()
       this.#endNewLog()
       this.#hold.resolve()
@@ -130,11 +137,14 @@ export class Probation {
   }
 
   #objectToNewLog(caller: string, isVerified: boolean): void {
-    if (isVerified || this.#isHeld) this.#fail(caller)
-    else if (this.#errors.take()) {
-      const advice = `if the caller is right, stop this node and ${RESTORE}`
-      this.#options.host.logger.error('a caller says that this controller has lost its metadata', { caller, advice })
+    if (isVerified || this.#isHeld) {
+      this.#fail(caller)
+      return
     }
+    const message = 'a caller says that this controller has lost its metadata'
+    const advice = `if the caller is right, stop this node, and mount its disk or ${RECOVER}`
+    this.doubt = `${message}: ${advice}`
+    if (this.#errors.take()) this.#options.host.logger.error(message, { caller, advice })
   }
 
   #release(): void {

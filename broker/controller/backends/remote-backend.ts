@@ -47,6 +47,7 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
       return {
         channel,
         copy,
+        seen: copy.seen,
         activeController: () => null,
         errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
       }

@@ -14,6 +14,8 @@ export function* reasonsNotReady(sources: MetricSources): Generator<string> {
   const broker = metadata.image.brokers.get(nodeId)
   if (broker === undefined || broker.fenced) yield 'fenced'
   if (metadata.refusal !== null) yield metadata.refusal
+  const doubt = sources.controllerDoubt()
+  if (doubt !== null) yield doubt
   if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
   for (const directory of environment.space.fullDirectories()) yield `the disk is full: ${directory}`
   yield* sources.health.problems

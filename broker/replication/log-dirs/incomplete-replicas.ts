@@ -39,6 +39,11 @@ export class IncompleteReplicas {
   /** To be called for each log that is opened. Throws DiskError. */
   *onOpened(directory: LogDirectory, log: Log, state: PartitionImage): Coroutine {
     const { topic, topicId, partition: index } = log
+    if (directory.isDistrusted(topic, index)) {
+      directory.noteLostRecords(topic, index, log.logEndOffset)
+      if (log.logEndOffset > 0) yield* emptying(directory, log, 'diverged')
+      directory.trust(topic, index)
+    }
     if (!directory.hasLostRecords(topic, index)) return
     if (state.replicas.length === 1 || !this.#options.hasDirectories()) {
       directory.forgetLostRecords(topic, index)
@@ -47,12 +52,8 @@ export class IncompleteReplicas {
     const fields = { partition: `${topic}-${index}` }
     this.#options.logger.warn('a replica has lost records, and cannot lead until it has copied them again', fields)
     this.#unreported.add(`${topicId}-${index}`)
-    if (!log.lacksStart) return
     // A follower fetches only from its end, and would never get the missing start.
-    const { logStartOffset: fromOffset, logEndOffset: endOffset, highWatermark } = log
-    const cut = { topic, topicId: topicId!, partition: index, fromOffset, endOffset, highWatermark }
-    yield* directory.setAside.keeping({ ...cut, reason: 'damaged' }, yield* piecesFrom(log, fromOffset))
-    log.truncateFullyAndStartAt(0)
+    if (log.lacksStart) yield* emptying(directory, log, 'damaged')
   }
 
   /** Whether the replica may take its role in `state`. If not, a later state of the partition will allow it. */
@@ -104,4 +105,12 @@ export class IncompleteReplicas {
   #directoryOf({ topic, topicId, index }: ReplicaName): LogDirectory | undefined {
     return this.#options.directories.find((directory) => directory.log(topic, index)?.topicId === topicId)
   }
+}
+
+/** Sets all records of the log aside. Throws DiskError. */
+function* emptying({ setAside }: LogDirectory, log: Log, reason: 'damaged' | 'diverged'): Coroutine {
+  const { topic, topicId, partition, logStartOffset: fromOffset, logEndOffset: endOffset, highWatermark } = log
+  const records = { topic, topicId: topicId!, partition, fromOffset, endOffset, highWatermark }
+  yield* setAside.keeping({ ...records, reason }, yield* piecesFrom(log, fromOffset))
+  log.truncateFullyAndStartAt(0)
 }

@@ -11,6 +11,7 @@ import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ShareProgress } from '../../coordinator/share/share-state.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
+import { isHistory } from '../../metadata/history.ts'
 import { type ConfigResource, type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import { UNCONFIRMED } from '../../metadata/restore-progress.ts'
 import type { SavedSchemas } from '../restore/saved-schemas.ts'
@@ -140,6 +141,7 @@ export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolea
     leaderEpoch: partitions.reduce((highest, { leaderEpoch }) => Math.max(highest, leaderEpoch), 0),
   }))
   const configs = [...image.configs].flatMap(([{ type, name }, all]) => {
+    if (isHistory(type, name)) return []
     const values = [...all].filter(([key]) => {
       if ((key === NOTES && type !== RESOURCE.group) || key.includes('.replication.throttled.')) return false
       if (type !== RESOURCE.broker) return true

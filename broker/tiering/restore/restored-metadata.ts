@@ -9,15 +9,9 @@ import { newPartition } from '../../controller/placement.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { isMirrorConfig } from '../../metadata/mirrored-topics.ts'
 import { decodeRecord, type MetadataRecord } from '../../metadata/records.ts'
+import { EPOCH_GAP, PRODUCER_ID_GAP } from '../../metadata/restore-progress.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
-
-/**
- * Clients that outlive the disaster know leader epochs and producer ids from after the snapshot. They ignore a leader
- * of a lower epoch, and a producer id that is given out twice would mix up two producers.
- */
-const EPOCH_GAP = 10_000
-const PRODUCER_ID_GAP = 1_000_000_000n
 
 /** Leaves out what the image has, so an interrupted restore can go on, and the new node's own users stay. */
 export function* restoredRecords(snapshot: Snapshot, image: MetadataImage, nodeId: number): Generator<MetadataRecord> {

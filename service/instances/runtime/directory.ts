@@ -5,6 +5,7 @@
 //                     restore-offset written by the operator: the broker's milena.etcd.restore.offset
 
 import { join, resolve } from 'node:path'
+import { INSTANCE_ID, instanceLogDir, instancesRoot } from '../../../broker/api/service-port.ts'
 import { readConfigFile } from '../../../host/config-file.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
@@ -14,7 +15,6 @@ import type { InstanceNode } from './node.ts'
 
 const MAX_LOG_SIZE = 4 * 1024 * 1024
 const MAX_OFFSET_FILE_SIZE = 64
-const INSTANCE_ID = /^[0-9a-f-]{32,36}$/
 
 export class InstanceDirectory {
   readonly path: string
@@ -26,13 +26,11 @@ export class InstanceDirectory {
   #log: DiskFile | null = null
 
   /** `id` is made by the service, and never comes from a request. */
-  constructor({ services: { host, config, nodeId }, logDir }: InstanceNode, id: string) {
+  constructor({ services: { host, config }, logDir }: InstanceNode, id: string) {
     this.#host = host
-    const configured = config.get('milena.instances.dir')
-    // The nodes of `milena cluster` share their properties.
-    this.#root = configured === null ? `${resolve(logDir)}-instances` : resolve(configured, `node${nodeId}`)
+    this.#root = instancesRoot(config, logDir)
     this.path = join(this.#root, id)
-    this.dataPath = join(this.path, 'data')
+    this.dataPath = instanceLogDir(this.#root, id)
     this.logPath = join(this.path, 'broker.log')
     this.#logErrors = new LogRateLimiter(host.clock)
   }

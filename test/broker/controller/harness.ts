@@ -5,6 +5,7 @@ import { LocalChannel } from '../../../broker/controller/channel.ts'
 import { Controller } from '../../../broker/controller/controller.ts'
 import { LocalQuorum } from '../../../broker/controller/local-quorum.ts'
 import { BrokerLifecycle } from '../../../broker/metadata/broker-lifecycle.ts'
+import { isHistory } from '../../../broker/metadata/history.ts'
 import type { MetadataImage } from '../../../broker/metadata/image.ts'
 import { recordsOf } from '../../../broker/metadata/image-records.ts'
 import { MetadataLoader } from '../../../broker/metadata/loader.ts'
@@ -114,5 +115,10 @@ export function createTopicsRequest(...topics: Topic[]): RequestOf<'CreateTopics
 
 /** All that is in an image, comparable. */
 export function contentsOf(image: MetadataImage): string[] {
-  return [...recordsOf(image)].map(({ bytes }) => Buffer.from(bytes).toString('hex')).sort()
+  // Each start of a controller adds a term.
+  const isTerm = (one) => one.type === 'ConfigRecord' && isHistory(one.value.resourceType, one.value.resourceName)
+  return [...recordsOf(image)]
+    .filter((one) => !isTerm(one))
+    .map(({ bytes }) => Buffer.from(bytes).toString('hex'))
+    .sort()
 }

@@ -122,6 +122,22 @@ export async function cluster(report: Report): Promise<void> {
     assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
   })
 
+  await report.check('one command recovers the metadata of the cluster and of its instance', async () => {
+    await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
+    await etcd.ctl('del', '--prefix', '/milena/')
+    await assert.rejects(nodes[0]!.recoverMetadata(), /no copy was found of node 2, 3/)
+    for (const node of nodes.slice(1)) await assert.rejects(node.start(), /etcd has no cluster at \/milena\/default\//)
+    const { logs } = JSON.parse(await nodes[0]!.recoverMetadata('--dry-run', '--json'))
+    const plans = logs.map((log: Json) => `${log.instance_id} ${log.is_needed} ${log.sources.length}`)
+    assert.deepEqual(plans, ['null true 3', `${id} true 3`])
+    assert.match(await nodes[0]!.recoverMetadata(), /is taken.*Recovered the metadata of cluster.*of instance/s)
+    assert.match(await nodes[1]!.recoverMetadata(), /Nothing needs to be recovered/)
+    await Promise.all(nodes.map((node) => node.start()))
+    await api.status(id, 'RUNNING')
+    await until('replicas in sync', async () => (await replicaCounts())[0] === 2)
+    assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
+  })
+
   await report.check('it serves without one node, and its status names that node', async () => {
     await nodes[1]!.kill('SIGKILL')
     assert.match((await api.status(id, 'ERROR')).status_reason, /node 2: the node is down/)

@@ -2,12 +2,13 @@
 // hundred that begin there.
 
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { reservePorts } from '../brokers.ts'
 import { sourceCommand } from '../built.ts'
 import { logIn, serviceProperties } from '../dms/session.ts'
@@ -79,6 +80,13 @@ export class ServiceNode {
       child.stdout.once('data', () => resolve())
       child.on('exit', (code) => reject(new Error(`the node ended with ${code}: ${this.output}`)))
     })
+  }
+
+  /** Runs `milena metadata recover` with this node's settings, and resolves to what it prints. */
+  async recoverMetadata(...options: string[]): Promise<string> {
+    const command = [...this.#words.slice(0, this.#words.indexOf('serve')), 'metadata', 'recover', ...options]
+    const settings = [`log.dirs=${this.dataPath}`, ...this.#words.filter((word) => /^[a-z.]+=/.test(word))]
+    return (await promisify(execFile)(process.execPath, [...command, ...settings], { env: this.#env })).stdout
   }
 
   async kill(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {

@@ -55,8 +55,8 @@ export const FENCING_MUTATIONS = {
   'a broker objects only to a log that it has just compared': tested(
     CONTROLLER,
     'broker/controller/backends/broker-copy.ts',
-    'await new MetadataObserver(this.#channel, mark).verify()',
-    'throw new MetadataLost(mark)',
+    'await new MetadataObserver(this.#channel, this.seen).verify()',
+    'throw new MetadataLost(this.seen.applied)',
   ),
   'a wiped controller yields to the brokers of its former cluster': tested(
     CONTROLLER,
@@ -67,7 +67,7 @@ export const FENCING_MUTATIONS = {
   'a restarted broker refuses a restored controller': tested(
     CONTROLLER,
     'broker/controller/backends/control-plane.ts',
-    'since: copy?.since',
-    'since: null',
+    'known: copy && backend.seen',
+    'known: undefined',
   ),
 }

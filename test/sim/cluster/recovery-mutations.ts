@@ -50,8 +50,8 @@ export const RECOVERY_MUTATIONS = {
   },
   'nobody waits once every replica has responded': {
     file: 'broker/controller/survivor-elections.ts',
-    original: 'replicas.every(canBeAsked)',
-    broken: 'false',
+    original: 'return hasEnough',
+    broken: 'return false',
     ...IN_RECOVERY_CAMPAIGN,
   },
   'two replicas are put together only if no deleted key can return': {

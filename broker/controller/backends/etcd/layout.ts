@@ -9,6 +9,7 @@
 //                 /snapshot                      JSON: the newest complete snapshot, and where the log starts
 //                 /snapshot-parts/<id>/<part>    a KRaft snapshot
 //                 /move                          JSON: the nodes that have left a KRaft quorum (move/move-record.ts)
+//                 /copies/, /copy-parts/         the copies of nodes that refuse the log (recovery/etcd-copies.ts)
 
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { KeyValue } from './client.ts'
@@ -72,6 +73,8 @@ export class Keys {
   readonly snapshot: string
   readonly snapshotParts: string
   readonly move: string
+  readonly copies: string
+  readonly copyParts: string
 
   constructor(clusterName: string) {
     this.prefix = `/milena/${clusterName}/`
@@ -84,6 +87,12 @@ export class Keys {
     this.snapshot = `${this.prefix}snapshot`
     this.snapshotParts = `${this.prefix}snapshot-parts/`
     this.move = `${this.prefix}move`
+    this.copies = `${this.prefix}copies/`
+    this.copyParts = `${this.prefix}copy-parts/`
+  }
+
+  copyPart(partsId: string, part: number): string {
+    return `${this.copyParts}${partsId}/${padded(part)}`
   }
 
   /** Sorts before all keys of this offset and after those of lower ones. */

@@ -27,7 +27,7 @@ import { MemoryLog } from './memory-log.ts'
 /** etcd takes 1.5 MiB per request by default. */
 export const PART_SIZE = 512 * 1024
 /** Most values of the log have a few hundred bytes; those of a snapshot are whole parts. */
-const LOG_PAGE = 256
+export const LOG_PAGE = 256
 export const SNAPSHOT_PAGE = 8
 
 export interface ClusterState {
@@ -75,20 +75,20 @@ export class LogStore {
   }
 
   /**
-   * Creates the cluster, empty or from a snapshot, in place of the log that ends at `replaced`. Only the last
-   * transaction makes anything visible. The caller reads the state again to learn who won.
+   * Creates the cluster, empty or from a snapshot, in place of the log whose head has `replacedRevision`. Only
+   * the last transaction makes anything visible. The caller reads the state again to learn who won.
    */
   async create(
     clusterId: string,
     writer: string,
     snapshot: Snapshot | null,
-    replaced: Head | null,
+    replacedRevision: string | null,
     { importedFrom, isTiered = false, onlyIf }: CreateOptions = {},
   ): Promise<void> {
     const { keys } = this
-    const unchanged = replaced === null ? { key: keys.head, modRevision: ABSENT } : this.#headIs(replaced)
+    const unchanged = { key: keys.head, modRevision: replacedRevision ?? ABSENT }
     const endOffset = snapshot?.endOffset ?? 0
-    const epoch = Math.max(snapshot?.epoch ?? 0, replaced?.epoch ?? 0)
+    const epoch = snapshot?.epoch ?? 0
     const head = { epoch, endOffset, writer, isTiered }
     const cluster: ClusterRecord = { layout: layoutOf(head), clusterId, importedFrom }
     const operations: Operation[] = [

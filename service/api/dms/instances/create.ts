@@ -1,7 +1,7 @@
 // Creates an instance. The v1.0 body and the v2 body differ only in their optional members, so one schema takes both.
 
 import { type Static, Type } from 'typebox'
-import { storeSecret } from '../../../../broker/api/service-port.ts'
+import { instanceClusterName, storeSecret } from '../../../../broker/api/service-port.ts'
 import { checkMayCreateCredentials, type ProjectCaller } from '../../../caller.ts'
 import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
@@ -142,7 +142,7 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
     ...(await orderedLogins(context, owner.id, order)),
     serviceSecret: await storeSecret(services, secret, serviceSecretContext(owner.id)),
     diskKey: order.disk_encrypted_enable ? await newDiskKey(services, owner, order.disk_encrypted_key ?? '') : null,
-    etcdName: usesEtcd(services) ? `${clusterName}.${owner.id}` : null,
+    etcdName: usesEtcd(services) ? instanceClusterName(clusterName, owner.id) : null,
     configs: {},
     labels: labelsOf(Labels, order),
     tasks: [],

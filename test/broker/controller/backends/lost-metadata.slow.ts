@@ -149,6 +149,7 @@ await t.test('an old backup is refused by running and by restarting brokers, whi
   for (const name of ['/backup', '/backup2']) backUp(cluster, '/data', name)
   await cluster.start(1)
   await createReplicated(await cluster.connect(1), 'newer', [2, 3])
+  await cluster.simulation.run(500)
   await t.rejects(cluster.start(1, { 'log.dirs': '/backup' }), LOST)
   t.match(await readyz(cluster, 2), /^503 .*ends at offset \d+/s)
   await cluster.stop(2)
@@ -183,7 +184,7 @@ await t.test('a stranger cannot stop a cluster, even while its controller restar
   t.strictSame(await isrOf(cluster, 't'), [1, 2, 3])
 })
 
-await t.test('without ACLs, a caller can neither stop nor delay a new controller that serves', async (t) => {
+await t.test('without ACLs, a caller can neither stop nor delay a new controller, but makes it unready', async (t) => {
   const cluster = new SimulatedCluster({ 'milena.http.listeners': 'http://0.0.0.0:9644' })
   const broker = await cluster.start(1)
   const object = async (clusterId: string) => {
@@ -194,6 +195,7 @@ await t.test('without ACLs, a caller can neither stop nor delay a new controller
   void broker.failure.then((error) => t.error(error))
   for (const clusterId of ['another', broker.clusterId]) await object(clusterId)
   t.match(cluster.logLines(1).join('\n'), /a caller says that this controller has lost its metadata/)
+  t.match(await readyz(cluster, 1), /^503 .*lost its metadata/s)
   t.ok(await (await cluster.connect(1)).createTopic('u'))
   await cluster.start(1)
   t.strictSame(await isrOf(cluster, 't'), [1])
@@ -241,6 +243,7 @@ await t.test('brokers that have refused an old backup do not object to the right
   for (const name of ['/backup', '/backup2']) backUp(cluster, '/data', name)
   await cluster.start(1)
   await createReplicated(await cluster.connect(1), 'newer', [2, 3])
+  await cluster.simulation.run(500)
   for (const name of ['/backup', '/backup2']) await t.rejects(cluster.start(1, { 'log.dirs': name }), LOST)
   await cluster.start(1)
   await cluster.simulation.run(5000)

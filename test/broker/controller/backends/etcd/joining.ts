@@ -27,7 +27,7 @@ async function singleNode(): Promise<EtcdCluster> {
 /** The offset that the refusal to start names. */
 async function offsetOfCopy(cluster: EtcdCluster, id: number): Promise<number> {
   const refusal = await cluster.start(id).then(() => 'started', String)
-  assert.match(refusal, /start the one with the highest offset first, with milena\.etcd\.restore\.offset=OFFSET/)
+  assert.match(refusal, /run milena metadata recover/)
   return Number(/copy of the metadata ends at offset (\d+)/.exec(refusal)?.[1])
 }
 
@@ -241,12 +241,13 @@ t.test('a restored log that has grown again to the same offset and epoch is refu
   store.restore(backup)
   const { disk } = cluster.node(1).restart()
   disk.rename('/data/milena-metadata-copy', '/data/aside')
+  disk.remove('/data/milena-metadata-position')
   t.strictSame(await grow('two'), first)
   cluster.node(1).kill()
   cluster.node(1).restart().disk.rename('/data/aside', '/data/milena-metadata-copy')
   await t.rejects(
     cluster.start(1),
-    /the controller's metadata log lacks committed offset \d+ of epoch 2: delete the keys/,
+    /the controller's metadata log lacks committed offset \d+ of epoch 2: .* milena metadata recover/,
   )
 })
 
