@@ -252,7 +252,9 @@ export class Controller {
 
   /** Rejects the pending requests. The quorum stays open. */
   close(): void {
+    const isActive = this.#stopped === null
     this.#stop('the controller is closed')
+    if (isActive) this.#snapshotter.checkAtStop(this.image)
   }
 
   async #run<Response>(
@@ -457,6 +459,7 @@ export class Controller {
       this.#runIfDue('tokens', config.get('delegation.token.expiry.check.interval.ms'), (state) =>
         removeExpiredTokens(state, earliestTime(this.#host.clock)),
       )
+      this.#snapshotter.checkIfDue(() => (this.isStopped ? null : this.image))
       this.upkeep.tick({ image: this.image, config })
       if (this.#stopped === null) this.#scheduleTick()
     })

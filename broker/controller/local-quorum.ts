@@ -11,7 +11,7 @@
 
 import { dirname } from 'node:path'
 import { type Disk, DiskError } from '../../host/disk.ts'
-import { runBlocking } from '../../host/scheduling/coroutines.ts'
+import { CANCELLED, type Coroutine, cancellable, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../protocol/internal-topics.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
@@ -21,7 +21,7 @@ import { ZERO_UUID } from '../../protocol/wire.ts'
 import { readTextFile, replaceFile } from '../../storage/checkpoint.ts'
 import { syncFile } from '../../storage/durability/sync-files.ts'
 import type { StorageEnvironment } from '../../storage/environment.ts'
-import { LOG_SUFFIX, PARTITION_METADATA, parentOf } from '../../storage/file-names.ts'
+import { LOG_SUFFIX, META_PROPERTIES, PARTITION_METADATA, parentOf, segmentFileName } from '../../storage/file-names.ts'
 import { isNoSpace } from '../../storage/limits/disk-space.ts'
 import { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, UNLIMITED } from '../../storage/log/log-config.ts'
@@ -30,11 +30,21 @@ import type { SetAside } from '../../storage/set-aside/set-aside.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { NotCommitted, TooManyRecords } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { recordsOf } from '../metadata/image-records.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { batchesOf, leaderChangeRecord, MAX_BATCH_SIZE } from './batches.ts'
 import { featureRecords, statesMetadataVersion } from './bootstrap.ts'
 import { readBootstrapFile } from './bootstrap-file.ts'
 import { checkMetadataLog } from './log-check.ts'
+import {
+  isDamage,
+  isSnapshotSound,
+  removeRetired,
+  retire,
+  retireBelow,
+  verifySegments,
+  writeDraft,
+} from './log-repair.ts'
 import type { Quorum, QuorumListener, QuorumVoters, ReadMetadata, SnapshotId } from './quorum.ts'
 import * as snapshots from './snapshot-file.ts'
 import { readVoters } from './voters.ts'
@@ -45,6 +55,10 @@ const BOOTSTRAP_SNAPSHOT: SnapshotId = { endOffset: 0, epoch: 0 }
 const REPLAY_SIZE = 4 * 1024 * 1024
 /** The newest snapshot, and the previous one for brokers that are still fetching it. */
 const SNAPSHOTS_KEPT = 2
+/** The snapshot of a repair, until it is complete. */
+const DRAFT = 'milena-repair.tmp'
+/** Snapshots keep the log far smaller, except for a segment that Kafka has written. */
+const MAX_BLOCKING_CHECK_SIZE = 128 * 1024 * 1024
 
 export interface LocalQuorumOptions {
   readonly environment: StorageEnvironment
@@ -71,7 +85,9 @@ export class LocalQuorum implements Quorum {
   listener: QuorumListener = IDLE
   readonly #environment: StorageEnvironment
   readonly #directory: string
-  readonly #log: Log
+  readonly #options: LocalQuorumOptions
+  /** A repair replaces it. */
+  #log: Log
   readonly #controllerEndpoint: LocalQuorumOptions['controllerEndpoint']
   /** This node as the only voter, in the form of kraft.version 1. */
   readonly #self: QuorumVoters
@@ -87,6 +103,7 @@ export class LocalQuorum implements Quorum {
   private constructor(options: LocalQuorumOptions) {
     const { environment, directory, nodeId } = options
     const { disk } = environment.host
+    this.#options = options
     this.#environment = environment
     this.#directory = directory
     this.nodeId = nodeId
@@ -100,29 +117,9 @@ export class LocalQuorum implements Quorum {
     this.#self = { kraftVersion: 1, voters: [voter] }
     disk.makeDirectory(directory)
     snapshots.removePartialSnapshots(disk, directory)
-    const config = {
-      ...defaultLogConfig,
-      segmentBytes: options.segmentBytes,
-      maxMessageBytes: MAX_BATCH_SIZE,
-      retentionMs: UNLIMITED,
-      cleanupPolicy: [],
-    }
+    const isRepaired = this.#checkFiles()
     const logStartOffset = logStartOf(snapshots.listSnapshots(disk, directory))
-    const committedOffset = snapshots.listSnapshots(disk, directory).at(-1)?.endOffset ?? 0
-    const { cleanShutdown } = options
-    checkMetadataLog(disk, directory, { cleanShutdown, logStartOffset, committedOffset })
-    this.#log = Log.open({
-      spendsReserve: 'metadata',
-      environment,
-      directory,
-      topic: METADATA_TOPIC,
-      partition: 0,
-      topicId: METADATA_TOPIC_ID,
-      config,
-      logStartOffset,
-      cleanShutdown,
-      ...(options.setAside && { setAside: options.setAside }),
-    })
+    this.#log = this.#openLog(logStartOffset, options.cleanShutdown && !isRepaired)
     this.#logSize = this.#log.size
     const isNew = this.#log.logEndOffset === 0
     const olderBootstrap = readBootstrapFile(disk, dirname(directory), isNew)
@@ -130,9 +127,9 @@ export class LocalQuorum implements Quorum {
       olderBootstrap !== null || disk.exists(`${directory}/${snapshots.snapshotFileName(BOOTSTRAP_SNAPSHOT)}`)
     if (isNew && !isFormatted) this.#format()
     this.#snapshots = this.#readableSnapshots()
-    if (this.latestSnapshot === null && this.logStartOffset > 0) {
+    if ((this.latestSnapshot?.endOffset ?? 0) < this.logStartOffset) {
       const reason = `begins at offset ${this.logStartOffset}, and no readable snapshot covers the earlier records`
-      throw new StorageFault(directory, `${reason}; restore the directory from a copy`)
+      throw new StorageFault(directory, `${reason}; run milena metadata recover`)
     }
     this.#startAfterSnapshot()
     const firstSnapshot = snapshots.readSnapshotFile(disk, directory, BOOTSTRAP_SNAPSHOT)
@@ -143,14 +140,7 @@ export class LocalQuorum implements Quorum {
     this.#refuseOtherVoters(state.voterIds)
     this.#syncRecovered()
     this.leaderEpoch = this.#beginEpoch(state.leaderEpoch)
-    const epochStartOffset = this.#log.logEndOffset
-    this.#log.listener = {
-      onWritten() {},
-      onDurable: () => this.#committed(),
-      // Without the first record of its epoch this leader can commit nothing, and only a restart writes that again.
-      onFailed: (error) =>
-        this.listener.onFailed(error, this.#log.isOffline || this.#log.logEndOffset <= epochStartOffset),
-    }
+    this.#listen(this.#log.logEndOffset)
     this.#becomeLeader(isNew)
     // Kafka votes only if the log records its directory id, which differs after a move or a restore from a copy.
     const hasMoved = this.#voters?.voters[0]?.voterDirectoryId !== options.directoryId
@@ -304,7 +294,143 @@ export class LocalQuorum implements Quorum {
     }
   }
 
+  // Repairing
+
+  async findDamage(): Promise<string | null> {
+    const found = await new TimeBudget(this.#environment.host).run(cancellable(() => !this.#isClosed, this.#verify()))
+    return found === CANCELLED ? null : found
+  }
+
+  findDamageNow(): string | null {
+    return this.#isClosed || this.#log.size > MAX_BLOCKING_CHECK_SIZE ? null : runBlocking(this.#verify())
+  }
+
+  *#verify(): Coroutine<string | null> {
+    const { disk } = this.#environment.host
+    const directory = this.#directory
+    // A new directory in place of a disk that is gone would hide that loss from the next start.
+    if (!disk.exists(directory) && !disk.exists(`${parentOf(directory)}/${META_PROPERTIES}`)) {
+      throw new DiskError('missing', parentOf(directory), 'the log directory is gone')
+    }
+    try {
+      readQuorumState(disk, directory)
+      if (readTextFile(disk, `${directory}/${PARTITION_METADATA}`)?.includes(METADATA_TOPIC_ID) === false) {
+        return `${directory}/${PARTITION_METADATA} is damaged`
+      }
+      for (const id of this.#snapshots) {
+        if (!isSnapshotSound(disk, directory, id))
+          return `${directory}/${snapshots.snapshotFileName(id)} is damaged or missing`
+        yield
+      }
+      yield* verifySegments(disk, this.#log)
+      return null
+    } catch (error) {
+      if (isDamage(error)) return error.message
+      throw error
+    }
+  }
+
+  /** It blocks the event loop, so that nothing is appended meanwhile. The snapshot commits all that it has. */
+  rewrite(image: MetadataImage, done: (error: Error | null, size: number) => void): void {
+    const { disk, clock } = this.#environment.host
+    const id = { endOffset: image.offset + 1, epoch: image.epoch }
+    if (id.endOffset !== this.logEndOffset)
+      throw new Error(`assertion: the image ends at ${id.endOffset}, the log at ${this.logEndOffset}`)
+    const bytes = concat([
+      ...snapshots.snapshotBatches(recordsOf(image), id.epoch, image.timestamp, clock.now(), this.#voters),
+    ])
+    const draft = `${this.#directory}/${DRAFT}`
+    let isAbandoned = false
+    try {
+      disk.makeDirectory(this.#directory)
+      disk.syncDirectory(parentOf(this.#directory))
+      removeRetired(disk, this.#directory)
+      writeDraft(disk, draft, bytes)
+      this.#log.abandon()
+      isAbandoned = true
+      this.#restartWith(draft, id)
+    } catch (error) {
+      if (!(error instanceof DiskError || error instanceof StorageFault)) throw error
+      if (isAbandoned) {
+        this.#environment.unclosed.add(this.#directory)
+        this.listener.onFailed(error, true)
+      }
+      done(error, 0)
+      return
+    }
+    this.#committed()
+    done(null, bytes.length)
+  }
+
+  #restartWith(draft: string, id: SnapshotId): void {
+    const { disk } = this.#environment.host
+    const directory = this.#directory
+    const name = snapshots.snapshotFileName(id)
+    if (disk.exists(`${directory}/${name}`) && !isSnapshotSound(disk, directory, id)) retire(disk, directory, name)
+    disk.rename(draft, `${directory}/${name}`)
+    disk.syncDirectory(directory)
+    replaceFile(disk, directory, segmentFileName(id.endOffset, LOG_SUFFIX), '')
+    retireBelow(disk, directory, id.endOffset)
+    replaceFile(disk, directory, PARTITION_METADATA, topicIdText(METADATA_TOPIC_ID))
+    this.#writeQuorumState(this.leaderEpoch)
+    this.#snapshots = snapshots.listSnapshots(disk, directory)
+    this.#log = this.#openLog(id.endOffset, false)
+    this.#listen(-1)
+  }
+
   // Starting
+
+  /** Returns whether it has retired damaged files, which it does if the newest snapshot has replaced them. */
+  #checkFiles(): boolean {
+    const { disk, logger } = this.#environment.host
+    const { directory, cleanShutdown } = this.#options
+    const found = snapshots.listSnapshots(disk, directory)
+    const committedOffset = found.at(-1)?.endOffset ?? 0
+    try {
+      checkMetadataLog(disk, directory, { cleanShutdown, logStartOffset: logStartOf(found), committedOffset })
+      return false
+    } catch (error) {
+      const goesOn = committedOffset > 0 && disk.exists(`${directory}/${segmentFileName(committedOffset, LOG_SUFFIX)}`)
+      if (!isDamage(error) || !goesOn || !isSnapshotSound(disk, directory, found.at(-1)!)) throw error
+      checkMetadataLog(disk, directory, { cleanShutdown, logStartOffset: committedOffset, committedOffset })
+      logger.warn('the metadata log is damaged below its snapshot, and begins there now', { offset: committedOffset })
+      retireBelow(disk, directory, committedOffset)
+      return true
+    }
+  }
+
+  #openLog(logStartOffset: number, cleanShutdown: boolean): Log {
+    const { environment, directory, segmentBytes, setAside } = this.#options
+    return Log.open({
+      spendsReserve: 'metadata',
+      environment,
+      directory,
+      topic: METADATA_TOPIC,
+      partition: 0,
+      topicId: METADATA_TOPIC_ID,
+      config: {
+        ...defaultLogConfig,
+        segmentBytes,
+        maxMessageBytes: MAX_BATCH_SIZE,
+        retentionMs: UNLIMITED,
+        cleanupPolicy: [],
+      },
+      logStartOffset,
+      cleanShutdown,
+      ...(setAside && { setAside }),
+    })
+  }
+
+  /** `epochStartOffset` is -1 if a snapshot has the first record of this epoch. */
+  #listen(epochStartOffset: number): void {
+    this.#log.listener = {
+      onWritten() {},
+      onDurable: () => this.#committed(),
+      // Without the first record of its epoch this leader can commit nothing, and only a restart writes that again.
+      onFailed: (error) =>
+        this.listener.onFailed(error, this.#log.isOffline || this.#log.logEndOffset <= epochStartOffset),
+    }
+  }
 
   /** Writes the voters and the features of a new cluster, as Kafka's storage tool does. */
   #format(): void {
@@ -339,7 +465,7 @@ export class LocalQuorum implements Quorum {
     while (found.length > 0 && snapshots.readSnapshotFile(disk, this.#directory, found.at(-1)!) === null) {
       damaged.push(found.pop()!)
     }
-    const isReplaced = found.some(({ endOffset }) => endOffset > 0) || this.logStartOffset === 0
+    const isReplaced = (found.at(-1)?.endOffset ?? 0) >= this.logStartOffset
     for (const id of damaged) {
       logger.error('metadata snapshot is damaged', { ...id, isReplaced })
       if (isReplaced) snapshots.removeSnapshotFile(disk, this.#directory, id)
@@ -356,8 +482,13 @@ export class LocalQuorum implements Quorum {
 
   /** Starts an epoch above all earlier ones, and makes it durable before any record is written in it. */
   #beginEpoch(latestEpoch: number): number {
-    const { disk, logger } = this.#environment.host
     const epoch = Math.max(latestEpoch, this.#log.latestEpoch, this.latestSnapshot?.epoch ?? 0) + 1
+    this.#writeQuorumState(epoch)
+    return epoch
+  }
+
+  #writeQuorumState(epoch: number): void {
+    const { disk, logger } = this.#environment.host
     const leader = { leaderId: this.nodeId, leaderEpoch: epoch, votedId: -1 }
     const state =
       this.#voters === null
@@ -371,7 +502,6 @@ export class LocalQuorum implements Quorum {
       // This is safe: a sole voter has cast no vote for another, and the next start finds the epoch in the log.
       logger.warn(`the disk is full: ${QUORUM_STATE} is not updated`, { error: error.message })
     }
-    return epoch
   }
 
   #becomeLeader(isNew: boolean): void {

@@ -90,7 +90,7 @@ function refuseDamage(disk: Disk, segments: readonly SegmentFile[], fault: Fault
   const found = `${fault.reason}, at position ${fault.position}, ${where}`
   const cut = `truncate -s ${fault.position} ${path}${later.length > 0 ? ', and move the later .log files away' : ''}`
   const what = `discard the metadata from offset ${fault.offset} on (topics, settings) with: ${cut}`
-  throw new StorageFault(path, `is damaged: it ${found}; restore the file from a copy, or ${what}`)
+  throw new StorageFault(path, `is damaged: it ${found}; run milena metadata recover, or without a copy, ${what}`)
 }
 
 /** In order, from the one that holds `logStartOffset`. */

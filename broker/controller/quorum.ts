@@ -77,6 +77,15 @@ export interface Quorum {
    * Writes a snapshot of the image, then deletes obsolete snapshots and segments. `size` is the snapshot's, in bytes.
    */
   writeSnapshot(image: MetadataImage, done: (error: Error | null, size: number) => void): void
+  /**
+   * Reads the stored log and its snapshots, and resolves to what is damaged or missing, or to null. It rejects if that
+   * cannot be told now. No snapshot may be written meanwhile.
+   */
+  findDamage(): Promise<string | null>
+  /** As `findDamage`, for a stop. Absent where it would need the network. @throws {DiskError} */
+  findDamageNow?(): string | null
+  /** Replaces the stored log and its snapshots with a snapshot of the image, which has every appended record. */
+  rewrite(image: MetadataImage, done: (error: Error | null, size: number) => void): void
   /** Fsyncs and closes the log. */
   close(): void
 }

@@ -65,10 +65,7 @@ for (const how of ['clean', 'kill'] as const) {
       } catch (error) {
         if (!(error instanceof StorageFault)) throw error
         refusals++
-        t.match(
-          error.message,
-          /^\S+00\.log is damaged: .* restore the file from a copy, or .*truncate -s \d+ \S+\.log$/,
-        )
+        t.match(error.message, /^\S+00\.log is damaged: .* run milena metadata recover, or .*truncate -s \d+ \S+\.log$/)
         t.same(machine.node.disk.bytes(LOG), before, 'nothing is cut')
       }
     }

@@ -44,7 +44,7 @@ t.test('without a sound snapshot of what the log begins with there is no start, 
   }
   t.throws(() => machine.open(true), {
     name: 'StorageFault',
-    message: /no readable snapshot covers the earlier records; restore/,
+    message: /no readable snapshot covers the earlier records; run milena metadata recover/,
   })
   t.same(names(), before)
 })

@@ -158,7 +158,27 @@ export class EtcdQuorum implements Quorum {
   }
 
   writeSnapshot(image: MetadataImage, done: (error: Error | null, size: number) => void): void {
-    this.#writeSnapshot(image).then(
+    // The log is kept from the previous snapshot on, for brokers that lag.
+    this.#report(this.#writeSnapshot(image, this.latestSnapshot?.endOffset ?? 0), done)
+  }
+
+  async findDamage(): Promise<string | null> {
+    try {
+      await this.#options.store.load({ mayGrow: true })
+      return null
+    } catch (error) {
+      if (error instanceof EtcdError && error.reason === 'damaged') return error.message
+      throw error
+    }
+  }
+
+  /** The image's last records are committed first, because their transaction is ahead in the queue. */
+  rewrite(image: MetadataImage, done: (error: Error | null, size: number) => void): void {
+    this.#report(this.#writeSnapshot(image, image.offset + 1), done)
+  }
+
+  #report(writing: Promise<number>, done: (error: Error | null, size: number) => void): void {
+    writing.then(
       (size) => {
         if (!this.#isClosed) done(null, size)
       },
@@ -170,8 +190,8 @@ export class EtcdQuorum implements Quorum {
     this.#isClosed = true
   }
 
-  /** The parts take turns with appends. The log is kept from the previous snapshot on, for brokers that lag. */
-  async #writeSnapshot(image: MetadataImage): Promise<number> {
+  /** The parts take turns with appends. The log is kept from the append that holds `keptOffset` on. */
+  async #writeSnapshot(image: MetadataImage, keptOffset: number): Promise<number> {
     const { host, store } = this.#options
     const bytes = Buffer.concat(await encodeSnapshot(host, image, null))
     const snapshot = { endOffset: image.offset + 1, epoch: image.epoch, bytes }
@@ -179,7 +199,7 @@ export class EtcdQuorum implements Quorum {
     for (const [part, value] of partsOf(bytes).entries()) {
       await this.#enqueue(() => this.#persist(() => store.putSnapshotPart(this.#head, partsId, part, value)))
     }
-    const logStartOffset = this.#log.appendStartAt(this.latestSnapshot?.endOffset ?? 0)
+    const logStartOffset = this.#log.appendStartAt(keptOffset)
     await this.#enqueue(async () => {
       await this.#persist(() => store.commitSnapshot(this.#head, snapshot, partsId, logStartOffset))
       this.#snapshots = [...this.#snapshots.slice(-1), snapshot]

@@ -114,8 +114,8 @@ export class LogStore {
     return this.#write([{ key: leader, modRevision: leaderRevision }], [], put)
   }
 
-  /** null: the previous controller has written meanwhile. */
-  async load(): Promise<StoredLog | null> {
+  /** null: the previous controller has written meanwhile. With `mayGrow`, appends do not count as such a write. */
+  async load({ mayGrow = false } = {}): Promise<StoredLog | null> {
     const { keys } = this
     const [headEntry, snapshotEntry] = await this.#get(keys.head, keys.snapshot)
     if (headEntry === undefined) throw damaged(keys.head, 'is missing')
@@ -126,7 +126,7 @@ export class LogStore {
     const folder = record === null ? null : keys.snapshotPartsOf(record.partsId)
     const parts = folder === null ? [] : await this.#client.range(folder, endOf(folder), SNAPSHOT_PAGE)
     const entries = await this.#client.range(keys.logFrom(logStartOffset), keys.logFrom(head.endOffset), LOG_PAGE)
-    const unchanged = [this.#headIs(head), { key: keys.snapshot, modRevision: snapshotRevision }]
+    const unchanged = [...(mayGrow ? [] : [this.#headIs(head)]), { key: keys.snapshot, modRevision: snapshotRevision }]
     if (!(await this.#client.txn(unchanged, [])).succeeded) return null
     const log = this.#logOf(entries, logStartOffset, head)
     if (record === null) return { head, snapshot: null, snapshotRevision, log }
