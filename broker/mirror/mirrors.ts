@@ -10,18 +10,18 @@
 
 import type { MirrorContext } from './context.ts'
 import { Supervisors } from './control/supervisors.ts'
-import { Copiers } from './copy/copiers.ts'
+import { MirrorCopiers } from './copy/copiers.ts'
 import { serveOffsetCopies } from './groups/writer.ts'
 import { MirrorOperations } from './operations.ts'
 
 export class Mirrors {
   readonly operations: MirrorOperations
-  readonly copiers: Copiers
+  readonly copiers: MirrorCopiers
   readonly supervisors: Supervisors
 
   constructor(context: MirrorContext) {
     serveOffsetCopies(context)
-    this.copiers = new Copiers(context)
+    this.copiers = new MirrorCopiers(context)
     this.supervisors = new Supervisors(context)
     this.operations = new MirrorOperations(context)
   }

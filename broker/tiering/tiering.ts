@@ -30,7 +30,7 @@ import { holdUntilAdopted } from './holds.ts'
 import { openStore } from './open-store.ts'
 import { Backups } from './operations/backups.ts'
 import { Ownership } from './ownership.ts'
-import { Copier } from './points/copier.ts'
+import { BackupUploader } from './points/backup-uploader.ts'
 import type { Coordinators } from './points/positions.ts'
 import { serveCuts } from './points/serve-cuts.ts'
 import { type KeyWrapper, SnapshotStore } from './points/snapshot-store.ts'
@@ -111,7 +111,7 @@ export class Tiering implements TierGate, TieringStatus {
       return
     }
     const parts = { context, coordinators, replicas: this.#replicas, tieredLeaders: this.#leaders }
-    const endCut = serveCuts({ ...parts, copier: new Copier(context) })
+    const endCut = serveCuts({ ...parts, uploader: new BackupUploader(context) })
     this.#keeper = new BucketKeeper(context, snapshots, client, (error) => this.#onFailed('maintenance', error, {}))
     this.backups = new Backups(context, snapshots, this.#keeper)
     this.#adoption?.wake()

@@ -27,7 +27,7 @@ import type { NeededSizes, SizeLimit } from '../../data/produce/size-limits.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { DeadLetterRoute } from '../../security/acl/dead-letter-access.ts'
 import type { CopyResult } from '../copy/calls.ts'
-import type { Copy } from '../copy/copier.ts'
+import type { Copy } from '../copy/copy-sender.ts'
 import type { Ending } from './in-flight-run.ts'
 import { type OffsetRange, SourceRecords } from './source-records.ts'
 

@@ -15,7 +15,7 @@ import { NO_TICKET, type StateBatch } from '../../../protocol/share-record-state
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
-import type { Copier, Copy } from '../copy/copier.ts'
+import type { Copy, CopySender } from '../copy/copy-sender.ts'
 import type { DeadLetter, DeadLetters } from './dead-letters.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
 import type { InFlightRun } from './in-flight-run.ts'
@@ -39,7 +39,7 @@ export interface OutboxParts {
   readonly host: { readonly clock: Clock; readonly timers: Timers }
   readonly share: Owner
   readonly records: InFlightRecords
-  readonly copier: Copier
+  readonly copySender: CopySender
   readonly deadLetters: DeadLetters
   /** Resolves to an error code once the batches are durable. */
   readonly write: (batches: readonly StateBatch[]) => Promise<number>
@@ -126,14 +126,14 @@ export class Outbox {
   }
 
   async #copy(ranges: readonly OffsetRange[], mayLeave: () => boolean, copy: Copy): Promise<CopyResult> {
-    const { records, copier } = this.#parts
-    const ticket = await copier.issue(copy)
+    const { records, copySender } = this.#parts
+    const ticket = await copySender.issue(copy)
     if (typeof ticket === 'number') return copyResult(ticket)
     if (this.#isFenced || !mayLeave()) return copyResult(ErrorCode.OFFSET_NOT_AVAILABLE)
     const runs = records.leave(ranges, ticket)
     let result = copyResult(await this.#save(runs))
     if (result.errorCode === ErrorCode.NONE) {
-      result = await copier.append(ticket, copy)
+      result = await copySender.append(ticket, copy)
       if (result.errorCode !== ErrorCode.NONE && (await this.#isStored(ticket))) result = copyResult(ErrorCode.NONE)
     }
     await (result.errorCode === ErrorCode.NONE ? this.#complete(runs) : this.#keep(runs, true))
@@ -143,7 +143,7 @@ export class Outbox {
   /** Waits for the target however long that takes. False also once the share partition is fenced. */
   async #isStored(ticket: string): Promise<boolean> {
     for (const backoff = new Backoff(RETRY); !this.#isFenced; ) {
-      const isStored = await this.#parts.copier.close(ticket)
+      const isStored = await this.#parts.copySender.close(ticket)
       if (isStored !== null) return isStored
       await sleep(this.#parts.host.timers, backoff.next())
     }

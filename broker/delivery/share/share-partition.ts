@@ -16,7 +16,7 @@ import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
 import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
-import type { Copier } from '../copy/copier.ts'
+import type { CopySender } from '../copy/copy-sender.ts'
 import type { Acknowledgement } from './acknowledgement.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { DeliveryWrites } from './delivery-writes.ts'
@@ -48,7 +48,7 @@ export interface SharePartitionOptions {
   readonly partition: Partition
   readonly persister: SharePersister
   readonly deadLetters: DeadLetters
-  readonly copier: Copier
+  readonly copySender: CopySender
   readonly snapshotRoom: SnapshotRoom
   readonly settings: () => ShareGroupSettings
   /** Called when the share partition is fenced. */

@@ -9,7 +9,7 @@ import { SharePartition, type SharePartitionOptions } from './share-partition.ts
 import { type ShareSession, ShareSessions } from './share-sessions.ts'
 
 export interface SharePartitionsOptions
-  extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters' | 'copier' | 'snapshotRoom'> {
+  extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters' | 'copySender' | 'snapshotRoom'> {
   readonly settingsOf: (groupId: string) => ShareGroupSettings
   readonly maxSessions: () => number
   readonly onLeaderChange: (
@@ -71,14 +71,14 @@ export class SharePartitions {
     const name = `${partition.topicId}:${partition.index}`
     let found = ofGroup.get(name)
     if (found === undefined) {
-      const { host, persister, deadLetters, copier, snapshotRoom, settingsOf } = this.#options
+      const { host, persister, deadLetters, copySender, snapshotRoom, settingsOf } = this.#options
       found = new SharePartition({
         host,
         key: { groupId, topicId: partition.topicId, partition: partition.index },
         partition,
         persister,
         deadLetters,
-        copier,
+        copySender,
         snapshotRoom,
         settings: () => settingsOf(groupId),
         onFenced: (fenced) => this.#drop(fenced),

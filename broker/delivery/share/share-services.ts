@@ -10,7 +10,7 @@ import { RESOURCE } from '../../metadata/image.ts'
 import type { Authorizer } from '../../security/acl/authorizer.ts'
 import { deadLetterDenial } from '../../security/acl/dead-letter-access.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
-import { Copier } from '../copy/copier.ts'
+import { CopySender } from '../copy/copy-sender.ts'
 import type { CopyParts } from '../copy/target.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
@@ -84,7 +84,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     host,
     persister: shareState,
     deadLetters,
-    copier: new Copier(dependencies),
+    copySender: new CopySender(dependencies),
     snapshotRoom: new SnapshotRoom(host, raiseLimits),
     settingsOf,
     maxSessions: () => config.get('group.share.max.share.sessions'),

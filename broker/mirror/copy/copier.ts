@@ -29,7 +29,7 @@ const LOGGED_FAILURE = 7
 const SOURCE_START_MS = 30_000
 const DELETED = 'the topic or partition has been deleted at the source'
 
-export class Copier {
+export class MirrorCopier {
   readonly source: Source
   /** For metrics: the bytes fetched since this broker began to copy. */
   fetchedSize = 0

@@ -11,7 +11,7 @@ import type { MirrorContext } from '../context.ts'
 import { MIRRORS } from '../entries.ts'
 import { problemOf } from '../problems.ts'
 import { sourceProducerId } from './batches.ts'
-import { Copier } from './copier.ts'
+import { MirrorCopier } from './copier.ts'
 import { abortMarker, openAtSource } from './open-transactions.ts'
 
 const ABORT_RETRY = { firstMs: 100, maxMs: 5000 }
@@ -19,10 +19,10 @@ const ABORT_RETRY = { firstMs: 100, maxMs: 5000 }
 const MAX_REPORTED_TRANSACTIONS = 100
 const TOO_FEW_REPLICAS = 'it has too few in-sync replicas in this cluster: start them, or lower min.insync.replicas'
 
-export class Copiers {
+export class MirrorCopiers {
   readonly #context: MirrorContext
   /** By the name of the mirror. */
-  readonly #copiers = new Map<string, Copier>()
+  readonly #copiers = new Map<string, MirrorCopier>()
   readonly #aborting: Task
   readonly #markerEnds = new WeakMap<Partition, number>()
   #isUpdateDue = false
@@ -70,7 +70,7 @@ export class Copiers {
       this.#copiers.delete(name)
     }
     for (const { key, value } of this.#context.catalog.list(MIRRORS)) {
-      const copier = this.#copiers.get(key) ?? new Copier(this.#context, value)
+      const copier = this.#copiers.get(key) ?? new MirrorCopier(this.#context, value)
       this.#copiers.set(key, copier)
       copier.update()
     }

@@ -14,8 +14,8 @@ import type { Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import type { TieredLeader } from '../tiered-leader.ts'
+import type { BackupUploader } from './backup-uploader.ts'
 import { CUT_STEPS, type CutPlan, type CutReport, type PartitionReport } from './calls.ts'
-import type { Copier } from './copier.ts'
 import { PartitionCut } from './partition-cut.ts'
 import { type Coordinators, type CutPositions, readPositions } from './positions.ts'
 import { topicDefaultsOf } from './topic-defaults.ts'
@@ -25,7 +25,7 @@ export const MAX_HOLD_MS = 2000
 
 export interface BrokerParts {
   readonly context: TieringContext
-  readonly copier: Copier
+  readonly uploader: BackupUploader
   readonly coordinators: Coordinators
   readonly replicas: Pick<ReplicaManager, 'partition' | 'partitionById' | 'partitions'>
   readonly tieredLeaders: ReadonlyMap<Partition, TieredLeader>
@@ -101,10 +101,10 @@ export class BrokerCut {
 
   #cut(partition: Partition): void {
     if (!partition.isLeader) return
-    const { context, copier, tieredLeaders } = this.#parts
+    const { context, uploader, tieredLeaders } = this.#parts
     let problem = 'its uploads have not caught up'
     try {
-      const parts = { context, copier, plan: this.#plan, signal: this.#ending.signal }
+      const parts = { context, uploader, plan: this.#plan, signal: this.#ending.signal }
       this.#cuts.push(new PartitionCut(parts, partition, tieredLeaders.get(partition)))
     } catch (error) {
       problem = messageOf(error)
@@ -118,7 +118,7 @@ export class BrokerCut {
   }
 
   async #upload(): Promise<void> {
-    const { context, copier } = this.#parts
+    const { context, uploader } = this.#parts
     const { host, config, metadata, syncCatalog } = context
     const known = { metadataOffset: metadata.image.offset, defaults: topicDefaultsOf(config) }
     const finish = (): void => {
@@ -129,7 +129,7 @@ export class BrokerCut {
     }
     this.#timer = host.timers.after(this.#plan.limitMs, finish)
     // If the time does not suffice for all, the copies that have waited longest come first.
-    const revisionOf = ({ partition }: PartitionCut) => copier.stored(partition)?.revision ?? -1
+    const revisionOf = ({ partition }: PartitionCut) => uploader.stored(partition)?.revision ?? -1
     const cuts = this.#cuts.toSorted((a, b) => revisionOf(a) - revisionOf(b))
     await Promise.all(cuts.map((cut) => this.#save(cut, syncCatalog())))
     finish()

@@ -13,8 +13,8 @@ import type { Leader } from '../../replication/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { TieringContext } from '../context.ts'
 import type { TierCut, TieredLeader } from '../tiered-leader.ts'
+import type { BackupUploader } from './backup-uploader.ts'
 import type { CutPlan, PartitionReport } from './calls.ts'
-import type { Copier } from './copier.ts'
 
 const COMMIT_WAIT_MS = 3000
 /** A copy that takes several cuts must find the tombstones still there after the pause between two of them. */
@@ -25,7 +25,7 @@ const stalls = new WeakMap<Leader, { readonly offset: number; readonly sinceMs: 
 
 export interface CutParts {
   readonly context: TieringContext
-  readonly copier: Copier
+  readonly uploader: BackupUploader
   readonly plan: CutPlan
   /** Aborts when the cut ends. */
   readonly signal: AbortSignal
@@ -84,13 +84,13 @@ export class PartitionCut {
   }
 
   async #copy(startOffset: number, endOffset: number) {
-    const { context, copier, plan, signal } = this.#parts
+    const { context, uploader, plan, signal } = this.#parts
     const { partition } = this
     const checkLeader = (): void => {
       if (partition.leader !== this.#leader) throw new Error('its leader has changed')
     }
     try {
-      return await copier.copy({ partition, startOffset, endOffset, isSealed: plan.isSealed, checkLeader, signal })
+      return await uploader.copy({ partition, startOffset, endOffset, isSealed: plan.isSealed, checkLeader, signal })
     } catch (error) {
       if (signal.aborted) context.host.timers.after(PURGE_HOLD_MS, partition.holdPurging())
       throw error

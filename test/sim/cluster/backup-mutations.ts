@@ -26,7 +26,7 @@ export const BACKUP_MUTATIONS = {
     ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['slowBucket']),
   },
   'backup: a copy that lacks a tombstone is replaced': {
-    file: 'broker/tiering/points/copier.ts',
+    file: 'broker/tiering/points/backup-uploader.ts',
     original: '!isCompacted(log) || log.purgedOffset <= endOffset',
     broken: 'true',
     ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['refusedTopics']),

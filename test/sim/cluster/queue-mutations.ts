@@ -15,7 +15,7 @@ function inLetters(file: string, original: string, broken: string) {
 
 export const QUEUE_MUTATIONS = {
   'letters: a copy that may be stored is not repeated': {
-    ...inQueue(OUTBOX, 'await this.#parts.copier.close(ticket)', 'false'),
+    ...inQueue(OUTBOX, 'await this.#parts.copySender.close(ticket)', 'false'),
     workloads: ['share', 'queue'],
   },
   'letters: a copy is found after its producer has expired': inLetters(
@@ -55,8 +55,8 @@ export const QUEUE_MUTATIONS = {
   ),
   'queue: a forwarded dead letter is acknowledged only once it is stored': inQueue(
     OUTBOX,
-    'await copier.append(ticket, copy)',
-    'runs[0].isMoving ? result : await copier.append(ticket, copy)',
+    'await copySender.append(ticket, copy)',
+    'runs[0].isMoving ? result : await copySender.append(ticket, copy)',
   ),
   'queue: a renewed lock survives its leader': inQueue(
     IN_FLIGHT,

@@ -33,7 +33,7 @@ export interface CopyRequest {
   readonly signal: AbortSignal
 }
 
-export class Copier {
+export class BackupUploader {
   readonly #context: TieringContext
   readonly #uploads = new Semaphore(PARALLEL_UPLOADS)
   readonly #turns = new WeakMap<Partition, Semaphore>()

@@ -30,7 +30,7 @@ export interface Copy {
   readonly isOversized: boolean
 }
 
-export class Copier {
+export class CopySender {
   readonly #parts: CopyParts
   readonly #oversized: OversizedBatches
 
