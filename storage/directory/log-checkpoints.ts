@@ -1,5 +1,6 @@
 // The four offset checkpoints of a log directory, and what they know of a log that is about to be opened.
 
+import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import {
   CLEANER_OFFSET_CHECKPOINT,
@@ -16,8 +17,25 @@ import { LogList } from './log-list.ts'
 
 type CheckpointedLog = Pick<
   LogOptions,
-  'lostEndOffset' | 'recoveryPoint' | 'isRecoveryPointKnown' | 'logStartOffset' | 'highWatermark' | 'cleanedOffset'
+  | 'lostEndOffset'
+  | 'recoveryPoint'
+  | 'isRecoveryPointKnown'
+  | 'logStartOffset'
+  | 'isStartCheckpointed'
+  | 'highWatermark'
+  | 'cleanedOffset'
 >
+
+/** No leader epoch shows where a log of the old message formats begins, should it lose its first segment. */
+function needsLineForZero(log: Log): boolean {
+  try {
+    return log.segments.length > 1 && log.epochForOffset(0) < 0
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    // The line is true of any log, and the other logs need their checkpoint.
+    return true
+  }
+}
 
 export class LogCheckpoints {
   readonly recoveryPoints: DirectoryCheckpoint
@@ -44,7 +62,10 @@ export class LogCheckpoints {
       new DirectoryCheckpoint(host, directory, name, offsetOf)
     this.recoveryPoints = checkpoint(RECOVERY_POINT_CHECKPOINT, (log) => log.recoveryPoint)
     // Kafka omits an offset that equals the first segment's base offset. But a crash may undo the deletion of segments.
-    this.logStartOffsets = checkpoint(LOG_START_OFFSET_CHECKPOINT, (log) => log.logStartOffset || null)
+    this.logStartOffsets = checkpoint(
+      LOG_START_OFFSET_CHECKPOINT,
+      (log) => log.logStartOffset || (needsLineForZero(log) ? 0 : null),
+    )
     this.highWatermarks = checkpoint(REPLICATION_OFFSET_CHECKPOINT, (log) => log.highWatermarkToCheckpoint)
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
@@ -112,6 +133,7 @@ export class LogCheckpoints {
       recoveryPoint: recoveryPoints.offset(topic, partition),
       isRecoveryPointKnown: recoveryPoints.isSound,
       logStartOffset: this.logStartOffsets.offset(topic, partition),
+      isStartCheckpointed: this.logStartOffsets.has(topic, partition),
       highWatermark: this.highWatermarks.offset(topic, partition),
       cleanedOffset: cleanedOffsets.has(topic, partition) ? cleanedOffsets.offset(topic, partition) : null,
     }

@@ -32,6 +32,8 @@ export interface LogOptions {
   /** The partition's leader epoch, if it has other replicas. What is in doubt may then be cut, and copied again. */
   readonly replicatedEpoch?: number
   readonly logStartOffset?: number
+  /** The checkpoint has a line for `logStartOffset`. */
+  readonly isStartCheckpointed?: boolean
   readonly highWatermark?: number
   /** The log is compacted up to this offset; null if it never was. */
   readonly cleanedOffset?: number | null

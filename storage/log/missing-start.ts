@@ -2,7 +2,8 @@
 // delete their copies of the missing records, and consumers would be reset past them.
 //
 // The log start offset checkpoint alone proves nothing, because Kafka omits most of its lines. So the leader epoch
-// checkpoint must also reach below the first segment.
+// checkpoint must also reach below the first segment. Messages of the old formats have no epoch, so for them a line
+// counts alone, and Milena writes one even for offset 0, which Kafka never does.
 //
 // A follower that starts anew, and retention on a full disk, delete segments before either checkpoint is written. They
 // first leave an empty file named milena-start-OFFSET.
@@ -24,6 +25,7 @@ interface OpenedLog {
   readonly directory: string
   readonly topic: string
   readonly logStartOffset: number
+  readonly isStartCheckpointed?: boolean
   readonly epochs: LeaderEpochCache
 }
 
@@ -31,7 +33,10 @@ interface OpenedLog {
 export function keepMissingStart(segments: Segment[], log: OpenedLog): void {
   const { baseOffset } = segments[0]!
   if (baseOffset <= log.logStartOffset || log.topic === METADATA_TOPIC) return
-  const startOffset = Math.max(log.logStartOffset, log.epochs.entries[0]?.startOffset ?? baseOffset)
+  const isOld =
+    log.isStartCheckpointed &&
+    (log.logStartOffset === 0 || (segments[0]!.size > 0 && log.epochs.epochForOffset(baseOffset) < 0))
+  const startOffset = Math.max(log.logStartOffset, isOld ? 0 : (log.epochs.entries[0]?.startOffset ?? baseOffset))
   if (startOffset >= baseOffset) return
   const mark = findMark(log.environment.host.disk, log.directory)
   if (mark !== undefined && Number(mark.slice(MARK_PREFIX.length)) >= baseOffset) return

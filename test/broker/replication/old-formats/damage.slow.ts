@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import t, { type Test } from 'tap'
 import { segmentFileName } from '../../../../storage/file-names.ts'
 import { StoppedDisk } from '../../../sim/stopped-disk.ts'
+import { stop } from '../compacted.ts'
 import type { Replicated } from '../replicated.ts'
 import {
   ALL,
@@ -47,6 +48,19 @@ for (const format of FORMATS) {
       harm(cluster, 2)
       await cluster.simulation.run(15_000)
       await allServe(t, cluster, shown(ALL))
+    })
+  }
+
+  for (const startOffset of [0, 4]) {
+    await test(`a first segment from offset ${startOffset}, lost during a stop, is repaired`, async (t) => {
+      const cluster = await movedIn(whole, { properties: SCRUBBED })
+      cluster.expectsErrors = true
+      await deleteRecords(cluster, startOffset)
+      for (const id of [3, 2]) await stop(cluster, id)
+      new StoppedDisk(cluster.node(2)).remove(pathOf(0))
+      await inSync(cluster)
+      await cluster.simulation.run(5000)
+      await allServe(t, cluster, shown(ALL.slice(startOffset)), startOffset)
     })
   }
 
