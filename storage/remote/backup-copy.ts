@@ -17,6 +17,8 @@ export interface BackupCopy extends Manifest {
   readonly createdMs: number
   /** Encrypts the segments, in base64. It reaches the bucket only within an encrypted restore point. */
   readonly key: string | null
+  /** The CRC-32C of the last batch, if that has no leader epoch by which a log could be compared with the copy. */
+  readonly lastCrc?: number | undefined
 }
 
 export const copyPrefixOf = (partitionKey: string, { id }: BackupCopy): string =>

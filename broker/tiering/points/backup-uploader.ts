@@ -4,7 +4,9 @@
 // leader whose log continues the copy extends it, and any other begins a new one. Restore points keep the old copy.
 
 import { KEY_SIZE } from '../../../host/aes-gcm.ts'
+import { releaseAll } from '../../../host/memory/slab.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
+import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { type BackupCopy, copyPrefixOf, sealSegment } from '../../../storage/remote/backup-copy.ts'
 import { emptyManifest, FORMAT, partitionKey, sizeOf, withStart } from '../../../storage/remote/manifest.ts'
 import { buildSegment, type SourceLog } from '../../../storage/remote/segment-builder.ts'
@@ -39,6 +41,8 @@ export class BackupUploader {
   readonly #turns = new WeakMap<Partition, Semaphore>()
   /** The copy that was begun from a log, and the log's `purgedOffset` at that time. */
   readonly #begun = new WeakMap<ReadableLog, { readonly id: string; readonly purgedOffset: number }>()
+  /** The copy whose last batch was found in a log, and the leader epoch for which that holds. */
+  readonly #compared = new WeakMap<ReadableLog, string>()
 
   constructor(context: TieringContext) {
     this.#context = context
@@ -70,10 +74,12 @@ export class BackupUploader {
     if (isEmpty && !entry?.value.extents.length) return true
     let copy = entry && withStart(entry.value, startOffset)
     if (!isEmpty) {
-      if (copy === undefined || !this.#serves(copy, request)) copy = this.#begin(request)
+      if (copy === undefined || !this.#serves(copy, request) || !(await this.#hasLastBatch(copy, request)))
+        copy = this.#begin(request)
       else if (copy.endOffset < endOffset) copy = await this.#extended(copy, request)
     }
-    if (copy === undefined || copy === entry?.value) return true
+    // A next leader may have changed the copy during the comparison.
+    if (copy === undefined || copy === entry?.value) return this.stored(partition)?.revision === entry?.revision
     const key = partitionKey(partition.topicId, partition.index)
     // The oldest page may hold segments that have expired, so the size of the log is the better estimate.
     const size = Math.min(sizeOf(copy.extents), (isCompacted(partition.log) ? 2 : 1) * partition.log.size)
@@ -83,13 +89,26 @@ export class BackupUploader {
 
   #serves(copy: BackupCopy, { partition: { log }, startOffset, endOffset, isSealed }: CopyRequest): boolean {
     if (copy.startOffset > startOffset || copy.endOffset > endOffset || isSealed !== (copy.key !== null)) return false
-    const epoch = copy.extents.length === 0 ? -1 : log.epochForOffset(copy.endOffset - 1)
-    if (epoch >= 0 && copy.lastEpoch >= 0 && epoch !== copy.lastEpoch) return false
     if (!isCompacted(log)) return true
     const wastedSize = sizeOf(copy.extents) - log.size
     const isOld = this.#context.host.clock.now() - copy.createdMs > MAX_COMPACTED_AGE_MS
     if (wastedSize > log.size + MIN_WASTED_SIZE || (isOld && log.cleanedOffset !== null && wastedSize > 0)) return false
     return !this.#lacksTombstones(copy, log)
+  }
+
+  /** After an unclean election, the log may have other records where the copy ends. */
+  async #hasLastBatch(copy: BackupCopy, request: CopyRequest): Promise<boolean> {
+    const { log, leaderEpoch } = request.partition
+    if (copy.extents.length === 0) return true
+    // The log forgets the epochs of records that it deletes during a cut.
+    if (copy.endOffset <= log.logStartOffset && log.epochForOffset(copy.endOffset - 1) < 0) return true
+    if (log.epochForOffset(copy.endOffset - 1) !== copy.lastEpoch) return false
+    const comparison = `${copy.id} ${leaderEpoch}`
+    if (copy.lastEpoch >= 0 || this.#compared.get(log) === comparison) return true
+    const isSame = copy.lastCrc !== undefined && copy.lastCrc === (await this.#crcBefore(log, copy.endOffset))
+    request.checkLeader()
+    if (isSame) this.#compared.set(log, comparison)
+    return isSame
   }
 
   /** The log may have lost a tombstone or a transaction's marker that belongs to a record of the copy. */
@@ -114,6 +133,28 @@ export class BackupUploader {
     const { host, ownership } = this.#context
     const { log, topicId, index } = request.partition
     await ownership.verify()
+    const segment = await this.#read(log, copy.endOffset, request.endOffset)
+    const lastCrc =
+      segment !== null && segment.lastEpoch < 0 ? await this.#crcBefore(log, segment.endOffset) : undefined
+    request.checkLeader()
+    if (segment === null) throw new Error(`the log has no batch at offset ${copy.endOffset}`)
+    if (this.#lacksTombstones(copy, log)) return this.#begin(request)
+    const prefix = copyPrefixOf(partitionKey(topicId, index), copy)
+    const longer = await putSegment(this.#context, prefix, copy, sealSegment(copy, segment, host.random))
+    return { ...longer, lastCrc, generation: copy.generation + 1 }
+  }
+
+  /** The checksum of the batch that ends at this offset, if there is one. */
+  async #crcBefore(log: ReadableLog, endOffset: number): Promise<number | undefined> {
+    const segment = await this.#read(log, endOffset - 1, endOffset)
+    if (segment === null) return undefined
+    const crc = crc32c(segment.blocks[0]!)
+    releaseAll(segment.blocks)
+    return crc
+  }
+
+  #read(log: ReadableLog, startOffset: number, endOffset: number) {
+    const { host } = this.#context
     // A restore replays the markers, so the copy lists no aborted transactions.
     const source: SourceLog = {
       readStored: (...read) => log.readUndeleted(...read),
@@ -121,13 +162,7 @@ export class BackupUploader {
       epochForOffset: (offset) => log.epochForOffset(offset),
     }
     const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
-    const segment = await buildSegment(source, host.slabs, copy.endOffset, request.endOffset, nextTurn, SEGMENT_SIZE)
-    request.checkLeader()
-    if (segment === null) throw new Error(`the log has no batch at offset ${copy.endOffset}`)
-    if (this.#lacksTombstones(copy, log)) return this.#begin(request)
-    const prefix = copyPrefixOf(partitionKey(topicId, index), copy)
-    const longer = await putSegment(this.#context, prefix, copy, sealSegment(copy, segment, host.random))
-    return { ...longer, generation: copy.generation + 1 }
+    return buildSegment(source, host.slabs, startOffset, endOffset, nextTurn, SEGMENT_SIZE)
   }
 }
 

@@ -1,0 +1,37 @@
+// No leader epoch tells whether a log of old messages continues its backup copy, as it may not after an unclean
+// election.
+
+import t from 'tap'
+import { COPIES } from '../../../../broker/tiering/context.ts'
+import { StoppedDisk } from '../../../sim/stopped-disk.ts'
+import { BACKUP, RESTORE, restored } from '../../tiering/backup-steps.ts'
+import { TOPIC } from '../../tiering/harness.ts'
+import { ALL, END, entriesOf, range, tieredMovedIn, WRAPPED, writeDirectory } from './harness.ts'
+
+const OTHER_END = [...ALL.slice(0, 18), ...entriesOf(range(18, END), 'w')]
+const CASES = {
+  'a backup copy of old messages is extended by a log that continues it': [WRAPPED, ALL],
+  'a backup copy that ends with other old messages is replaced': [WRAPPED, OTHER_END],
+  'a backup copy with newer records in the place of old messages is replaced': [
+    { ...WRAPPED, upgradeOffset: 18 },
+    OTHER_END,
+  ],
+} as const
+
+for (const [name, [format, entries]] of Object.entries(CASES)) {
+  await t.test(name, async (t) => {
+    const lost = await tieredMovedIn({ format, entries: ALL.slice(0, 21) }, BACKUP)
+    const copyId = () => lost.nodes.services(1).catalog.list(COPIES)[0]!.value.id
+    await lost.run(3000)
+    const firstId = copyId()
+    await lost.nodes.stop(1)
+    writeDirectory(new StoppedDisk(lost.nodes.node(1)), TOPIC, { format: WRAPPED, entries })
+    await lost.restart(1, BACKUP)
+    await lost.run(3000)
+    t.equal(copyId() === firstId, entries === ALL)
+    await lost.nodes.stop(1)
+    const values = entries.map(({ value }) => String(value))
+    lost.written.splice(0, lost.written.length, ...values)
+    t.strictSame(await (await restored(lost, RESTORE)).consume(0), values)
+  })
+}
