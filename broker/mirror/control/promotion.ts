@@ -156,7 +156,7 @@ export class Promotion {
     if (topics.length === 0) return
     const withCuts = topics.map((topic) => ({
       ...topic,
-      cuts: topic.partitions.map((_, index) => reportOf(topic, index)!.endOffset),
+      cuts: topic.partitions.map((_, index) => promotionOffset(topic, reportOf(topic, index)!, isForced)),
     }))
     await changeLinks(this.#context, withCuts, { state: 'promoted', isForced })
     const fields = { mirror: this.#source.definition.name, topics: topics.length, isForced }
@@ -169,6 +169,15 @@ export class Promotion {
       else this.waitingFor.set(name, reason)
     }
   }
+}
+
+/** A promotion cannot be undone, so this asserts what the steps before it have waited for. */
+function promotionOffset({ name, link }: LinkedTopic, report: PartitionReport, isForced: boolean): number {
+  const { linkVersion, committedOffset, endOffset, isVerified, open } = report
+  const isFinal = link.state === 'stopped' && linkVersion === link.version && committedOffset === endOffset
+  if (isFinal && (isForced || (isVerified && open.length === 0))) return endOffset
+  const found = JSON.stringify({ linkVersion, committedOffset, endOffset, isVerified, open: open.length, isForced })
+  throw new Error(`assertion: ${name} is promoted while ${link.state} at version ${link.version}: ${found}`)
 }
 
 const shapeOf = (topics: readonly LinkedTopic[]): string =>

@@ -5,6 +5,7 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
 import { inheritedMarker } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
+import { assertRestorable } from './invariants.ts'
 import { type Keeping, keptPoints } from './kept-points.ts'
 import { figuresOf, type Snapshot } from './snapshot.ts'
 import { idOf, keyOf, type RestorePoint, type SnapshotStore } from './snapshot-store.ts'
@@ -86,6 +87,7 @@ export class PointWriter {
     const isNeeded =
       points.at(-1) !== last || points.length < this.points.length || keyVersion !== this.#written?.keyVersion
     if (isNeeded) {
+      assertRestorable(snapshot)
       this.#written = null
       this.#keys.push(keyOf(marker))
       this.points = await this.#snapshots.write(marker, points, json)
