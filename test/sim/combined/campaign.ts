@@ -1,7 +1,7 @@
 // One run of the combined campaign, in which the features, workloads, faults and checkers of the other campaigns meet.
 //
 //   start ──▶ faults and commands ──▶ finish and verify ──▶ with backups, rehearse a point
-//         ──▶ with a restore: lose all nodes ──▶ restore ──▶ promote a standby ──▶ verify again
+//         ──▶ with a restore: lose all nodes ──▶ restore ──▶ promote a standby, perhaps amid faults ──▶ verify again
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResume } from '../backup/campaign.ts'
@@ -140,6 +140,12 @@ async function loseAndRestore(run: Run): Promise<Counts> {
   const { point } = run.rehearsals.momentOf(String(cluster.lastLogged('restore: the cluster is restored')!['point']))!
   // An older point lacks some of the finished work, so only the lasting workloads can judge it.
   const hasAll = point.completeMs! >= finishedMs
+  mirror?.onRestored()
+  if (random.chance(0.4)) {
+    // Some partitions may not have their second replica yet.
+    run.mayDestroyCopy = false
+    await injectFaults(run, run.faults, run.pace, { audit: null, workload: finishing, liveness: null })
+  }
   const moved = hasAll || mirror?.isStandby ? await mirror?.finish() : await mirror?.awaitCopy()
   await checkFiles(run)
   if (hasAll) finishing.verify(await readLogs(cluster, run.replicas, run.finished))

@@ -2,17 +2,32 @@
 
 import { type Choices, FAULTS, FAULTS_WITH_ETCD, narrowed } from '../cluster/campaign.ts'
 import type { Fault } from '../cluster/faults.ts'
+import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
 import { refusedTopics } from '../tiered/bucket-faults.ts'
 import { faultsWithBucket } from '../tiered/campaign.ts'
 import { COMMANDS } from './commands.ts'
 import { hasBucket } from './features.ts'
 import type { CombinedStage } from './stage.ts'
 
+/** The disk without the metadata fails every call. A broker uses a failed directory again only after a restart. */
+const failedDisk: Fault = ({ cluster, random }) => {
+  const id = random.pick(cluster.nodeIds)
+  const { disk } = cluster.node(id)
+  cluster.note(`the second disk of node ${id} fails`)
+  cluster.expectErrors(id, /input\/output error/)
+  disk.fault = (_call, path) => (path.startsWith(SEVERAL_DISKS[1]!) ? 'failed' : null)
+  return () => {
+    disk.fault = null
+    cluster.takeDown(id, 'crash')
+  }
+}
+
 export const FAULT_ROWS = {
   ...FAULTS_WITH_ETCD,
   ...faultsWithBucket(true),
   ...COMMANDS,
   refusedTopics,
+  failedDisk,
   separation: null,
   sourceOutage: null,
 }
@@ -23,6 +38,7 @@ export function drawFaults(stage: CombinedStage, ofMirror: Choices<Fault>, only:
     ...(has.etcd ? FAULTS_WITH_ETCD : FAULTS),
     ...(hasBucket(has) && faultsWithBucket(has.etcd)),
     ...(has.backups && { refusedTopics: [4, refusedTopics] }),
+    ...(has.severalDisks && { failedDisk: [6, failedDisk] }),
     ...ofMirror,
   }
   // The checkers of restore points compare a point's time with the clients' clock.

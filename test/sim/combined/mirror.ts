@@ -58,10 +58,14 @@ export class Mirror {
     await awaitEndOf('copying', this.#move)
   }
 
+  /** Lets the move of a standby go on. */
+  onRestored(): void {
+    this.#restored.resolve()
+  }
+
   /** Runs the move to its end, and compares the clusters. It can be repeated. */
   async finish(): Promise<Record<string, number>> {
     const { source, target } = this.#move.world
-    this.#restored.resolve()
     await this.awaitCopy()
     await awaitEndOf('promoting', this.#move)
     source.check()
