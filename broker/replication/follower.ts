@@ -382,7 +382,7 @@ function usableSize(records: Uint8Array, leaderEpoch: number): number {
   const view = viewOf(records)
   cursor.reset(records, view, 0, records.length)
   while (cursor.next()) {
-    if (cursor.magic === 2 && batchLeaderEpoch(view, cursor.position) > leaderEpoch) break
+    if (batchLeaderEpoch(view, cursor.position) > leaderEpoch) break
     if (cursor.lastOffset - batchBaseOffset(view, 0) > MAX_SEGMENT_SPAN) break
   }
   return cursor.position

@@ -3,7 +3,7 @@
 
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchLeaderEpoch, batchMagic, viewOf } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { bool, versions } from '../../protocol/schema.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { LOG_POSITION } from '../network/peers/log-ends.ts'
@@ -22,9 +22,6 @@ export type IsUploaded = (leaderId: number, position: Body<typeof LOG_POSITION>)
 
 type LedLog = Pick<Log, 'remote' | 'logStartOffset' | 'epochForOffset'>
 
-/** The leader epoch of a batch, or -1 for a message of the old formats. */
-const epochOf = (view: DataView): number => (batchMagic(view, 0) === 2 ? batchLeaderEpoch(view, 0) : -1)
-
 /** Serves the call, and returns the function that sends it. */
 export function connectUploadCheck(
   calls: PrivateCalls,
@@ -39,7 +36,7 @@ export function connectUploadCheck(
       return { mayDrop: true, isBucketDown: false }
     return new Promise((resolve) => {
       remote.read(endOffset - 1, 1, log.logStartOffset, true, (errorCode, slices) => {
-        const isSame = slices.length > 0 && epochOf(viewOf(slices[0]!)) === lastEpoch
+        const isSame = slices.length > 0 && batchLeaderEpoch(viewOf(slices[0]!), 0) === lastEpoch
         const mayDrop = isSame || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
         resolve({ mayDrop, isBucketDown: errorCode === ErrorCode.KAFKA_STORAGE_ERROR })
         releaseAll(slices)

@@ -2,7 +2,14 @@
 // committed only if its commit marker follows with no damage in between, because damage may hide an abort marker.
 // A stretch with transactions is read twice, which avoids holding their records in memory.
 
-import { batchProducerId, batchRecordCount, isControl, isTransactional, viewOf } from '../../protocol/records/batch.ts'
+import {
+  batchProducerId,
+  batchRecordCount,
+  isControl,
+  isTransactional,
+  statedBaseOffset,
+  viewOf,
+} from '../../protocol/records/batch.ts'
 import type { NextTurn } from '../../protocol/records/compression.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -116,11 +123,11 @@ async function* stepsOf(log: CutLog): AsyncGenerator<Step | number> {
   for await (const { batches, damagedSize } of log.read()) {
     cursor.reset(batches, viewOf(batches), 0, batches.length)
     while (cursor.next()) {
-      const { view, position, size, magic } = cursor
+      const { view, position, size } = cursor
       const batch = batches.subarray(position, position + size)
-      if (log.mayLackSegments && magic === 2 && cursor.baseOffset > nextOffset) open.clear()
+      if (log.mayLackSegments && (statedBaseOffset(view, position) ?? nextOffset) > nextOffset) open.clear()
       nextOffset = cursor.lastOffset + 1
-      if (magic < 2 || !isTransactional(view, position)) {
+      if (!isTransactional(view, position)) {
         yield { batch, transaction: null, isMarker: false }
         continue
       }

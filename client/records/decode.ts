@@ -90,8 +90,7 @@ export async function* decodeChunks(
 export function hiddenBatches({ abortedTransactions }: FetchedPartition): (cursor: BatchCursor) => boolean {
   const upcoming = (abortedTransactions ?? []).toSorted((a, b) => Number(b.firstOffset - a.firstOffset))
   const aborting = new Set<bigint>()
-  return ({ bytes, view, position, magic, lastOffset }) => {
-    if (magic < 2) return false
+  return ({ bytes, view, position, lastOffset }) => {
     const isControl = batch.isControl(view, position)
     if (!batch.isTransactional(view, position)) return isControl
     while (upcoming.length > 0 && upcoming.at(-1)!.firstOffset <= lastOffset) aborting.add(upcoming.pop()!.producerId)

@@ -4,7 +4,9 @@
  * them.
  *
  * The functions of this file trust that the header is there: `batchFault` or `BatchCursor` has checked sizes before.
- * The ones named for the header alone (batchSize, batchMagic) hold for magic 0 and 1 too; the others are for magic 2.
+ * As in Kafka, a message of magic 0 or 1 reads as a batch without a leader epoch, a producer id or a transaction, so
+ * that callers need not know those formats. Its size, last offset, checksum and max timestamp can be read as well. The
+ * other fields exist only in magic 2.
  * Source: DefaultRecordBatch, LogValidator, MemoryRecords of Apache Kafka.
  */
 
@@ -29,12 +31,22 @@ export function batchMagic(view: DataView, position: number): number {
   return view.getInt8(position + at.MAGIC)
 }
 
+function isOldMessage(view: DataView, position: number): boolean {
+  return view.getInt8(position + at.MAGIC) < 2
+}
+
+/** null if the header does not tell: the offset field of an old message holds its last offset. */
+export function statedBaseOffset(view: DataView, position: number): number | null {
+  return batchMagic(view, position) === 2 ? batchBaseOffset(view, position) : null
+}
+
 export function batchBaseOffset(view: DataView, position: number): number {
   return getInt64(view, position + at.BASE_OFFSET)
 }
 
 export function batchLastOffset(view: DataView, position: number): number {
-  return getInt64(view, position + at.BASE_OFFSET) + view.getInt32(position + at.LAST_OFFSET_DELTA)
+  const offset = getInt64(view, position + at.BASE_OFFSET)
+  return isOldMessage(view, position) ? offset : offset + view.getInt32(position + at.LAST_OFFSET_DELTA)
 }
 
 export function batchLastOffsetDelta(view: DataView, position: number): number {
@@ -42,11 +54,11 @@ export function batchLastOffsetDelta(view: DataView, position: number): number {
 }
 
 export function batchLeaderEpoch(view: DataView, position: number): number {
-  return view.getInt32(position + at.LEADER_EPOCH)
+  return isOldMessage(view, position) ? at.NO_LEADER_EPOCH : view.getInt32(position + at.LEADER_EPOCH)
 }
 
 export function batchCrc(view: DataView, position: number): number {
-  return view.getUint32(position + at.CRC)
+  return view.getUint32(position + (isOldMessage(view, position) ? at.LEGACY_CRC : at.CRC))
 }
 
 export function batchAttributes(view: DataView, position: number): number {
@@ -63,11 +75,11 @@ export function isLogAppendTime(view: DataView, position: number): boolean {
 }
 
 export function isTransactional(view: DataView, position: number): boolean {
-  return (view.getInt16(position + at.ATTRIBUTES) & at.TRANSACTIONAL_FLAG) !== 0
+  return (view.getInt16(position + at.ATTRIBUTES) & at.TRANSACTIONAL_FLAG) !== 0 && !isOldMessage(view, position)
 }
 
 export function isControl(view: DataView, position: number): boolean {
-  return (view.getInt16(position + at.ATTRIBUTES) & at.CONTROL_FLAG) !== 0
+  return (view.getInt16(position + at.ATTRIBUTES) & at.CONTROL_FLAG) !== 0 && !isOldMessage(view, position)
 }
 
 export function hasDeleteHorizon(view: DataView, position: number): boolean {
@@ -79,12 +91,13 @@ export function batchBaseTimestamp(view: DataView, position: number): number {
 }
 
 export function batchMaxTimestamp(view: DataView, position: number): number {
-  return getInt64(view, position + at.MAX_TIMESTAMP)
+  if (!isOldMessage(view, position)) return getInt64(view, position + at.MAX_TIMESTAMP)
+  return batchMagic(view, position) === 1 ? getInt64(view, position + at.LEGACY_TIMESTAMP) : at.NO_TIMESTAMP
 }
 
 /** False for the common batch of a producer that is not idempotent, without making a BigInt. */
 export function hasProducerId(view: DataView, position: number): boolean {
-  return view.getInt32(position + at.PRODUCER_ID) >= 0
+  return !isOldMessage(view, position) && view.getInt32(position + at.PRODUCER_ID) >= 0
 }
 
 export function batchProducerId(view: DataView, position: number): bigint {
@@ -112,6 +125,11 @@ function addToSequence(sequence: number, count: number): number {
 
 export function batchRecordCount(view: DataView, position: number): number {
   return view.getInt32(position + at.RECORD_COUNT)
+}
+
+/** Compaction or a mirror has left only the header. */
+export function isEmptyBatch(view: DataView, position: number): boolean {
+  return !isOldMessage(view, position) && batchRecordCount(view, position) === 0
 }
 
 export function setBaseOffset(view: DataView, position: number, offset: number): void {
@@ -180,7 +198,7 @@ export function computeCrc(bytes: Uint8Array, view: DataView, position: number):
 
 /** The whole batch must be in `bytes`. */
 export function verifyCrc(bytes: Uint8Array, view: DataView, position: number): boolean {
-  return batchCrc(view, position) === computeCrc(bytes, view, position)
+  return view.getUint32(position + at.CRC) === computeCrc(bytes, view, position)
 }
 
 /**

@@ -2,15 +2,23 @@
  * Steps over the batches of a stretch of log, of any magic, without allocating: one cursor is made once and reset.
  *
  *   cursor.reset(bytes, view, start, end)
- *   while (cursor.next()) use(cursor.position, cursor.size, cursor.magic)
+ *   while (cursor.next()) use(cursor.position, cursor.size)
  *   if (cursor.fault !== null) …   // what stands at cursor.position is not a whole batch
  *
  * A cut batch at the end is usual in fetched bytes (fault 'truncated'); in a log it is where recovery truncates.
  * next() looks at headers only; the checksum is for verifyCrc().
  */
 
-import { batchBaseOffset, batchLastOffset, batchMagic, batchMaxTimestamp, batchSize, verifyCrc } from './batch.ts'
-import { getInt64 } from './int64.ts'
+import {
+  type BatchFault,
+  batchBaseOffset,
+  batchFault,
+  batchLastOffset,
+  batchMagic,
+  batchMaxTimestamp,
+  batchSize,
+  verifyCrc,
+} from './batch.ts'
 import * as at from './layout.ts'
 import { legacyBaseOffset, legacyCrcMatches } from './legacy.ts'
 
@@ -63,8 +71,7 @@ export class BatchCursor {
   }
 
   get lastOffset(): number {
-    if (this.magic === 2) return batchLastOffset(this.view, this.position)
-    return batchBaseOffset(this.view, this.position)
+    return batchLastOffset(this.view, this.position)
   }
 
   /** Whether the current batch's checksum matches, of either kind. */
@@ -73,9 +80,14 @@ export class BatchCursor {
     return legacyCrcMatches(this.bytes, this.view, this.position)
   }
 
+  /** As batchFault, for a batch of any magic. */
+  validate(): BatchFault | null {
+    if (this.magic === 2) return batchFault(this.bytes, this.view, this.position, this.#end)
+    return this.verifyCrc() ? null : 'crc'
+  }
+
   get maxTimestamp(): number {
-    if (this.magic === 2) return batchMaxTimestamp(this.view, this.position)
-    return this.magic === 1 ? getInt64(this.view, this.position + at.LEGACY_TIMESTAMP) : at.NO_TIMESTAMP
+    return batchMaxTimestamp(this.view, this.position)
   }
 
   #stop(fault: CursorFault): false {

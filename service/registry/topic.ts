@@ -50,8 +50,8 @@ export function ownOffsets({ records }: FetchedPartition): Set<number> {
   const [cursor, offsets] = [new BatchCursor(), new Set<number>()]
   if (records === null) return offsets
   for (cursor.reset(records, viewOf(records), 0, records.length); cursor.next(); ) {
-    const { magic, view, position, lastOffset } = cursor
-    if (magic === 2 && batchProducerId(view, position) >= FIRST_PRODUCER_ID) offsets.add(lastOffset)
+    const { view, position, lastOffset } = cursor
+    if (batchProducerId(view, position) >= FIRST_PRODUCER_ID) offsets.add(lastOffset)
   }
   return offsets
 }

@@ -152,9 +152,9 @@ class Cleaning {
           // A damaged record must not cause an older one to be dropped.
           this.#verify(segment)
           const { view, position, lastOffset } = cursor
-          if (cursor.magic === 2 && batch.isControl(view, position)) {
+          if (batch.isControl(view, position)) {
             orFault(segment, () => transactions.onMarker(cursor.bytes, view, position))
-          } else if ((cursor.magic < 2 || !transactions.onData(view, position)) && lastOffset >= firstDirtyOffset) {
+          } else if (!transactions.onData(view, position) && lastOffset >= firstDirtyOffset) {
             const clear = orFault(segment, () => inClear(log.cipher, cursor))
             const plain = codecToSpare(clear) === null ? clear : await this.#under('none', clear, segment)
             isFull = !orFault(segment, () => walkBatch(plain.bytes, plain.view, plain.position, keep))
@@ -267,7 +267,7 @@ class Cleaning {
     const { view, position } = cursor
     this.#verify(source)
     const isModern = cursor.magic === 2
-    this.#isMarker = isModern && batch.isControl(view, position)
+    this.#isMarker = batch.isControl(view, position)
     const isSpent = isModern && orFault(source, () => this.#isSpent())
     const isOld = isModern
       ? this.#isPastHorizon(view, position)

@@ -47,7 +47,7 @@ export function assignOffsets(
   cursor.reset(bytes, view, 0, bytes.length)
   while (cursor.next()) {
     const { position } = cursor
-    if (cursor.magic !== 2) throw new Error(`assertion: a batch of magic ${cursor.magic} is appended at ${next}`)
+    if (batch.statedBaseOffset(view, position) === null) throw new Error(`assertion: no base offset to set at ${next}`)
     batch.setBaseOffset(view, position, next)
     batch.setLeaderEpoch(view, position, leaderEpoch)
     if (logAppendTimeMs >= 0) batch.setLogAppendTime(bytes, view, position, logAppendTimeMs)
@@ -73,8 +73,6 @@ export function noteBatches(
   while (cursor.next()) {
     const { position } = cursor
     segment.note(start + position, cursor.size, cursor.lastOffset, cursor.maxTimestamp, indexIntervalBytes)
-    // Messages of the old formats have neither epochs nor producers.
-    if (cursor.magic !== 2) continue
     const epoch = batch.batchLeaderEpoch(view, position)
     if (epoch > epochs.latestEpoch) epochs.assign(epoch, cursor.baseOffset)
     const aborted = producers.apply(bytes, view, position)
@@ -92,10 +90,8 @@ export function followerOffsets(bytes: Uint8Array, view: DataView, logEndOffset:
   let next = logEndOffset
   cursor.reset(bytes, view, 0, bytes.length)
   while (cursor.next()) {
-    const { position, magic } = cursor
-    const fault = magic === 2 ? batch.batchFault(bytes, view, position, bytes.length) : null
+    const fault = cursor.validate()
     if (fault !== null) return corrupt(batch.BATCH_FAULTS[fault].text)
-    if (magic < 2 && !cursor.verifyCrc()) return corrupt('a message whose checksum does not match')
     const offset = offsetAt(cursor)
     const { lastOffset } = cursor
     if (offset === null) return corrupt('a compressed message that cannot be read')
@@ -120,12 +116,4 @@ export function offsetAt(at: { readonly baseOffset: number }): number | null {
     if (error instanceof CorruptBatch) return null
     throw error
   }
-}
-
-/** The max timestamp of the first batch, of any magic. */
-export function firstMaxTimestamp(bytes: Uint8Array, view: DataView): number {
-  if (batch.batchMagic(view, 0) === 2) return batch.batchMaxTimestamp(view, 0)
-  cursor.reset(bytes, view, 0, bytes.length)
-  cursor.next()
-  return cursor.maxTimestamp
 }

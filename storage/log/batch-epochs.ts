@@ -6,7 +6,7 @@
 //              3 3 3 6 6 6      several differ alike: the cache is wrong, and nothing is corrected
 
 import { lastPassing } from '../../protocol/binary-search.ts'
-import { batchBaseOffset, batchLeaderEpoch } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, statedBaseOffset } from '../../protocol/records/batch.ts'
 import type { SegmentScanner } from '../segment/segment-scanner.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
 
@@ -22,9 +22,9 @@ export interface EpochCorrection {
   readonly epoch: number
 }
 
-/** For a batch of magic 2. False if the cache does not reach back to it. */
+/** False if the batch has no such field, or the cache does not reach back to it. */
 export function hasWrongEpoch(entries: readonly EpochEntry[], view: DataView, at: number): boolean {
-  const entry = entries[entryIndex(entries, batchBaseOffset(view, at))]
+  const entry = entries[entryIndex(entries, statedBaseOffset(view, at) ?? -1)]
   return entry !== undefined && entry.epoch !== batchLeaderEpoch(view, at)
 }
 
@@ -47,9 +47,9 @@ export class EpochScan {
     this.#entries = entries
   }
 
-  note({ magic, view, at, position }: SegmentScanner): void {
-    const offset = batchBaseOffset(view, at)
-    const entry = magic === 2 ? this.#entries[entryIndex(this.#entries, offset)] : undefined
+  note({ view, at, position }: SegmentScanner): void {
+    const offset = statedBaseOffset(view, at) ?? -1
+    const entry = this.#entries[entryIndex(this.#entries, offset)]
     if (entry === undefined || this.#isCacheWrong) return
     const found = batchLeaderEpoch(view, at)
     if (found === entry.epoch) this.#confirmed.add(found)

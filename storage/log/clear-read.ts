@@ -3,9 +3,8 @@
 
 import { isExclusive, release, releaseAll, retain, type SlabPool } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchLastOffset, batchMagic, batchSize, viewOf } from '../../protocol/records/batch.ts'
+import { batchLastOffset, batchSize, viewOf } from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
-import { BASE_OFFSET } from '../../protocol/records/layout.ts'
 import { hasSealed, isSealed, SEALED_OVERHEAD } from '../../protocol/records/sealed.ts'
 import { KeyUnavailable, type LogCipher, required, whenKeysLoaded } from '../log-cipher.ts'
 import type { ReadDone } from './log-reader.ts'
@@ -83,7 +82,7 @@ function openAll(cipher: LogCipher | null, slices: readonly Uint8Array[], target
         const needsKey = isSealed(view, position)
         const size = needsKey ? Math.max(0, stored.length - SEALED_OVERHEAD) : stored.length
         // Read first, because the target may overlap the batch.
-        const lastOffset = lastOffsetOf(view, position)
+        const lastOffset = batchLastOffset(view, position)
         if (needsKey) required(cipher).open(stored, target.subarray(filled, filled + size))
         else target.set(stored, filled)
         filled += size
@@ -96,10 +95,4 @@ function openAll(cipher: LogCipher | null, slices: readonly Uint8Array[], target
     if (!(error instanceof KeyUnavailable || error instanceof CorruptBatch)) throw error
     return { bytes: target.subarray(0, filled), nextOffset, error }
   }
-}
-
-/** A message of magic 0 or 1 begins with its last offset. */
-function lastOffsetOf(view: DataView, position: number): number {
-  if (batchMagic(view, position) === 2) return batchLastOffset(view, position)
-  return Number(view.getBigInt64(position + BASE_OFFSET))
 }

@@ -10,7 +10,7 @@
 // Where compaction or damage has left a gap, no batch tells at which offset an epoch began, and the checkpoint decides.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, statedBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
@@ -189,7 +189,7 @@ function* addRuns(scan: Scan, segment: Segment, maxBatches: number): Coroutine {
       for (; left > 0 && (scanner.nextInMemory() || (yield* scanner.nextFromFile())); left--) {
         const gapOffset = scan.nextOffset
         scan.nextOffset = scanner.lastOffset + 1
-        if (scanner.magic !== 2) continue
+        if (statedBaseOffset(scanner.view, scanner.at) === null) continue
         const { baseOffset: startOffset, position } = scanner
         const epoch = batchLeaderEpoch(scanner.view, scanner.at)
         const last = scan.runs.at(-1)

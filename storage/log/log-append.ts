@@ -10,7 +10,7 @@ import { RECORDS } from '../../protocol/records/layout.ts'
 import { hasSealed, SEALED_OVERHEAD } from '../../protocol/records/sealed.ts'
 import { segmentOverhead } from '../limits/append-limit.ts'
 import type { LogCipher } from '../log-cipher.ts'
-import { assignOffsets, firstMaxTimestamp, followerOffsets, noteBatches } from './append-assign.ts'
+import { assignOffsets, followerOffsets, noteBatches } from './append-assign.ts'
 import { type AppendResult, appendError, appended } from './append-result.ts'
 import { type AppendOrigin, acceptProduced, isClient } from './append-validator.ts'
 import { quotaError } from './log-quota.ts'
@@ -145,7 +145,7 @@ function appendAssigned(
   const { local, config } = log
   const { limit } = log
   if (log.truncation !== null) throw new Error(`assertion: ${local.directory} is appended to during a truncation`)
-  if (local.isRollDue(config, bytes.length, firstMaxTimestamp(bytes, view), lastOffset)) {
+  if (local.isRollDue(config, bytes.length, batch.batchMaxTimestamp(view, 0), lastOffset)) {
     if (!local.isActiveEmpty) {
       local.beginSegment(config, log.producers.snapshotLater())
       limit?.charge(log.topic, segmentOverhead(log.producers.snapshotSize))

@@ -508,7 +508,7 @@ class ColdRead {
         start = from
         end = batchEnd
         this.#nextOffset = lastOffset + 1
-        this.#hasTransactions ||= cursor.magic === 2 && isTransactional(view, position)
+        this.#hasTransactions ||= isTransactional(view, position)
       }
       this.#expected = lastOffset + 1
     }
@@ -531,7 +531,7 @@ class ColdRead {
     const isIntact = (this.mode.opensSealed && isSealed(view, position)) || cursor.verifyCrc()
     this.#fault = isIntact ? orderFault(offset, lastOffset, expected) : 'a checksum does not match'
     if (this.#entryOffset >= 0 && lastOffset > this.#entryOffset) this.#fault ??= INDEX_MISMATCH
-    const hasEpoch = cursor.magic === 2 && !this.segment.areEpochsUnknown
+    const hasEpoch = !this.segment.areEpochsUnknown
     if (hasEpoch && hasWrongEpoch(this.#epochs, view, position)) this.#fault ??= EPOCH_MISMATCH
     if (this.#fault !== null) return false
     if (lastOffset === this.#entryOffset) this.#entryOffset = -1

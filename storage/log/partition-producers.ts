@@ -129,7 +129,7 @@ export class PartitionProducers {
   refused(bytes: Uint8Array): void {
     if (bytes.length < RECORDS) return
     const view = batch.viewOf(bytes)
-    if (batch.batchMagic(view, 0) !== 2 || !batch.hasProducerId(view, 0) || batch.isControl(view, 0)) return
+    if (!batch.hasProducerId(view, 0) || batch.isControl(view, 0)) return
     const key = producerKey(view, 0)
     if (!this.#state?.knows(key)) this.#await(key, batch.batchProducerEpoch(view, 0), batch.batchBaseSequence(view, 0))
   }

@@ -24,9 +24,9 @@
 // There may be a gigabyte to scan, so recovery is a coroutine that frees the event loop while the thread pool reads.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchLeaderEpoch } from '../../protocol/records/batch.ts'
+import { batchCrc, batchLeaderEpoch, statedBaseOffset } from '../../protocol/records/batch.ts'
 import type { JournalEntry } from '../durability/journal/journal-contents.ts'
-import { batchesBehind, crcOf, firstOffset, holdsOffset, type Replay } from '../durability/journal/journal-replay.ts'
+import { batchesBehind, firstOffset, holdsOffset, type Replay } from '../durability/journal/journal-replay.ts'
 import {
   join,
   LOG_SUFFIX,
@@ -260,7 +260,7 @@ function* checkActive(active: Segment, options: LoadOptions): Coroutine<CheckedS
     // A file that cannot be written fails here, and not at the first append.
     active.file(true)
     tail = yield* checkTail(active, activeEndOffset(options), (batch) => {
-      if (batch.magic === 2) compareEpoch(batch, options)
+      compareEpoch(batch, options)
       return true
     })
   } finally {
@@ -287,10 +287,11 @@ function isCompacted({ config, cleanedOffset }: LogOptions): boolean {
   return config.cleanupPolicy.includes('compact') || (cleanedOffset ?? null) !== null
 }
 
-function compareEpoch(batch: Pick<RecoveredBatch, 'view' | 'at' | 'baseOffset'>, options: LoadOptions): void {
+function compareEpoch({ view, at }: Pick<RecoveredBatch, 'view' | 'at'>, options: LoadOptions): void {
   const { epochs, found, replicatedEpoch, logStartOffset } = options
-  if (replicatedEpoch === undefined || batch.baseOffset < logStartOffset) return
-  found.hasEpochMismatch ||= batchLeaderEpoch(batch.view, batch.at) !== epochs.epochForOffset(batch.baseOffset)
+  const offset = statedBaseOffset(view, at)
+  if (replicatedEpoch === undefined || offset === null || offset < logStartOffset) return
+  found.hasEpochMismatch ||= batchLeaderEpoch(view, at) !== epochs.epochForOffset(offset)
 }
 
 /** An index without its .log file is what remains of a deletion, or else the sign of a lost segment. */
@@ -462,7 +463,7 @@ function replay(
   if (reason !== null) environment.host.logger[level]('not all of the journal fits the log', { log: directory, reason })
   let segment = segments[segments.length - 1]!
   let nextOffset = endOffset
-  for (const { bytes, view, at, size, magic, baseOffset, lastOffset, maxTimestamp } of batches) {
+  for (const { bytes, view, at, size, baseOffset, lastOffset, maxTimestamp } of batches) {
     if (segment.size > 0 && (segment.size > config.segmentBytes - size || !segment.canHold(lastOffset))) {
       segment.writePending()
       segment = newSegment(environment, directory, baseOffset)
@@ -471,7 +472,7 @@ function replay(
     }
     const position = segment.size
     segment.append(bytes.subarray(at, at + size))
-    const batch = { bytes, view, at, position, size, magic, baseOffset, lastOffset, maxTimestamp }
+    const batch = { bytes, view, at, position, size, baseOffset, lastOffset, maxTimestamp }
     noteRecovered(batch, segment, options, producers)
     nextOffset = lastOffset + 1
   }
@@ -521,7 +522,7 @@ function* recoverSegment(
     const end = yield* scanSound(segment, { from, endPosition: size, endOffset, reachedOffset }, (batch) => {
       isSparse ||= showsCompaction(batch, next)
       noteRecovered(batch, segment, options, producers)
-      if (batch.magic === 2) lastCrc = crcOf(batch)
+      lastCrc = batchCrc(batch.view, batch.at)
       next = batch.lastOffset + 1
       return true
     })
@@ -557,7 +558,6 @@ interface RecoveredBatch {
   /** The batch's position in the segment. */
   readonly position: number
   readonly size: number
-  readonly magic: number
   readonly baseOffset: number
   readonly lastOffset: number
   readonly maxTimestamp: number
@@ -568,7 +568,6 @@ function noteRecovered(batch: RecoveredBatch, segment: Segment, options: LoadOpt
   const { epochs, config } = options
   const { lastOffset } = batch
   segment.note(batch.position, batch.size, lastOffset, batch.maxTimestamp, config.indexIntervalBytes)
-  if (batch.magic !== 2) return
   const epoch = batchLeaderEpoch(batch.view, batch.at)
   if (epoch > epochs.latestEpoch && epoch <= (options.replicatedEpoch ?? epoch)) epochs.assign(epoch, batch.baseOffset)
   compareEpoch(batch, options)

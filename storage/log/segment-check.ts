@@ -98,7 +98,7 @@ export class SegmentCheck {
   }
 
   #faultOf(batch: SegmentScanner): string | null {
-    const hasEpoch = batch.magic === 2 && !this.#segment.areEpochsUnknown
+    const hasEpoch = !this.#segment.areEpochsUnknown
     if (hasEpoch && hasWrongEpoch(this.#log.epochs.entries, batch.view, batch.at)) return EPOCH_MISMATCH
     const walks = this.#currentWalks
     return walks && (walks.indexes.next(batch) ?? walks.transactions.next(batch))

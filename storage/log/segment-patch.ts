@@ -2,7 +2,7 @@
 // replaced, so neither a crash nor a wrong copy can lose anything.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
+import { statedBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type Damage, isHole } from '../segment/segment-damage.ts'
@@ -55,8 +55,9 @@ export function endOfBatches(batches: Uint8Array, offset: number, epochs: readon
   let next = offset
   while (cursor.next()) {
     if (cursor.lastOffset < next) return null
-    const isMisplaced = cursor.magic === 2 && (mayHaveGaps ? cursor.baseOffset < next : cursor.baseOffset !== next)
-    if (isMisplaced || (cursor.magic === 2 && hasWrongEpoch(epochs, view, cursor.position))) return null
+    const baseOffset = statedBaseOffset(view, cursor.position) ?? next
+    const isMisplaced = mayHaveGaps ? baseOffset < next : baseOffset !== next
+    if (isMisplaced || hasWrongEpoch(epochs, view, cursor.position)) return null
     next = cursor.lastOffset + 1
   }
   return cursor.fault === null ? next : null

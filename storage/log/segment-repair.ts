@@ -206,7 +206,7 @@ function note({ config, mayHaveGaps }: RepairedLog, scan: SegmentScan, batch: Se
   if (position - (scan.entries.at(-1)?.position ?? 0) > config.indexIntervalBytes) {
     scan.entries.push({ lastOffset, position, latest: scan.latest })
   }
-  const aborted = batch.magic === 2 ? scan.producers.apply(batch.bytes, batch.view, batch.at) : null
+  const aborted = scan.producers.apply(batch.bytes, batch.view, batch.at)
   if (aborted !== null) scan.aborted.push(aborted)
   scan.epochs.note(batch)
   scan.revealsCompaction ||= !mayHaveGaps && showsCompaction(batch, scan.end.offset)

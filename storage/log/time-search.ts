@@ -5,7 +5,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchLeaderEpoch, batchRecordCount } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, isEmptyBatch } from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { findRecord } from '../../protocol/records/record.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
@@ -190,7 +190,7 @@ function* findInSegment(
   try {
     while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
       const { lastOffset, maxTimestamp } = scanner
-      if (maxTimestamp < timestamp || lastOffset < logStartOffset || isEmpty(scanner)) continue
+      if (maxTimestamp < timestamp || lastOffset < logStartOffset || isEmptyBatch(scanner.view, scanner.at)) continue
       const isBelieved = falseHeaders === MAX_FALSE_HEADERS && isWanted(lastOffset, maxTimestamp)
       const record = isBelieved
         ? { offset: lastOffset, timestamp: maxTimestamp }
@@ -199,8 +199,7 @@ function* findInSegment(
         falseHeaders = Math.min(falseHeaders + 1, MAX_FALSE_HEADERS)
         continue
       }
-      const leaderEpoch = scanner.magic === 2 ? batchLeaderEpoch(scanner.view, scanner.at) : -1
-      return { ...record, leaderEpoch }
+      return { ...record, leaderEpoch: batchLeaderEpoch(scanner.view, scanner.at) }
     }
     if (scanner.fault === null) return null
     // The record may lie in the damage or behind it, so an offset from the next segment would skip records.
@@ -225,6 +224,3 @@ function findInBatch(cipher: LogCipher | null, scanner: SegmentScanner, isWanted
     throw error instanceof CorruptBatch ? new KeyUnavailable(error.reason) : error
   }
 }
-
-/** Compaction has left only the batch's header, with the timestamp of its former records. */
-const isEmpty = ({ magic, view, at }: SegmentScanner): boolean => magic === 2 && batchRecordCount(view, at) === 0

@@ -62,7 +62,7 @@ export class TransactionCheck {
     cursor.reset(batches, view, 0, batches.length)
     while (cursor.next()) {
       const at = cursor.position
-      if (cursor.magic !== 2 || !batch.isTransactional(view, at)) continue
+      if (!batch.isTransactional(view, at)) continue
       const producerId = batch.batchProducerId(view, at)
       if (batch.isControl(view, at)) this.#noteMarker(batches, view, at)
       else if (!this.#open.has(producerId) && batch.batchRecordCount(view, at) > 0) {
@@ -126,8 +126,8 @@ export class TransactionCheck {
     const start = segment === this.#segment ? this.#end : { position: 0, offset: segment.baseOffset }
     if (segment.writtenSize === 0) return { ...start, reason: null }
     const scan = (from: Boundary, endPosition: number) =>
-      scanSound(segment, { from, endPosition, endOffset: Number.POSITIVE_INFINITY }, ({ magic, bytes, view, at }) => {
-        if (magic === 2 && batch.isControl(view, at)) this.#noteMarker(bytes, view, at)
+      scanSound(segment, { from, endPosition, endOffset: Number.POSITIVE_INFINITY }, ({ bytes, view, at }) => {
+        if (batch.isControl(view, at)) this.#noteMarker(bytes, view, at)
         return this.#open.size > 0
       })
     // A read that reached into an unreadable sector would also fail for the sound batches before it.

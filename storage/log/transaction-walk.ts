@@ -29,8 +29,8 @@ export class TransactionWalk {
   }
 
   /** Returns what is wrong, or null. Throws DiskError. */
-  next({ magic, bytes, view, at }: SegmentScanner): string | null {
-    if (magic !== 2 || !batch.isTransactional(view, at)) return null
+  next({ bytes, view, at }: SegmentScanner): string | null {
+    if (!batch.isTransactional(view, at)) return null
     this.#replay ??= this.#beginReplay()
     const { producers, isExact } = this.#replay
     if (!batch.isControl(view, at)) {

@@ -2,7 +2,7 @@
 // after it.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { isControl } from '../../protocol/records/batch.ts'
+import { isControl, statedBaseOffset } from '../../protocol/records/batch.ts'
 import { readFile } from '../checkpoint.ts'
 import { syncOfPath } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -190,8 +190,8 @@ function* replay(segment: Segment, producers: ProducerState, from: number, to: n
     const endPosition = avoided[0]?.position ?? writtenSize
     const range = { from: start, endPosition, endOffset: Number.POSITIVE_INFINITY }
     const end: ScanEnd = yield* scanSound(segment, range, (batch) => {
-      if (batch.lastOffset < from || batch.magic !== 2) return true
-      if (batch.baseOffset >= to) return false
+      if (batch.lastOffset < from) return true
+      if ((statedBaseOffset(batch.view, batch.at) ?? batch.lastOffset) >= to) return false
       producers.apply(batch.bytes, batch.view, batch.at)
       return true
     })
@@ -206,7 +206,7 @@ function replayHeaders(segment: Segment, producers: ProducerState, from: number)
   if (from < 0 || from >= size) return
   const scanner = new SegmentScanner(segment.file(), from, size)
   while (scanner.next()) {
-    if (scanner.magic !== 2 || isControl(scanner.view, scanner.at)) continue
+    if (isControl(scanner.view, scanner.at)) continue
     producers.apply(scanner.bytes, scanner.view, scanner.at)
   }
   scanner.close()

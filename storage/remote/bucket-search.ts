@@ -63,10 +63,10 @@ function batchesIn(bytes: Uint8Array, isWanted: (span: Span) => boolean, firstOf
   const batches: Batch[] = []
   cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
   for (let baseOffset = firstOffset; cursor.next(); baseOffset = cursor.lastOffset + 1) {
-    const { position, size, magic, view, lastOffset, maxTimestamp } = cursor
+    const { position, size, view, lastOffset, maxTimestamp } = cursor
     const span = { baseOffset, endOffset: lastOffset + 1, maxTimestamp }
     if (!isWanted(span)) continue
-    const leaderEpoch = magic === 2 ? batchLeaderEpoch(view, position) : -1
+    const leaderEpoch = batchLeaderEpoch(view, position)
     batches.push({ ...span, leaderEpoch, bytes: bytes.subarray(position, position + size) })
   }
   return batches

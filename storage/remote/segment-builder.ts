@@ -129,7 +129,7 @@ function spanOf(bytes: Uint8Array, baseOffset: number) {
     endOffset = cursor.lastOffset + 1
     maxTimestamp = Math.max(maxTimestamp, cursor.maxTimestamp)
     if (cursor.size !== RECORDS) isLastUntimed = cursor.maxTimestamp < 0
-    if (cursor.magic >= 2 && isTransactional(view, cursor.position)) lastTransactionalEnd = endOffset
+    if (isTransactional(view, cursor.position)) lastTransactionalEnd = endOffset
   }
   if (cursor.fault !== null) throw new Error(`assertion: a read has ended within the batch at offset ${endOffset}`)
   return { baseOffset, endOffset, maxTimestamp, isLastUntimed, lastTransactionalEnd }

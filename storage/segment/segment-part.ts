@@ -11,7 +11,7 @@
 import { DiskError } from '../../host/disk.ts'
 import { type FilePart, MAX_PIECE_SIZE } from '../../host/file-part.ts'
 import { release, type SlabPool } from '../../host/memory/slab.ts'
-import { batchBaseOffset, batchMagic, viewOf } from '../../protocol/records/batch.ts'
+import { statedBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { MAGIC } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ReadPolicy } from '../read/read-policy.ts'
@@ -59,9 +59,8 @@ export function partFrom(
   const startMs = reading.reads.now()
   const readSize = segment.file().readSync(header, end)
   reading.reads.readInLoop(segment, startMs)
-  if (readSize < header.length || batchMagic(headerView, 0) !== 2) return null
-  const nextOffset = batchBaseOffset(headerView, 0)
-  if (nextOffset <= offset || nextOffset > bound) return null
+  const nextOffset = readSize < header.length ? null : statedBaseOffset(headerView, 0)
+  if (nextOffset === null || nextOffset <= offset || nextOffset > bound) return null
   segment.rememberPosition(nextOffset, end)
   return { part: new SegmentPart(reading, segment, position, end), nextOffset }
 }

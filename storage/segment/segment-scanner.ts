@@ -15,7 +15,14 @@
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
-import { batchBaseOffset, batchMagic, batchMaxTimestamp, batchSize, viewOf } from '../../protocol/records/batch.ts'
+import {
+  batchLastOffset,
+  batchMagic,
+  batchMaxTimestamp,
+  batchSize,
+  statedBaseOffset,
+  viewOf,
+} from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { getInt64 } from '../../protocol/records/int64.ts'
 import * as layout from '../../protocol/records/layout.ts'
@@ -95,18 +102,15 @@ export class SegmentScanner {
   }
 
   get baseOffset(): number {
-    if (this.magic === 2) return batchBaseOffset(this.view, this.at)
-    return this.#current().baseOffset
+    return statedBaseOffset(this.view, this.at) ?? this.#current().baseOffset
   }
 
   get lastOffset(): number {
-    const offset = batchBaseOffset(this.view, this.at)
-    return this.magic === 2 ? offset + this.view.getInt32(this.at + layout.LAST_OFFSET_DELTA) : offset
+    return batchLastOffset(this.view, this.at)
   }
 
   get maxTimestamp(): number {
-    if (this.magic === 2) return batchMaxTimestamp(this.view, this.at)
-    return this.magic === 1 ? getInt64(this.view, this.at + layout.LEGACY_TIMESTAMP) : layout.NO_TIMESTAMP
+    return batchMaxTimestamp(this.view, this.at)
   }
 
   /** The offset field of the batch behind the current one; null at the end. Throws DiskError. */

@@ -225,6 +225,31 @@ export const noRawMarkup: Rule = (file) =>
     ? linesWith(codeOf(file), /(inner|outer|Adjacent)HTML/i).map((line) => `${file.path}:${line}: text stays text`)
     : []
 
+/** Everything else reads batches through protocol/records/batch.ts, whose accessors hide the formats 0 and 1. */
+const formatReaders: readonly string[] = [
+  // The codecs and the readers
+  'protocol/records',
+  'storage/segment/segment-scanner.ts',
+  'client/records/decode.ts',
+  'client/admin/next-record.ts',
+  // The conversions at the edge
+  'broker/data/old-formats',
+  'broker/data/produce/produced-records.ts',
+  'broker/mirror/copy/batches.ts',
+  // The cleaner's rewrite
+  'storage/cleaner/clean-log.ts',
+  'storage/cleaner/long-codecs.ts',
+  // The searches behind damage
+  'storage/segment/batch-checks.ts',
+  'broker/controller/log-check.ts',
+]
+const magicByte = /\bmagic\b(?![:=])|\bbatchMagic\b|\bMAGIC\]|nt8\(.*\bMAGIC\b/
+
+export const oldFormatsHidden: Rule = (file) =>
+  ['test', 'bench', ...formatReaders].some((area) => isWithin(file.path, area))
+    ? []
+    : linesWith(codeOf(file), magicByte).map((line) => `${file.path}:${line}: only batch readers test the magic byte`)
+
 const maxLineLength = 120
 
 export const lineLengths: Rule = (file) =>

@@ -15,6 +15,7 @@ import {
   noPlaceNames,
   noRawMarkup,
   nothingUnfinished,
+  oldFormatsHidden,
   type Rule,
   storageLayers,
 } from './rules.ts'
@@ -37,6 +38,7 @@ holds('the coordinators lie in layers', coordinatorLayers)
 holds('so does the storage', storageLayers)
 holds('packages and node modules are imported only where they belong', importedModules)
 holds('only the host touches time, timers, randomness and the process', noMachineGlobals)
+holds('only the batch readers and codecs know the old message formats', oldFormatsHidden)
 holds('lines are within 120 columns', lineLengths)
 holds('every file opens by saying what it is', headComment)
 holds('nothing is left unfinished', nothingUnfinished)
@@ -102,6 +104,9 @@ t.test('the rules see what they forbid', async (t) => {
   t.ok(complains(noMachineGlobals, 'broker/a.ts', 'const now = Date.now()'))
   t.ok(complains(noMachineGlobals, 'storage/a.ts', 'setTimeout(run, 5)'))
   t.notOk(complains(noMachineGlobals, 'storage/a.ts', "// as Date.now() does\nconst x = 'Date.now'"))
+  for (const code of ['cursor.magic < 2', 'const { magic } = cursor', 'bytes[MAGIC]', 'view.getInt8(at + MAGIC)']) {
+    t.ok(complains(oldFormatsHidden, 'storage/a.ts', code))
+  }
   t.ok(complains(noRawMarkup, 'console/a.tsx', '<p dangerouslySetInnerHTML={html} />'))
   t.ok(complains(lineLengths, 'a.ts', 'x'.repeat(121)))
   t.ok(complains(headComment, 'a.ts', 'import x'))

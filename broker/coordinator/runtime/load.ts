@@ -108,19 +108,19 @@ export function load<R>(options: LoadOptions<R>): void {
       const lastOffset = cursor.lastOffset
       if (lastOffset < nextOffset) continue
       if (!cursor.verifyCrc()) throw new LoadFailed(cursor.baseOffset, 'a batch whose checksum does not match')
-      replayBatch(chunk, view, cursor.position, cursor.magic)
+      replayBatch(chunk, view, cursor.position)
       nextOffset = lastOffset + 1
     }
   }
 
-  const replayBatch = (chunk: Uint8Array, view: DataView, position: number, magic: number): void => {
+  const replayBatch = (chunk: Uint8Array, view: DataView, position: number): void => {
     const { machine, format, onUnknown } = options
-    const inTransaction = magic === 2 && isTransactional(view, position)
+    const inTransaction = isTransactional(view, position)
     const producerId = inTransaction ? batchProducerId(view, position) : NO_PRODUCER_ID
     visitRecords(chunk, view, position, ({ key, value, offset }) => {
       if (offset < nextOffset) return
       recordCount++
-      if (magic === 2 && isControl(view, position)) {
+      if (isControl(view, position)) {
         const type = controlTypeOf(key)
         if (type === 'commit' || type === 'abort') machine.replayMarker(producerId, type === 'commit')
         return

@@ -2,7 +2,7 @@
 // KafkaJS instead takes at most one entry from its head for each record, and delivers the records of a transaction
 // whose entry it has not reached. So the entries are listed in the order of their first records in the response.
 
-import { batchProducerId, batchRecordCount, viewOf } from '../../../protocol/records/batch.ts'
+import { batchProducerId, isEmptyBatch, viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 
 interface Aborted {
@@ -19,7 +19,7 @@ export function inOrderOfRecords(aborted: readonly Aborted[], slices: readonly U
   for (const slice of slices) {
     cursor.reset(slice, viewOf(slice), 0, slice.length)
     while (cursor.next()) {
-      if (cursor.magic !== 2 || batchRecordCount(cursor.view, cursor.position) === 0) continue
+      if (isEmptyBatch(cursor.view, cursor.position)) continue
       const own = upcoming.get(batchProducerId(cursor.view, cursor.position)) ?? []
       while (own.length > 0 && own.at(-1)!.firstOffset <= cursor.baseOffset) met.push(own.pop()!)
     }

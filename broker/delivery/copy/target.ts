@@ -169,7 +169,7 @@ function hasBatch(bytes: Uint8Array, { producerId, sequence }: Ticket): boolean 
   const [cursor, view] = [new BatchCursor(), viewOf(bytes)]
   cursor.reset(bytes, view, 0, bytes.length)
   while (cursor.next()) {
-    const isOwn = cursor.magic === 2 && batchProducerId(view, cursor.position) === producerId
+    const isOwn = batchProducerId(view, cursor.position) === producerId
     if (isOwn && batchBaseSequence(view, cursor.position) >= sequence) return true
   }
   return false

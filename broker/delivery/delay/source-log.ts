@@ -5,7 +5,6 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { isControl } from '../../../protocol/records/batch.ts'
 import type { RecordInput } from '../../../protocol/records/builder.ts'
 import type { NextTurn } from '../../../protocol/records/compression.ts'
-import { MAGIC } from '../../../protocol/records/layout.ts'
 import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
 import { copyHeaders, MAX_WALKED_SIZE, walkRecords } from '../../../protocol/records/record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
@@ -88,8 +87,7 @@ function walk(batches: ReadBatches, from: number, skippedBases: ReadonlySet<numb
   let goesOn = true
   batches.forEach((batch, bytes, view, position) => {
     const base = batches.bases[batch]!
-    const isMarker = bytes[position + MAGIC] === 2 && isControl(view, position)
-    if (!goesOn || isMarker || skippedBases?.has(base)) return
+    if (!goesOn || isControl(view, position) || skippedBases?.has(base)) return
     if (walked.size >= MAX_WALKED_SIZE && base > from) {
       walked.end = base
       goesOn = false

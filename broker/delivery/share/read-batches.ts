@@ -4,16 +4,15 @@
 import { release } from '../../../host/memory/slab.ts'
 import {
   batchProducerId,
-  batchRecordCount,
   hasProducerId,
   isControl,
+  isEmptyBatch,
   isTransactional,
   viewOf,
 } from '../../../protocol/records/batch.ts'
 import { controlTypeOf } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { MAX_SHORT_GAP } from '../../../protocol/records/gaps.ts'
-import { MAGIC } from '../../../protocol/records/layout.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
 import type { FetchedBatches } from './acquisition.ts'
 
@@ -35,11 +34,11 @@ export class ReadBatches implements FetchedBatches {
     for (const [index, slice] of slices.entries()) {
       cursor.reset(slice, viewOf(slice), 0, slice.length)
       while (cursor.next()) {
-        const isLong = cursor.magic === 2 && cursor.lastOffset - cursor.baseOffset >= MAX_SHORT_GAP
-        if (isLong && this.longGap < 0 && batchRecordCount(cursor.view, cursor.position) === 0)
-          this.longGap = this.count
-        this.bases.push(cursor.baseOffset)
-        this.lasts.push(cursor.lastOffset)
+        const { view, position, baseOffset, lastOffset } = cursor
+        const isLong = lastOffset - baseOffset >= MAX_SHORT_GAP
+        if (isLong && this.longGap < 0 && isEmptyBatch(view, position)) this.longGap = this.count
+        this.bases.push(baseOffset)
+        this.lasts.push(lastOffset)
         this.#sliceOf.push(index)
         this.#positions.push(cursor.position)
         this.#ends.push(cursor.position + cursor.size)
@@ -93,7 +92,7 @@ export function abortedBatches(
     while (next < aborted.length && aborted[next]!.firstOffset <= batches.lasts[batch]!) {
       open.add(aborted[next++]!.producerId)
     }
-    if (bytes[position + MAGIC] !== 2 || !hasProducerId(view, position)) return
+    if (!hasProducerId(view, position)) return
     const producerId = batchProducerId(view, position)
     if (isControl(view, position)) {
       const key = readBatch(bytes, view, position)[0]?.key ?? null

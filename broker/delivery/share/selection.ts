@@ -11,7 +11,6 @@ import {
   readHeaderValue,
   skipHeader,
 } from '../../../protocol/records/headers.ts'
-import { MAGIC } from '../../../protocol/records/layout.ts'
 import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { MAX_WALKED_SIZE, walkRecords } from '../../../protocol/records/record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
@@ -113,8 +112,7 @@ export function select(
   batches.forEach((batch, bytes, view, position) => {
     const end = batches.lasts[batch]! + 1
     if (isFull || count >= maxRecords || walkedSize >= MAX_WALKED_SIZE || end <= next) return
-    const isMarker = bytes[position + MAGIC] === 2 && isControl(view, position)
-    if (isMarker || abortedBases.has(batches.bases[batch]!)) {
+    if (isControl(view, position) || abortedBases.has(batches.bases[batch]!)) {
       skipTo(end)
       return
     }

@@ -102,7 +102,7 @@ export class SourceRecords {
         const range = rangeFrom(cursor.baseOffset)
         if (range === undefined || walkedSize >= MAX_WALKED_SIZE || copiedSize >= MAX_COPIED_SIZE) return end
         end = cursor.lastOffset + 1
-        if (range.firstOffset >= end || (cursor.magic === 2 && isControl(view, cursor.position))) continue
+        if (range.firstOffset >= end || isControl(view, cursor.position)) continue
         const start = Math.max(from, range.firstOffset)
         walkedSize += walkReadable(slice, view, cursor.position, start, (record, headers, headersSize) => {
           const first = rangeFrom(record.offset)?.firstOffset

@@ -7,9 +7,8 @@
 // must not have reached a later leader epoch than the batch. Otherwise another broker, such as Apache Kafka, has
 // appended to the log since.
 
-import { batchLeaderEpoch, viewOf } from '../../../protocol/records/batch.ts'
+import { batchCrc, batchLeaderEpoch, viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
-import * as layout from '../../../protocol/records/layout.ts'
 import type { JournalEntry } from './journal-contents.ts'
 
 /** A batch at position `at` in `bytes`. */
@@ -20,8 +19,6 @@ export interface ReplayedBatch {
   readonly size: number
   readonly baseOffset: number
   readonly lastOffset: number
-  /** A follower also journals messages of the old formats. */
-  readonly magic: number
   readonly maxTimestamp: number
   /** The batch's entry holds all records of the log from this offset up to the batch. */
   readonly entryOffset: number
@@ -54,7 +51,7 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
   for (const [index, batch] of all.entries()) {
     if (batch.lastOffset < next) {
       const isLast = batch.lastOffset + 1 === end.offset && batches.length === 0
-      if (isLast && batch.magic === 2 && end.lastCrc !== null && end.lastCrc !== crcOf(batch)) {
+      if (isLast && end.lastCrc !== null && end.lastCrc !== batchCrc(batch.view, batch.at)) {
         const reason = `the batch at ${batch.baseOffset} differs between the journal and the log`
         return { batches: [], left: all, reason }
       }
@@ -67,7 +64,7 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
       return { batches, left: all.slice(index), reason, mayBeTorn }
     }
     const epoch = batchLeaderEpoch(batch.view, batch.at)
-    if (batch.magic === 2 && epoch >= 0 && epoch < end.epochOf(next)) {
+    if (epoch >= 0 && epoch < end.epochOf(next)) {
       const reason = `the batch at ${next} has epoch ${epoch}, below the log's ${end.epochOf(next)}`
       return { batches, left: all.slice(index), reason }
     }
@@ -101,12 +98,8 @@ export function* batchesOf(entries: readonly JournalEntry[]): Generator<Replayed
     const cursor = new BatchCursor()
     cursor.reset(bytes, view, 0, bytes.length)
     while (cursor.next() && cursor.lastOffset < endOffset) {
-      const { position: at, size, magic, baseOffset, lastOffset, maxTimestamp } = cursor
-      yield { bytes, view, at, size, magic, baseOffset, lastOffset, maxTimestamp, entryOffset }
+      const { position: at, size, baseOffset, lastOffset, maxTimestamp } = cursor
+      yield { bytes, view, at, size, baseOffset, lastOffset, maxTimestamp, entryOffset }
     }
   }
-}
-
-export function crcOf({ view, at }: Pick<ReplayedBatch, 'view' | 'at'>): number {
-  return view.getUint32(at + layout.CRC)
 }
