@@ -154,7 +154,7 @@ export class Follower implements LogListener {
       log.truncateFullyAndStartAt(firstOffset, this.#earlierProducers)
     }
     this.#earlierProducers = undefined
-    const result = log.appendAsFollower(records.subarray(0, size))
+    const result = (this.#copy?.filler ?? log).appendAsFollower(records.subarray(0, size))
     if (result.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) this.#discardCopy()
     else if (result.errorCode === ErrorCode.NONE && !this.isCopying) this.#replica.onAppended(size)
     return result

@@ -103,7 +103,7 @@ export class LogCopies {
       const partition = this.#partitionOf(original)
       const directory = placement.requireDirectory(original)
       log.updateHighWatermark(finished.highWatermark)
-      log.integrity.adoptEpochs(finished.epochs)
+      copy.adoptEpochs(finished.epochs)
       // The copy may be less compacted than the original.
       if (original.cleanedOffset !== null) log.cleanedOffset = log.logStartOffset
       placement.moves.restart(partition)

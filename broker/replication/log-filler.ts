@@ -3,10 +3,14 @@
 import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
+import { batchSize, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { offsetAt } from '../../storage/log/append-assign.ts'
+import type { AppendResult } from '../../storage/log/append-result.ts'
+import { correctRuns } from '../../storage/log/batch-epochs.ts'
+import { EpochRuns, epochStarts } from '../../storage/log/epoch-starts.ts'
+import { type EpochEntry, entryIndex } from '../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
@@ -25,11 +29,16 @@ export class LogFiller implements LogListener {
   #failure: DiskError | null = null
   readonly #waiting: (() => void)[] = []
   #skippedEndOffset = 0
+  readonly #appended: EpochRuns
+  /** The copy began with the original's segments below this offset, which keep their epochs. */
+  readonly #linkedEndOffset: number
 
   constructor(log: Log, original: Log) {
     this.log = log
     this.original = original
     log.listener = this
+    this.#appended = new EpochRuns(log.logEndOffset)
+    this.#linkedEndOffset = log.logEndOffset
   }
 
   get hasFailed(): boolean {
@@ -56,9 +65,31 @@ export class LogFiller implements LogListener {
     if (log.logEndOffset < this.gaplessEndOffset && endOfGaps(batches, log.logEndOffset) !== NO_GAP) {
       this.fail('a copy from two replicas could bring deleted keys back; see milena topics drop-damage')
     }
-    const { errorCode, errorMessage } = log.appendAsFollower(batches)
+    const { errorCode, errorMessage } = this.appendAsFollower(batches)
     if (errorCode !== ErrorCode.NONE) this.fail(errorMessage ?? errorName(errorCode))
     this.check()
+  }
+
+  /** As Log.appendAsFollower. Every batch of the copy has to pass through here. */
+  appendAsFollower(batches: Uint8Array): AppendResult {
+    const result = this.log.appendAsFollower(batches)
+    if (result.errorCode !== ErrorCode.NONE) return result
+    const view = viewOf(batches)
+    for (let at = 0; at < batches.length; at += batchSize(view, at)) this.#appended.add(view, at, null)
+    return result
+  }
+
+  /** Gives the complete copy its leader epochs. `hints` are those of its source. */
+  adoptEpochs(hints: readonly EpochEntry[]): void {
+    const linked = this.original.integrity.epochs
+      .filter(({ startOffset }) => startOffset < this.#linkedEndOffset)
+      .map((entry) => ({ ...entry, gapOffset: entry.startOffset, batchCount: 1 }))
+    // The source's list confirms an epoch as a second batch would.
+    const confirmed = [...linked, ...this.#appended.runs].map((run) =>
+      hints[entryIndex(hints, run.startOffset)]?.epoch === run.epoch ? { ...run, batchCount: run.batchCount + 1 } : run,
+    )
+    const runs = correctRuns(confirmed, hints, hints.at(-1)?.epoch ?? Number.POSITIVE_INFINITY)
+    this.log.integrity.replaceEpochs(epochStarts(runs, hints))
   }
 
   /** Copies the next batches below `endOffset` from the original. Resolves to their size, or to 0 if it has none. */

@@ -1,14 +1,12 @@
-// Checks the leader epoch of stored batches. No checksum covers that field, but the log's leader epoch cache holds the
-// same facts, so a damaged field can be corrected without another replica.
-//
-//   cache      3 3 3 4 4 4
-//   batches    3 9 3 4 4 4      one batch differs: its field is damaged
-//              3 3 3 6 6 6      several differ alike: the cache is wrong, and nothing is corrected
+// Finds batches whose leader epoch is damaged. No checksum covers that field, but the neighbouring batches and the
+// log's leader epoch cache hold the same facts, so it can be corrected without another replica.
 
-import { lastPassing } from '../../protocol/binary-search.ts'
-import { batchLeaderEpoch, statedBaseOffset } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, statedBaseOffset, viewOf } from '../../protocol/records/batch.ts'
+import { LEADER_EPOCH, NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
+import type { Segment } from '../segment/segment.ts'
 import type { SegmentScanner } from '../segment/segment-scanner.ts'
-import type { EpochEntry } from './leader-epoch-cache.ts'
+import type { EpochRun } from './epoch-starts.ts'
+import { type EpochEntry, entryIndex } from './leader-epoch-cache.ts'
 
 export const EPOCH_MISMATCH = "a batch's leader epoch is not that of its offset"
 /** More wrong fields in one segment are no accident of the medium. */
@@ -28,12 +26,48 @@ export function hasWrongEpoch(entries: readonly EpochEntry[], view: DataView, at
   return entry !== undefined && entry.epoch !== batchLeaderEpoch(view, at)
 }
 
-/** The last entry that starts at or below `offset`; -1 if there is none. */
-function entryIndex(entries: readonly EpochEntry[], offset: number): number {
-  return lastPassing(entries.length, (index) => entries[index]!.startOffset <= offset)
+/** Throws DiskError. */
+export function writeEpoch(segment: Segment, position: number, epoch: number): void {
+  const field = new Uint8Array(4)
+  viewOf(field).setInt32(0, epoch)
+  segment.file(true).writeSync([field], position + LEADER_EPOCH)
 }
 
-/** Decides, from all batches of a segment, whether the batches or the cache are wrong. */
+/**
+ * For a log whose epochs are not known yet, so that only the order of the batches shows damage:
+ *
+ *   3 3 67 3 3     the neighbours agree
+ *   3 3 67 5 5     it was 3, 4 or 5: `isGuess`, for which the hints are asked
+ *   7 7 3 3 3      several batches are no damage: the metadata has been restored from a backup
+ */
+export function correctRuns<Run extends EpochRun>(
+  runs: readonly Run[],
+  hints: readonly EpochEntry[],
+  leaderEpoch: number,
+) {
+  let before: number = NO_LEADER_EPOCH
+  return runs.map((run, index) => {
+    const { epoch: found, startOffset } = run
+    const next = runs[index + 1]
+    const after = next?.epoch ?? (before <= leaderEpoch ? leaderEpoch : Number.POSITIVE_INFINITY)
+    const hint = hints[entryIndex(hints, startOffset)]
+    // A hint may have followed a field that is too high, but only a leader records an epoch that falls.
+    const isTooLow = found < before && !(hint?.epoch === found && hint.startOffset === startOffset)
+    const isDamaged = run.batchCount === 1 && before <= after && (isTooLow || found > after)
+    const isGuess = isDamaged && before !== next?.epoch
+    const stated = hint !== undefined && hint.epoch <= after ? hint.epoch : 0
+    before = isDamaged ? Math.max(before, stated) : found
+    return { ...run, epoch: before, found, isGuess }
+  })
+}
+
+/**
+ * For an open log, whose cache is up to date and so also exposes a field that fits its neighbours:
+ *
+ *   cache      3 3 3 4 4 4
+ *   batches    3 3 4 4 4 4      one batch differs: its field is damaged
+ *              3 3 3 6 6 6      several differ alike: the cache is wrong, and nothing is corrected
+ */
 export class EpochScan {
   readonly #entries: readonly EpochEntry[]
   readonly #wrong: EpochCorrection[] = []

@@ -14,6 +14,8 @@
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { lastPassing } from '../../protocol/binary-search.ts'
+import { NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import {
   checkpointText,
   checksumOf,
@@ -27,7 +29,6 @@ import { syncOfDirectory, syncOfPath } from '../durability/sync-files.ts'
 import { join, LEADER_EPOCH_CHECKPOINT } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
 
-const UNDEFINED_EPOCH = -1
 const UNDEFINED_OFFSET = -1
 const NO_ENTRIES = checkpointText([])
 const NEXT_SUFFIX = '.next'
@@ -53,7 +54,7 @@ export class LeaderEpochCache {
   /** null until the file is read. */
   #entries: EpochEntry[] | null = null
   /** An epoch assigned before the file was read, as for every log at startup, most of which stay idle; -1 if none. */
-  #nextEpoch = UNDEFINED_EPOCH
+  #nextEpoch = NO_LEADER_EPOCH
   #nextStartOffset = UNDEFINED_OFFSET
   /** The last known contents of the file. */
   #writtenText = NO_ENTRIES
@@ -80,20 +81,20 @@ export class LeaderEpochCache {
 
   get latestEpoch(): number {
     if (this.#entries === null && this.#nextEpoch >= 0) return this.#nextEpoch
-    return this.#load().at(-1)?.epoch ?? UNDEFINED_EPOCH
+    return this.#load().at(-1)?.epoch ?? NO_LEADER_EPOCH
   }
 
   /** Records that `epoch` starts at `startOffset`. */
   assign(epoch: number, startOffset: number): void {
     if (this.#entries === null) {
       if (epoch === this.#nextEpoch) return
-      if (this.#nextEpoch === UNDEFINED_EPOCH) {
+      if (this.#nextEpoch === NO_LEADER_EPOCH) {
         this.#nextEpoch = epoch
         this.#nextStartOffset = startOffset
         return
       }
     }
-    addTo(this.#load(), epoch, startOffset)
+    addEpoch(this.#load(), epoch, startOffset)
   }
 
   /**
@@ -102,10 +103,10 @@ export class LeaderEpochCache {
    */
   endOffsetFor(epoch: number, logEndOffset: number): { epoch: number; endOffset: number } {
     const entries = this.#load()
-    if (epoch === UNDEFINED_EPOCH) return { epoch: UNDEFINED_EPOCH, endOffset: UNDEFINED_OFFSET }
+    if (epoch === NO_LEADER_EPOCH) return { epoch: NO_LEADER_EPOCH, endOffset: UNDEFINED_OFFSET }
     if (epoch === this.latestEpoch) return { epoch, endOffset: logEndOffset }
     const higher = entries.findIndex((entry) => entry.epoch > epoch)
-    if (higher < 0) return { epoch: UNDEFINED_EPOCH, endOffset: UNDEFINED_OFFSET }
+    if (higher < 0) return { epoch: NO_LEADER_EPOCH, endOffset: UNDEFINED_OFFSET }
     const next = entries[higher]!
     // An epoch older than all known ones ended where this log starts.
     if (higher === 0) return { epoch, endOffset: next.startOffset }
@@ -117,7 +118,7 @@ export class LeaderEpochCache {
     for (let index = entries.length - 1; index >= 0; index--) {
       if (entries[index]!.startOffset <= offset) return entries[index]!.epoch
     }
-    return UNDEFINED_EPOCH
+    return NO_LEADER_EPOCH
   }
 
   /** Removes the epochs that start at or after `endOffset`. */
@@ -129,13 +130,16 @@ export class LeaderEpochCache {
   /** The log starts at `startOffset`, and so does the epoch that covers that offset. */
   truncateFromStart(startOffset: number): void {
     const entries = this.#load()
-    let covering = -1
-    while (covering + 1 < entries.length && entries[covering + 1]!.startOffset <= startOffset) covering++
-    if (covering < 0 || entries[covering]!.startOffset === startOffset) {
-      if (covering > 0) this.#replaceHead(entries, covering, entries[covering]!)
-      return
-    }
-    this.#replaceHead(entries, covering, { epoch: entries[covering]!.epoch, startOffset })
+    const index = entryIndex(entries, startOffset)
+    if (index >= 0) entries.splice(0, index + 1, { epoch: entries[index]!.epoch, startOffset })
+  }
+
+  /** Keeps of `entries` what lies within the log. */
+  replace(entries: readonly EpochEntry[], logStartOffset: number, logEndOffset: number): void {
+    this.clear()
+    for (const { epoch, startOffset } of entries) this.assign(epoch, startOffset)
+    this.truncateFromStart(logStartOffset)
+    this.truncateFromEnd(logEndOffset)
   }
 
   clear(): void {
@@ -224,10 +228,6 @@ export class LeaderEpochCache {
     return text === this.#writtenText ? null : text
   }
 
-  #replaceHead(entries: EpochEntry[], covering: number, first: EpochEntry): void {
-    entries.splice(0, covering + 1, first)
-  }
-
   #load(): EpochEntry[] {
     if (this.#entries !== null) return this.#entries
     const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT)
@@ -245,9 +245,14 @@ export class LeaderEpochCache {
     }
     this.#writtenText = textOf(this.#entries)
     if (checksum !== null && checksum !== checksumText(this.#writtenText)) this.#isIntact = false
-    addTo(this.#entries, this.#nextEpoch, this.#nextStartOffset)
+    addEpoch(this.#entries, this.#nextEpoch, this.#nextStartOffset)
     return this.#entries
   }
+}
+
+/** The last entry that starts at or below `offset`; -1 if there is none. */
+export function entryIndex(entries: readonly EpochEntry[], offset: number): number {
+  return lastPassing(entries.length, (index) => entries[index]!.startOffset <= offset)
 }
 
 function readEntries(disk: Disk, path: string): EpochEntry[] {
@@ -262,7 +267,8 @@ function readEntries(disk: Disk, path: string): EpochEntry[] {
   return entries
 }
 
-function addTo(entries: EpochEntry[], epoch: number, startOffset: number): void {
+/** Does nothing if `epoch` is the latest already. */
+export function addEpoch(entries: EpochEntry[], epoch: number, startOffset: number): void {
   if (epoch < 0 || entries.at(-1)?.epoch === epoch) return
   // Entries that contradict the new one come from deposed leaders, whose offsets are no longer in the log.
   while (entries.length > 0 && contradicts(entries[entries.length - 1]!, epoch, startOffset)) entries.pop()

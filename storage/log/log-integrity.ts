@@ -10,7 +10,6 @@ import type { OpenTransaction } from '../producers/producer-state.ts'
 import type { Segment } from '../segment/segment.ts'
 import { newSegment } from '../segment/segment-files.ts'
 import { visit } from '../segment/segment-visit.ts'
-import { adoptEpochs } from './epoch-adoption.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
 import { type ReadDone, readLog, STALE_READ } from './log-reader.ts'
 import type { LogState } from './log-state.ts'
@@ -128,8 +127,9 @@ export class LogIntegrity {
   }
 
   /** For a copy of a compacted log, whose batches do not show where each leader epoch began. */
-  adoptEpochs(entries: readonly EpochEntry[]): void {
-    adoptEpochs(this.#state, entries)
+  replaceEpochs(entries: readonly EpochEntry[]): void {
+    const { epochs, range, local } = this.#state
+    epochs.replace(entries, range.logStartOffset, local.logEndOffset)
   }
 
   #run<Result>(steps: Coroutine<Result>): Promise<Result> {

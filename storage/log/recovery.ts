@@ -156,7 +156,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
 
 /**
  * Checks the leader epochs, and only then stores them: the next start would trust a checkpoint that was written
- * earlier. Returns why the files were cut, or null. After a cut the log has to be loaded again.
+ * earlier. Returns why the files were truncated, or null. A truncated log has to be loaded again.
  */
 function* settleEpochs(
   loaded: LoadedSegments,

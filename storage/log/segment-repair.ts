@@ -5,8 +5,6 @@
 
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { CANCELLED, type Coroutine, cancellable, runBlocking } from '../../host/scheduling/coroutines.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
-import { LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
@@ -20,7 +18,7 @@ import { dropSummaries } from '../segment/segment-summary.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { NO_TIMESTAMP, type TimeEntry } from '../segment/time-index.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
-import { EPOCH_MISMATCH, EpochScan } from './batch-epochs.ts'
+import { EPOCH_MISMATCH, EpochScan, writeEpoch } from './batch-epochs.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import { checkEnd, endFault, fileFault, type SegmentedLog, storedSize } from './segment-ends.ts'
@@ -287,9 +285,7 @@ function correctEpochs({ environment }: RepairedLog, segment: Segment, { correct
   }
   segment.areEpochsUnknown = corrections === null
   for (const { position, ...fields } of corrections ?? []) {
-    const field = new Uint8Array(4)
-    viewOf(field).setInt32(0, fields.epoch)
-    segment.file(true).writeSync([field], position + LEADER_EPOCH)
+    writeEpoch(segment, position, fields.epoch)
     environment.damage.noteCorrected()
     logger.warn('the damaged leader epoch of a batch is corrected', { path, ...fields })
   }

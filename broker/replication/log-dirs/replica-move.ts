@@ -142,7 +142,7 @@ export class ReplicaMove {
     const { logStartOffset, highWatermark, cleanedOffset, logEndOffset } = log
     // The topic's settings may have changed since the copy began.
     this.#future.config = log.config
-    this.#future.integrity.adoptEpochs(log.integrity.epochs)
+    this.#filler.adoptEpochs(log.integrity.epochs)
     // The move cannot be resumed past this point. A failure leaves the old log intact until it is renamed.
     this.#future.close()
     const known = { logStartOffset, highWatermark, cleanedOffset, recoveryPoint: logEndOffset }

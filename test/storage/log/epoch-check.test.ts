@@ -1,9 +1,9 @@
 // The leader epochs of a compacted log after they are checked against its batches, or adopted by a copy. An epoch that
 // starts too late lets a former leader keep the records that it has written in the meantime. One that starts at or
-// before a batch of an earlier epoch makes followers cut and fetch that batch for ever.
+// before a batch of an earlier epoch makes followers truncate and fetch that batch for ever.
 
 import t from 'tap'
-import { DiskError } from '../../../host/disk.ts'
+import { LogFiller } from '../../../broker/replication/log-filler.ts'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
@@ -15,6 +15,7 @@ import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
 import { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { segmentFileName } from '../../../storage/file-names.ts'
+import type { EpochEntry } from '../../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../storage/log/log-config.ts'
 import { seed } from '../../host/implementations.ts'
@@ -95,9 +96,9 @@ t.test('in a log that is not compacted, an epoch does not reach into a missing s
   t.strictSame(epochs, ['0@0', '1@4'])
 })
 
-t.test('an entry that a batch contradicts is replaced, and the others stay', async (t) => {
-  const { epochs } = await reopenedAfter((disk) => writeFile(disk, CHECKPOINT, '0\n4\n0 0\n1 2\n2 5\n3 9\n'))
-  t.strictSame(epochs, ['0@0', '1@2', '2@5', '3@6'])
+t.test('an entry that a batch contradicts moves to the start of its gap', async (t) => {
+  const { epochs } = await reopenedAfter((disk) => writeFile(disk, CHECKPOINT, '0\n4\n0 0\n1 2\n2 5\n3 19\n'))
+  t.strictSame(epochs, ['0@0', '1@2', '3@4'])
 })
 
 t.test('a lost checkpoint is noticed although compaction has emptied the first segment', async (t) => {
@@ -122,30 +123,26 @@ t.test('a start that is interrupted leaves no unchecked checkpoint', async (t) =
 })
 
 /** A log with one batch at each of the offsets. */
-function logWith(offsets: readonly number[], epochOf: (offset: number) => number, node = simulate(1).node('b')) {
-  const { log } = open(node, COMPACTED)
+function copyWith(offsets: readonly number[], epochOf: (offset: number) => number, hints: readonly EpochEntry[]) {
+  const { log } = open(simulate(1).node('b'), COMPACTED)
+  const filler = new LogFiller(log, open(simulate(1).node('c'), COMPACTED).log)
   for (const offset of offsets) {
     const batch = buildBatch({ timestamp: 1_767_225_600_000, records: [{ key: Buffer.from('a'), value: null }] })
     viewOf(batch).setBigInt64(0, BigInt(offset))
     viewOf(batch).setInt32(LEADER_EPOCH, epochOf(offset))
-    log.appendAsFollower(batch)
+    filler.append(batch)
   }
-  return log
-}
-
-function copyWith(offsets: readonly number[], epochOf: (offset: number) => number, source: Log) {
-  const log = logWith(offsets, epochOf)
-  log.integrity.adoptEpochs(source.integrity.epochs)
+  filler.adoptEpochs(hints)
   return log
 }
 
 t.test('a copy takes the epochs of its source only within its own gaps', async (t) => {
   const epochOf = (offset: number) => [0, 2, 5, 7].findLastIndex((startOffset) => startOffset <= offset)
   const intact = await reopenedAfter(() => {})
-  t.strictSame(epochsOf(copyWith([3, 8, 9], epochOf, intact.log)), ['0@0', '1@2', '2@5', '3@7'])
+  t.strictSame(epochsOf(copyWith([3, 8, 9], epochOf, intact.log.integrity.epochs)), ['0@0', '1@2', '2@5', '3@7'])
   const guessed = await reopenedAfter(loseCheckpoint)
-  t.strictSame(epochsOf(copyWith([3, 8, 9], epochOf, guessed.log)), ['1@0', '3@4'])
-  t.strictSame(epochsOf(copyWith([0, 3, 6, 8, 9], epochOf, guessed.log)), ['0@0', '1@1', '2@4', '3@7'])
+  t.strictSame(epochsOf(copyWith([3, 8, 9], epochOf, guessed.log.integrity.epochs)), ['1@0', '3@4'])
+  t.strictSame(epochsOf(copyWith([0, 3, 6, 8, 9], epochOf, guessed.log.integrity.epochs)), ['0@0', '1@1', '2@4', '3@7'])
 })
 
 t.test("a copy keeps its source's epochs if its batches' epochs fall, or one is damaged", async (t) => {
@@ -153,18 +150,11 @@ t.test("a copy keeps its source's epochs if its batches' epochs fall, or one is 
   for (const epochs of [
     [0, 10, 2, 2, 4],
     [0, 4, 2, 2, 4],
+    [0, 0, 2, 1, 4],
   ]) {
-    const log = logWith([...epochs.keys()], (offset) => epochs[offset]!)
-    log.integrity.adoptEpochs(stated)
+    const log = copyWith([...epochs.keys()], (offset) => epochs[offset]!, stated)
     t.strictSame(epochsOf(log), ['0@0', '2@2', '4@4'])
   }
-})
-
-t.test('a copy that cannot be read adopts no epochs', async (t) => {
-  const node = simulate(1).node('b')
-  const log = logWith([0, 1, 10, 20], (offset) => (offset < 10 ? 0 : 1), node)
-  node.disk.fault = (operation) => (operation === 'read' ? 'failed' : null)
-  t.throws(() => log.integrity.adoptEpochs([{ epoch: 1, startOffset: 2 }]), { constructor: DiskError })
 })
 
 t.test('a replicated log may begin with messages of the old formats', async (t) => {
@@ -202,7 +192,7 @@ t.test(`no epoch ends too late, and each batch keeps its own (seed ${seed})`, as
     const source = (await reopenedAfter(random.pick([loseCheckpoint, () => {}]), words)).log
     const kept = readAllOffsets(source)
     const copied = [...trueEpochs.keys()].filter((offset) => kept.includes(offset) || random.chance(0.3))
-    const copy = copyWith(copied, (offset) => trueEpochs[offset]!, source)
+    const copy = copyWith(copied, (offset) => trueEpochs[offset]!, source.integrity.epochs)
     for (const [log, offsets] of [
       [source, kept],
       [copy, copied],
