@@ -6,7 +6,7 @@
 
 import { type Disk, DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchLeaderEpoch } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, statedBaseOffset } from '../../protocol/records/batch.ts'
 import { writeFile } from '../../storage/checkpoint.ts'
 import { LEADER_EPOCH_CHECKPOINT, LOG_SUFFIX, SEGMENT_SUFFIXES, SNAPSHOT_SUFFIX } from '../../storage/file-names.ts'
 import type { Log } from '../../storage/log/log.ts'
@@ -65,7 +65,7 @@ export function* verifySegments(disk: Disk, log: Log): Coroutine {
 
 /** The checksum covers neither the offset nor the epoch. A negative `epoch` is unknown. */
 function isBatchSound(scanner: SegmentScanner, offset: number, epoch: number): boolean {
-  if (scanner.magic !== 2 || !scanner.verifyCrc() || scanner.baseOffset !== offset) return false
+  if (statedBaseOffset(scanner.view, scanner.at) !== offset || !scanner.verifyCrc()) return false
   return epoch < 0 || batchLeaderEpoch(scanner.view, scanner.at) === epoch
 }
 
