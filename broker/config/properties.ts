@@ -134,7 +134,7 @@ function* nodeId(properties: Properties): Iterable<Finding> {
   if (node >= 0 && broker >= 0 && node !== broker) yield warning(`broker.id=${broker} is ignored: node.id is ${node}`)
 }
 
-/** Only a warning, because Kafka and the release 898b9a1e take any id. */
+/** Only a warning, because Kafka and release 0.2 take any id. */
 function* reservedId(properties: Properties): Iterable<Finding> {
   const fault = properties['milena.core.role'] === undefined ? reservedIdFault(nodeIdOf(properties)) : null
   if (fault !== null) yield warning(`${fault}, so it gets no replica of the catalog and no instance: prefer another id`)

@@ -11,7 +11,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isKafkaInternalTopic } from '../../protocol/internal-topics.ts'
 import { reportedBits, reportedLostPeers } from '../metadata/broker-health.ts'
-import { hasMirrors, hasTiering } from '../metadata/features.ts'
+import { supports } from '../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import { mirrorLinks } from '../metadata/mirrored-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
@@ -109,9 +109,9 @@ function staysWithSingleNode(image: MetadataImage, partition: PartitionImage): b
 function supportsFeatures(image: MetadataImage, request: RequestOf<'BrokerRegistration'>): boolean {
   // Such a broker would lead a tiered partition without the records in the bucket. It may have checked that itself
   // before the topic was tiered.
-  if (!hasTiering(request) && firstTieredTopic(image.configs) !== null) return false
+  if (!supports(request, 'tiering') && firstTieredTopic(image.configs) !== null) return false
   // Such a broker would let producers write to a mirrored topic.
-  const links = hasMirrors(request) ? [] : [...mirrorLinks(image.configs).values()]
+  const links = supports(request, 'mirrors') ? [] : [...mirrorLinks(image.configs).values()]
   if (links.some(({ state }) => state !== 'promoted')) return false
   const ranges = new Map(request.features.map((feature) => [feature.name, feature]))
   for (const [name, level] of image.features) {

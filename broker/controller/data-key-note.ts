@@ -5,7 +5,7 @@ import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { NOTE_DATA_KEY } from '../../protocol/controller-notes.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
-import { makesUnnotedKeys } from '../metadata/features.ts'
+import { awaitsUpgrade } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR } from './decision.ts'
@@ -20,8 +20,7 @@ export function noteDataKey(
   const notes = new NotesEdit(image)
   const topic = image.topics.byId(config.value ?? '')
   if (topic?.name === CATALOG_TOPIC) {
-    if (![...image.brokers.values()].some(makesUnnotedKeys))
-      notes.set(RESOURCE.topic, topic.name, { areKeysNoted: true })
+    if (!awaitsUpgrade(image.brokers, 'dataKeyNotes')) notes.set(RESOURCE.topic, topic.name, { areKeysNoted: true })
   } else if (topic !== undefined) notes.set(RESOURCE.topic, topic.name, { hasDataKey: true })
   const responses = resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...NO_ERROR }))
   return { records: notes.records(), response: { throttleTimeMs: 0, responses } }
@@ -30,7 +29,7 @@ export function noteDataKey(
 /** The present registrations count too, because a controller of an earlier release may have accepted them. */
 export function voidKeyNotes(image: MetadataImage, request: RequestOf<'BrokerRegistration'>) {
   const notes = new NotesEdit(image)
-  if ([...image.brokers.values(), request].some(makesUnnotedKeys)) {
+  if (awaitsUpgrade([...image.brokers.values(), request], 'dataKeyNotes')) {
     notes.set(RESOURCE.topic, CATALOG_TOPIC, { areKeysNoted: undefined })
   }
   return notes.records()

@@ -6,7 +6,7 @@ import { type Caller, NOTES, type Notes, notesText } from '../../protocol/contro
 import { parseSuperUsers } from '../config/authorizer-settings.ts'
 import { copiesDeadLetters, DEAD_LETTER_TOPIC, groupText } from '../config/group-configs.ts'
 import { notesIn } from '../metadata/controller-notes.ts'
-import { isEarlierMilena } from '../metadata/features.ts'
+import { awaitsUpgrade } from '../metadata/features.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, recordMaker } from './decision.ts'
@@ -47,6 +47,6 @@ const hasSetter = (notes: Notes): boolean => (notes.deadLetterTopicBy ?? notes.d
 function callerOf({ config, image, principal, clientHost }: ControllerState): Caller | 'super user' | undefined {
   if (config.get('authorizer.class.name') === '' || principal === '' || principal === BROKER_PRINCIPAL) return undefined
   // As the controller, an earlier release would refuse every change of a group that has notes.
-  if ([...image.brokers.values()].some(isEarlierMilena)) return undefined
+  if (awaitsUpgrade(image.brokers, 'deadLetterSetters')) return undefined
   return parseSuperUsers(config.get('super.users')).includes(principal) ? 'super user' : { principal, clientHost }
 }

@@ -46,13 +46,10 @@ export const FEATURES: readonly Feature[] = [
   { name: 'transaction.version', min: 0, max: 2 },
 ]
 
-/**
- * Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. The
- * highest level is 1 in the release 898b9a1e.
- */
+/** Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. */
 export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 2 }
 
-/** Listed in the same way by a broker with remote.log.storage.system.enable. From level 2 on, it takes cuts. */
+/** Listed in the same way by a broker with remote.log.storage.system.enable. */
 export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 2 }
 
 /** Listed in the same way by every broker that knows mirrored topics. Its level is the format of their links. */
@@ -61,58 +58,68 @@ export const MIRROR_FEATURE: Feature = { name: 'milena.mirrors', min: 0, max: 1 
 /** Listed in the same way by the broker of a core that its node is giving up. The controller empties it. */
 export const LEAVING_FEATURE: Feature = { name: 'milena.leaving', min: 0, max: 1 }
 
-/** Listed in the same way by a broker that has a master key. From level 2 on, it has its data keys noted. */
+/** Listed in the same way by a broker that has a master key. */
 export const MASTER_KEY_FEATURE: Feature = { name: 'milena.master.key', min: 0, max: 2 }
 
 /** Listed in the same way by a broker that was started with milena.encryption.enable=true. */
 export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max: 1 }
 
-/** Fenced brokers count too. */
-export function isListedByAny(
-  brokers: Iterable<{ readonly features: readonly { readonly name: string }[] }>,
-  { name }: Feature,
-): boolean {
-  return [...brokers].some(({ features }) => features.some((one) => one.name === name))
-}
+/**
+ * What a peer can do: the level of a feature from which it can, and the first release that lists this level. A row
+ * never changes, so raising a feature's `max` takes nothing from earlier releases. A private call needs no row, because
+ * a peer that lacks it responds with UNKNOWN_CALL.
+ */
+const CAPABILITIES = {
+  severalCores: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
+  singleSignOn: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
+  deadLetterSetters: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
+  manyDeliveryAttempts: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
+  tieredQueues: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
+  tiering: { release: '0.3', feature: TIERING_FEATURE, level: 1 },
+  restorePoints: { release: '0.4', feature: TIERING_FEATURE, level: 2 },
+  mirrors: { release: '0.4', feature: MIRROR_FEATURE, level: 1 },
+  dataKeyNotes: { release: '0.4', feature: MASTER_KEY_FEATURE, level: 2 },
+} as const
 
-export function isLeaving(broker: { readonly features: readonly { readonly name: string }[] } | undefined): boolean {
-  return broker?.features.some(({ name }) => name === LEAVING_FEATURE.name) ?? false
-}
+type Capability = keyof typeof CAPABILITIES
 
-export function hasTiering(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
-  return broker.features.some(({ name }) => name === TIERING_FEATURE.name)
-}
-
-export function takesCuts(broker: {
+interface Registration {
   readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
-}): boolean {
-  return broker.features.some((one) => one.name === TIERING_FEATURE.name && one.maxSupportedVersion >= 2)
 }
 
-export function hasMirrors(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
-  return broker.features.some(({ name }) => name === MIRROR_FEATURE.name)
+const lists = (broker: Registration, { name }: Feature): boolean => broker.features.some((one) => one.name === name)
+
+export function supports(broker: Registration, capability: Capability): boolean {
+  const { feature, level } = CAPABILITIES[capability]
+  return broker.features.some((one) => one.name === feature.name && one.maxSupportedVersion >= level)
 }
 
-export function isMilena(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
-  return broker.features.some(({ name }) => name === MILENA_FEATURE.name)
+/** The broker lists the capability's feature at too low a level. False for one that does not list it, such as Kafka. */
+export function predates(broker: Registration, capability: Capability): boolean {
+  return lists(broker, CAPABILITIES[capability].feature) && !supports(broker, capability)
+}
+
+/** Whether any registered broker, fenced or not, predates the capability. */
+export function awaitsUpgrade(brokers: { values(): Iterable<Registration> }, capability: Capability): boolean {
+  return [...brokers.values()].some((broker) => predates(broker, capability))
+}
+
+/** Fenced brokers count too. */
+export function isListedByAny(brokers: Iterable<Registration>, feature: Feature): boolean {
+  return [...brokers].some((broker) => lists(broker, feature))
+}
+
+export function isLeaving(broker: Registration | undefined): boolean {
+  return broker !== undefined && lists(broker, LEAVING_FEATURE)
+}
+
+export function isMilena(broker: Registration): boolean {
+  return lists(broker, MILENA_FEATURE)
 }
 
 /** Kafka serves no private call, and to the caller looks like a broker that is down. False for an unknown broker. */
-export function isKafka(broker: Parameters<typeof isMilena>[0] | undefined): boolean {
+export function isKafka(broker: Registration | undefined): boolean {
   return broker !== undefined && !isMilena(broker)
-}
-
-export function isEarlierMilena(broker: {
-  readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
-}): boolean {
-  return broker.features.some((one) => one.name === MILENA_FEATURE.name && one.maxSupportedVersion < MILENA_FEATURE.max)
-}
-
-/** Release e62d87cf makes data keys without telling the controller (controller/data-key-note.ts). */
-export function makesUnnotedKeys(broker: {
-  readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]
-}): boolean {
-  return broker.features.some((one) => one.name === MASTER_KEY_FEATURE.name && one.maxSupportedVersion < 2)
 }
 
 /** Levels of metadata.version that changed what records hold: a downgrade past one could lose something. */

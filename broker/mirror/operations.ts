@@ -11,7 +11,7 @@ import { randomUuid } from '../../host/random/random-uuid.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { type MirrorCheck, MirrorError, type MirrorSettings, type MirrorStatus } from '../../protocol/mirrors.ts'
 import { ABSENT, type Change, put, remove } from '../coordinator/catalog/entries.ts'
-import { hasMirrors } from '../metadata/features.ts'
+import { supports } from '../metadata/features.ts'
 import { type MirrorLink, mirrorLinks } from '../metadata/mirrored-topics.ts'
 import { storeSecret } from '../security/encryption/stored-secrets.ts'
 import { ReadMirrorStatus } from './calls.ts'
@@ -180,7 +180,7 @@ export class MirrorOperations {
 
   async #check(name: string | null, settings: MirrorSettings, login: unknown): Promise<MirrorCheck> {
     const { brokers } = await currentImage(this.#context)
-    const unable = [...brokers.values()].find((broker) => !hasMirrors(broker))
+    const unable = [...brokers.values()].find((broker) => !supports(broker, 'mirrors'))
     if (unable !== undefined) throw refused(`broker ${unable.id} cannot hold mirrored topics: upgrade or unregister it`)
     if (this.#context.controller.isKafka) throw refused("Apache Kafka's controllers cannot hold mirrored topics")
     return await this.#atSource(settings, login, (client) => checkSource(this.#context, client, name, settings))

@@ -18,7 +18,7 @@ export interface Replica {
   readonly broker: ReplicaContext
   /** The partition has a leader, in whose ISR this replica is. */
   readonly isInSync: boolean
-  /** Release e62d87cf has appended compacted records to the log, and was stopped before it had all of them. */
+  /** Release 0.3 has appended compacted records to the log, and was stopped before it had all of them. */
   isPartialCopy: boolean
   onAppended(size: number): void
   /** Makes everything below `offset` visible to consumers. Never lowers the high watermark. */

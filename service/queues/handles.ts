@@ -12,7 +12,7 @@ const MAC_SIZE = 16
 const ROOM_FOR_MAC = ' '.repeat(MAC_SIZE)
 const expectedMac = Buffer.alloc(MAC_SIZE)
 
-/** Release 898b9a1e neither writes nor reads the last field. */
+/** Release 0.2 neither writes nor reads the last field. */
 type Fields = [string, string, number, number, string, number, number, number, (number | undefined)?]
 
 export interface Handle {

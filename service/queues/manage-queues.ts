@@ -1,6 +1,6 @@
 // Creates, finds, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
 
-import { isEarlierMilena } from '../../broker/api/service-port.ts'
+import { awaitsUpgrade } from '../../broker/api/service-port.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
@@ -16,7 +16,7 @@ import { withTags } from './tags.ts'
 import { checkTopicConfigs } from './topic-check.ts'
 
 export const MAX_ATTEMPTS = 1000
-/** The release 898b9a1e ignores a higher limit, and then writes dead letters without their content. */
+/** Release 0.2 ignores a higher limit, and then writes dead letters without their content. */
 const MAX_EARLIER_ATTEMPTS = 100
 
 type Optional<Members> = { readonly [Name in keyof Members]?: Members[Name] | undefined }
@@ -125,7 +125,7 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
   const given = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined))
   const maxConsumeCount = attemptsAfter(queue, change)
   const { brokers } = context.services.metadata.image
-  if ((change.maxConsumeCount ?? 0) > MAX_EARLIER_ATTEMPTS && [...brokers.values()].some(isEarlierMilena)) {
+  if ((change.maxConsumeCount ?? 0) > MAX_EARLIER_ATTEMPTS && awaitsUpgrade(brokers, 'manyDeliveryAttempts')) {
     throw unavailable(`More than ${MAX_EARLIER_ATTEMPTS} attempts are possible once all nodes have been upgraded.`)
   }
   // A group keeps its dead letter topic for good, so that no change of the settings loses a dead letter.

@@ -22,7 +22,7 @@ import { segmentAfter } from '../segment/segment-search.ts'
 
 export const SEGMENT_LIST = 'milena-segments'
 const VERSION = 1
-/** Release e62d87cf takes this line for that of a segment, and drops it when it compacts the log. */
+/** Release 0.3 takes this line for that of a segment, and drops it when it compacts the log. */
 const PURGED = 'purged below'
 
 export interface ListedLog {

@@ -2,7 +2,7 @@
 // iproute2, Debian's etcd, promtool, curl and kcat.
 // With --long, one of Kafka's own tools logs in too, and the sections on
 // renewing certificates and adding a node are run. With --upgrade, the cluster starts from the files of release
-// e62d87cf, which are then upgraded as docs/guides/backup-and-upgrade.md says.
+// 0.3, which are then upgraded as docs/guides/backup-and-upgrade.md says.
 //
 //   node --conditions=milena-source test/clients/secured-cluster.ts [--long] [--upgrade]
 //

@@ -1,5 +1,5 @@
 // A bucket that the latest release has written: this checkout restores from it, and goes on with it after an upgrade.
-// With --third, the release is e62d87cf, whose snapshots have format 1.
+// With --third, the release is 0.3, whose snapshots have format 1.
 //
 //   node --conditions=milena-source test/release/bucket.ts [--third]
 

@@ -1,4 +1,4 @@
-// Load that uses what release 898b9a1e lacks, on queues from before an upgrade: de-duplication ids in a NORMAL queue,
+// Load that uses what release 0.2 lacks, on queues from before an upgrade: de-duplication ids in a NORMAL queue,
 // keys in a FIFO queue, and renewals and retry delays in both. Requests go to the upgraded nodes, while partitions and
 // coordinators may still be on the others. A feature may be refused until all are upgraded, but must not misbehave.
 
@@ -19,7 +19,7 @@ const DRAIN_LIMIT_MS = 300_000
 export interface JobCluster {
   /** The REST addresses of the upgraded nodes that are up. */
   readonly upgraded: () => string[]
-  /** A coordinator of release 898b9a1e does not store a retry delay, so the delay may end with its leader. */
+  /** A coordinator of release 0.2 does not store a retry delay, so the delay may end with its leader. */
   readonly mayForgetDelays: () => boolean
   readonly random: SeededRandom
 }

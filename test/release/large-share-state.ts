@@ -1,4 +1,4 @@
-// Release 898b9a1e and Apache Kafka serve the state of a queue group that has long locks, waiting retries, and more
+// Release 0.2 and Apache Kafka serve the state of a queue group that has long locks, waiting retries, and more
 // batches than one record of the default size holds. They ignore the locks and delays, and must lose nothing.
 //
 //   node --conditions=milena-source test/release/large-share-state.ts [coordinator] [release] [kafka]

@@ -1,7 +1,7 @@
 // Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
-// With --second, the nodes begin as release 898b9a1e, which lacks those features, and with --third as e62d87cf.
+// With --second, the nodes begin as release 0.2, which lacks those features, and with --third as 0.3.
 //
 //   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second | --third]
 

@@ -211,7 +211,7 @@ t.test("a stranger's failures do not lock out the users who share its address", 
   t.equal((await finish(await authorize('id-eve'), '10.2.0.1')).status, 201)
 })
 
-t.test('no login begins or ends while a node of the release 898b9a1e is registered', async (t) => {
+t.test('no login begins or ends while a node of release 0.2 is registered', async (t) => {
   const login = await authorize('id-eve')
   const features = [1, 2].map((id) =>
     nodes

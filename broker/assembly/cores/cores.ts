@@ -18,7 +18,7 @@ import type { Services } from '../../api/services.ts'
 import type { ControlPlane } from '../../controller/backends/control-plane.ts'
 import { exists } from '../../controller/backends/marker.ts'
 import { partitionsOf } from '../../controller/partition-change.ts'
-import { isEarlierMilena } from '../../metadata/features.ts'
+import { predates } from '../../metadata/features.ts'
 import { CoreReports } from '../../metrics/endpoints/core-reports.ts'
 import { SPOOL_FILE, Spool } from '../../security/audit/spool.ts'
 import { ConfigError } from '../options.ts'
@@ -102,7 +102,7 @@ export class Cores {
   get #objection(): string | null {
     const { channel, metadata } = this.#options.control
     if (channel.isKafka === true) return "Kafka's controllers would put several replicas of a partition on this node"
-    const earlier = [...metadata.image.brokers.values()].filter(isEarlierMilena).map(({ id }) => id)
+    const earlier = [...metadata.image.brokers.values()].flatMap((one) => (predates(one, 'severalCores') ? one.id : []))
     return earlier.length === 0 ? null : `it waits for the upgrade of these nodes: ${earlier.join(', ')}`
   }
 

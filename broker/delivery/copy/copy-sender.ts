@@ -1,4 +1,4 @@
-// Takes copies to their target's leader. Kafka and the release e62d87cf issue no tickets, so where one of them leads, a
+// Takes copies to their target's leader. Kafka and release 0.3 issue no tickets, so where one of them leads, a
 // copy is an ordinary produce, which a crash can repeat.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'

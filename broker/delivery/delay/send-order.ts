@@ -62,7 +62,7 @@ export class SendOrder {
     this.#isClosed = true
   }
 
-  /** A leader that runs Kafka or the release e62d87cf keeps no order. */
+  /** A leader that runs Kafka or release 0.3 keeps no order. */
   async #ask(topic: string, keyHashes: number[], wantsLease: boolean): Promise<WaitingKeysResult> {
     const { calls, metadata } = this.#parts
     const inlet = metadata.image.topics.byName(inletName(topic))

@@ -43,7 +43,7 @@ export type LockedRecord = Body<typeof lockedRecord>
 export type Acquired = Body<typeof acquired>
 export type Subscription = Body<typeof subscription>
 
-/** Release 898b9a1e does not send this field. It takes the `headers` of a record for all of them. */
+/** Release 0.2 does not send this field. It takes the `headers` of a record for all of them. */
 const caller = { readsEncodedHeaders: bool({ tag: 0 }) }
 
 const acquireRequest = {
@@ -91,7 +91,7 @@ const settleRequest = {
   /** If the first entry is invalid, no entry is applied. */
   needsValidFirst: bool(),
 }
-/** The call of release 898b9a1e, which lacks ChangeLocks. */
+/** The call of release 0.2, which lacks ChangeLocks. */
 export const SettleRecords = privateCall('SettleRecords', V0, settleRequest, { outcomes: array(int8()) })
 
 export const NOT_GIVEN = -1

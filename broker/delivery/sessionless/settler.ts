@@ -100,7 +100,7 @@ export class Settler {
     return (await Promise.all(sends)).flat()
   }
 
-  /** Release 898b9a1e would take a renewal for a success, and retry a delayed failure at once. It drops reasons. */
+  /** Release 0.2 would take a renewal for a success, and retry a delayed failure at once. It drops reasons. */
   async #sendToEarlierRelease(leaderId: number, request: ChangeRequest): Promise<number[]> {
     if (request.entries.some(({ renewalMs, delayMs }) => renewalMs !== NOT_GIVEN || delayMs > 0)) {
       return allUnavailable(request)

@@ -141,7 +141,7 @@ export class RetentionHolds {
     return INTERVAL_MS
   }
 
-  /** Kafka and the release e62d87cf cannot be asked. Of their groups, only the loaded ones hold records. */
+  /** Kafka and release 0.3 cannot be asked. Of their groups, only the loaded ones hold records. */
   async #ask(leaderId: number, indexes: number[]): Promise<Body<typeof WAITING>> {
     const { calls, metadata, nodeId: brokerId } = this.#parts
     const response = isKafka(metadata.image.brokers.get(leaderId))

@@ -1,5 +1,5 @@
 // Keeps `__share_group_state` able to hold the state of a large queue group in one record. Milena writes a snapshot in
-// parts. Kafka and release 898b9a1e write it whole, and refuse all further changes of a state whose snapshot exceeds
+// parts. Kafka and release 0.2 write it whole, and refuse all further changes of a state whose snapshot exceeds
 // max.message.bytes. Either may coordinate the group later, so the limit is raised whoever does so now.
 
 import type { Host } from '../../../host/host.ts'

@@ -12,7 +12,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { type ControllerChannel, NotCommitted } from '../../metadata/controller-channel.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
-import { makesUnnotedKeys } from '../../metadata/features.ts'
+import { awaitsUpgrade } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 
 /** Well below the time for which the first produce request of a topic waits for its key. */
@@ -39,7 +39,7 @@ export class KeyNotes {
   /** Whether new keys get notes. Apache Kafka's controllers store none. */
   get areKept(): boolean {
     const { controller, metadata } = this.#options
-    return controller.isKafka !== true && ![...metadata.image.brokers.values()].some(makesUnnotedKeys)
+    return controller.isKafka !== true && !awaitsUpgrade(metadata.image.brokers, 'dataKeyNotes')
   }
 
   /** Whether a topic without a note has no key. */

@@ -4,7 +4,7 @@
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
-import { takesCuts } from '../../metadata/features.ts'
+import { supports } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { COPIES, MANIFESTS, type TieringContext } from '../context.ts'
 import { MAX_HOLD_MS } from './broker-cut.ts'
@@ -43,7 +43,7 @@ export async function takeCut(
   const plan: CutPlan = { ...options, copied: copied.map(({ id }) => id), tiered: tiered.map(({ id }) => id) }
   const id = randomUuid(host.random)
   const running = [...metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
-  let brokerIds = running.filter(takesCuts).map((broker) => broker.id)
+  let brokerIds = running.filter((one) => supports(one, 'restorePoints')).map((broker) => broker.id)
   const askAll = async (ask: (brokerId: number) => Promise<{ isValid: boolean } | null>): Promise<void> => {
     const responses = await Promise.all(brokerIds.map(ask))
     brokerIds = brokerIds.filter((_, at) => responses[at]?.isValid)

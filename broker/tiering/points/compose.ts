@@ -10,7 +10,7 @@
 import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
-import { takesCuts } from '../../metadata/features.ts'
+import { supports } from '../../metadata/features.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
 import type { ClusterCut } from './cluster-cut.ts'
 import { mergedPositions, type Positions, settledPositions } from './positions.ts'
@@ -66,7 +66,7 @@ function partOf(cut: ClusterCut, { id, name: topic }: TopicImage, index: number,
   const failed = (problem: string | undefined): Part => ({ topic, index, key, isMissing: true, problem })
   const broker = cut.image.brokers.get(state.leader)
   if (broker === undefined) return failed('it has no leader')
-  if (!takesCuts(broker)) return failed(`broker ${broker.id} runs an earlier release, or has no bucket`)
+  if (!supports(broker, 'restorePoints')) return failed(`broker ${broker.id} runs an earlier release, or has no bucket`)
   const report = cut.reports.get(broker.id)?.partitions[key]
   if (report?.leaderEpoch !== state.leaderEpoch) return failed(`broker ${broker.id} has not responded for it`)
   const { saved, revisions, problem } = report
@@ -95,7 +95,7 @@ function complete({ reports }: ClusterCut, logs: readonly Part[]): Saved {
 function partial({ image, reports }: ClusterCut, logs: readonly Part[], known: Known): Saved {
   const { previous, tierOf } = known
   // While a broker of an earlier release is registered, records leave the disk as soon as they are uploaded.
-  const takesAllUploads = ![...image.brokers.values()].every(takesCuts)
+  const takesAllUploads = ![...image.brokers.values()].every((one) => supports(one, 'restorePoints'))
   const partitions: Record<string, SavedPartition> = {}
   let hasAllRecords = true
   // An inlet drops the records that have moved on, so its start is a position too.

@@ -32,7 +32,7 @@ interface PeekOptions extends FilterOptions {
   readonly partition?: number
 }
 
-/** A node of release 898b9a1e sends no retries. */
+/** A node of release 0.2 sends no retries. */
 type Locks = Omit<GroupLocks, 'retries'> & Partial<GroupLocks>
 
 const BLOCKERS: Readonly<Record<string, string>> = {

@@ -14,7 +14,7 @@
 // the tab that has begun a login can finish it.
 
 import { createHmac } from 'node:crypto'
-import { type IdentityProvider, isEarlierMilena, type Outcome } from '../../../broker/api/service-port.ts'
+import { awaitsUpgrade, type IdentityProvider, type Outcome } from '../../../broker/api/service-port.ts'
 import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import { isSameSecret } from '../../../client/connection/sasl/scram-keys.ts'
 import type { HttpRequest } from '../../../host/http.ts'
@@ -87,7 +87,7 @@ export class ProviderLogins {
   async #ready(): Promise<void> {
     await this.#identity.ready()
     // Such a node would accept the token, and let its user create passwords and access keys.
-    if ([...this.#identity.services.metadata.image.brokers.values()].some(isEarlierMilena)) {
+    if (awaitsUpgrade(this.#identity.services.metadata.image.brokers, 'singleSignOn')) {
       throw unavailable('Single sign-on is available once all nodes have been upgraded.')
     }
   }

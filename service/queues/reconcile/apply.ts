@@ -1,7 +1,7 @@
 // Brings the resources of one queue into line with its definition. Every step is idempotent, so after a crash or a
 // failure the whole is simply repeated. ACLs are created first and deleted last: no resource exists without them.
 
-import { isEarlierMilena, type ServicePort } from '../../../broker/api/service-port.ts'
+import { awaitsUpgrade, type ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue } from '../definition.ts'
 import { keepReferences } from '../references.ts'
@@ -58,7 +58,7 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
  * old ones and adds to `refusals`, so that it does not hold up every later change of the queue.
  */
 async function createResources({ services, admin, started }: ApplyContext, queue: Queue, refusals: AdminRefusal[]) {
-  const isUpgraded = ![...services.metadata.image.brokers.values()].some(isEarlierMilena)
+  const isUpgraded = !awaitsUpgrade(services.metadata.image.brokers, 'tieredQueues')
   const topics = wantedTopics(queue, isUpgraded && services.config.get('remote.log.storage.system.enable'))
   for (const topic of topics) {
     await admin.ensureTopic(topic).catch((error: unknown) => {

@@ -122,7 +122,7 @@ async function moveBatch(node: QueueNode, from: Subscription, to: Destination, r
   if (errorCode === ErrorCode.MESSAGE_TOO_LARGE) return false
   if (errorCode !== ErrorCode.UNSUPPORTED_VERSION)
     throw kafkaFailure('The messages cannot be moved', errorCode, errorMessage)
-  // A leader of the release e62d87cf needs two steps, and a crash between them repeats the records.
+  // A leader of release 0.3 needs two steps, and a crash between them repeats the records.
   const failure = await append(node, topic.name, index, copies)
   if (failure === null) await accept(node, from, records)
   if (failure !== null && failure.reason !== 'too-large') throw failure

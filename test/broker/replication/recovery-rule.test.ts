@@ -255,7 +255,7 @@ await t.test('two replicas of a compacted log that have lost different segments 
   for (const live of await settled(cluster)) t.strictSame(live, [...KEYS, 'd', 'e', 'f'])
 })
 
-await t.test('a log that release e62d87cf has listed as an unfinished copy is not elected', async (t) => {
+await t.test('a log that release 0.3 has listed as an unfinished copy is not elected', async (t) => {
   const cluster = await start({}, { [WAIT]: '1000' })
   for (const id of [3, 2]) await stop(cluster, id)
   new StoppedDisk(cluster.node(2)).write('/data/.milena-unfinished-copies', checkpointText(['t-0 9']))
@@ -266,7 +266,7 @@ await t.test('a log that release e62d87cf has listed as an unfinished copy is no
   t.notOk(cluster.node(2).host.disk.exists('/data/.milena-unfinished-copies'))
 })
 
-await t.test('a log that release e62d87cf has listed as a partial copy is replaced', async (t) => {
+await t.test('a log that release 0.3 has listed as a partial copy is replaced', async (t) => {
   const cluster = await start()
   await stop(cluster, 3)
   await put(cluster, 'c', 'later')

@@ -1,4 +1,4 @@
-// The release 898b9a1e in a cluster on etcd. It looks for tiered topics only at its start, and is a candidate for
+// Release 0.2 in a cluster on etcd. It looks for tiered topics only at its start, and is a candidate for
 // controller from before that check until it ends, also while it is not registered. As the controller it registers
 // every broker, itself included. It reads `head` in each poll, and again for the compare of each take-over.
 

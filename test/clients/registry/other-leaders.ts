@@ -1,4 +1,4 @@
-// Two nodes compete for ids while `_schemas` is led by Apache Kafka, by release 898b9a1e, and by one of them.
+// Two nodes compete for ids while `_schemas` is led by Apache Kafka, by release 0.2, and by one of them.
 //
 //   node --conditions=milena-source test/clients/registry/other-leaders.ts
 
@@ -14,7 +14,7 @@ import { freePorts } from '../brokers.ts'
 import { Report } from '../harness.ts'
 import { startKafka } from '../java/kafka.ts'
 
-const LEADERS = { 'Apache Kafka': 1, 'release 898b9a1e': 2, 'a node with a registry': 3 }
+const LEADERS = { 'Apache Kafka': 1, 'release 0.2': 2, 'a node with a registry': 3 }
 const COUNT = 40
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-registry-'))

@@ -55,7 +55,7 @@ await t.test('settings are stored, shown and changed one by one', async (t) => {
   }
 })
 
-await t.test('entries that the release 898b9a1e has written or changed mean what they meant there', async (t) => {
+await t.test('entries that release 0.2 has written or changed mean what they meant there', async (t) => {
   const { id, queue } = await cluster.createQueue({ queue_mode: 'KAFKA_HA', retention_seconds: 90 })
   await rewrite(id, (stored) => ({ ...stored, retentionHours: 5 }))
   t.has(await cluster.ok('GET', queue), { retention_seconds: 18_000 })
@@ -63,7 +63,7 @@ await t.test('entries that the release 898b9a1e has written or changed mean what
   t.has(await cluster.ok('GET', queue), { retention_hours: 5, ack_wait: 30, max_msg_size_byte: MIB / 2 })
 })
 
-await t.test('more than 100 attempts wait until no node of the release 898b9a1e is registered', async (t) => {
+await t.test('more than 100 attempts wait until no node of release 0.2 is registered', async (t) => {
   const { queue } = await cluster.createQueue(REDRIVE)
   const { features } = cluster.nodes.services(1).metadata.image.brokers.get(1)
   const own = features.find(({ name }) => name === 'milena.version')

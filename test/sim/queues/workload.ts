@@ -28,7 +28,7 @@ export interface QueueSetting {
   readonly dropChance: number
   /** Some nodes run an earlier release, which can write a dead letter twice. */
   readonly hasEarlierRelease?: boolean
-  /** Adds keys, de-duplication, retry delays and renewals, which the release 898b9a1e lacks. */
+  /** Adds keys, de-duplication, retry delays and renewals, which release 0.2 lacks. */
   readonly jobs?: JobSetting
 }
 

@@ -513,7 +513,7 @@ t.test('without the catalog and the notes, a topic that no node lists is not tak
   t.match([await produce(1, 'secret', 1), await produce(2, 'secret')], [UNKNOWN, UNKNOWN])
 })
 
-t.test('the notes are not trusted if the controller has refused them, as that of e62d87cf does', async (t) => {
+t.test('the notes are not trusted if the controller has refused them, as that of 0.3 does', async (t) => {
   const { add } = KeyNotes.prototype
   KeyNotes.prototype.add = async () => 'unsupported'
   const { nodes, produce } = await withoutCatalog().finally(() => Object.assign(KeyNotes.prototype, { add }))
@@ -521,7 +521,7 @@ t.test('the notes are not trusted if the controller has refused them, as that of
   t.match(await produce(1, 'secret', 1), UNKNOWN)
 })
 
-/** The notes are complete, and then node 2 registers as release e62d87cf does. */
+/** The notes are complete, and then node 2 registers as release 0.3 does. */
 async function downgrade(nodes: Nodes) {
   await nodes.simulation.complete(nodes.services(1).catalog.write([putEntry(catalogKind('thing'), 'a', 1, ABSENT)]))
   await nodes.simulation.run(1000)
@@ -535,7 +535,7 @@ async function restartSecond(nodes: Nodes) {
   await nodes.start(2, { ...WITH_KEY, ...ENCRYPTED })
 }
 
-t.test('after a broker of e62d87cf, the notes count only once they have been compared with the catalog', async (t) => {
+t.test('after a broker of 0.3, the notes count only once they have been compared with the catalog', async (t) => {
   const early = await withoutCatalog(downgrade)
   await early.nodes.start(1)
   t.match(await early.produce(1, 'secret', 1), UNKNOWN)

@@ -118,7 +118,7 @@ async function restored(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   assert.equal(await again.produce('newer', ['next']), 1)
 }
 
-/** The layout keeps release 898b9a1e out for as long as a topic is tiered, also in an etcd that is written back. */
+/** The layout keeps release 0.2 out for as long as a topic is tiered, also in an etcd that is written back. */
 async function tiered(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   const tiering = {
     'remote.log.storage.system.enable': 'true',
