@@ -1,7 +1,8 @@
 // Sends leaders' ISR proposals to the controller (AlterPartition), all that wait in one request and one request at a
 // time, and sends each again until it is decided. Source: AlterPartitionManager.
 
-import type { Host, Timer } from '../../host/host.ts'
+import type { Host } from '../../host/host.ts'
+import { Task } from '../../host/scheduling/task.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { IsrProposal } from './isr.ts'
@@ -46,12 +47,11 @@ export class IsrChanges {
   failedCount = 0
   readonly #options: IsrChangesOptions
   readonly #waiting = new Set<IsrProposer>()
-  #timer: Timer | null = null
-  #isSending = false
-  #isStopped = false
+  readonly #task: Task
 
   constructor(options: IsrChangesOptions) {
     this.#options = options
+    this.#task = new Task(options.host, () => this.#sendWaiting())
   }
 
   submit(proposer: IsrProposer): void {
@@ -62,41 +62,31 @@ export class IsrChanges {
 
   #enqueue(proposer: IsrProposer): void {
     this.#waiting.add(proposer)
-    this.#schedule(0)
+    this.#task.schedule(0)
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
   }
 
-  #schedule(delayMs: number): void {
-    if (this.#timer !== null || this.#isSending || this.#isStopped || this.#waiting.size === 0) return
-    this.#timer = this.#options.host.timers.after(delayMs, () => {
-      this.#timer = null
-      void this.#sendWaiting()
-    })
-  }
-
-  async #sendWaiting(): Promise<void> {
+  async #sendWaiting(): Promise<number | null> {
     const sent = new Map<IsrProposer, IsrProposal>()
     for (const proposer of this.#waiting) {
       if (sent.size === MAX_PER_REQUEST) break
       this.#waiting.delete(proposer)
       if (proposer.proposal !== null) sent.set(proposer, proposer.proposal)
     }
-    if (sent.size === 0) return
-    this.#isSending = true
+    if (sent.size === 0) return null
     const decisions = await this.#send(sent)
-    this.#isSending = false
-    if (this.#isStopped) return
+    if (this.#task.isStopped) return null
     let isAllDecided = true
     for (const [proposer, proposal] of sent) {
       if (this.#apply(proposer, proposal, decisions.get(`${proposer.topicId}-${proposer.index}`))) continue
       isAllDecided = false
       this.#waiting.add(proposer)
     }
-    this.#schedule(isAllDecided ? 0 : RETRY_MS)
+    if (this.#waiting.size === 0) return null
+    return isAllDecided ? 0 : RETRY_MS
   }
 
   /** The decisions by partition; none if the request failed. */

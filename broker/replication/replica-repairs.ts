@@ -12,9 +12,10 @@
 
 import type { PeerClient } from '../../client/connection/peer-client.ts'
 import { DiskError } from '../../host/disk.ts'
-import type { Host, Timer } from '../../host/host.ts'
+import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
+import { Task } from '../../host/scheduling/task.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { checkSegment } from '../../storage/cleaner/checked-cleaning.ts'
 import { CleaningAborted, Pace } from '../../storage/cleaner/pace.ts'
@@ -82,22 +83,21 @@ export class ReplicaRepairs {
   readonly #copies = new WeakMap<Damage, Copies>()
   readonly #warnings: LogRateLimiter
   readonly #backoff = new Backoff(RETRY)
-  #isRunning = false
-  #timer: Timer | null = null
+  readonly #task: Task
   #client: PeerClient | undefined
-  #isStopped = false
 
   constructor(options: ReplicaRepairsOptions) {
     this.#options = options
+    this.#task = new Task(options.host, () => this.#repairAll())
     this.#warnings = new LogRateLimiter(options.host.clock)
   }
 
   /** Does nothing unless the replica is damaged and has other replicas. */
   consider(partition: Partition): void {
-    if (this.#isStopped || this.#damaged.has(partition) || !this.#needsRepair(partition)) return
+    if (this.#task.isStopped || this.#damaged.has(partition) || !this.#needsRepair(partition)) return
     this.#damaged.add(partition)
     this.#backoff.reset()
-    if (!this.#isRunning) this.#schedule(0)
+    this.#task.reschedule(0)
   }
 
   /** The finding of the last attempt, which is made only by a tiered leader. Undefined before the first. */
@@ -121,19 +121,12 @@ export class ReplicaRepairs {
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
     this.#client?.close()
     this.#options.holds.stop()
   }
 
-  #schedule(delayMs: number): void {
-    this.#timer?.cancel()
-    this.#timer = this.#options.host.timers.after(delayMs, () => void this.#repairAll())
-  }
-
-  async #repairAll(): Promise<void> {
-    this.#isRunning = true
+  async #repairAll(): Promise<number | null> {
     let hasAdvanced = false
     for (const partition of this.#damaged) {
       for (const found of partition.log.damage) {
@@ -144,14 +137,13 @@ export class ReplicaRepairs {
       }
       if (!this.#needsRepair(partition)) this.#damaged.delete(partition)
     }
-    this.#isRunning = false
-    if (this.#damaged.size === 0 || this.#isStopped) return
+    if (this.#damaged.size === 0) return null
     if (hasAdvanced) this.#backoff.reset()
-    this.#schedule(hasAdvanced ? 0 : this.#backoff.next())
+    return hasAdvanced ? 0 : this.#backoff.next()
   }
 
   #needsRepair(partition: Partition): boolean {
-    if (this.#isStopped || partition.isClosed || partition.log.damage.length === 0) return false
+    if (this.#task.isStopped || partition.isClosed || partition.log.damage.length === 0) return false
     return (this.#stateOf(partition)?.replicas.length ?? 0) > 1
   }
 
@@ -159,7 +151,7 @@ export class ReplicaRepairs {
     const { host, placement, maxBytesPerSecond } = this.#options
     const log = placement.directoryHolding(shown)?.log(topic, index)
     if (!log) return null
-    return { log, pace: new Pace(host, maxBytesPerSecond, () => this.#isStopped || log.isEnding) }
+    return { log, pace: new Pace(host, maxBytesPerSecond, () => this.#task.isStopped || log.isEnding) }
   }
 
   /** Resolves to true if the damage's first offset can be read again. */
@@ -182,7 +174,7 @@ export class ReplicaRepairs {
       if (!(error instanceof DiskError || error instanceof CleaningAborted)) throw error
       if (error instanceof DiskError) repair.reasons.set(this.#options.nodeId, error.message)
     }
-    if (this.#isStopped || log.isEnding) return false
+    if (this.#task.isStopped || log.isEnding) return false
     const left = log.damage.find(({ damage }) => damage.offset === firstOffset)?.damage
     if (left === undefined) return true
     if (log.remote !== null && left.nextOffset === nextOffset) this.#copies.set(left, await this.#copiesAfter(repair))

@@ -3,12 +3,12 @@
 
 import type { Host, Timer } from '../host.ts'
 import { LogRateLimiter } from '../logging/log-rate-limiter.ts'
-import { Backoff, type BackoffLimits } from './backoff.ts'
+import { type BackoffLimits, backoffMs } from './backoff.ts'
 
 export type TaskHost = Pick<Host, 'clock' | 'timers'>
 
 /** Resolves to the milliseconds after which it has to run again, or to null if it has to run only after a `wake`. */
-export type Step = () => Promise<number | null>
+export type Step = () => Promise<number | null> | number | null
 
 export interface FailurePolicy {
   readonly retry: BackoffLimits
@@ -21,19 +21,21 @@ export interface FailurePolicy {
 export class Task {
   readonly #host: TaskHost
   readonly #step: Step
-  readonly #policy: FailurePolicy
-  readonly #backoff: Backoff
+  readonly #policy: FailurePolicy | undefined
   readonly #errors: LogRateLimiter
   #timer: Timer | null = null
+  /** The delay that `schedule` was given during the running step. */
+  #scheduledMs: number | null = null
+  #failureCount = 0
   #isWanted = false
   #isRunning = false
   #isStopped = false
 
-  constructor(host: TaskHost, step: Step, policy: FailurePolicy) {
+  /** Without a policy, an error of the step is a bug, which nothing catches. */
+  constructor(host: TaskHost, step: Step, policy?: FailurePolicy) {
     this.#host = host
     this.#step = step
     this.#policy = policy
-    this.#backoff = new Backoff(policy.retry)
     this.#errors = new LogRateLimiter(host.clock)
   }
 
@@ -47,23 +49,41 @@ export class Task {
     if (!this.#isRunning) void this.#run()
   }
 
+  /** Runs the step after the delay. A run that is scheduled already, or that a running step asks for, stands for it. */
+  schedule(delayMs: number): void {
+    if (this.#isRunning) this.#scheduledMs ??= delayMs
+    else if (!this.#isStopped) this.#timer ??= this.#host.timers.after(delayMs, () => this.wake())
+  }
+
+  /** As `schedule`, but replaces a run that is scheduled already. */
+  reschedule(delayMs: number): void {
+    this.#cancelTimer()
+    this.schedule(delayMs)
+  }
+
   /** A step that is running goes on to its end. */
   stop(): void {
     this.#isStopped = true
-    this.#timer?.cancel()
+    this.#cancelTimer()
   }
 
   /** Logs a failure. A step may call this for one that does not end it. */
   report(error: unknown): void {
-    if (!this.#isStopped && this.#errors.take()) this.#policy.log(error)
+    if (!this.#isStopped && this.#errors.take()) this.#policy?.log(error)
+  }
+
+  #cancelTimer(): void {
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#scheduledMs = null
   }
 
   async #run(): Promise<void> {
     this.#isRunning = true
     while (this.#isWanted && !this.#isStopped) {
       this.#isWanted = false
-      this.#timer?.cancel()
-      const delayMs = await this.#attempt()
+      this.#cancelTimer()
+      const delayMs = (await this.#attempt()) ?? this.#scheduledMs
       if (delayMs !== null && !this.#isStopped) this.#timer = this.#host.timers.after(delayMs, () => this.wake())
     }
     this.#isRunning = false
@@ -72,11 +92,13 @@ export class Task {
   async #attempt(): Promise<number | null> {
     try {
       const delayMs = await this.#step()
-      this.#backoff.reset()
+      this.#failureCount = 0
       return delayMs
     } catch (error) {
-      if (this.#backoff.delayMs >= (this.#policy.logFromMs ?? 0)) this.report(error)
-      return this.#backoff.next()
+      if (this.#policy === undefined) throw error
+      const delayMs = backoffMs(this.#policy.retry, this.#failureCount++)
+      if (delayMs >= (this.#policy.logFromMs ?? 0)) this.report(error)
+      return delayMs
     }
   }
 }

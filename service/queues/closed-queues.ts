@@ -8,6 +8,7 @@ import type { AclSource, ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable } from '../../broker/coordinator/catalog/entries.ts'
 import { isQueueTopic } from '../../broker/metadata/derived-topics.ts'
 import type { Timer } from '../../host/host.ts'
+import { Task } from '../../host/scheduling/task.ts'
 import { type Acl, EVERY_USER, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { PROJECTS, USERS, UserStore } from '../identity/user-store.ts'
@@ -36,14 +37,14 @@ export class ClosedQueues implements AclSource {
   #queues: Map<string, Queue> | null = null
   readonly #cache = new Map<string, readonly Acl[]>()
   #loadingTimer: Timer | null = null
-  /** null until a closed queue is used. */
-  #checkTimer: Timer | null = null
+  /** The checks begin when a closed queue is used. */
+  readonly #checks: Task
   #failedCheckCount = 0
-  #isStopped = false
 
   constructor(services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>) {
     const { host, catalog, metadata } = services
     this.#services = services
+    this.#checks = new Task(host, () => this.#check())
     this.#userStore = new UserStore(catalog)
     catalog.subscribe(QUEUES, () => {
       this.#queues = null
@@ -70,7 +71,7 @@ export class ClosedQueues implements AclSource {
     const key = keyOf(closing)
     const queue = this.#queuesByPattern().get(key)
     if (queue === undefined || this.#failedCheckCount >= MAX_FAILED_CHECKS) return null
-    if (this.#checkTimer === null) this.#checkLater()
+    this.#checks.schedule(CHECK_MS)
     const user = principal.startsWith(USER_PREFIX) && this.#userStore.userNamed(principal.slice(USER_PREFIX.length))
     if (!user) return []
     const cacheKey = `${key}/${user.key}`
@@ -85,9 +86,8 @@ export class ClosedQueues implements AclSource {
   }
 
   stop(): void {
-    this.#isStopped = true
+    this.#checks.stop()
     this.#loadingTimer?.cancel()
-    this.#checkTimer?.cancel()
   }
 
   #onChange(): void {
@@ -95,22 +95,18 @@ export class ClosedQueues implements AclSource {
     this.changeCount++
   }
 
-  #checkLater(): void {
-    if (!this.#isStopped) this.#checkTimer = this.#services.host.timers.after(CHECK_MS, () => void this.#check())
-  }
-
   /**
    * A failure counts only while the controller responds and names a leader of the catalog. Otherwise stored ACLs could
    * not be revoked either, and clients, which give up after a denial, must outlast such an outage.
    */
-  async #check(): Promise<void> {
+  async #check(): Promise<number> {
     const { host, catalog, metadata } = this.#services
     try {
       await catalog.sync(CHECK_MS)
       this.#failedCheckCount = 0
     } catch (error) {
       if (!(error instanceof CatalogUnavailable)) throw error
-      const hasController = !this.#isStopped && (await metadata.catchUp(CHECK_MS))
+      const hasController = !this.#checks.isStopped && (await metadata.catchUp(CHECK_MS))
       const hasLeader = (metadata.image.topics.partition(CATALOG_TOPIC, 0)?.leader ?? -1) >= 0
       if (hasController && hasLeader && ++this.#failedCheckCount === MAX_FAILED_CHECKS) {
         this.changeCount++
@@ -119,7 +115,7 @@ export class ClosedQueues implements AclSource {
         host.logger.warn(text, { problem: error.message })
       }
     }
-    this.#checkLater()
+    return CHECK_MS
   }
 
   #queuesByPattern(): ReadonlyMap<string, Queue> {

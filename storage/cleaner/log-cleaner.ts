@@ -12,7 +12,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
-import type { Timer } from '../../host/host.ts'
+import { Task } from '../../host/scheduling/task.ts'
 import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { Log } from '../log/log.ts'
@@ -49,9 +49,8 @@ export class LogCleaner {
   readonly #heldBack = new Set<Log>()
   /** The uncleanable logs that are damaged. */
   readonly #awaitingRepair = new Set<Log>()
-  #timer: Timer | null = null
-  #isStopped = false
-  #round: Promise<void> | null = null
+  readonly #task: Task
+  #round: Promise<number> | null = null
   /** Kafka's max-dirty-percent, as a fraction. */
   dirtiestRatio = 0
   /** Totals since the broker started. */
@@ -65,6 +64,10 @@ export class LogCleaner {
     this.#environment = environment
     this.#directories = directories
     this.#settings = settings
+    this.#task = new Task(environment.host, async () => {
+      this.#round = this.clean()
+      return (await this.#round) > 0 ? 0 : settings().backoffMs
+    })
   }
 
   get uncleanable(): ReadonlySet<Log> {
@@ -77,24 +80,13 @@ export class LogCleaner {
   }
 
   start(): void {
-    this.#schedule(this.#settings().backoffMs)
+    this.#task.schedule(this.#settings().backoffMs)
   }
 
   /** Once this resolves, the cleaner does no more I/O. */
   async stop(): Promise<void> {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
     await this.#round
-  }
-
-  #schedule(delayMs: number): void {
-    if (this.#isStopped) return
-    this.#timer = this.#environment.host.timers.after(delayMs, () => {
-      this.#round = this.clean().then((count) => {
-        this.#round = null
-        this.#schedule(count > 0 ? 0 : this.#settings().backoffMs)
-      })
-    })
   }
 
   /** Cleans the dirtiest log, if there is one. Returns how many logs were cleaned. */
@@ -115,7 +107,7 @@ export class LogCleaner {
     const pace = new Pace(
       host,
       () => Number.POSITIVE_INFINITY,
-      () => this.#isStopped,
+      () => this.#task.isStopped,
     )
     let best: { target: LogToClean; directory: CleanedDirectory } | null = null
     let bestRank = Number.NEGATIVE_INFINITY
@@ -155,7 +147,7 @@ export class LogCleaner {
     const { cutCount } = log
     const isAborted = (): boolean =>
       log.cutCount !== cutCount ||
-      this.#isStopped ||
+      this.#task.isStopped ||
       !log.isCleanable ||
       !isCompacted(log) ||
       directory.isClosed ||

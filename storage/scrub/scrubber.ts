@@ -9,7 +9,8 @@
 // slower than another. A node with little data rests twenty times as long as its pass took, and so checks more often.
 
 import { DiskError } from '../../host/disk.ts'
-import type { Host, Timer } from '../../host/host.ts'
+import type { Host } from '../../host/host.ts'
+import { Task } from '../../host/scheduling/task.ts'
 import { checkSegment } from '../cleaner/checked-cleaning.ts'
 import { CleaningAborted, Pace } from '../cleaner/pace.ts'
 import { partitionDirectoryName } from '../file-names.ts'
@@ -53,13 +54,14 @@ export class Scrubber {
   /** What a pass costs, in bytes, as of the last survey. */
   #passSize = 0
   #areEndsChecked = false
-  #timer: Timer | null = null
-  #isStopped = false
+  #rest = { wantedMs: START_DELAY_MS, passMs: 0, restedMs: 0 }
+  readonly #task: Task
 
   constructor(host: Host, directories: readonly ScrubbedDirectory[], settings: () => ScrubSettings) {
     this.#host = host
     this.#directories = directories
     this.#settings = settings
+    this.#task = new Task(host, () => this.#step())
   }
 
   /** No stored byte has gone unread for longer. 0 until the scrub has begun. */
@@ -79,35 +81,37 @@ export class Scrubber {
   }
 
   start(): void {
-    this.#rest(START_DELAY_MS, 0)
+    this.#task.wake()
   }
 
   /** A read in flight ends by itself: its segment is released by then. */
   stop(): void {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
   }
 
-  /** Waits in steps, so that a shorter period takes effect. */
-  #rest(wantedMs: number, passMs: number, restedMs = 0): void {
-    if (this.#isStopped) return
-    const restMs = Math.max(MIN_REST_MS, Math.min(wantedMs, this.#settings().periodMs / 2 - passMs))
-    const stepMs = Math.min(restMs - restedMs, START_DELAY_MS)
-    if (stepMs > 0) this.#timer = this.#host.timers.after(stepMs, () => this.#rest(wantedMs, passMs, restedMs + stepMs))
-    else void this.#run()
+  get #restLeftMs(): number {
+    const { wantedMs, passMs, restedMs } = this.#rest
+    return Math.max(MIN_REST_MS, Math.min(wantedMs, this.#settings().periodMs / 2 - passMs)) - restedMs
   }
 
-  async #run(): Promise<void> {
+  /** Rests in steps, so that a shorter period takes effect. */
+  async #step(): Promise<number> {
     const { clock } = this.#host
-    const startMs = clock.monotonic()
-    const isComplete = await this.pass()
-    const passMs = clock.monotonic() - startMs
-    this.#rest(isComplete ? Math.max(USUAL_MIN_REST_MS, REST_FACTOR * passMs) : START_DELAY_MS, passMs)
+    if (this.#restLeftMs <= 0) {
+      const startMs = clock.monotonic()
+      const isComplete = await this.pass()
+      const passMs = clock.monotonic() - startMs
+      const wantedMs = isComplete ? Math.max(USUAL_MIN_REST_MS, REST_FACTOR * passMs) : START_DELAY_MS
+      this.#rest = { wantedMs, passMs, restedMs: 0 }
+    }
+    const stepMs = Math.min(this.#restLeftMs, START_DELAY_MS)
+    this.#rest.restedMs += stepMs
+    return stepMs
   }
 
   /** Runs a pass, or the rest of an interrupted one. Resolves to false if the scrub is stopped or disabled. */
   async pass(): Promise<boolean> {
-    const isAborted = (): boolean => this.#isStopped || !this.#settings().isEnabled
+    const isAborted = (): boolean => this.#task.isStopped || !this.#settings().isEnabled
     const pace = new Pace(this.#host, () => this.#settings().maxBytesPerSecond, isAborted)
     try {
       pace.check()
@@ -220,7 +224,7 @@ export class Scrubber {
     const [directory] = this.#online
     this.#progress = progress
     const isDue = isAtEnd ? this.#passSize > 0 : clock.monotonic() - this.#savedMs >= SAVE_INTERVAL_MS
-    if (!isDue || directory === undefined || this.#isStopped) return
+    if (!isDue || directory === undefined || this.#task.isStopped) return
     this.#savedMs = clock.monotonic()
     await writeProgress(disk, directory.path, progress).catch((error: unknown) => this.#progressFailed(error))
   }

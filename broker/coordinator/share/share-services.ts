@@ -1,5 +1,6 @@
 // Wires the share coordinator to the other parts of the broker.
 
+import { Task } from '../../../host/scheduling/task.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
@@ -64,12 +65,12 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
     if (delta.deletedTopics.length > 0) coordinator.onTopicsDeleted(new Set(delta.deletedTopics.map(({ id }) => id)))
   })
   config.onSetBackConfirmed(() => coordinator.onSetBackConfirmed())
-  const prune = () => {
-    const pruning = host.timers.after(config.get('share.coordinator.state.topic.prune.interval.ms'), prune)
-    coordinator.onClose = () => pruning.cancel()
+  const pruning = new Task(host, () => {
     pruneStateLogs(dependencies, coordinator)
-  }
-  prune()
+    return config.get('share.coordinator.state.topic.prune.interval.ms')
+  })
+  coordinator.onClose = () => pruning.stop()
+  pruning.wake()
   const shareTopic: CoordinatorTopic = {
     name: SHARE_TOPIC,
     partitionOf: (key) => coordinator.partitionOf(key),

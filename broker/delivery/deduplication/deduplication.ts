@@ -6,7 +6,7 @@
 // This file holds the indexes of the partitions that this broker leads, and limits their size. A partition has none
 // until a message with an id is sent to it, and no other way into a log looks at ids.
 
-import type { Timer } from '../../../host/host.ts'
+import { Task } from '../../../host/scheduling/task.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { AppendUnique, failed, type Outcome, type Target, type UniqueMessage } from './calls.ts'
@@ -26,11 +26,11 @@ export class Deduplication {
   /** The ids at the last sweep and those admitted since, in all and by project. */
   #count = 0
   readonly #countByOwner = new Map<string, number>()
-  #timer: Timer | null = null
-  #isClosed = false
+  readonly #sweeps: Task
 
   constructor(parts: DeduplicationParts) {
     this.#parts = parts
+    this.#sweeps = new Task(parts.host, () => this.#sweep())
     this.sender = new UniqueSender(parts)
     serveInletSessions(parts)
     parts.calls.serve(AppendUnique, async ({ messages, ...target }) => ({
@@ -39,14 +39,13 @@ export class Deduplication {
   }
 
   close(): void {
-    this.#isClosed = true
-    this.#timer?.cancel()
+    this.#sweeps.stop()
     this.sender.close()
     for (const ids of this.#partitions.values()) ids.giveUp()
   }
 
   async #append(target: Target, messages: readonly UniqueMessage[]): Promise<Outcome[]> {
-    const partition = this.#isClosed ? null : ledPartition(this.#parts, target.topicId, target.index)
+    const partition = this.#sweeps.isStopped ? null : ledPartition(this.#parts, target.topicId, target.index)
     if (partition === null) return messages.map(() => failed(ErrorCode.NOT_LEADER_OR_FOLLOWER))
     let ids = this.#partitions.get(partition)
     if (!ids?.isValid || ids.target.windowMs !== target.windowMs || ids.target.secret !== target.secret) {
@@ -54,7 +53,7 @@ export class Deduplication {
       ids = new PartitionIds(this.#parts, partition, target)
       this.#partitions.set(partition, ids)
     }
-    this.#timer ??= this.#parts.host.timers.after(SWEEP_MS, () => this.#sweep())
+    this.#sweeps.schedule(SWEEP_MS)
     return await ids.append(messages, (count) => this.#admit(target.owner, count))
   }
 
@@ -75,7 +74,7 @@ export class Deduplication {
   }
 
   /** An empty index is kept, because it saves reading the log again. */
-  #sweep(): void {
+  #sweep(): number | null {
     this.#count = 0
     this.#countByOwner.clear()
     for (const [partition, ids] of this.#partitions) {
@@ -84,7 +83,7 @@ export class Deduplication {
         this.#charge(ids.target.owner, ids.index.count)
       } else this.#partitions.delete(partition)
     }
-    this.#timer = this.#partitions.size === 0 ? null : this.#parts.host.timers.after(SWEEP_MS, () => this.#sweep())
+    return this.#partitions.size === 0 ? null : SWEEP_MS
   }
 }
 

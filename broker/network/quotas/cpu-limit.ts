@@ -2,8 +2,9 @@
 // used more, it starts no request of a client. Replication, heartbeats and timers go on, so the broker stays in its
 // cluster.
 
-import type { Host, Timer } from '../../../host/host.ts'
+import type { Host } from '../../../host/host.ts'
 import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
+import { Task } from '../../../host/scheduling/task.ts'
 
 /** Clients are served for this long between two measurements. */
 const SLICE_MS = 100
@@ -20,7 +21,7 @@ export class CpuLimit {
   percent: number
   readonly #host: CpuHost
   readonly #bucket = new TokenBucket(BURST_SECONDS)
-  #timer: Timer
+  readonly #task: Task
   #chargedMs: number
   #pausedUntilMs = 0
 
@@ -28,7 +29,8 @@ export class CpuLimit {
     this.#host = host
     this.percent = percent
     this.#chargedMs = this.#usedMs()
-    this.#timer = host.timers.after(SLICE_MS, () => this.#measure())
+    this.#task = new Task(host, () => this.#measure())
+    this.#task.schedule(SLICE_MS)
   }
 
   /** How long a client's next request has to wait; 0 if it may start. */
@@ -37,15 +39,15 @@ export class CpuLimit {
   }
 
   stop(): void {
-    this.#timer.cancel()
+    this.#task.stop()
   }
 
   #usedMs(): number {
     return 1000 * (this.#host.usage?.().cpuSeconds ?? 0)
   }
 
-  #measure(): void {
-    const { clock, timers } = this.#host
+  #measure(): number {
+    const { clock } = this.#host
     const [nowMs, usedMs, msPerSecond] = [clock.monotonic(), this.#usedMs(), this.percent * 10]
     this.#bucket.take(usedMs - this.#chargedMs, msPerSecond, nowMs)
     this.#chargedMs = usedMs
@@ -53,6 +55,6 @@ export class CpuLimit {
     if (debtMs > MAX_DEBT_MS) this.#bucket.take(((MAX_DEBT_MS - debtMs) * msPerSecond) / 1000, msPerSecond, nowMs)
     const pauseMs = Math.min(debtMs, MAX_PAUSE_MS)
     this.#pausedUntilMs = nowMs + pauseMs
-    this.#timer = timers.after(pauseMs + SLICE_MS, () => this.#measure())
+    return pauseMs + SLICE_MS
   }
 }

@@ -3,7 +3,8 @@
 // Only a fresh unwrap by another replica counts, and not a key in its memory. So a master key that fails everywhere
 // moves no leadership, and the topics that are in use stay on the nodes that hold their keys.
 
-import type { Host, Timer } from '../../../host/host.ts'
+import type { Host } from '../../../host/host.ts'
+import { Task } from '../../../host/scheduling/task.ts'
 import { bool, uuid, versions } from '../../../protocol/schema.ts'
 import { isHealthy } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -28,12 +29,12 @@ export class KeyWatch {
   /** Why this node cannot get a key that another replica can; otherwise null. */
   problem: string | null = null
   readonly #options: KeyWatchOptions
-  #timer: Timer | null = null
-  #isWatching = false
-  #isStopped = false
+  readonly #task: Task
+  #watchedId: string | null = null
 
   constructor(options: KeyWatchOptions) {
     this.#options = options
+    this.#task = new Task(options.host, () => this.#check(this.#watchedId!))
     options.calls.serve(TryKey, async ({ topicId }) => ({
       isUnwrapped: this.#exists(topicId) && (await this.#tryKey(topicId)) === null,
     }))
@@ -41,28 +42,30 @@ export class KeyWatch {
 
   /** One topic is watched at a time. Requests for another repeat its failure. */
   onLoadFailed(topicId: string): void {
-    if (this.#isWatching) return
+    if (this.#watchedId !== null) return
     const successors = this.#successorsFor(topicId)
     if (successors.length === 0) return
-    this.#isWatching = true
+    this.#watchedId = topicId
     void this.#watch(topicId, successors)
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
   }
 
   async #watch(topicId: string, successors: readonly number[]): Promise<void> {
-    const { host, calls } = this.#options
+    const { calls } = this.#options
     const responses = await Promise.all(successors.map((id) => calls.toBroker(id, TryKey, { topicId }, TIMEOUT_MS)))
     // This node tries after the others, because an outage for all may have ended since its failure.
-    const check = async (isSuspected: boolean): Promise<void> => {
-      this.problem = isSuspected && this.#exists(topicId) ? await this.#tryKey(topicId) : null
-      this.#isWatching = this.problem !== null
-      if (this.#isWatching && !this.#isStopped) this.#timer = host.timers.after(INTERVAL_MS, () => void check(true))
-    }
-    await check(responses.some((response) => response?.isUnwrapped))
+    if (responses.some((response) => response?.isUnwrapped)) this.#task.wake()
+    else this.#watchedId = null
+  }
+
+  async #check(topicId: string): Promise<number | null> {
+    this.problem = this.#exists(topicId) ? await this.#tryKey(topicId) : null
+    if (this.problem !== null) return INTERVAL_MS
+    this.#watchedId = null
+    return null
   }
 
   #exists(topicId: string): boolean {

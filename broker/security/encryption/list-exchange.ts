@@ -2,7 +2,8 @@
 // is new or was down has no other way to learn of a topic without its config and its key. Each broker is asked until it
 // has responded once in its epoch, and only in a cluster where some broker has a master key.
 
-import type { Host, Timer } from '../../../host/host.ts'
+import type { Host } from '../../../host/host.ts'
+import { Task } from '../../../host/scheduling/task.ts'
 import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { array, bool, uuid, versions } from '../../../protocol/schema.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
@@ -46,25 +47,23 @@ export class ListExchange {
   readonly #options: ListExchangeOptions
   /** By broker id, the epoch in which the broker has responded. */
   readonly #responded = new Map<number, bigint>()
-  #retry: Timer | null = null
-  #isAsking = false
-  #isStopped = false
+  readonly #task: Task
 
   constructor(options: ListExchangeOptions) {
     const { metadata, catalog, calls, topicIds } = options
     this.#options = options
+    this.#task = new Task(options.host, () => this.#askAll())
     this.hasAsked = this.#peers().length === 0
     calls.serve(ListEncrypted, () => ({ topicIds: [...topicIds], hasLoadedCatalog: catalog.isLoaded }))
     metadata.subscribe((_image, { changedBrokers }) => {
-      if (changedBrokers.size > 0) void this.#askAll()
+      if (changedBrokers.size > 0) this.#task.reschedule(0)
     })
     // A broker that was alone at its registration is unfenced already.
-    void this.#askAll()
+    this.#task.wake()
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#retry?.cancel()
+    this.#task.stop()
   }
 
   /** Other brokers refuse this one until they know its registration, and it appends nothing before it is unfenced. */
@@ -73,26 +72,22 @@ export class ListExchange {
     return metadata.image.brokers.get(nodeId)?.fenced === false
   }
 
-  async #askAll(): Promise<void> {
-    if (this.#isAsking || this.#isStopped || !this.#isReady) return
-    if (this.hasAsked && this.#unasked().length === 0) return
-    this.#retry?.cancel()
-    this.#isAsking = true
+  async #askAll(): Promise<number | null> {
+    if (!this.#isReady || (this.hasAsked && this.#unasked().length === 0)) return null
     await Promise.all(this.#unasked().map((broker) => this.#ask(broker)))
-    this.#isAsking = false
-    if (this.#isStopped) return
-    const { host, nodeId, onAsked } = this.#options
+    if (this.#task.isStopped) return null
+    const { nodeId, onAsked } = this.#options
     const hasAll = this.#unasked().length === 0
     this.hasAsked ||= hasAll || [...this.#responded.keys()].some((id) => nodeOf(id) !== nodeOf(nodeId))
     onAsked()
-    const delayMs = this.hasAsked ? RETRY_MS : RETRY_WHILE_APPENDS_WAIT_MS
-    if (!hasAll) this.#retry = host.timers.after(delayMs, () => void this.#askAll())
+    if (hasAll) return null
+    return this.hasAsked ? RETRY_MS : RETRY_WHILE_APPENDS_WAIT_MS
   }
 
   async #ask({ id, epoch }: BrokerImage): Promise<void> {
     const { calls, onListed } = this.#options
     const response = await calls.attempt(id, ListEncrypted, {}, TIMEOUT_MS)
-    if (response === null || this.#isStopped) return
+    if (response === null || this.#task.isStopped) return
     this.#responded.set(id, epoch)
     if (response === UNKNOWN_CALL) return
     this.isComplete ||= response.hasLoadedCatalog

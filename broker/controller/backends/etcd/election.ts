@@ -6,9 +6,10 @@
 //      ▲                                                                            │
 //      └──────── lease lost, key or `head` changed, most brokers silent ◀───────────┘
 
-import type { Host, Timer } from '../../../../host/host.ts'
+import type { Host } from '../../../../host/host.ts'
 import type { Address } from '../../../../host/network.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
+import { Task } from '../../../../host/scheduling/task.ts'
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { BrokersImage } from '../../../metadata/image.ts'
 import { OutageLog } from '../../../metadata/outage-log.ts'
@@ -100,13 +101,11 @@ export class Election {
   /** How long the last controller took to replay the log. No lease is renewed meanwhile. */
   #replayMs = 0
   #steppedDownMs = Number.NEGATIVE_INFINITY
-  #timer: Timer | null = null
-  #isPolling = false
-  #isPollWanted = false
-  #isStopped = false
+  readonly #task: Task
 
   constructor(options: ElectionOptions) {
     this.#options = options
+    this.#task = new Task(options.host, () => this.#pollOnce())
     this.#inquiry = new ControllerInquiry(options.host.timers, (leader) => this.#followReported(leader))
     this.#complaints = new Complaints({ ...options, keys: options.store.keys })
     this.#outage = new OutageLog(options.host, {
@@ -130,22 +129,12 @@ export class Election {
 
   /** Polls at once, or right after the poll in flight, and regularly from then on. */
   poll(): void {
-    if (this.#isStopped) return
-    this.#isPollWanted = this.#isPolling
-    if (this.#isPolling) return
-    this.#isPolling = true
-    this.#timer?.cancel()
-    void this.#pollOnce().then((delayMs) => {
-      this.#isPolling = false
-      if (this.#isStopped) return
-      this.#timer = this.#options.host.timers.after(this.#isPollWanted ? 0 : delayMs, () => this.poll())
-    })
+    this.#task.wake()
   }
 
   /** Gives up the leadership, if any, for good. Idempotent. */
   async stop(): Promise<void> {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
     this.#inquiry.end()
     this.#watch(null)
     await this.#resign(this.#leadership, null)
@@ -160,12 +149,12 @@ export class Election {
       const before = applied()
       const state = await slowdown.timed(() => store.readState())
       this.#inquiry.end()
-      if (this.#isStopped) return 0
+      if (this.#task.isStopped) return 0
       if (accepts(state, before)) return await this.#act(state)
       await this.stop()
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
-      if (!this.#isStopped) this.#outage.failed(error.message)
+      if (!this.#task.isStopped) this.#outage.failed(error.message)
       // A holder whose lease ended during an outage of etcd is not suspected.
       if (error.reason === 'unavailable') this.#watch(null)
     }
@@ -268,7 +257,7 @@ export class Election {
     const leadership: Leadership = { claim: { ...claim, epoch: 0 }, lease, sinceMs, active: null }
     this.#leadership = leadership
     try {
-      if (this.#isStopped || !(await store.claim(leadership.claim, lease.id, leaderRevision))) return
+      if (this.#task.isStopped || !(await store.claim(leadership.claim, lease.id, leaderRevision))) return
       const quorum = await EtcdQuorum.takeOver({
         host,
         store,

@@ -2,6 +2,7 @@
 // etcd cannot change the length of a lease, so `resize` moves the key to a new one.
 
 import type { Host, Timer } from '../../../../host/host.ts'
+import { Task } from '../../../../host/scheduling/task.ts'
 import type { EtcdClient } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 
@@ -27,11 +28,10 @@ export class Lease {
   #current: Granted
   /** The lease to which the key is being moved. Both are renewed until it is known which one has the key. */
   #next: Granted | null = null
-  #renewal: Timer | null = null
+  readonly #renewal: Task
   #expiry: Timer | null = null
   #problem = 'etcd does not respond'
   #isResizing = false
-  #isReleased = false
 
   /** `onLost` may be called until the lease is released. @throws {EtcdError} */
   static async grant(host: Host, client: EtcdClient, ttlMs: number, onLost: (reason: string) => void): Promise<Lease> {
@@ -43,7 +43,9 @@ export class Lease {
     this.#client = client
     this.#current = granted
     this.#onLost = onLost
-    this.#onRenewed()
+    this.#renewal = new Task(host, () => this.#renew())
+    this.#restartExpiry()
+    this.#renewal.schedule(RENEW_MS)
   }
 
   get id(): string {
@@ -57,7 +59,7 @@ export class Lease {
     try {
       this.#next ??= await grant(this.#host, this.#client, ttlMs)
       const next = this.#next
-      if (this.#isReleased || !(await rebind(next.id)) || this.#isReleased) return
+      if (this.#renewal.isStopped || !(await rebind(next.id)) || this.#renewal.isStopped) return
       const previous = this.#current
       this.#current = next
       this.#next = null
@@ -75,8 +77,7 @@ export class Lease {
 
   /** Resolves when etcd has deleted the lease, or has taken too long. */
   async release(): Promise<void> {
-    this.#isReleased = true
-    this.#renewal?.cancel()
+    this.#renewal.stop()
     this.#expiry?.cancel()
     await Promise.all(this.#held.map((granted) => this.#revoke(granted)))
   }
@@ -108,24 +109,23 @@ export class Lease {
     })
   }
 
-  #onRenewed(): void {
-    this.#restartExpiry()
-    this.#renewal = this.#host.timers.after(RENEW_MS, () => void this.#renew())
-  }
-
-  async #renew(): Promise<void> {
+  async #renew(): Promise<number | null> {
     const held = this.#held
     try {
       const renew = ({ id, ttlMs }: Granted) => this.#client.keepAlive(id, ttlMs / (1000 * MIN_TTL_SECONDS))
       const areAlive = await Promise.all(held.map(renew))
-      if (this.#isReleased) return
+      if (this.#renewal.isStopped) return null
       const hasMoved = this.#held.some((granted) => !held.includes(granted))
-      if (areAlive.includes(true) || hasMoved) this.#onRenewed()
-      else this.#onLost('its lease has expired')
+      if (areAlive.includes(true) || hasMoved) {
+        this.#restartExpiry()
+        return RENEW_MS
+      }
+      this.#onLost('its lease has expired')
+      return null
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
       this.#problem = error.message
-      if (!this.#isReleased) this.#renewal = this.#host.timers.after(RETRY_MS, () => void this.#renew())
+      return RETRY_MS
     }
   }
 }
