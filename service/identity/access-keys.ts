@@ -45,8 +45,8 @@ export async function accessKeyOf(services: KeyServices, userName: string, descr
   const { id, key } = await newAccessKey(services, userId, description)
   await changeCatalog(services.catalog, () => {
     const user = users.user(userId)
-    if (user === undefined || find() !== undefined) return []
-    return [put(ACCESS_KEYS, id, key, ABSENT), put(USERS, userId, user.value, user.revision)]
+    if (user === undefined || find() !== undefined) return { changes: [] }
+    return { changes: [put(ACCESS_KEYS, id, key, ABSENT), put(USERS, userId, user.value, user.revision)] }
   })
   const found = find()
   return found === undefined ? null : { id: found.key, secret: await secretOf(services, found) }

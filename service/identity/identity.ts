@@ -78,7 +78,7 @@ export class Identity {
   /** Writes the changes that `plan` derives from a current view, and plans again after a conflicting write. */
   async change(plan: () => readonly Change[]): Promise<void> {
     await this.sync()
-    await changeCatalog(this.services.catalog, plan)
+    await changeCatalog(this.services.catalog, () => ({ changes: plan() }))
   }
 
   close(): void {

@@ -1,8 +1,9 @@
 // Reads and changes the definitions of instances at any node.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
-import { ABSENT, CatalogUnavailable, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
+import { ABSENT, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { Address } from '../../host/network.ts'
+import { changeCatalog } from '../catalog-changes.ts'
 import { projectDeleted, unavailable } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import {
@@ -21,7 +22,7 @@ import {
 import { unknownInstance } from './errors.ts'
 
 /** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
-const MAX_ATTEMPTS = 1000
+const CONFLICTS = { maxAttempts: 1000, problem: 'too many instances are being changed at once' }
 /** Every write of a definition rewrites this one entry, so that decisions on names, ports and quotas are serialized. */
 const LAST_WRITTEN = catalogKind<string>('instance-last-written')
 /** Ten times the default range, and about 20 KB. */
@@ -103,29 +104,28 @@ export class InstanceStore {
   async create(projectId: string, define: () => Instance): Promise<Instance> {
     const { catalog } = this.#services
     await catalog.sync()
-    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const plan = () => {
       const project = catalog.get(PROJECTS, projectId)
       if (project === undefined) throw projectDeleted()
       const instance = define()
       // Rewriting the project serializes this with its deletion.
       const ofProject = put(PROJECTS, projectId, project.value, project.revision)
-      if (await catalog.write([ofProject, ...this.#changes(instance, ABSENT)])) return instance
+      return { instance, changes: [ofProject, ...this.#changes(instance, ABSENT)] }
     }
-    throw new CatalogUnavailable('too many instances are being changed at once')
+    return (await changeCatalog(catalog, plan, CONFLICTS)).instance
   }
 
   /** `change` gets the current definition, and runs again after a conflict. null: no change. */
   async update(id: string, change: (current: Instance) => Instance | null): Promise<Instance> {
     const { catalog } = this.#services
     await catalog.sync()
-    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const plan = () => {
       const entry = catalog.get(INSTANCES, id)
       if (entry === undefined || entry.value.state === 'deleted') throw unknownInstance(id)
       const changed = change(readable(entry.value))
-      if (changed === null) return entry.value
-      if (await catalog.write(this.#changes(changed, entry.revision))) return changed
+      return { instance: changed ?? entry.value, changes: changed && this.#changes(changed, entry.revision) }
     }
-    throw new CatalogUnavailable('too many instances are being changed at once')
+    return (await changeCatalog(catalog, plan, CONFLICTS)).instance
   }
 
   /** Resolves to false if the definition, or its absence, has not passed `test` within the time limit. */

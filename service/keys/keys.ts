@@ -121,7 +121,7 @@ export class Keys {
 
   async #change(plan: () => readonly Change[]): Promise<void> {
     await this.#services.catalog.sync()
-    await changeCatalog(this.#services.catalog, plan)
+    await changeCatalog(this.#services.catalog, () => ({ changes: plan() }))
   }
 
   #entry(projectId: string, id: string): Entry<Key> {

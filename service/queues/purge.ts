@@ -3,8 +3,7 @@
 
 import { BROKER } from '../../broker/api/service-port.ts'
 import { inletName } from '../../broker/metadata/derived-topics.ts'
-import { Backoff } from '../../host/scheduling/backoff.ts'
-import { sleep } from '../../host/scheduling/sleep.ts'
+import { retry } from '../../host/scheduling/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
@@ -44,23 +43,16 @@ export async function purgeQueue(context: QueueContext, caller: ProjectCaller, q
 }
 
 async function empty(context: QueueContext, caller: ProjectCaller, name: string, deletion: Deletion): Promise<void> {
-  const { clock, timers } = context.services.host
-  const deadlineMs = clock.monotonic() + TIME_LIMIT_MS
-  const backoff = new Backoff(RETRY)
-  for (;;) {
-    try {
-      const ends = await offsetsAt(context, topicImage(context, name), END)
-      caller.confirm()
-      // An earlier purge may have failed before it was durable, so only a log that was never written is left out.
-      const codes = await Promise.all(ends.map((end, index) => (end > 0 ? deletion(name, index, end) : ErrorCode.NONE)))
-      const failed = codes.find((code) => code !== ErrorCode.NONE)
-      if (failed === undefined) return
-      throw kafkaFailure('The messages cannot be deleted', failed)
-    } catch (error) {
-      const isTransient = error instanceof CommonError && error.reason === 'unavailable'
-      if (!isTransient || clock.monotonic() >= deadlineMs) throw error
-    }
-    await sleep(timers, backoff.next())
+  const { host } = context.services
+  const deadlineMs = host.clock.monotonic() + TIME_LIMIT_MS
+  const isRetried = (error: unknown) => error instanceof CommonError && error.reason === 'unavailable'
+  await retry(host, { ...RETRY, deadlineMs, isRetried }, async (isRetry) => {
+    if (isRetry) caller.confirm()
+    const ends = await offsetsAt(context, topicImage(context, name), END)
     caller.confirm()
-  }
+    // An earlier purge may have failed before it was durable, so only a log that was never written is left out.
+    const codes = await Promise.all(ends.map((end, index) => (end > 0 ? deletion(name, index, end) : ErrorCode.NONE)))
+    const failed = codes.find((code) => code !== ErrorCode.NONE)
+    if (failed !== undefined) throw kafkaFailure('The messages cannot be deleted', failed)
+  })
 }

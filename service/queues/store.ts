@@ -1,9 +1,10 @@
 // Reads and changes the definitions of queues at any node, and waits until the reconciler has applied a change.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
-import { ABSENT, CatalogUnavailable, put } from '../../broker/coordinator/catalog/entries.ts'
+import { ABSENT, put } from '../../broker/coordinator/catalog/entries.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import type { ActiveCaller } from '../caller.ts'
+import { changeCatalog } from '../catalog-changes.ts'
 import { CommonError, projectDeleted } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
@@ -69,7 +70,7 @@ export class QueueStore {
   async #create(caller: ActiveCaller, queue: Queue, quota: number): Promise<void> {
     const { catalog } = this.#services
     const { id, projectId, name } = queue
-    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const plan = () => {
       caller.confirm()
       const project = catalog.get(PROJECTS, projectId)
       if (project === undefined) throw projectDeleted()
@@ -85,25 +86,25 @@ export class QueueStore {
         throw new CommonError('quota-exceeded', 'Too many deleted queues of the project still have Kafka consumers.')
       }
       // Rewriting the project serializes this with other creations, and with the deletion of the project.
-      const changes = [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)]
-      if (await catalog.write(changes)) return
+      return { changes: [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)] }
     }
-    throw new CatalogUnavailable('too many queues are being created at once')
+    const problem = 'too many queues are being created at once'
+    await changeCatalog(catalog, plan, { maxAttempts: MAX_ATTEMPTS, problem })
   }
 
   /** `change` gets the current definition with its next version, and runs again after a conflict. null: no change. */
   async update(caller: ActiveCaller, id: string, change: (next: Queue) => Queue | null): Promise<Queue> {
     const { catalog } = this.#services
     await catalog.sync()
-    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const plan = () => {
       caller.confirm()
       const entry = catalog.get(QUEUES, id)
       if (entry === undefined || entry.value.isDeleted) throw unknownQueue(id)
       const changed = change({ ...entry.value, version: entry.value.version + 1 })
-      if (changed === null) return entry.value
-      if (await catalog.write([put(QUEUES, id, changed, entry.revision)])) return changed
+      return { queue: changed ?? entry.value, changes: changed && [put(QUEUES, id, changed, entry.revision)] }
     }
-    throw new CatalogUnavailable('the queue is being changed by too many requests at once')
+    const problem = 'the queue is being changed by too many requests at once'
+    return (await changeCatalog(catalog, plan, { maxAttempts: MAX_ATTEMPTS, problem })).queue
   }
 
   /** Whether this node's metadata has the resources of that version. */

@@ -11,8 +11,8 @@
 // id or version, the change is undone before any client learns of it, and planned again.
 
 import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
-import { Backoff } from '../../host/scheduling/backoff.ts'
 import { FairQueue } from '../../host/scheduling/fair-queue.ts'
+import { retry } from '../../host/scheduling/retry.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { type StoredVersion, schemaRecord, type TopicRecord } from '../../schemas/topic-records.ts'
 import { CommonError, throttled, unavailable } from '../errors.ts'
@@ -224,15 +224,14 @@ export class RegistryStore {
   }
 
   /** Makes at least one attempt. */
-  async #retry<Result>(deadline: number, attempt: () => Promise<Result>): Promise<Result> {
-    for (const backoff = new Backoff(RETRY); ; await sleep(this.#services.host.timers, backoff.next())) {
-      if (this.#isClosed) throw unavailable('The node is stopping.')
-      try {
-        return await attempt()
-      } catch (error) {
-        if (!isUnavailable(error) || this.#nowMs() >= deadline) throw error
-      }
-    }
+  #retry<Result>(deadlineMs: number, attempt: () => Promise<Result>): Promise<Result> {
+    let stopping: Error | undefined
+    const isRetried = (error: unknown) => error !== stopping && isUnavailable(error)
+    return retry(this.#services.host, { ...RETRY, deadlineMs, isRetried }, () => {
+      if (!this.#isClosed) return attempt()
+      stopping = unavailable('The node is stopping.')
+      throw stopping
+    })
   }
 
   #nowMs(): number {

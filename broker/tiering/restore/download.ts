@@ -4,7 +4,7 @@
 import type { Host } from '../../../host/host.ts'
 import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
 import { every } from '../../../host/scheduling/every.ts'
-import { sleep } from '../../../host/scheduling/sleep.ts'
+import { retry } from '../../../host/scheduling/retry.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
@@ -24,7 +24,7 @@ const PARALLEL_LOGS = 4
 const PARALLEL_SEGMENTS = 8
 const PROGRESS_MS = 10_000
 /** A download of hours must outlast a store that fails for a moment. */
-const RETRY = { attempts: 10, delayMs: 3000 }
+const RETRY = { maxAttempts: 10, firstMs: 3000, maxMs: 3000 }
 
 export interface DownloadOptions {
   readonly host: Host
@@ -122,16 +122,10 @@ function endTransactions({ clock }: Host, { log }: LogFiller, { commits }: Saved
 
 function retrying({ host, store, signal }: DownloadOptions, onRead: (size: number) => void) {
   const get: ObjectStore['get'] = async (key, position, size) => {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const bytes = await store.get(key, position, size)
-        onRead(size)
-        return bytes
-      } catch (error) {
-        if (!(error instanceof StoreError && error.reason === 'failed') || attempt === RETRY.attempts) throw error
-        await sleep(host.timers, RETRY.delayMs, signal)
-      }
-    }
+    const isRetried = (error: unknown) => error instanceof StoreError && error.reason === 'failed'
+    const bytes = await retry(host, { ...RETRY, isRetried, signal }, () => store.get(key, position, size))
+    onRead(size)
+    return bytes
   }
   return { get }
 }

@@ -6,7 +6,7 @@ import { ClientError, checked } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Host } from '../../../host/host.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
-import { sleep } from '../../../host/scheduling/sleep.ts'
+import { retry } from '../../../host/scheduling/retry.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
@@ -27,7 +27,7 @@ import type { SavedGroup, SavedShare, Snapshot } from '../points/snapshot.ts'
 const MAX_COMMIT_SIZE = 256 * 1024
 /** The longest topic name, and the other fields of an offset's record. */
 const OFFSET_OVERHEAD = 320
-const RETRY = { attempts: 30, delayMs: 1000 }
+const RETRY = { maxAttempts: 30, firstMs: 1000, maxMs: 1000 }
 
 export interface PositionsOptions {
   readonly host: Host
@@ -125,13 +125,8 @@ function markedRecords(machine: GroupMachine, { id: groupId, offsets }: SavedGro
 }
 
 async function withRetries({ host, signal }: PositionsOptions, write: () => Promise<void>): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await write()
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error
-      if (attempt === RETRY.attempts) throw new RestoreError(`an offset cannot be written: ${error.message}`)
-      await sleep(host.timers, RETRY.delayMs, signal)
-    }
-  }
+  const isRetried = (error: unknown) => error instanceof ClientError
+  await retry(host, { ...RETRY, isRetried, signal }, write).catch((error: unknown) => {
+    throw isRetried(error) ? new RestoreError(`an offset cannot be written: ${error.message}`) : error
+  })
 }

@@ -2,7 +2,7 @@
 // somebody else keeps fresh. Source: HttpJwtRetriever.
 
 import type { Host } from '../../../host/host.ts'
-import { sleep } from '../../../host/scheduling/sleep.ts'
+import { retry } from '../../../host/scheduling/retry.ts'
 import { type SaslClient, SaslClientError } from '../sasl-login.ts'
 import { oauthBearerClient } from './client.ts'
 import { type Endpoint, EndpointError, type Form, jsonObject } from './endpoint.ts'
@@ -98,17 +98,14 @@ export class AccessTokens {
 
   /** A request is repeated only while there is no token that can still be used. */
   async #request(form: () => Promise<Form>): Promise<string> {
-    const { clock, timers } = this.#host
+    const { clock } = this.#host
     const untilMs = clock.monotonic() + this.#renewal.retryForMs
-    for (let delayMs = this.#renewal.firstRetryMs; ; delayMs *= 2) {
-      try {
-        return await this.#endpoint.read(await form())
-      } catch (error) {
-        const mayRetry = (this.#last?.expiresAtMs ?? 0) <= clock.now() && clock.monotonic() + delayMs < untilMs
-        if (!(error instanceof EndpointError && error.isTransient && mayRetry)) throw error
-      }
-      await sleep(timers, delayMs)
+    const isRetried = (error: unknown, delayMs: number) => {
+      const mayRetry = (this.#last?.expiresAtMs ?? 0) <= clock.now() && clock.monotonic() + delayMs < untilMs
+      return error instanceof EndpointError && error.isTransient && mayRetry
     }
+    const options = { firstMs: this.#renewal.firstRetryMs, maxMs: Infinity, isRetried }
+    return await retry(this.#host, options, async () => this.#endpoint.read(await form()))
   }
 
   #checked(token: unknown): string {

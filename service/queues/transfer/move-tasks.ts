@@ -1,8 +1,9 @@
 // Starts, lists and cancels move tasks. A task moves the messages that one group of a queue has yet to acknowledge,
 // either back to where they became dead letters or to another queue. The catalog's leader runs it (move-run.ts).
 
-import { ABSENT, CatalogUnavailable, catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
+import { ABSENT, catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
 import type { ProjectCaller } from '../../caller.ts'
+import { changeCatalog } from '../../catalog-changes.ts'
 import { invalid } from '../../errors.ts'
 import { newUuid } from '../../uuid.ts'
 import { type QueueContext, type QueueNode, topicImage } from '../context.ts'
@@ -16,7 +17,7 @@ import { extentOf } from '../offsets.ts'
 const MAX_KEPT_TASKS = 10
 /** In messages per second. */
 export const MAX_MOVE_RATE = 100_000
-const MAX_WRITE_ATTEMPTS = 100
+const CONFLICTS = { maxAttempts: 100, problem: "the queue's move tasks are being changed by too many requests at once" }
 
 export const MOVE_STATUSES = ['running', 'completed', 'cancelled', 'failed'] as const
 
@@ -116,10 +117,10 @@ export async function changeMoveTasks(
   change: (tasks: readonly MoveTask[]) => readonly MoveTask[],
 ): Promise<readonly MoveTask[]> {
   await catalog.sync()
-  for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
+  const plan = () => {
     const entry = catalog.get(MOVE_TASKS, sourceId)
     const tasks = change(entry?.value.tasks ?? [])
-    if (await catalog.write([put(MOVE_TASKS, sourceId, { tasks }, entry?.revision ?? ABSENT)])) return tasks
+    return { tasks, changes: [put(MOVE_TASKS, sourceId, { tasks }, entry?.revision ?? ABSENT)] }
   }
-  throw new CatalogUnavailable("the queue's move tasks are being changed by too many requests at once")
+  return (await changeCatalog(catalog, plan, CONFLICTS)).tasks
 }
