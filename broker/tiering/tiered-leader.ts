@@ -8,7 +8,7 @@
 // None of this is on the path of a produce or of a fetch from the disk. Leading needs the catalog, never the store.
 
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
-import { sleep } from '../../host/scheduling/sleep.ts'
+import { within } from '../../host/scheduling/sleep.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
@@ -174,7 +174,7 @@ export class TieredLeader {
     const claimed = this.#claim().catch((error: unknown) => {
       if (!(error instanceof CatalogUnavailable && isOptional())) throw error
     })
-    await Promise.race([claimed, sleep(host.timers, CLAIM_WAIT_MS)])
+    await within(host.timers, CLAIM_WAIT_MS, claimed, undefined)
     if (!isOptional()) await claimed
     if (task.isStopped) return null
     const alignment = alignmentOf(partition.log, this.manifest)

@@ -1,4 +1,4 @@
-// Waits that an AbortSignal can end.
+// Waits that a time limit or an AbortSignal can end.
 
 import type { Timers } from '../host.ts'
 
@@ -17,5 +17,13 @@ export function abortable<T>(work: Promise<T>, signal: AbortSignal | undefined):
     if (signal.aborted) abort()
     signal.addEventListener('abort', abort, { once: true })
     work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
+}
+
+/** Settles as `work` does, or resolves to `late` after the time limit. The work itself goes on. */
+export function within<T>(timers: Timers, limitMs: number, work: Promise<T>, late: T): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = timers.after(limitMs, () => resolve(late))
+    work.then(resolve, reject).finally(() => timer.cancel())
   })
 }

@@ -4,7 +4,7 @@ import type { IdentityProvider, ServicePort } from '../../broker/api/service-por
 import { CatalogUnavailable, type Change } from '../../broker/coordinator/catalog/entries.ts'
 import { DiskError } from '../../host/disk.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
-import { sleep } from '../../host/scheduling/sleep.ts'
+import { sleep, within } from '../../host/scheduling/sleep.ts'
 import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { changeCatalog } from '../catalog-changes.ts'
 import { unavailable } from '../errors.ts'
@@ -57,7 +57,7 @@ export class Identity {
   /** Resolves when credentials can be checked. Rejects with CommonError, CatalogUnavailable or KeyUnavailable. */
   async ready(): Promise<void> {
     const { clock, timers } = this.services.host
-    if (!this.#isSetUp) await Promise.race([this.#setupEnded, sleep(timers, SETUP_WAIT_MS)])
+    if (!this.#isSetUp) await within(timers, SETUP_WAIT_MS, this.#setupEnded, undefined)
     if (!this.#isSetUp) throw unavailable("The service is not set up yet; see the broker's log.")
     const ageMs = clock.monotonic() - this.#syncedAtMs
     if (ageMs > MAX_VIEW_AGE_MS) await this.sync()

@@ -3,6 +3,7 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { Address } from '../../host/network.ts'
+import { within } from '../../host/scheduling/sleep.ts'
 import { changeCatalog } from '../catalog-changes.ts'
 import { projectDeleted, unavailable } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
@@ -132,17 +133,11 @@ export class InstanceStore {
   when(id: string, test: (instance: Instance | undefined) => boolean, timeoutMs: number): Promise<boolean> {
     const { catalog, host } = this.#services
     if (test(this.get(id))) return Promise.resolve(true)
-    return new Promise((resolve) => {
-      const end = (hasPassed: boolean): void => {
-        timer.cancel()
-        unsubscribe()
-        resolve(hasPassed)
-      }
-      const timer = host.timers.after(timeoutMs, () => end(false))
-      const unsubscribe = catalog.subscribe(INSTANCES, () => {
-        if (test(this.get(id))) end(true)
-      })
+    const passed = Promise.withResolvers<boolean>()
+    const unsubscribe = catalog.subscribe(INSTANCES, () => {
+      if (test(this.get(id))) passed.resolve(true)
     })
+    return within(host.timers, timeoutMs, passed.promise, false).finally(unsubscribe)
   }
 
   #changes(instance: Instance, revision: number): Change[] {

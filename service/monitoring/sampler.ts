@@ -3,6 +3,7 @@
 
 import { LeaderTask } from '../../broker/api/service-port.ts'
 import { mapConcurrently } from '../../client/admin/batches.ts'
+import { within } from '../../host/scheduling/sleep.ts'
 import { INSTANCES, type Instance, isEnding } from '../instances/definition.ts'
 import type { QueueContext } from '../queues/context.ts'
 import { QUEUES, type Queue } from '../queues/definition.ts'
@@ -90,8 +91,6 @@ export class Sampler {
     if (this.#term === null || slot < this.#term.lastSlot) this.#term = this.#newTerm()
     const term = this.#term
     const measured: [Owner, Measurement][] = []
-    const late = Promise.withResolvers<void>()
-    const timer = timers.after(ROUND_LIMIT_MS, () => late.resolve())
     let isOver = false
     const record = (owner: Owner, measurement: Measurement) => void (isOver || measured.push([owner, measurement]))
     const measureQueues = async () => {
@@ -103,10 +102,9 @@ export class Sampler {
     }
     try {
       const work = Promise.all([measureQueues(), this.#measureInstances(term, slot, instances, record)])
-      await Promise.race([work, late.promise])
+      await within(timers, ROUND_LIMIT_MS, work, null)
     } finally {
       isOver = true
-      timer.cancel()
     }
 
     // All at once, so that no reader sees a sum that lacks a broker.

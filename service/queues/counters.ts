@@ -1,6 +1,7 @@
 // The counters of queues and groups, derived from offsets and the durable delivery state. They are the same at every
 // node and survive restarts. docs/reference/queues.md says when they are bounds.
 
+import { within } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { shareLag } from '../../protocol/share-record-state.ts'
 import type { ProjectCaller } from '../caller.ts'
@@ -118,14 +119,10 @@ function shareLags({ services }: QueueContext, groupId: string, { topic, starts,
 }
 
 async function ifAvailable<Counters>({ services }: QueueContext, count: () => Promise<Counters>) {
-  const { promise: late, resolve } = Promise.withResolvers<null>()
-  const timer = services.host.timers.after(TIME_LIMIT_MS, () => resolve(null))
   try {
-    return await Promise.race([count(), late])
+    return await within(services.host.timers, TIME_LIMIT_MS, count(), null)
   } catch (error) {
     if (error instanceof ServiceError) return null
     throw error
-  } finally {
-    timer.cancel()
   }
 }

@@ -4,6 +4,7 @@
 // Stamps are never read from tiered storage, because a send must not wait for the store. milena.retention.min.ms keeps
 // the records of the window on disk.
 
+import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
 import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
@@ -41,10 +42,7 @@ export function append({ queueStorage }: DeduplicationParts, partition: Partitio
 
 /** Resolves to the error code of `work`, or to REQUEST_TIMED_OUT. The work goes on. */
 export function inTime({ host }: DeduplicationParts, work: Promise<number>): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const timer = host.timers.after(WAIT_MS, () => resolve(ErrorCode.REQUEST_TIMED_OUT))
-    work.then(resolve, reject).finally(() => timer.cancel())
-  })
+  return within(host.timers, WAIT_MS, work, ErrorCode.REQUEST_TIMED_OUT)
 }
 
 export function whenCommitted(parts: DeduplicationParts, partition: Partition, end: number): Promise<number> {

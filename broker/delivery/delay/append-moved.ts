@@ -1,6 +1,7 @@
 // The target's side of a move. The records were validated when they were produced, so they are not validated again: a
 // config that has changed since must not hold them back.
 
+import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchBaseSequence, batchProducerId, viewOf } from '../../../protocol/records/batch.ts'
 import { lastSequence } from '../../../storage/producers/producer-entry.ts'
@@ -23,13 +24,6 @@ export async function appendMoved({ host }: DelayParts, partition: Partition | u
     const { errorCode } = partition.appendAsLeader(new Uint8Array(batch), 'coordinator')
     if (errorCode !== ErrorCode.NONE) return errorCode
   }
-  return await new Promise<number>((resolve) => {
-    const timer = host.timers.after(COMMIT_TIMEOUT_MS, () => resolve(ErrorCode.REQUEST_TIMED_OUT))
-    partition.whenCommitted(partition.log.logEndOffset, {
-      onOffset: (errorCode) => {
-        timer.cancel()
-        resolve(errorCode)
-      },
-    })
-  })
+  const committed = new Promise<number>((onOffset) => partition.whenCommitted(partition.log.logEndOffset, { onOffset }))
+  return await within(host.timers, COMMIT_TIMEOUT_MS, committed, ErrorCode.REQUEST_TIMED_OUT)
 }

@@ -1,5 +1,6 @@
 // Moves locked records to another topic at their leader, which makes that one step (share/outbox.ts).
 
+import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
 import type { MoveRequest } from './calls.ts'
@@ -20,8 +21,7 @@ export async function move({ host, partitions }: LeaderContext, request: MoveReq
     const nowMs = host.clock.monotonic()
     return locks.every(({ memberId, offset }) => records.isHeldBy(memberId, offset, nowMs))
   }
-  const late = Promise.withResolvers<CopyResult>()
-  const timer = host.timers.after(MOVE_WAIT_MS, () => late.resolve(copyResult(ErrorCode.REQUEST_TIMED_OUT)))
+  const late = copyResult(ErrorCode.REQUEST_TIMED_OUT)
   const offsets = locks.map(({ offset }) => offset)
-  return await Promise.race([outbox.move(offsets, isHeld, copy), late.promise]).finally(() => timer.cancel())
+  return await within(host.timers, MOVE_WAIT_MS, outbox.move(offsets, isHeld, copy), late)
 }

@@ -7,6 +7,7 @@
 // consumer pays for no extra write.
 
 import type { Timers } from '../../../host/host.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
@@ -40,10 +41,7 @@ export async function saveDeliveries(
     return errorCode
   }
   if (!isCautious && delivered.every(({ deliveryCount }) => deliveryCount === 1)) return ErrorCode.NONE
-  const { promise: isLate, resolve } = Promise.withResolvers<void>()
-  const timer = timers.after(MAX_WAIT_MS, resolve)
-  await Promise.race([share.trySaving(offsets), isLate])
-  timer.cancel()
+  await within(timers, MAX_WAIT_MS, share.trySaving(offsets), undefined)
   return share.errorCode
 }
 

@@ -5,7 +5,7 @@ import { batchesOf } from '../../../client/admin/batches.ts'
 import { ClientError } from '../../../client/errors.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
-import { sleep } from '../../../host/scheduling/sleep.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { Task } from '../../../host/scheduling/task.ts'
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { MirrorError, type MirrorFinding, type MirrorStatus } from '../../../protocol/mirrors.ts'
@@ -88,7 +88,7 @@ export class Supervisor {
   }
 
   async status(): Promise<MirrorStatus> {
-    await Promise.race([this.#readRanges(), sleep(this.#context.host.timers, SOURCE_WAIT_MS)])
+    await within(this.#context.host.timers, SOURCE_WAIT_MS, this.#readRanges(), undefined)
     const reportOf = await readReports(this.#context, this.source.definition.name)
     const findings = [...this.#failures.values(), ...[...this.#findings.values()].flat(), ...this.#groups.findings]
     const { definition } = this.source

@@ -5,6 +5,7 @@
 // nothing until key maintenance has noted all keys and recorded that. From then on no key is made before its note.
 
 import type { Host } from '../../../host/host.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { NOTE_DATA_KEY } from '../../../protocol/controller-notes.ts'
@@ -64,15 +65,11 @@ export class KeyNotes {
     if (this.has(topic.name)) return 'noted'
     if (!this.areKept || this.#refusedWith === metadata.image.brokers) return 'unsupported'
     // The channel's own timeout does not apply to a controller in this process.
-    const late = Promise.withResolvers<Outcome>()
-    const timer = host.timers.after(TIMEOUT_MS, () => late.resolve('failed'))
     try {
-      return await Promise.race([this.#send(topic), late.promise])
+      return await within(host.timers, TIMEOUT_MS, this.#send(topic), 'failed')
     } catch (error) {
       if (error instanceof NotCommitted) return 'failed'
       throw error
-    } finally {
-      timer.cancel()
     }
   }
 

@@ -2,6 +2,7 @@
 // exist only in memory. After a rotation the previous version keeps sealing until the new one is unwrapped.
 
 import type { Host } from '../../../host/host.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { CatalogUnavailable } from '../../coordinator/catalog/entries.ts'
@@ -111,11 +112,5 @@ export class KeyRing implements DataKeys {
 
 /** `work` must not reject. */
 export function settledOrLate({ timers }: Pick<Host, 'timers'>, work: Promise<void>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = timers.after(MAX_KEY_WAIT_MS, resolve)
-    void work.then(() => {
-      timer.cancel()
-      resolve()
-    })
-  })
+  return within(timers, MAX_KEY_WAIT_MS, work, undefined)
 }

@@ -2,7 +2,7 @@
 // out, and the others go on.
 
 import { randomUuid } from '../../../host/random/random-uuid.ts'
-import { sleep } from '../../../host/scheduling/sleep.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { supports } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -58,7 +58,7 @@ export async function takeCut(
   const known = { timeMs, image, scope: scopeOf(context), state: stateOf(image, catalog, plan.isSealed), minRevisions }
   const reports = new Map<number, CutReport>()
   const reading = Promise.all(brokerIds.map((from) => readReport(context, from, id)))
-  while ((await Promise.race([reading, sleep(host.timers, POLL_MS)])) === undefined) await keepAlive()
+  while ((await within(host.timers, POLL_MS, reading, undefined)) === undefined) await keepAlive()
   for (const [at, report] of (await reading).entries()) if (report !== null) reports.set(brokerIds[at]!, report)
   // The image must show every election that came before the cut. Without a controller, the brokers vouch for that.
   const agreeing = [...reports.values()].filter(({ metadataOffset }) => metadataOffset <= image.offset)

@@ -3,6 +3,7 @@
 
 import type { Host, Timer } from '../../../../host/host.ts'
 import { every } from '../../../../host/scheduling/every.ts'
+import { within } from '../../../../host/scheduling/sleep.ts'
 import { isFurtherCore, nodeOf } from '../../../../protocol/broker-ids.ts'
 import { float64, versions } from '../../../../protocol/schema.ts'
 import { isMilena } from '../../../metadata/features.ts'
@@ -176,10 +177,7 @@ export class ClockWatch {
     const running = this.#peers().flatMap(({ id, fenced }) => (fenced ? [] : id))
     const readings: Reading[] = []
     const calls = spread(running, nodeId).map((id) => this.#read(id, readings))
-    const late = Promise.withResolvers<void>()
-    const limit = host.timers.after(MAX_ROUND_TRIP_MS, late.resolve)
-    await Promise.race([Promise.all(calls), late.promise])
-    limit.cancel()
+    await within(host.timers, MAX_ROUND_TRIP_MS, Promise.all(calls), [])
     return readings
   }
 

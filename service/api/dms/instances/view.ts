@@ -5,6 +5,7 @@ import { describeLogDirs } from '../../../../client/admin/log-dirs.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { Address } from '../../../../host/network.ts'
 import { formatAddress } from '../../../../host/network.ts'
+import { within } from '../../../../host/scheduling/sleep.ts'
 import { ServiceError } from '../../../errors.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Instance } from '../../../instances/definition.ts'
@@ -142,7 +143,5 @@ async function usedStorageSize({ services, clients }: InstanceContext, instance:
       throw error
     }
   }
-  const timeout = Promise.withResolvers<null>()
-  const timer = services.host.timers.after(USAGE_TIMEOUT_MS, () => timeout.resolve(null))
-  return await Promise.race([measure(), timeout.promise]).finally(() => timer.cancel())
+  return await within(services.host.timers, USAGE_TIMEOUT_MS, measure(), null)
 }
