@@ -37,3 +37,33 @@ t.test('a step that fails is retried with a backoff and logged once it lasts, un
   await simulation.run(12_000)
   t.strictSame({ attempts, logged }, { attempts: [0, 1, 3, 7, 11], logged: [3] })
 })
+
+t.test('schedule keeps a run that is scheduled already, and reschedule replaces it', async (t) => {
+  const simulation = simulate(seed)
+  const seconds = []
+  const task = new Task(simulation.node('a').host, () => {
+    seconds.push(Math.round(simulation.nowMs / 1000))
+    return null
+  })
+  for (const method of ['schedule', 'reschedule']) {
+    task.schedule(3000)
+    task[method](1000)
+    await simulation.run(10_000)
+  }
+  task.stop()
+  task.schedule(0)
+  await simulation.run(10_000)
+  t.strictSame(seconds, [3, 11])
+})
+
+t.test('a run that is scheduled during a step takes place once, unless the step asks for its own', async (t) => {
+  const simulation = simulate(seed)
+  const seconds = []
+  const task = new Task(simulation.node('a').host, () => {
+    if (seconds.push(Math.round(simulation.nowMs / 1000)) <= 2) task.schedule(1000)
+    return seconds.length === 2 ? 5000 : null
+  })
+  task.wake()
+  await simulation.run(20_000)
+  t.strictSame(seconds, [0, 1, 6])
+})
