@@ -2,9 +2,10 @@
 // lacks. Fetch cannot do that: it reads a follower only up to its high watermark.
 
 import { DiskError } from '../../host/disk.ts'
-import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { bytes, float64, int16, int32, versions } from '../../protocol/schema.ts'
+import type { ReadDone } from '../../storage/log/log-reader.ts'
+import { readOnce } from '../../storage/log/read-once.ts'
 import { BEFORE_EPOCHS, DescribeLogEnds, LOG_POSITION, type LogEnd } from '../network/peers/log-ends.ts'
 import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 import type { Partition, ReadableLog } from './partition.ts'
@@ -102,10 +103,6 @@ async function readFrom(log: ReadableLog | undefined, asked: Position): Promise<
     return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
   }
   if (asked.endOffset < log.logStartOffset) return blank
-  return await new Promise((resolve) => {
-    log.readStored(asked.endOffset, MAX_READ_SIZE, log.writtenEndOffset, true, (errorCode, slices) => {
-      resolve({ ...blank, errorCode, batches: Buffer.concat(slices) })
-      releaseAll(slices)
-    })
-  })
+  const start = (done: ReadDone) => log.readStored(asked.endOffset, MAX_READ_SIZE, log.writtenEndOffset, true, done)
+  return await readOnce(start, (errorCode, slices) => ({ ...blank, errorCode, batches: Buffer.concat(slices) }))
 }

@@ -4,7 +4,6 @@
 // therefore compared with every earlier write, and nothing has to be undone when an append is lost.
 
 import type { Host } from '../../../host/host.ts'
-import { releaseAll } from '../../../host/memory/slab.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -12,7 +11,8 @@ import { batchSize, producedBatchFault, viewOf } from '../../../protocol/records
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
 import type { Infer } from '../../../protocol/schema.ts'
-import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
+import { readOnce } from '../../../storage/log/read-once.ts'
 import type { Leader } from '../../replication/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { ReadCatalog, WriteCatalog } from './calls.ts'
@@ -72,13 +72,10 @@ export class CatalogLeader {
     const currentOffset = BigInt(Math.max(committedOffset, partition.leader!.isr.epochStartOffset))
     const start = Math.max(from, log.logStartOffset)
     if (start >= committedOffset) return { ...failure(ErrorCode.NONE), nextOffset: BigInt(start), currentOffset }
-    return await new Promise((resolve) => {
-      log.read(start, READ_SIZE, committedOffset, true, (errorCode, slices, _size, nextOffset) => {
-        const batches = Buffer.concat(slices)
-        releaseAll(slices)
-        if (nextOffset === STALE_READ) resolve(failure(ErrorCode.NOT_LEADER_OR_FOLLOWER))
-        else resolve({ errorCode, batches, nextOffset: BigInt(nextOffset), currentOffset })
-      })
+    const read = (done: ReadDone) => log.read(start, READ_SIZE, committedOffset, true, done)
+    return await readOnce(read, (errorCode, slices, _size, nextOffset) => {
+      if (nextOffset === STALE_READ) return failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      return { errorCode, batches: Buffer.concat(slices), nextOffset: BigInt(nextOffset), currentOffset }
     })
   }
 

@@ -5,12 +5,12 @@
 // The last copied record usually decides. If compaction has removed it, ever longer stretches before it are read.
 
 import { responseError } from '../../../client/errors.ts'
-import { releaseAll } from '../../../host/memory/slab.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchRecordCount, viewOf } from '../../../protocol/records/batch.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { copyHeaders, walkRecords } from '../../../protocol/records/record.ts'
-import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
+import { readOnce } from '../../../storage/log/read-once.ts'
 import type { ReadableLog } from '../../replication/partition.ts'
 import type { SourceBatch } from './batches.ts'
 
@@ -94,12 +94,10 @@ function digestsOf(bytes: Uint8Array, position: number, fromOffset: number, toOf
 }
 
 function readBatchAt(log: ReadableLog, offset: number): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => {
-    log.read(offset, 1, log.writtenEndOffset, true, (errorCode, slices, _size, nextOffset) => {
-      const outcome = nextOffset === STALE_READ ? ErrorCode.OFFSET_NOT_AVAILABLE : errorCode
-      if (outcome === ErrorCode.NONE) resolve(Buffer.concat(slices))
-      else reject(responseError({ errorCode: outcome }, `offset ${offset} of the copy`))
-      releaseAll(slices)
-    })
+  const read = (done: ReadDone) => log.read(offset, 1, log.writtenEndOffset, true, done)
+  return readOnce(read, (errorCode, slices, _size, nextOffset) => {
+    const outcome = nextOffset === STALE_READ ? ErrorCode.OFFSET_NOT_AVAILABLE : errorCode
+    if (outcome !== ErrorCode.NONE) throw responseError({ errorCode: outcome }, `offset ${offset} of the copy`)
+    return Buffer.concat(slices)
   })
 }

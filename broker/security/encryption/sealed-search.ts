@@ -1,11 +1,12 @@
 // Finds out whether a topic for which the catalog has no key holds sealed batches, and so has lost its key. A new key
 // would take the lost one's version, and no restore of the catalog could then make both old and new records readable.
 
-import { releaseAll } from '../../../host/memory/slab.ts'
 import { batchBaseOffset, isControl, viewOf } from '../../../protocol/records/batch.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
 import { bool, uuid, versions } from '../../../protocol/schema.ts'
 import type { Log } from '../../../storage/log/log.ts'
+import type { ReadDone } from '../../../storage/log/log-reader.ts'
+import { readOnce } from '../../../storage/log/read-once.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
@@ -64,13 +65,9 @@ async function endsSealed(log: StoredLog): Promise<boolean> {
 
 /** null if the offset cannot be read. */
 function batchAt(log: StoredLog, offset: number) {
-  return new Promise<{ baseOffset: number; isMarker: boolean; isSealed: boolean } | null>((resolve) => {
-    log.readStored(offset, 1, log.logEndOffset, true, (_errorCode, slices, size) => {
-      const view = size === 0 ? null : viewOf(slices[0]!)
-      resolve(
-        view && { baseOffset: batchBaseOffset(view, 0), isMarker: isControl(view, 0), isSealed: isSealed(view, 0) },
-      )
-      releaseAll(slices)
-    })
+  const read = (done: ReadDone) => log.readStored(offset, 1, log.logEndOffset, true, done)
+  return readOnce(read, (_errorCode, slices, size) => {
+    const view = size === 0 ? null : viewOf(slices[0]!)
+    return view && { baseOffset: batchBaseOffset(view, 0), isMarker: isControl(view, 0), isSealed: isSealed(view, 0) }
   })
 }
