@@ -7,6 +7,7 @@ import { cleanerSettings } from '../config/cleaner-settings.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { readSavedTime } from '../network/peers/clock/saved-time.ts'
 import { rememberDirs } from '../replication/log-dirs/known-dirs.ts'
 import { openLogDirs } from '../replication/log-dirs/open-log-dirs.ts'
@@ -86,18 +87,19 @@ export async function expireSetAside(
   { environment, directories }: LogStorage,
   { metadata, hasMetadataCopy }: ControlPlane,
 ): Promise<void> {
+  const isHeld = (): boolean => unconfirmedRestore(metadata.image.configs) !== null
   const applyRetention = (): void => {
-    environment.options.setAsideRetentionMs = config.get('milena.set.aside.retention.ms')
+    environment.options.setAsideRetentionMs = isHeld() ? -1 : config.get('milena.set.aside.retention.ms')
   }
   applyRetention()
   metadata.subscribe((_image, { deletedTopics }) => {
     applyRetention()
-    if (deletedTopics.length === 0) return
+    if (deletedTopics.length === 0 || isHeld()) return
     const deleted = new Set(deletedTopics.map(({ id }) => id))
     for (const { setAside } of directories) setAside.removeTopics((topicId) => deleted.has(topicId))
   })
   const hasTopic = (topicId: string): boolean => metadata.image.topics.byId(topicId) !== undefined
-  for (const { setAside } of directories) await setAside.reconcile(hasTopic, hasMetadataCopy)
+  for (const { setAside } of directories) await setAside.reconcile(hasTopic, !isHeld() && hasMetadataCopy)
 }
 
 /** Compaction in the background, now that the logs are open. */

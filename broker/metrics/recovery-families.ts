@@ -8,9 +8,13 @@ import type { MetricSources } from './sources.ts'
 const WAIT_REASONS = ['absent', 'unreadable', 'copying'] as const
 
 export function recoveryFamilies({ replicas, metadata }: MetricSources): Family[] {
+  // Stray logs are measured only when an operator lists them, and do not expire.
   const setAside = (name: string, help: string, amountOf: (entry: SetAsideRecords) => number) =>
     single(name, 'gauge', help, () =>
-      replicas.directories.flatMap((one) => one.setAside.list()).reduce((sum, entry) => sum + amountOf(entry), 0),
+      replicas.directories
+        .flatMap((one) => one.setAside.list())
+        .filter(({ reason }) => reason !== 'stray')
+        .reduce((sum, entry) => sum + amountOf(entry), 0),
     )
   return [
     single('milena_remote_restore_unconfirmed', 'gauge', '1 while a restore awaits milena backups confirm.', () =>

@@ -6,7 +6,7 @@ import { callBackups } from '../../client/admin/backups.ts'
 import { confirmClock } from '../../client/admin/clock.ts'
 import { describeConfigs } from '../../client/admin/configs.ts'
 import { operatorCall } from '../../client/admin/operator-call.ts'
-import { listSetAside } from '../../client/admin/set-aside.ts'
+import { listSetAside, type SetAsideEntry } from '../../client/admin/set-aside.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionKey, type TopicPartition } from '../../client/partitions.ts'
 import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
@@ -95,7 +95,17 @@ async function examineSetAside(client: KafkaClient, id: number): Promise<Finding
   const subject = 'set-aside records'
   const { entries, failures } = await listSetAside(client, [id])
   if (failures[0]) throw failures[0].error
-  if (entries.length === 0) return []
+  const { strays, cuts } = Object.groupBy(entries, ({ reason }) => (reason === 'stray' ? 'strays' : 'cuts'))
+  const findings = cuts ? examineCuts(subject, cuts) : []
+  if (!strays) return findings
+  const message = `the logs of ${namesOf(strays)} belong to no replica of this broker, and stay on its disk`
+  return [
+    ...findings,
+    warning(subject, 'set-aside-records', message, 'Run milena set-aside list, and export or delete them.'),
+  ]
+}
+
+function examineCuts(subject: string, entries: readonly SetAsideEntry[]): Finding[] {
   const committed = entries.filter((entry) => entry.committed > 0)
   if (committed.length === 0)
     return [ok(subject, `those of ${namesOf(entries)} are not known to be committed; see milena set-aside list`)]

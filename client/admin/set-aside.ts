@@ -36,11 +36,13 @@ export async function findSetAside(client: KafkaClient, ids: readonly string[]):
 
 export async function* readSetAside(client: KafkaClient, entry: SetAsideEntry): AsyncGenerator<LogPiece> {
   const { brokerId, id } = parse(entry.id)
-  for (let position = 0; position < entry.size; ) {
+  let position = 0
+  // A stray log that its broker cannot read is listed as empty, and the first call reports the error.
+  do {
     const piece = await operatorCall(client, brokerId, ReadSetAside, { id, position })
     yield piece
     position = piece.nextPosition
-  }
+  } while (position < entry.size)
 }
 
 export async function deleteSetAside(client: KafkaClient, entryId: string): Promise<void> {

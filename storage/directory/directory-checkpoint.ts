@@ -112,6 +112,16 @@ export class DirectoryCheckpoint {
     }
   }
 
+  get name(): string {
+    return this.#name
+  }
+
+  /** For a log that is not open. */
+  set(topic: string, partition: number, offset: number): void {
+    this.#offsets.set(topic, (this.#offsets.get(topic) ?? new Map()).set(partition, offset))
+    this.#version++
+  }
+
   /** The log is gone. */
   forget(topic: string, partition: number): void {
     const partitions = this.#offsets.get(topic)

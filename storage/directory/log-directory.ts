@@ -205,7 +205,10 @@ export class LogDirectory {
 
   /** Whether the log could have lost records without `hasLostRecords` showing it, even after a clean shutdown. */
   isUnaccounted(topic: string, partition: number): boolean {
-    return !this.#state.checkpoints.areEndsKnown || this.#opener.setAside.has(partitionDirectoryName(topic, partition))
+    const name = partitionDirectoryName(topic, partition)
+    return (
+      !this.#state.checkpoints.areEndsKnown || this.#opener.setAside.has(name) || this.#directories.returned.has(name)
+    )
   }
 
   forgetLostRecords(topic: string, partition: number): void {
@@ -278,9 +281,14 @@ export class LogDirectory {
     this.#state.attempt('directory fsync', () => this.#state.environment.host.disk.syncDirectory(this.path))
   }
 
-  /** Renames an unopened partition to …-stray, for the operator to inspect. */
-  markStray(topic: string, partition: number): void {
-    this.#directories.markStray(topic, partition)
+  /** Renames an unopened partition to …-stray, and lists it in `setAside`. `mayReturn` allows `takingBack`. */
+  markStray(topic: string, partition: number, { mayReturn = false } = {}): void {
+    this.#directories.markStray(topic, partition, mayReturn)
+  }
+
+  /** Before opening a partition that has no log: uses its stray log, if that may return. Throws DiskError. */
+  takingBack(topic: string, topicId: string, partition: number): Coroutine {
+    return this.#directories.takingBack(topic, topicId, partition)
   }
 
   /** The partition has left this broker while its log was missing. A later log of its name must inherit nothing. */

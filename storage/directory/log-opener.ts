@@ -78,7 +78,7 @@ export class LogOpener {
       config,
       ...checkpointed,
       isTopicIdSound,
-      cleanShutdown: isOnDisk && state.wasCleanShutdown,
+      cleanShutdown: isOnDisk && state.wasCleanShutdown && !this.#directories.returned.has(name),
       journal,
       setAside: state.setAside,
       ...(topic === CATALOG_TOPIC && environment.space.hasCatalogPart && { spendsReserve: 'catalog' }),
@@ -127,7 +127,7 @@ export class LogOpener {
     const wasSynced = wasCleanShutdown || !recoveryPoints.isSound || recoveryPoints.offset(topic, partition) !== 0
     if (isForeign(disk, directory) || !isOfTopic(disk, directory, topicId, wasSynced)) {
       logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
-      this.#directories.markStray(topic, partition)
+      this.#directories.markStray(topic, partition, true)
       this.setAside.add(partitionDirectoryName(topic, partition))
     } else if (wasCleanShutdown) {
       logger.warn('partition.metadata is missing or damaged, and is rewritten', { directory, topicId })

@@ -2,6 +2,7 @@
 // removing the deleted ones. Source: LogManager.asyncDelete.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { replaceFile } from '../checkpoint.ts'
 import { batchesOf, bytesOf, firstOffset } from '../durability/journal/journal-replay.ts'
 import {
@@ -15,17 +16,17 @@ import {
 } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import { readTopicId, removeUnreadableTopicId } from '../log/partition-metadata.ts'
+import { JOURNALED_BATCHES, STRAY_NOTE, writeStrayNote } from '../set-aside/stray-log.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
 import type { FutureLogs } from './future-logs.ts'
 import { finishSwap } from './staged-logs.ts'
 
-/** Record batches as in a segment. Kafka would take a name that ends in .log for a segment of the stray log. */
-const JOURNALED_BATCHES = 'milena-journaled-batches'
-
 export class PartitionDirectories {
   readonly #state: DirectoryState
   readonly #dropDeletedEndOffsets: () => Promise<void>
+  /** The names of the stray logs that have returned. They may have been set aside without a recovery. */
+  readonly returned = new Set<string>()
   #isSyncScheduled = false
 
   constructor(state: DirectoryState, dropDeletedEndOffsets: () => Promise<void>) {
@@ -127,13 +128,50 @@ export class PartitionDirectories {
     if (topicId !== null) state.attempt('journal truncation', () => state.journal.cancelFormerLog(topicId, partition))
   }
 
-  markStray(topic: string, partition: number): void {
+  markStray(topic: string, partition: number, mayReturn: boolean): void {
     const state = this.#state
     const name = partitionDirectoryName(topic, partition)
     if (state.log(topic, partition) !== null) throw new Error(`assertion: ${name} is marked stray while it is open`)
     removeUnreadableTopicId(state.environment.host.disk, state.names.pathOf(name))
     state.attempt(`copy of the journal's entries of ${name}`, () => this.#copyJournalEntries(name, partition))
-    this.#rename(topic, partition, 'stray')
+    const { host } = state.environment
+    const lines = state.checkpoints.all.filter((one) => one.has(topic, partition))
+    const checkpoints = Object.fromEntries(lines.map((one) => [one.name, one.offset(topic, partition)]))
+    const note = { topic, createdAtMs: host.clock.now(), checkpoints, mayReturn }
+    if (!this.#isForeign(name)) writeStrayNote(host, state.names.pathOf(name), note)
+    state.setAside.found(this.#rename(topic, partition, 'stray'))
+  }
+
+  /** Throws DiskError. */
+  *takingBack(topic: string, topicId: string, partition: number): Coroutine {
+    const state = this.#state
+    const { environment, setAside, checkpoints, partitions, names } = state
+    const { disk, logger } = environment.host
+    const name = partitionDirectoryName(topic, partition)
+    const stray = setAside.returnable(topicId, partition)
+    if (stray === undefined) return
+    if (this.holdsOtherTopic(topic, topicId, partition)) this.markStray(topic, partition, true)
+    if (partitions.has(name)) return
+    yield* stray.log.measuring()
+    if (stray.log.needsJournal) {
+      // Serving the segments alone would reuse acknowledged offsets, so the log counts as missing.
+      checkpoints.lost.raise(name, stray.log.description.endOffset)
+      return
+    }
+    // Without its lines, a recovery would take the gaps of compaction for damage, and bring deleted records back.
+    for (const checkpoint of checkpoints.all) {
+      const offset = stray.note.checkpoints[checkpoint.name]
+      if (offset !== undefined) checkpoint.set(topic, partition, offset)
+      checkpoint.write(state.logs())
+    }
+    const directory = names.pathOf(name)
+    disk.rename(stray.path, directory)
+    setAside.returned(stray)
+    partitions.set(name, null)
+    this.returned.add(name)
+    disk.syncDirectory(state.path)
+    for (const file of [STRAY_NOTE, JOURNALED_BATCHES]) disk.remove(join(directory, file))
+    logger.info('a partition that was set aside is in use again', { directory })
   }
 
   /** The journal is about to be emptied, and may have acknowledged records that the stray log lacks. */

@@ -20,8 +20,9 @@ export const DESCRIPTION = 'milena-set-aside'
  * - `damaged`: the log was cut at damage, at a torn write or at a gap.
  * - `replaced`: the log was replaced by a copy, or restarted at another offset.
  * - `unreplayed`: the journal held the records, and they did not fit the log.
+ * - `stray`: a whole log that belongs to no replica of this broker (stray-log.ts).
  */
-export type SetAsideReason = 'diverged' | 'damaged' | 'replaced' | 'unreplayed'
+export type SetAsideReason = 'diverged' | 'damaged' | 'replaced' | 'unreplayed' | 'stray'
 
 export interface Cut {
   readonly topic: string
@@ -52,14 +53,20 @@ export function keptPath(folder: string, baseOffset: number): string {
   return join(join(folder, RECORDS_FOLDER), segmentFileName(baseOffset, LOG_SUFFIX))
 }
 
-export function encodeDescription(description: Description): Uint8Array {
-  const line = JSON.stringify({ version: VERSION, ...description })
+export const encodeDescription = (description: Description): Uint8Array => encodeChecked(description)
+
+export function encodeChecked(fields: object): Uint8Array {
+  const line = JSON.stringify({ version: VERSION, ...fields })
   return Buffer.from(`${line}\n${checksumOf(line)}\n`)
 }
 
 /** Returns null for a -stray folder that holds a whole log. Throws DiskError or StorageFault. */
 export function readDescription(disk: Disk, folder: string): Description | null {
-  const path = join(folder, DESCRIPTION)
+  return readChecked(disk, join(folder, DESCRIPTION))
+}
+
+/** Returns null if the file is missing. Throws DiskError or StorageFault. */
+export function readChecked<Fields>(disk: Disk, path: string): Fields | null {
   const text = readTextFile(disk, path)
   if (text === null) return null
   const [line = '', checksum] = text.split('\n')

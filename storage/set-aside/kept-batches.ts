@@ -4,12 +4,12 @@
 import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { parentOf } from '../file-names.ts'
+import { join, LOG_SUFFIX, segmentFileName } from '../file-names.ts'
 import { findReadable, findSound } from '../segment/batch-checks.ts'
 import { Segment } from '../segment/segment.ts'
 import { isUnreadable } from '../segment/segment-damage.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
-import { type KeptFile, keptPath } from './description.ts'
+import type { KeptFile } from './description.ts'
 
 export interface KeptBatches {
   /** Whole batches, as they were stored. */
@@ -23,7 +23,7 @@ export interface KeptBatches {
 /** A position counts through all files. The first batch is returned even if it exceeds `maxSize`. */
 export function* readKept(
   environment: StorageEnvironment,
-  folder: string,
+  directory: string,
   files: readonly KeptFile[],
   position: number,
   maxSize: number,
@@ -44,22 +44,22 @@ export function* readKept(
     if (next < fileStart || next >= fileEnd) continue
     const takeAdjacent = (batch: SegmentScanner) => fileStart + batch.position === position + foundSize && take(batch)
     const scan = (kept: Segment) => eachSound(kept, next - fileStart, Math.min(size, kept.size), takeAdjacent)
-    next = fileStart + ((yield* withKept(environment, folder, baseOffset, scan)) ?? size)
+    next = fileStart + ((yield* withSegment(environment, directory, baseOffset, scan)) ?? size)
   }
   const nextPosition = next < fileEnd ? next : -1
   return { batches: Buffer.concat(found), nextPosition, skippedSize: next - position - foundSize }
 }
 
-/** Opens one of a folder's files for the duration of `use`. */
-export function* withKept<Result>(
+/** Opens a segment file for the duration of `use`. */
+export function* withSegment<Result>(
   environment: StorageEnvironment,
-  folder: string,
+  directory: string,
   baseOffset: number,
   use: (kept: Segment) => Coroutine<Result>,
 ): Coroutine<Result> {
-  const path = keptPath(folder, baseOffset)
+  const path = join(directory, segmentFileName(baseOffset, LOG_SUFFIX))
   if (!environment.host.disk.exists(path)) throw new DiskError('missing', path, 'has been removed')
-  const kept = new Segment(environment, parentOf(path), baseOffset)
+  const kept = new Segment(environment, directory, baseOffset)
   try {
     return yield* use(kept)
   } finally {

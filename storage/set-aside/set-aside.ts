@@ -4,6 +4,8 @@
 //
 // A start removes every -delete folder, so a crash leaves a folder either complete or not at all. The log is cut only
 // once the folder is durable. A folder stays when its replica moves to another directory or broker.
+//
+// Whole stray logs (stray-log.ts) are listed, read and removed here too. They never expire.
 
 import { DiskError } from '../../host/disk.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
@@ -26,9 +28,10 @@ import {
   readDescription,
   type SetAsideReason,
 } from './description.ts'
-import { type KeptBatches, readKept, withKept } from './kept-batches.ts'
+import { type KeptBatches, readKept, withSegment } from './kept-batches.ts'
 import { type CutLog, piecesFrom } from './log-end.ts'
 import { areEqual, type Bytes, inMemory, type Piece, partOf, store } from './pieces.ts'
+import { StrayLog, type StrayNote, writeStrayNote } from './stray-log.ts'
 
 /** Each cut in progress takes up to 2 MiB, and a thread of the pool for each file that it fsyncs. */
 const MAX_CONCURRENT_CUTS = 16
@@ -57,8 +60,16 @@ interface Folder {
   readonly id: string
   readonly path: string
   description: Description
+  /** null for a cut. */
+  readonly log: StrayLog | null
   /** One job at a time uses the folder, because it cannot be renamed while one of its files is open. */
   readonly jobs: Semaphore
+}
+
+export interface ReturnableLog {
+  readonly path: string
+  readonly log: StrayLog
+  readonly note: StrayNote
 }
 
 export class SetAside {
@@ -70,6 +81,8 @@ export class SetAside {
   readonly #cutsByLog = new WeakMap<CutLog, Semaphore>()
   /** The folders that a cut is reading or changing. Their removal waits. */
   readonly #busy = new Set<Folder>()
+  /** The stray logs that may return, by `topicId-partition`. */
+  readonly #returnable = new Map<string, ReturnableLog>()
 
   constructor(directory: SetAsideDirectory) {
     this.#directory = directory
@@ -78,16 +91,21 @@ export class SetAside {
 
   // Listing and reading
 
-  /** Registers a -stray folder of the log directory, if it has a description. */
+  /** Registers a -stray folder of the log directory, if it holds records. */
   found(path: string): void {
-    const description = this.#descriptionIn(path)
-    if (description !== null) this.#add(path, description)
+    const contents = this.#contentsOf(path)
+    if (contents instanceof StrayLog) {
+      const { description, note } = contents
+      this.#add(path, description, contents)
+      if (note?.mayReturn)
+        this.#returnable.set(`${description.topicId}-${description.partition}`, { path, log: contents, note })
+    } else if (contents !== null) this.#add(path, contents)
   }
 
-  #descriptionIn(path: string): Description | null {
+  #contentsOf(path: string): Description | StrayLog | null {
     const { disk, logger } = this.#environment.host
     try {
-      return readDescription(disk, path)
+      return readDescription(disk, path) ?? StrayLog.in(this.#environment, path)
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof StorageFault)) throw error
       logger.warn('records that were set aside cannot be listed, and stay on disk', { error: error.message })
@@ -95,10 +113,17 @@ export class SetAside {
     }
   }
 
-  #add(path: string, description: Description): Folder {
-    const folder = { id: uniqueIdOf(path), path, description, jobs: new Semaphore(1) }
+  #add(path: string, description: Description, log: StrayLog | null = null): Folder {
+    const folder = { id: uniqueIdOf(path), path, description, log, jobs: new Semaphore(1) }
     this.#folders.set(folder.id, folder)
     return folder
+  }
+
+  /** Until this has resolved, `list` shows stray logs as empty. */
+  async measure(): Promise<void> {
+    for (const { log, jobs } of this.#folders.values()) {
+      if (log?.isMeasured === false) await this.#logFailure(jobs.run(() => this.#run(log.measuring())))
+    }
   }
 
   /** Oldest first. */
@@ -107,9 +132,10 @@ export class SetAside {
     return all.sort((a, b) => a.createdAtMs - b.createdAtMs)
   }
 
-  #recordsOf({ id, description }: Folder): SetAsideRecords {
+  #recordsOf({ id, log, description: ofCut }: Folder): SetAsideRecords {
+    const description = log?.description ?? ofCut
     const { topic, topicId, partition, fromOffset, endOffset, highWatermark, reason, createdAtMs, files } = description
-    const retentionMs = this.#environment.options.setAsideRetentionMs
+    const retentionMs = log === null ? this.#environment.options.setAsideRetentionMs : -1
     const expiresAtMs =
       retentionMs >= 0 && Number.isSafeInteger(createdAtMs + retentionMs) ? createdAtMs + retentionMs : -1
     const size = files.reduce((sum, file) => sum + file.size, 0)
@@ -122,7 +148,9 @@ export class SetAside {
     if (!Number.isSafeInteger(position) || position < 0) throw new RangeError(`${position} is not a position`)
     const folder = this.#folders.get(id)
     if (folder === undefined) throw new DiskError('missing', this.#directory.path, 'has no such records set aside')
-    const steps = readKept(this.#environment, folder.path, folder.description.files, position, maxBytes)
+    const steps =
+      folder.log?.reading(position, maxBytes) ??
+      readKept(this.#environment, join(folder.path, RECORDS_FOLDER), folder.description.files, position, maxBytes)
     return await folder.jobs.run(() => this.#run(steps))
   }
 
@@ -197,7 +225,12 @@ export class SetAside {
       const { baseOffset, size } = piece
       if (sizes.get(baseOffset) !== size || !this.#environment.host.disk.exists(keptPath(path, baseOffset)))
         return false
-      if (!(yield* withKept(this.#environment, path, baseOffset, (kept) => areEqual(piece, partOf(kept))))) return false
+      if (
+        !(yield* withSegment(this.#environment, join(path, RECORDS_FOLDER), baseOffset, (kept) =>
+          areEqual(piece, partOf(kept)),
+        ))
+      )
+        return false
     }
     return true
   }
@@ -235,7 +268,7 @@ export class SetAside {
       const file = disk.open(path, 'read')
       file.close()
       if (!file.isLinked) continue
-      yield* withKept(environment, folder, baseOffset, (kept) => this.#staging(path, partOf(kept)))
+      yield* withSegment(environment, parentOf(path), baseOffset, (kept) => this.#staging(path, partOf(kept)))
       yield* this.#replacing(path)
     }
   }
@@ -244,6 +277,7 @@ export class SetAside {
   *#foldersOf(topicId: string | null, partition: number): Generator<Folder> {
     for (const folder of this.#folders.values()) {
       if (folder.description.partition !== partition || folder.description.topicId !== topicId) continue
+      if (folder.log !== null) continue
       this.#busy.add(folder)
       try {
         yield folder
@@ -278,12 +312,30 @@ export class SetAside {
     const { disk } = this.#environment.host
     for (const { name } of disk.list(directory)) {
       const [from, to] = [join(directory, name), join(this.#directory.path, name)]
-      const description = parsePartitionDirectory(name)?.kind === 'stray' ? this.#descriptionIn(from) : null
-      if (description === null) continue
+      if (parsePartitionDirectory(name)?.kind !== 'stray' || this.#contentsOf(from) === null) continue
       disk.rename(from, to)
-      this.#add(to, description)
+      this.found(to)
     }
     disk.syncDirectory(this.#directory.path)
+  }
+
+  // Stray logs that return
+
+  returnable(topicId: string, partition: number): ReturnableLog | undefined {
+    const found = this.#returnable.get(`${topicId}-${partition}`)
+    return found !== undefined && this.#folders.has(uniqueIdOf(found.path)) ? found : undefined
+  }
+
+  /** The folder has become the partition's log again. */
+  returned({ path }: ReturnableLog): void {
+    this.#folders.delete(uniqueIdOf(path))
+  }
+
+  /** The replica has another log, so its stray one is out of date for good. */
+  supersede(topicId: string, partition: number): void {
+    const found = this.returnable(topicId, partition)
+    this.#returnable.delete(`${topicId}-${partition}`)
+    if (found !== undefined) writeStrayNote(this.#environment.host, found.path, { ...found.note, mayReturn: false })
   }
 
   // Removal
@@ -349,7 +401,7 @@ export class SetAside {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (this.#directory.isClosed) return
-      this.#environment.host.logger.warn('a set-aside folder cannot be changed', { error: error.message })
+      this.#environment.host.logger.warn('a set-aside folder cannot be read or changed', { error: error.message })
     }
   }
 

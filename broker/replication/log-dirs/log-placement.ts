@@ -107,6 +107,7 @@ export class LogPlacement {
 
   markOffline(topicId: string, index: number): void {
     this.#offline.add(keyOf(topicId, index))
+    this.missing.remove(topicId, index)
     this.#unopened.delete(keyOf(topicId, index))
   }
 
@@ -115,11 +116,14 @@ export class LogPlacement {
     const key = keyOf(topic.id, index)
     if (this.#offline.has(key)) return undefined
     const directory = this.#directoryFor(topic, index)
-    if (directory !== undefined && !this.#hasStarted) this.missing.examine(topic, index, directory)
-    if (!this.missing.admits(topic, index)) return undefined
     if (directory !== undefined) {
-      this.#assign(topic, index, directory)
       try {
+        const isFromStart = !this.#hasStarted || this.#unopened.has(key)
+        if (isFromStart) yield* directory.takingBack(topic.name, topic.id, index)
+        if (!this.#hasStarted) this.missing.examine(topic, index, directory)
+        if (!this.missing.admits(topic, index)) return undefined
+        for (const { setAside } of this.directories) setAside.supersede(topic.id, index)
+        this.#assign(topic, index, directory)
         if (directory.directoryId === this.#assignedDirectory(topic, index))
           directory.promoteFutureLog(topic.name, index)
         const state = topic.partitions[index]!
@@ -184,7 +188,7 @@ export class LogPlacement {
         const fields = { topic, partition, in: directory.path }
         if (served === undefined) logger.warn('a partition that no topic has is set aside', fields)
         else logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
-        directory.markStray(topic, partition)
+        directory.markStray(topic, partition, { mayReturn: served === undefined })
       }
       if (strays.length > 0) directory.dropStrayEndOffsets()
     }
@@ -192,6 +196,8 @@ export class LogPlacement {
 
   /** Copies left by unfinished moves. The copy of an unavailable replica stays, since it may be the only one. */
   removeAbandonedCopies(isUnavailable: (topic: string, index: number) => boolean): void {
+    // Metadata that was set back may not know the replica of which a copy is all that is left.
+    if (this.#options.isRestored()) return
     for (const { futures } of this.directories) futures.removeLeft((topic, index) => !isUnavailable(topic, index))
   }
 
@@ -209,6 +215,9 @@ export class LogPlacement {
     const assigned = this.#assignedDirectory(topic, index)
     const wanted = online.find(({ directoryId }) => directoryId === assigned)
     const having = online.filter((directory) => directory.hasLog(topic.name, index))
+    const withStray = online.find(({ setAside }) => setAside.returnable(topic.id, index) !== undefined)
+    const isOfOtherTopic = (directory: LogDirectory) => directory.holdsOtherTopic(topic.name, topic.id, index)
+    if (!this.#hasStarted && withStray !== undefined && having.every(isOfOtherTopic)) return withStray
     const found = having.find((directory) => directory === wanted) ?? having[0]
     if (found !== undefined) return found
     const isAssigned = assigned !== DIRECTORY.unassigned && assigned !== DIRECTORY.migrating

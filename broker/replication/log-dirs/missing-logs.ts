@@ -97,7 +97,7 @@ export class MissingLogs {
     const log = this.get(topic.id, index)
     if (log === undefined) return true
     if (!log.isLossAccepted && !this.#hasOtherLeader(topic, index)) return false
-    this.#logs.delete(`${topic.id}-${index}`)
+    this.remove(topic.id, index)
     return true
   }
 
@@ -108,11 +108,15 @@ export class MissingLogs {
     this.#options.host.logger.warn('an operator has accepted the loss of a missing log', fields)
   }
 
+  remove(topicId: string, index: number): void {
+    this.#logs.delete(`${topicId}-${index}`)
+  }
+
   /** The broker has no such replica any more. */
   forget(topicId: string, index: number): void {
     const log = this.get(topicId, index)
     if (log === undefined) return
-    this.#logs.delete(`${topicId}-${index}`)
+    this.remove(topicId, index)
     for (const directory of this.#options.directories) directory.forgetAwaited(log.topic, index)
   }
 

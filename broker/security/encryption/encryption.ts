@@ -19,6 +19,7 @@ import { string, uuid, versions } from '../../../protocol/schema.ts'
 import { type CipherOwner, KeyUnavailable, type LogCipher, type LogCiphers } from '../../../storage/log-cipher.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
+import { CatalogUnavailable } from '../../coordinator/catalog/entries.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { mayBeEncrypted } from '../../metadata/encrypted-topics.ts'
 import { ENCRYPTS_FEATURE, isListedByAny, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
@@ -170,6 +171,21 @@ export class Encryption implements LogCiphers {
     }
     known.ciphers[partition] ??= new PartitionCipher(this.#parts, known.ring, topicId, partition)
     return known.ciphers[partition]
+  }
+
+  /** For reading what is left of a topic that the metadata lacks. null if the catalog has no key for it. */
+  async ofUnknownTopic(topicId: string, partition: number): Promise<LogCipher | null> {
+    const { catalog } = this.#options
+    try {
+      if (catalog.exists && !catalog.isLoaded) await catalog.sync()
+    } catch (error) {
+      throw error instanceof CatalogUnavailable ? new KeyUnavailable(error.message) : error
+    }
+    // Loading the ring of a topic without a key would create one.
+    if (catalog.get(DATA_KEYS, topicId) === undefined) return null
+    const { ring } = this.#topic(topicId)
+    if (!ring.hasKey) await ring.load()
+    return new PartitionCipher(this.#parts, ring, topicId, partition)
   }
 
   /** Whether every broker has a master key, so that any of them can lead an encrypted topic. */

@@ -1,6 +1,7 @@
 // What recovery cuts from a log, or cannot replay into it, is set aside first.
 
 import t from 'tap'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
@@ -118,10 +119,27 @@ t.test('journaled batches after a gap are kept', async (t) => {
   t.same([reason, offsetsOf(batches)], ['unreplayed', [1, 2]])
 })
 
+t.test('a stray log is read without the journaled batches that its segments have', async (t) => {
+  const { simulation, node } = await journaled()
+  node.kill()
+  node.restart()
+  const { directory } = open(node)
+  directory.markStray('topic', 0)
+  const read = await simulation.complete(directory.setAside.read(directory.setAside.list()[0]!.id, 0, 1000))
+  t.same([offsetsOf(read.batches), read.nextPosition, read.skippedSize], [[0, 1, 2], -1, 0])
+})
+
 t.test('a stray log takes its journaled batches along', async (t) => {
-  const { node } = await journaled()
+  const { simulation, node } = await journaled()
   losePower(node)
-  open(node).directory.markStray('topic', 0)
+  const { directory } = open(node)
+  directory.markStray('topic', 0, { mayReturn: true })
+  const { id, topicId } = directory.setAside.list()[0]!
+  const first = await simulation.complete(directory.setAside.read(id, 0, 1000))
+  const second = await simulation.complete(directory.setAside.read(id, first.nextPosition, 1000))
+  t.same([offsetsOf(first.batches), offsetsOf(second.batches), second.nextPosition], [[0], [1, 2], -1])
+  runBlocking(directory.takingBack('topic', topicId, 0))
+  t.same([directory.hasLog('topic', 0), directory.hasLostRecords('topic', 0)], [false, true], 'it cannot return')
   const stray = node.disk.names('/data').find((name) => name.endsWith('-stray'))
   t.same(offsetsOf(node.disk.bytes(`/data/${stray}/milena-journaled-batches`)), [1, 2])
 })

@@ -15,12 +15,13 @@ import { type Caller, Refusal, requireOnCluster, served } from './call.ts'
 const MAX_READ_SIZE = 1024 * 1024
 
 export const listSetAside = served(ListSetAside, async ({ services, access }) => {
+  for (const { setAside } of services.replicas.directories) await setAside.measure()
   const entries = services.replicas.directories.flatMap(({ setAside }) => setAside.list())
   return { entries: entries.filter(({ topic }) => access.allows('describe', 'topic', topic)) }
 })
 
 export const readSetAside = served(ReadSetAside, async (caller, { id, position }) => {
-  const { setAside, entry } = find(caller, id)
+  const { setAside, entry } = await find(caller, id)
   requireOnTopic(caller, 'read', entry)
   if (!Number.isSafeInteger(position) || position < 0 || position > entry.size) {
     throw new Refusal(ErrorCode.INVALID_REQUEST, `the position must be a whole number from 0 to ${entry.size}`)
@@ -35,7 +36,7 @@ export const readSetAside = served(ReadSetAside, async (caller, { id, position }
 })
 
 export const deleteSetAside = served(DeleteSetAside, async (caller, { id }) => {
-  const { setAside, entry } = find(caller, id)
+  const { setAside, entry } = await find(caller, id)
   // No ACL allows Delete on a reserved topic. Audit records stay out of everybody's reach.
   if (isReservedTopic(entry.topic) && entry.topic !== AUDIT_TOPIC) requireOnCluster(caller.access, 'alter')
   else requireOnTopic(caller, 'delete', entry)
@@ -43,8 +44,9 @@ export const deleteSetAside = served(DeleteSetAside, async (caller, { id }) => {
   return {}
 })
 
-function find({ services, access }: Caller, id: string) {
+async function find({ services, access }: Caller, id: string) {
   for (const { setAside } of services.replicas.directories) {
+    await setAside.measure()
     const entry = setAside.list().find((one) => one.id === id)
     if (entry !== undefined && access.allows('describe', 'topic', entry.topic)) return { setAside, entry }
   }
@@ -53,7 +55,7 @@ function find({ services, access }: Caller, id: string) {
 
 function requireOnTopic({ access }: Caller, operation: 'read' | 'delete', { topic, topicId }: SetAsideRecords): void {
   // The ACLs of the name may be meant for another topic by now.
-  if (access.image.topics.byId(topicId) === undefined) requireOnCluster(access, 'alter')
+  if (access.image.topics.byId(topicId)?.name !== topic) requireOnCluster(access, 'alter')
   if (access.check(operation, 'topic', topic)) return
   const isReserved = topic === (operation === 'read' ? CATALOG_TOPIC : AUDIT_TOPIC)
   const message = `${isReserved ? 'no client may' : 'not authorized to'} ${operation} the records of ${topic}`
@@ -70,7 +72,7 @@ const resourceOf = ({ id, topic, partition, fromOffset, endOffset }: SetAsideRec
 
 /** The replica may have left this broker, so there need not be a log to ask. */
 async function cipherOf({ encryption, config, metadata }: Services, { topic, topicId, partition }: SetAsideRecords) {
-  if (metadata.image.topics.byId(topicId) === undefined) return null
+  if (metadata.image.topics.byId(topicId) === undefined) return await encryption.ofUnknownTopic(topicId, partition)
   const owner = {
     get cipher() {
       return encryption.of({ topic, topicId, partition, config: config.logConfigFor(topic) })
