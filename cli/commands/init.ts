@@ -92,5 +92,5 @@ async function init(root: string, nodes: readonly string[], options: Options, co
 function emptyPlan(root: string, { local, data = DEFAULT_DATA }: Options): Plan {
   if (!posix.isAbsolute(data)) throw new UsageError('--data takes an absolute path')
   checkPath(local ? resolve(root) : data)
-  return { format: PLAN_FORMAT, data: local ? null : data, nodes: [] }
+  return { format: PLAN_FORMAT, data: local ? null : data, waitsForReplicas: true, nodes: [] }
 }

@@ -34,6 +34,8 @@ export interface Plan {
   readonly format: typeof PLAN_FORMAT | typeof ETCD_CA_FORMAT
   /** The log directory on each machine; null if the nodes run from the directory of `milena init` itself. */
   readonly data: string | null
+  /** Missing in the plans of 0.4 and earlier, so that an added node behaves like the others. */
+  readonly waitsForReplicas?: boolean
   readonly nodes: readonly PlannedNode[]
 }
 

@@ -73,8 +73,13 @@ milena.http.listeners=http://${bound('metrics')}
 # The administrator. These two lines may be deleted once the console has accepted a login.
 milena.scram.bootstrap.users=${MECHANISM}=[name=${ADMIN},password=${password}]
 milena.service.admin.password=${password}
-${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
+${plan.waitsForReplicas ? NO_RECOVERY_TIMER : ''}${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
 }
+
+const NO_RECOVERY_TIMER = `
+# No timer ends the wait for a replica that may have the latest records; milena cluster elect --unclean does.
+milena.replica.recovery.wait.ms=-1
+`
 
 export function safeguardProperties(root: string, plan: Plan, node: PlannedNode): string {
   const { file } = pathsOf(root, plan, 'node', node)

@@ -119,6 +119,16 @@ t.test('the members of etcd are in different zones, and stay where they are', as
   t.strictSame(idsOf(planOf('a')), [])
 })
 
+t.test('only the nodes of a new plan have no recovery timer', async (t) => {
+  const waitOf = (plan: Plan) => {
+    const grown = withNodes(parsePlan('cluster.json', JSON.stringify(plan)), placesOf('d'))
+    return parseProperties(serverProperties('/root', grown, grown.nodes[3]!, 'secret'))[
+      'milena.replica.recovery.wait.ms'
+    ]
+  }
+  t.strictSame([planOf('a b c'), { ...planOf('a b c'), waitsForReplicas: true }].map(waitOf), [undefined, '-1'])
+})
+
 t.test('local nodes have their own ports, and paths with any characters', async (t) => {
   const plan = planOf('127.0.0.1 127.0.0.1 127.0.0.1', null)
   t.match(parseProperties(serverProperties('/tmp/Jesenská #1', plan, plan.nodes[1]!, 'secret')), {

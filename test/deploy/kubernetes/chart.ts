@@ -100,6 +100,15 @@ await report.check('helm lint has no complaint', async () => {
   expect(await plane.helm('default', ['lint', '--strict', CHART]), /0 chart\(s\) failed/)
 })
 
+await variant('a new release has no recovery timer, and an upgrade adds or removes none', {}, async (namespace) => {
+  const name = 'milena.replica.recovery.wait.ms'
+  await apply(namespace)
+  assert.equal((await checkedProperties(namespace))[name], '-1')
+  await apply(namespace, { config: { [name]: 300_000 } })
+  await apply(namespace)
+  assert.equal((await checkedProperties(namespace))[name], undefined)
+})
+
 await variant('the defaults give three brokers and three etcd members', {}, async (namespace, properties) => {
   const sets = (await plane.get(namespace, 'statefulsets')).items
   assert.deepEqual(

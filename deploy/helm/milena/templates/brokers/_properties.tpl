@@ -124,6 +124,11 @@ transaction.state.log.replication.factor: {{ $factor }}
 share.coordinator.state.topic.replication.factor: {{ $factor }}
 {{- end }}
 milena.auto.balance.enable: true
+{{- /* A release that was installed with the timer keeps it. */}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "milena.name" .) | dig "data" "server.properties" "" }}
+{{- if or (not $installed) (contains "milena.replica.recovery.wait.ms=-1" $installed) }}
+milena.replica.recovery.wait.ms: -1
+{{- end }}
 milena.instances.ports: 9400-9639
 {{- if not (hasKey .Values.config "milena.encryption.transit.url") }}
 milena.encryption.key.file: /etc/milena/credentials/master-key
