@@ -6,6 +6,7 @@ import { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
+import { readTopicId } from '../log/partition-metadata.ts'
 import { SetAside } from '../set-aside/set-aside.ts'
 import type { DirectoryNames } from './directory-names.ts'
 import { LogCheckpoints } from './log-checkpoints.ts'
@@ -57,6 +58,10 @@ export class DirectoryState {
 
   uniquePath(topic: string, partition: number, kind: 'delete' | 'stray'): string {
     return this.names.suffixedPath(topic, partition, randomHex(this.environment.host.random), kind)
+  }
+
+  topicIdIn(path: string): string | null {
+    return readTopicId(this.environment.host.disk, path)
   }
 
   /** Removes a partition from the registry and the checkpoints. */

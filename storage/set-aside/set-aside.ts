@@ -54,6 +54,8 @@ export interface SetAsideDirectory {
   readonly isClosed: boolean
   /** The path for a new folder with a unique id. */
   uniquePath(topic: string, partition: number, kind: 'delete' | 'stray'): string
+  /** Of the log in this folder; null if it has none. Throws DiskError. */
+  topicIdIn(path: string): string | null
 }
 
 interface Folder {
@@ -105,7 +107,7 @@ export class SetAside {
   #contentsOf(path: string): Description | StrayLog | null {
     const { disk, logger } = this.#environment.host
     try {
-      return readDescription(disk, path) ?? StrayLog.in(this.#environment, path)
+      return readDescription(disk, path) ?? StrayLog.in(this.#environment, path, this.#directory.topicIdIn(path))
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof StorageFault)) throw error
       logger.warn('records that were set aside cannot be listed, and stay on disk', { error: error.message })

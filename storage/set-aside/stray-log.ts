@@ -25,7 +25,6 @@ import {
   REPLICATION_OFFSET_CHECKPOINT,
   segmentFileName,
 } from '../file-names.ts'
-import { readTopicId } from '../log/partition-metadata.ts'
 import type { Segment } from '../segment/segment.ts'
 import { StorageFault } from '../storage-fault.ts'
 import { type Description, encodeChecked, type KeptFile, readChecked } from './description.ts'
@@ -87,14 +86,14 @@ export class StrayLog {
   #journaled: readonly StoredBatch[] = []
 
   /** null for a folder without segments or journaled batches, whose files may be anybody's. */
-  static in(environment: StorageEnvironment, path: string): StrayLog | null {
+  static in(environment: StorageEnvironment, path: string, topicId: string | null): StrayLog | null {
     const hasBatches = environment.host.disk
       .list(path)
       .some(({ name }) => isSegment(name) || name === JOURNALED_BATCHES)
-    return hasBatches ? new StrayLog(environment, path) : null
+    return hasBatches ? new StrayLog(environment, path, topicId ?? ZERO_UUID) : null
   }
 
-  private constructor(environment: StorageEnvironment, path: string) {
+  private constructor(environment: StorageEnvironment, path: string, topicId: string) {
     const { host } = environment
     this.#environment = environment
     this.#path = path
@@ -104,7 +103,7 @@ export class StrayLog {
     this.note = note
     this.description = {
       topic: note?.topic ?? topic,
-      topicId: readTopicId(host.disk, path) ?? ZERO_UUID,
+      topicId,
       partition,
       fromOffset,
       endOffset: fromOffset,

@@ -1,8 +1,11 @@
 // Records that were set aside follow the metadata: they go with their topic or their retention, and not before.
 
 import t from 'tap'
+import { Controller } from '../../../broker/controller/controller.ts'
+import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
 import { METADATA_COPY } from '../../../storage/file-names.ts'
 import { batchOf } from '../../harness/broker.ts'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import { Replicated } from '../replication/replicated.ts'
 
 /** Node 2 has cut a damaged batch, and its replica has since moved to node 3. */
@@ -40,6 +43,21 @@ await t.test('they go if the topic was deleted while the broker was down', async
   const { whileDown, deleteTopic, cutCount } = await withCut()
   await whileDown(deleteTopic)
   t.equal(await cutCount(), 0)
+})
+
+await t.test('an unconfirmed restore removes neither them nor the copy of an unfinished move', async (t) => {
+  const sent = t.capture(Controller.prototype, 'send', Controller.prototype.send)
+  const { cluster, disk, whileDown, deleteTopic, cutCount } = await withCut()
+  const controller = sent()[0]!.target as Controller
+  await cluster.runUntilSettled(controller.appendRestored(holdDeletions(controller.image)))
+  await cluster.configure({ 'milena.set.aside.retention.ms': '1000' }, 2)
+  const copy = `unknown-0.${'a'.repeat(32)}-future`
+  await whileDown(async () => {
+    await deleteTopic()
+    new StoppedDisk(cluster.node(2)).write(`/data/${copy}/00000000000000000000.log`, 'records')
+  })
+  t.equal(await cutCount(20_000), 1)
+  t.ok(disk.names('/data').includes(copy))
 })
 
 await t.test('only their retention removes them if the metadata could be from a backup', async (t) => {
