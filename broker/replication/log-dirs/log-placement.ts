@@ -118,14 +118,14 @@ export class LogPlacement {
     const directory = this.#directoryFor(topic, index)
     if (directory !== undefined) {
       try {
+        if (directory.directoryId === this.#assignedDirectory(topic, index))
+          directory.promoteFutureLog(topic.name, index)
         const isFromStart = !this.#hasStarted || this.#unopened.has(key)
         if (isFromStart) yield* directory.takingBack(topic.name, topic.id, index)
         if (!this.#hasStarted) this.missing.examine(topic, index, directory)
         if (!this.missing.admits(topic, index)) return undefined
         for (const { setAside } of this.directories) setAside.supersede(topic.id, index)
         this.#assign(topic, index, directory)
-        if (directory.directoryId === this.#assignedDirectory(topic, index))
-          directory.promoteFutureLog(topic.name, index)
         const state = topic.partitions[index]!
         const known = state.replicas.length > 1 ? { replicatedEpoch: state.leaderEpoch } : {}
         const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)

@@ -21,6 +21,7 @@ export interface MissingLogsOptions {
   readonly assign: (topicId: string, index: number, directoryId: string) => void
   /** Whether the metadata may be older than the disks. */
   readonly isRestored: () => boolean
+  readonly isControllerKafka: () => boolean
 }
 
 export interface MissingLog {
@@ -55,13 +56,16 @@ export class MissingLogs {
 
   /** To be called at the start for each replica, with the directory in which its log would be opened. */
   examine(topic: TopicImage, index: number, directory: LogDirectory): void {
-    const { nodeId, host, assign } = this.#options
+    const { nodeId, host, assign, isControllerKafka } = this.#options
     if (this.#hasOtherLeader(topic, index)) return
     const { name, id: topicId } = topic
-    const recorded = directoryOf(topic.partitions[index]!, nodeId)
+    const state = topic.partitions[index]!
+    const recorded = directoryOf(state, nodeId)
     // The previous process may have ended before it could report where it had put the log.
     const possible = recorded === null ? (this.previous?.logDirs ?? []) : [recorded]
     const absentId = possible.find((id) => !this.#options.directories.some(({ directoryId }) => directoryId === id))
+    // Kafka's controllers would go on waiting for a replica that has lost its folder. Once elected, it copies the log.
+    if (isControllerKafka() && state.replicas.length > 1 && (absentId ?? DIRECTORY.lost) === DIRECTORY.lost) return
     const holdsLog = () => directory.holdsLog(name, topicId, index)
     if (absentId === undefined && (!directory.hasHadRecords(name, index) || holdsLog())) return
     const isHere = holdsLog() && !directory.holdsOtherTopic(name, topicId, index)

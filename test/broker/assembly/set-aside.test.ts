@@ -46,9 +46,13 @@ await t.test('they go if the topic was deleted while the broker was down', async
 })
 
 await t.test('an unconfirmed restore removes neither them nor the copy of an unfinished move', async (t) => {
-  const sent = t.capture(Controller.prototype, 'send', Controller.prototype.send)
+  const { send } = Controller.prototype
+  let controller!: Controller
+  t.capture(Controller.prototype, 'send', function (...args) {
+    controller = this
+    return send.apply(this, args)
+  })
   const { cluster, disk, whileDown, deleteTopic, cutCount } = await withCut()
-  const controller = sent()[0]!.target as Controller
   await cluster.runUntilSettled(controller.appendRestored(holdDeletions(controller.image)))
   await cluster.configure({ 'milena.set.aside.retention.ms': '1000' }, 2)
   const copy = `unknown-0.${'a'.repeat(32)}-future`
