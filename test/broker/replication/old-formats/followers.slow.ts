@@ -37,6 +37,8 @@ for (const format of [PLAIN, WRAPPED, CURRENT]) {
     const entries = entriesOf(range(0, 900))
     new StoppedDisk(cluster.node(2)).write(pathOf(0), bytesOf(format, entries))
     await cluster.startAll()
+    // Otherwise the leader could have gone on alone, and the partition would wait for its disk.
+    await cluster.configure({ 'min.insync.replicas': '2' })
     await cluster.until(({ isr }) => isr.length === 2)
     cluster.takeDown(3, 'crash')
     cluster.wipe(2)
@@ -49,6 +51,7 @@ for (const format of [PLAIN, WRAPPED, CURRENT]) {
   await test('a follower does not cut committed records for a leader that is gone', async (t) => {
     const options = { properties: NO_CHECKPOINTS, follower: { highWatermark: 15 } }
     const cluster = await movedIn({ format, entries: ALL }, options)
+    await cluster.configure({ 'min.insync.replicas': '2' })
     cluster.takeDown(3, 'crash')
     cluster.wipe(2)
     await inSync(cluster)
