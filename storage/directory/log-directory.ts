@@ -283,7 +283,7 @@ export class LogDirectory {
 
   /** Renames an unopened partition to …-stray, and lists it in `setAside`. `mayReturn` allows `takingBack`. */
   markStray(topic: string, partition: number, { mayReturn = false } = {}): void {
-    this.#directories.markStray(topic, partition, mayReturn)
+    this.#directories.markStray(topic, partition, mayReturn && !this.isDistrusted(topic, partition))
   }
 
   /** Before opening a partition that has no log: uses its stray log, if that may return. Throws DiskError. */

@@ -1,6 +1,7 @@
 // The log of a topic that older metadata lacks can be exported, and is served again under the newer metadata.
 
 import t from 'tap'
+import { CONTROLLER_COPY, METADATA_POSITION } from '../../../../broker/controller/backends/metadata-copy.ts'
 import { createAcls } from '../../../../client/admin/acls.ts'
 import { deleteSetAside, listSetAside, readSetAside } from '../../../../client/admin/set-aside.ts'
 import { readRecords } from '../../../../protocol/records/record.ts'
@@ -10,6 +11,14 @@ import { Disks } from './disks.ts'
 
 const METADATA = '/data/__cluster_metadata-0'
 const ENCRYPTED = { 'milena.encryption.enable': 'true' }
+
+/** The node's copy of the metadata goes too, or the node would recover the metadata from it. */
+async function swapMetadata(cluster: Disks): Promise<void> {
+  await cluster.down(1)
+  cluster.swap(1, METADATA)
+  for (const name of [CONTROLLER_COPY, METADATA_POSITION]) new StoppedDisk(cluster.node(1)).remove(`/data/${name}`)
+  await cluster.up(1)
+}
 
 /** A single node runs on metadata from before the topic `t`. The next swap brings the newer metadata back. */
 async function withStray(configs = {}) {
@@ -28,7 +37,7 @@ async function withStray(configs = {}) {
   await cluster.up(1)
   await cluster.create('t', [[1]], configs)
   await cluster.fill('t')
-  await cluster.restartSwapped(1, METADATA)
+  await swapMetadata(cluster)
   const list = async () => (await cluster.runUntilSettled(listSetAside(cluster.client, [1]))).entries
   const [entry] = await list()
   const read = () => cluster.runUntilSettled(Array.fromAsync(readSetAside(cluster.client, entry!)))
@@ -56,6 +65,6 @@ await t.test('the rights to a new topic of the same name do not open a stray log
 
 await t.test('a stray log is served again once the metadata has its topic', async (t) => {
   const { cluster, list } = await withStray()
-  await cluster.restartSwapped(1, METADATA)
+  await swapMetadata(cluster)
   t.strictSame([await cluster.count(), await list()], [RECORD_COUNT, []])
 })
