@@ -19,7 +19,7 @@ import { LogStore } from '../controller/backends/etcd/store.ts'
 import { connectEtcd } from '../controller/backends/etcd-backend.ts'
 import { hasOwnMetadata } from '../controller/backends/etcd-join.ts'
 import { exists, isMarked, refuseMarkedDirectories } from '../controller/backends/marker.ts'
-import { EtcdCopies, instancesOnEtcd, offerCopies } from '../controller/backends/recovery/etcd-copies.ts'
+import { EtcdCopies, instancesOnEtcd, mayOffer, offerCopies } from '../controller/backends/recovery/etcd-copies.ts'
 import { findEtcdLog } from '../controller/backends/recovery/etcd-log.ts'
 import { findLocalLog } from '../controller/backends/recovery/local-log.ts'
 import { choiceText, type Plan, planRecovery, type Wishes } from '../controller/backends/recovery/plan.ts'
@@ -191,6 +191,11 @@ async function findInEtcd({ host, config }: Node, client: EtcdClient, known: Kno
   const clusterName = config.get('milena.cluster.name')
   const name = instanceId === undefined ? clusterName : instanceClusterName(clusterName, instanceId)
   const store = new LogStore(client, name)
+  const misplaced = known.states.find((state) => !mayOffer(state, store.keys))
+  if (misplaced !== undefined) {
+    const found = `the copy ${misplaced.name} is from ${misplaced.applied.etcdPrefix} in etcd`
+    throw new RecoveryError(`${found}, and not from ${store.keys.prefix}: correct milena.cluster.name`)
+  }
   const offered = await new EtcdCopies(client, name).read(known.clusterId)
   const states = withOwn(offered.states, known.states)
   const isUnknown = known.clusterId === null && states.every(({ applied }) => applied.clusterId === undefined)

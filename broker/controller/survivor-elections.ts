@@ -6,15 +6,19 @@
 // may lack, only an operator ends the wait.
 //
 // After a restore of the metadata, no ISR is known at all. Each committed record is on min.insync.replicas replicas, so
-// the latest log is complete if fewer than that are absent or have lost records. The absent ones get a short wait.
+// the latest log is complete if fewer than that are absent or have lost records. The restored minimum may be out of
+// date, so absent replicas are still awaited for milena.replica.recovery.wait.ms, and the election is then unclean.
 
 import { isMilena } from '../metadata/features.ts'
-import { DIRECTORY, type MetadataImage, type PartitionImage } from '../metadata/image.ts'
+import { DIRECTORY, type MetadataImage } from '../metadata/image.ts'
 import { isSetBack } from '../metadata/restore-progress.ts'
-import { compareEnds, describeLogEnds, type LogEnd } from '../network/peers/log-ends.ts'
+import { compareEnds, type Described, describeLogEnds } from '../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
+import { recoveryWaitMs } from './absent-replicas.ts'
 import { canLead, type Decision, directoryOf, isActive } from './decision.ts'
+import { type FormerIsr, forgetFormerIsr, formerIsrOf } from './former-isrs.ts'
 import {
+  type Change,
   type ClusterState,
   changePartition,
   isEligible,
@@ -24,10 +28,8 @@ import {
 } from './partition-change.ts'
 
 export const SURVIVOR_INTERVAL_MS = 500
-/** Lets the brokers that were started together after a restore finish their start. */
-const RESTORE_WAIT_MS = 12_000
 
-type ReplicaEnd = LogEnd & { readonly hasLoss: boolean }
+type ReplicaEnd = Exclude<Described, string>
 
 interface Survey {
   /** The metadata when the replicas were asked. */
@@ -49,22 +51,22 @@ export class SurvivorElections {
     if (survey === null || survey === 'asking') return { records: [], response: false, isRoutine: true }
     this.#survey = null
     this.#dueSinceMs ??= nowMs
-    const hasWaited = nowMs - this.#dueSinceMs >= RESTORE_WAIT_MS
+    const hasWaited = nowMs - this.#dueSinceMs >= recoveryWaitMs(state.config)
     const records = [...survey.ends].flatMap(([ref, ends]) => {
       const { topic, index, partition } = ref
       const isUnchanged = (id: number) => state.image.brokers.get(id)?.epoch === survey.image.brokers.get(id)?.epoch
       if (state.image.topics.byId(topic.id)?.partitions[index] !== partition) return []
       if (!isDue(state, ref) || !partition.replicas.every(isUnchanged)) return []
-      const survivor = survivorOf(state.image, partition, ends)
+      const survivor = survivorOf(state.image, ref, ends)
       if (survivor === null) return []
       const isEmpty = ends.get(survivor)!.endOffset === 0
-      const intact = [...ends.values()].filter(({ hasLoss, endOffset }) => !hasLoss && (endOffset > 0 || isEmpty))
+      const intact = [...ends.values()].filter((end) => isIntact(end) && (end.endOffset > 0 || isEmpty))
       const isComplete = intact.length >= enoughAfterRestore(state, ref)
       const isAnyAbsent = ends.size < partition.replicas.length
       if (isAnyAbsent && !(isComplete && hasWaited)) return []
-      // The restored min.insync.replicas may be out of date, so an election without some replica is unclean.
       const isClean = isComplete && !isAnyAbsent
-      return changePartition(state, ref, isClean ? { set: { isr: [survivor] } } : { election: 'unclean', survivor })
+      const change: Change = isClean ? { set: { isr: [survivor] } } : { election: 'unclean', survivor }
+      return [...changePartition(state, ref, change), ...forgetFormerIsr(state.image, ref)]
     })
     return { records, response: false, divisible: true, isRoutine: records.length === 0 }
   }
@@ -91,14 +93,28 @@ export class SurvivorElections {
   }
 }
 
-function survivorOf({ brokers }: MetadataImage, partition: PartitionImage, ends: ReadonlyMap<number, ReplicaEnd>) {
-  const live = partition.replicas.filter((id) => ends.has(id) && canLead(brokers.get(id), partition))
-  if (live.length === 0) return null
-  const survivor = live.toSorted((left, right) => compareEnds(ends.get(right)!, ends.get(left)!))[0]!
-  const end = ends.get(survivor)!
+const isIntact = ({ hasLoss, isDistrusted }: ReplicaEnd): boolean => !hasLoss && !isDistrusted
+
+function survivorOf(image: MetadataImage, ref: PartitionRef, ends: ReadonlyMap<number, ReplicaEnd>): number | null {
+  const isLive = ({ brokerId }: ReplicaEnd) => canLead(image.brokers.get(brokerId), ref.partition)
+  const all = ref.partition.replicas.flatMap((id) => ends.get(id) ?? []).sort((left, right) => compareEnds(right, left))
+  const candidates = withoutMisleading(all, formerIsrOf(image, ref))
+  const survivor = candidates.find(isLive)
   // A log that was found in another directory than the recorded one can be elected once that has been reported.
-  if ([...ends].some(([id, other]) => !live.includes(id) && compareEnds(other, end) > 0)) return null
-  return end.endOffset === 0 && live.some((id) => ends.get(id)!.hasLoss) ? null : survivor
+  if (survivor === undefined || compareEnds(candidates[0]!, survivor) > 0) return null
+  return survivor.endOffset === 0 && all.some((end) => isLive(end) && end.hasLoss) ? null : survivor.brokerId
+}
+
+/** Leaves out the logs that only seem to be later than one which was in sync. The latest of `ends` comes first. */
+function withoutMisleading(ends: readonly ReplicaEnd[], { leaderEpoch, outOfSyncIds }: FormerIsr) {
+  const wasInSync = ({ brokerId }: ReplicaEnd) => !outOfSyncIds.includes(brokerId)
+  const witness = ends.find((end) => wasInSync(end) && isIntact(end) && end.endOffset > 0)
+  if (witness === undefined) return ends
+  const endsUncommitted = ({ lastEpoch, endOffset, highWatermark }: ReplicaEnd) =>
+    witness.lastEpoch < lastEpoch &&
+    lastEpoch < leaderEpoch &&
+    highWatermark <= Math.min(witness.endOffset, endOffset - 1)
+  return ends.filter((end) => !end.isDistrusted && (wasInSync(end) || !endsUncommitted(end)))
 }
 
 /** The number of intact logs of which one has every committed record. Infinity unless a restore has emptied the ISR. */

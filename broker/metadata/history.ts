@@ -12,6 +12,8 @@ import { type MetadataImage, RESOURCE } from './image.ts'
 import { type MetadataRecord, newRecord } from './records.ts'
 
 const RESOURCE_NAME = '-1'
+/** A second such broker has the notes of controller/former-isrs.ts. */
+export const FORMER_ISRS = '-2'
 const KEY_PREFIX = 'milena.term.'
 const FORMAT = 1
 /** A position from before so many changes of the controller is compared by its offset alone. */
@@ -40,7 +42,7 @@ export interface RestoreDecision {
   readonly superseded: Readonly<Record<string, number>>
   /** The nodes without whose copies the operator has gone on. */
   readonly withoutIds: readonly number[]
-  /** The brokers that have served another history, in which the same leader epochs had other records. */
+  /** The brokers that have run on another history, and whose records must give way to those of the others. */
   readonly forkedIds: readonly number[]
 }
 
@@ -48,7 +50,8 @@ export interface HistoryPosition extends LogPosition {
   readonly termId: string
 }
 
-export const isHistory = (type: number, name: string): boolean => type === RESOURCE.broker && name === RESOURCE_NAME
+export const isHistory = (type: number, name: string): boolean =>
+  type === RESOURCE.broker && (name === RESOURCE_NAME || name === FORMER_ISRS)
 
 export const generationOf = ({ endOffset }: LogPosition): number => Math.floor(endOffset / GENERATION_OFFSETS)
 

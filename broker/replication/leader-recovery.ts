@@ -17,7 +17,7 @@ import type { PartitionImage } from '../metadata/image.ts'
 import { describeLogEnds } from '../network/peers/log-ends.ts'
 import { type Doubted, Election, type ElectionContext, type Wait } from './election.ts'
 import type { Doubt } from './log-comparison.ts'
-import { endOf, serveLogEnds } from './log-ends.ts'
+import { endOf, MISSING, serveLogEnds } from './log-ends.ts'
 import type { Partition } from './partition.ts'
 import { nameOf } from './role.ts'
 
@@ -55,7 +55,7 @@ export class LeaderRecovery {
     serveLogEnds(
       calls,
       find,
-      hasLoss,
+      (partition) => ({ hasLoss: hasLoss(partition), isDistrusted: placement.incomplete.isDistrusted(partition) }),
       (topicId, index) => placement.missing.get(topicId, index)?.hasOlderCopy === false,
     )
   }
@@ -171,7 +171,8 @@ export class LeaderRecovery {
       questions.map(({ position }) => position),
     )
     for (const [place, { election, responses }] of questions.entries()) {
-      responses.set(brokerId, logs[place]!)
+      const log = logs[place]!
+      responses.set(brokerId, typeof log === 'object' && log.isDistrusted ? { ...log, ...MISSING } : log)
       this.#advance(election)
     }
     this.#asked.delete(brokerId)

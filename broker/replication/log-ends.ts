@@ -13,15 +13,17 @@ import type { Partition, ReadableLog } from './partition.ts'
 const MAX_READ_SIZE = 1024 * 1024
 const NONE = -1
 /** A missing log is described as the empty one that would replace it. */
-const MISSING = {
+export const MISSING = {
   errorCode: ErrorCode.NONE,
   lastEpoch: NONE,
   endOffset: 0,
   highWatermark: 0,
   isSuperset: false,
   hasLoss: true,
+  isDistrusted: false,
 }
 
+type DoubtsAbout = (partition: Partition) => { hasLoss: boolean; isDistrusted: boolean }
 type Position = Body<typeof LOG_POSITION>
 
 const read = {
@@ -49,24 +51,31 @@ export function endOf(log: ReadableLog): LogEnd {
 export function serveLogEnds(
   calls: PrivateCalls,
   find: (topicId: string, index: number) => Partition | undefined,
-  hasLoss: (partition: Partition) => boolean,
+  doubtsAbout: DoubtsAbout,
   isMissing: (topicId: string, index: number) => boolean,
 ): void {
   calls.serve(DescribeLogEnds, ({ logs }) => ({
     logs: logs.map((asked) =>
-      isMissing(asked.topicId, asked.index) ? MISSING : describe(find(asked.topicId, asked.index), asked, hasLoss),
+      isMissing(asked.topicId, asked.index) ? MISSING : describe(find(asked.topicId, asked.index), asked, doubtsAbout),
     ),
   }))
   calls.serve(ReadLogEnd, (asked) => readFrom(find(asked.topicId, asked.index)?.log, asked))
 }
 
-function describe(partition: Partition | undefined, asked: Position, hasLoss: (partition: Partition) => boolean) {
-  const blank = { lastEpoch: NONE, endOffset: NONE, highWatermark: NONE, isSuperset: false, hasLoss: false }
+function describe(partition: Partition | undefined, asked: Position, doubtsAbout: DoubtsAbout) {
+  const blank = {
+    lastEpoch: NONE,
+    endOffset: NONE,
+    highWatermark: NONE,
+    isSuperset: false,
+    hasLoss: false,
+    isDistrusted: false,
+  }
   if (partition === undefined) return { ...blank, errorCode: ErrorCode.REPLICA_NOT_AVAILABLE }
   const { log, highWatermark } = partition
   try {
     const isSuperset = divergence(log, asked) === null
-    return { errorCode: ErrorCode.NONE, ...endOf(log), highWatermark, isSuperset, hasLoss: hasLoss(partition) }
+    return { errorCode: ErrorCode.NONE, ...endOf(log), highWatermark, isSuperset, ...doubtsAbout(partition) }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }

@@ -296,6 +296,12 @@ export class ReplicaManager {
       this.placement.deleteLog(partition, 'reassigned')
       return
     }
+    if (partition !== undefined && this.placement.incomplete.mustGiveWay(partition, state)) {
+      this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      this.placement.markUnopened(topic.id, index)
+      this.#reopenLater(0)
+      return
+    }
     partition ??= yield* this.#open(topic, index)
     if (partition === undefined || !this.placement.incomplete.admits(partition, state)) return
     this.#takeRole(partition, state)
@@ -389,7 +395,10 @@ export class ReplicaManager {
   }
 
   #deleteTopic(topic: TopicImage): void {
-    for (let index = 0; index < topic.partitions.length; index++) this.placement.forget(topic.id, index)
+    for (let index = 0; index < topic.partitions.length; index++) {
+      this.placement.forget(topic.id, index)
+      this.placement.missing.reassigned.delete(topic.id, index)
+    }
     const partitions = this.#byId.get(topic.id) ?? []
     if (this.#byName.get(topic.name)?.every((partition) => (partition?.topicId ?? topic.id) === topic.id)) {
       this.#byName.delete(topic.name)

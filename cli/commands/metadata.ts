@@ -105,7 +105,7 @@ function* planLines(report: RecoveryReport): Generator<string> {
   }
   if (missingIds.length > 0) yield `  No copy was found of node ${missingIds.join(', ')}.`
   if (forkedIds.length > 0 && choices.length === 0) {
-    yield `  Broker ${forkedIds.join(', ')} may have served another history, and then sets its replicas aside.`
+    yield `  Broker ${forkedIds.join(', ')} has run on another history, so its replicas give way to the others.`
   }
 }
 

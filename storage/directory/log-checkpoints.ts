@@ -51,7 +51,7 @@ export class LogCheckpoints {
   readonly lost: LogList
   /** The logs of followers of release e62d87cf that hold a part of a compacted log. No entry is added any more. */
   readonly copiedGaps: LogList
-  /** The logs that were written under metadata which a recovery has not taken. They are emptied when they open. */
+  /** The logs that were written under metadata which a recovery has not taken. */
   readonly distrusted: LogList
   readonly #lists: readonly LogList[]
   /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */

@@ -224,7 +224,7 @@ export class LogDirectory {
     this.#writeAfterTurn(lost)
   }
 
-  /** Notes durably that the records of these unopened logs must not be used. Throws DiskError. */
+  /** Notes durably that the records of these unopened logs must give way to another replica's. Throws DiskError. */
   distrust(logs: readonly { readonly topic: string; readonly partition: number }[]): void {
     const { distrusted } = this.#state.checkpoints
     const names = logs.map(({ topic, partition }) => partitionDirectoryName(topic, partition))
@@ -237,7 +237,7 @@ export class LogDirectory {
     return this.#state.checkpoints.distrusted.get(partitionDirectoryName(topic, partition)) !== undefined
   }
 
-  /** For a distrusted log that has been emptied. */
+  /** For a distrusted log that has been emptied or elected. */
   trust(topic: string, partition: number): void {
     const { distrusted } = this.#state.checkpoints
     distrusted.delete(partitionDirectoryName(topic, partition))

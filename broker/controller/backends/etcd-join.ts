@@ -17,7 +17,7 @@
 import type { Disk } from '../../../host/disk.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
-import { METADATA_LOG } from '../../../storage/file-names.ts'
+import { METADATA_COPY, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
@@ -36,6 +36,7 @@ import type { ClusterState, LogStore, Snapshot } from './etcd/store.ts'
 import { survivorIds } from './etcd/survivors.ts'
 import { openLocalQuorum } from './local-backend.ts'
 import { findMarker, mark, unmark } from './marker.ts'
+import { CONTROLLER_COPY } from './metadata-copy.ts'
 import { chooseLog, type MoveRecord, missingText, otherMoveText } from './move/move-record.ts'
 import type { MoveStore } from './move/move-store.ts'
 import { IMPORTED_SUFFIX, Seal } from './move/seal.ts'
@@ -91,6 +92,7 @@ export class EtcdJoin {
   readonly #client: EtcdClient
   readonly #copies: EtcdCopies
   #isStopped = false
+  #hasOffered = false
   /** When a step last failed, on the monotonic clock. */
   #outageMs = Number.NEGATIVE_INFINITY
 
@@ -158,7 +160,7 @@ export class EtcdJoin {
       if (cluster !== null && cluster.clusterId !== clusterId) throw this.#foreign(storage, cluster.clusterId, isImport)
       if (cluster === null && head === null && metadata !== null) {
         if (!(await this.#mayCreate())) return null
-        if (isImport) imported ??= await this.#readOwnLog(storage, endpoints)
+        if (isImport) imported ??= await this.#readOwnLog(storage, endpoints, seen)
         if (isImport) markAll()
         return create(imported ?? null)
       }
@@ -170,6 +172,7 @@ export class EtcdJoin {
       const loss = lossIn(state, store, clusterId, applied)
       const mayBeSetBack = seen.applied !== null && (loss !== null || seen.copied === null)
       if (mayBeSetBack && (await this.#restores(storage, seen, loss !== null))) return { result: null }
+      if (loss === null) await this.#awaitRecovery(state, seen)
       // Another node may have restored the log meanwhile.
       if (loss === null || lossIn(await store.readState(), store, clusterId, applied) === null) return { result: null }
       if (wasMarked && mayOffer(seen, store.keys)) await offerCopies(host, config, this.#client)
@@ -179,10 +182,28 @@ export class EtcdJoin {
     })
     markAll()
     if (isImport) {
+      const ownCopy = `${first.path}/${CONTROLLER_COPY}`
+      if (host.disk.exists(ownCopy)) host.disk.rename(ownCopy, `${first.path}/${METADATA_COPY}`)
       host.disk.rename(ownLog, ownLog + IMPORTED_SUFFIX)
       host.disk.syncDirectory(metadata!.path)
       host.logger.info('the metadata has moved to etcd', { prefix: store.keys.prefix, old: ownLog + IMPORTED_SUFFIX })
     }
+  }
+
+  /** A node that has seen nothing newer itself must not begin to serve a log that others have shown to be old. */
+  async #awaitRecovery({ cluster, leader }: ClusterState, seen: SeenMetadata): Promise<void> {
+    const offered = leader === null ? await this.#copies.positions() : []
+    if (offered.length === 0) return
+    const { host, config } = this.#node
+    const { keys } = this.#store
+    // The log may have been recovered, and have grown, since the first read.
+    const state = await this.#store.readState()
+    const { clusterId } = cluster!
+    const ahead = offered.find((one) => one.clusterId === clusterId && lossIn(state, this.#store, clusterId, one))
+    if (ahead === undefined) return
+    if (mayOffer(seen, keys) && !this.#hasOffered) await offerCopies(host, config, this.#client)
+    this.#hasOffered = true
+    throw new EtcdError('unavailable', `broker ${ahead.brokerId} has newer metadata than ${keys.prefix}: ${RECOVER}`)
   }
 
   /** Whether the log in etcd has been restored. `isBehind`: its head already shows that it was set back. */
@@ -231,7 +252,7 @@ export class EtcdJoin {
     const ids = await survivorIds(this.#client, keys)
     if (ids.length > 0)
       throw new EtcdError('unavailable', `${lost}, whose nodes ${ids.join(', ')} still run: ${RECOVER}`)
-    const offeringIds = await this.#copies.offeringIds()
+    const offeringIds = (await this.#copies.positions()).map(({ brokerId }) => brokerId)
     if (offeringIds.length > 0) {
       const advice = `${RECOVER}, or choose another milena.cluster.name for a new cluster`
       throw new EtcdError('unavailable', `${lost}, of which brokers ${offeringIds.join(', ')} have copies: ${advice}`)
@@ -252,7 +273,7 @@ export class EtcdJoin {
   }
 
   /** The whole metadata log as a snapshot. Closing the log fsyncs it. */
-  async #readOwnLog(storage: NodeStorage, endpoints: NodeEndpoints): Promise<Snapshot> {
+  async #readOwnLog(storage: NodeStorage, endpoints: NodeEndpoints, seen: SeenMetadata): Promise<Snapshot> {
     const quorum = openLocalQuorum(this.#node, storage, endpoints)
     const replay = new MetadataReplay(MetadataImage.empty)
     try {
@@ -269,6 +290,10 @@ export class EtcdJoin {
       quorum.close()
     }
     const { image } = replay.publish()
+    if (!seen.accepts(image)) {
+      const advice = 'start the node once without milena.etcd.endpoints, which recovers it'
+      throw new StorageFault(storage.metadata!.path, `has a metadata log that was set back: ${advice}`)
+    }
     const hasTiering = this.#node.config.get('remote.log.storage.system.enable')
     const reason = image.metadataVersion === 0 ? null : unsupportedFeature(image, hasTiering)
     if (reason !== null) throw new StorageFault(storage.metadata!.path, reason)

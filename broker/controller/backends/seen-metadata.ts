@@ -17,11 +17,13 @@ import {
   type CopyMark,
   copyOf,
   encodeCopy,
+  imageOf,
   METADATA_POSITION,
   readBrokerFiles,
   replacedName,
   type StoredCopy,
 } from './metadata-copy.ts'
+import { isForkOf } from './recovery/choice.ts'
 
 /** The delay between a change and the write of the copy. It grows with the copy, which bounds the share of CPU time. */
 const MIN_DELAY_MS = 1000
@@ -114,20 +116,23 @@ export class SeenMetadata implements Seen {
     const keptAs = copy && replacedName(copy.mark)
     if (copy !== null) replaceFile(disk, this.#storage.first.path, keptAs!, encodeCopy(copy))
     logger.warn('the metadata was restored without some changes that this node has seen', { keptAs })
-    const forkedIds = supersedingRestore(image, applied, this.nodeId)?.forkedIds ?? []
-    if (forkedIds.includes(this.#brokerId)) this.#distrustReplicas(image, forkedIds)
+    const restore = supersedingRestore(image, applied, this.nodeId)
+    const isUnheard = copy !== null && restore?.withoutIds.includes(this.nodeId) === true
+    const isForked = restore?.forkedIds.includes(this.#brokerId) || (isUnheard && isForkOf(imageOf(copy), image))
+    if (isForked) this.#distrustReplicas(image)
   }
 
   /** Replicas compare their logs by leader epochs, and would not notice that two histories have used the same ones. */
-  #distrustReplicas(image: MetadataImage, forkedIds: readonly number[]): void {
-    const isShared = (replicas: readonly number[]) =>
-      replicas.includes(this.#brokerId) && replicas.some((id) => !forkedIds.includes(id))
-    const shared = [...partitionsOf(image)].filter(({ partition }) => isShared(partition.replicas))
+  #distrustReplicas(image: MetadataImage): void {
+    const shared = [...partitionsOf(image)].filter(({ partition }) => partition.replicas.length > 1)
     for (const directory of this.#storage.directories) {
       const here = shared.filter(({ topic, index }) => directory.holdsLog(topic.name, topic.id, index))
       directory.distrust(here.map(({ topic, index }) => ({ topic: topic.name, partition: index })))
       const fields = { count: here.length, in: directory.path }
-      this.#host.logger.warn('replicas that have served other metadata are set aside, and copied again', fields)
+      this.#host.logger.warn(
+        'replicas that have served other metadata are set aside if another replica can lead',
+        fields,
+      )
     }
   }
 }

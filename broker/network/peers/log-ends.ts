@@ -33,6 +33,8 @@ const DESCRIBED = {
   highWatermark: float64(),
   isSuperset: bool(),
   hasLoss: bool(),
+  /** It was written under metadata that a recovery has not taken, and is emptied if another replica is elected. */
+  isDistrusted: bool({ tag: 0 }),
 }
 
 /** The response has the partitions in the order of the request. */

@@ -39,7 +39,7 @@ export class IncompleteReplicas {
   /** To be called for each log that is opened. Throws DiskError. */
   *onOpened(directory: LogDirectory, log: Log, state: PartitionImage): Coroutine {
     const { topic, topicId, partition: index } = log
-    if (directory.isDistrusted(topic, index)) {
+    if (this.mustGiveWay({ topic, topicId: topicId!, index }, state)) {
       directory.noteLostRecords(topic, index, log.logEndOffset)
       if (log.logEndOffset > 0) yield* emptying(directory, log, 'diverged')
       directory.trust(topic, index)
@@ -56,9 +56,20 @@ export class IncompleteReplicas {
     if (log.lacksStart) yield* emptying(directory, log, 'damaged')
   }
 
+  isDistrusted(replica: ReplicaName): boolean {
+    return this.#directoryOf(replica)?.isDistrusted(replica.topic, replica.index) ?? false
+  }
+
+  /** Whether `onOpened` would empty the log. A distrusted log stays until another leads, as it may be the last one. */
+  mustGiveWay(replica: ReplicaName, { leader }: PartitionImage): boolean {
+    return leader >= 0 && leader !== this.#options.nodeId && this.isDistrusted(replica)
+  }
+
   /** Whether the replica may take its role in `state`. If not, a later state of the partition will allow it. */
   admits(replica: ReplicaName, state: PartitionImage): boolean {
     const { topic, topicId, index } = replica
+    if (state.leader === this.#options.nodeId && this.isDistrusted(replica))
+      this.#directoryOf(replica)!.trust(topic, index)
     const isLost = state.directories[state.replicas.indexOf(this.#options.nodeId)] === DIRECTORY.lost
     if (this.#unreported.size > 0 && this.#unreported.has(`${topicId}-${index}`)) {
       if (!isLost) {

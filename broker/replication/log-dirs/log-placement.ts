@@ -105,6 +105,10 @@ export class LogPlacement {
     return directory
   }
 
+  markUnopened(topicId: string, index: number): void {
+    this.#unopened.set(keyOf(topicId, index), { topicId, index })
+  }
+
   markOffline(topicId: string, index: number): void {
     this.#offline.add(keyOf(topicId, index))
     this.missing.remove(topicId, index)
@@ -131,6 +135,7 @@ export class LogPlacement {
         const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)
         yield* this.incomplete.onOpened(directory, log, state)
         this.#unopened.delete(key)
+        this.missing.reassigned.delete(topic.id, index)
         return log
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
@@ -139,7 +144,7 @@ export class LogPlacement {
           const fields = { topic: topic.name, partition: index, error: error.message }
           this.#options.host.logger.error('a log cannot be opened', fields)
         }
-        this.#unopened.set(key, { topicId: topic.id, index })
+        this.markUnopened(topic.id, index)
         if (!directory.isOffline) return undefined
       }
     }
@@ -165,7 +170,9 @@ export class LogPlacement {
     this.moves.cancel(replica)
     for (const directory of this.directories) {
       const log = directory.log(replica.topic, replica.index)
-      if (log !== null && log === replica.log) directory.deleteLog(log, cause === 'reassigned')
+      if (log === null || log !== replica.log) continue
+      if (cause === 'reassigned') this.missing.reassigned.add(replica.topicId, replica.index, log.logEndOffset)
+      directory.deleteLog(log, cause === 'reassigned')
     }
   }
 

@@ -13,6 +13,7 @@ import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { directoryOf } from '../../controller/decision.ts'
 import { isEligible, NO_LEADER } from '../../controller/partition-change.ts'
 import { type BrokerImage, DIRECTORY, type TopicImage } from '../../metadata/image.ts'
+import { ReassignedLogs } from './reassigned-logs.ts'
 
 export interface MissingLogsOptions {
   readonly nodeId: number
@@ -36,6 +37,7 @@ export interface MissingLog {
 export class MissingLogs {
   /** The registration of this broker's previous process. */
   previous: Pick<BrokerImage, 'epoch' | 'logDirs'> | undefined
+  readonly reassigned: ReassignedLogs
   readonly #options: MissingLogsOptions
   readonly #warnings: LogRateLimiter
   /** By `topicId-index`. */
@@ -43,6 +45,7 @@ export class MissingLogs {
 
   constructor(options: MissingLogsOptions) {
     this.#options = options
+    this.reassigned = new ReassignedLogs(options.host, options.directories[0]!.path)
     this.#warnings = new LogRateLimiter(options.host.clock)
   }
 
@@ -67,7 +70,8 @@ export class MissingLogs {
     // Kafka's controllers would go on waiting for a replica that has lost its folder. Once elected, it copies the log.
     if (isControllerKafka() && state.replicas.length > 1 && (absentId ?? DIRECTORY.lost) === DIRECTORY.lost) return
     const holdsLog = () => directory.holdsLog(name, topicId, index)
-    if (absentId === undefined && (!directory.hasHadRecords(name, index) || holdsLog())) return
+    const hasHadRecords = directory.hasHadRecords(name, index) || this.reassigned.has(topicId, index)
+    if (absentId === undefined && (!hasHadRecords || holdsLog())) return
     const isHere = holdsLog() && !directory.holdsOtherTopic(name, topicId, index)
     if (isHere && !(absentId === recorded && this.#isSuperseded(topic, index, directory))) return
     // The next start cannot tell any more that the directory has been away.

@@ -11,6 +11,7 @@ import {
   type RestoreDecision,
   successorsOf,
   supersedingRestore,
+  termsOf,
 } from '../../../metadata/history.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import type { Candidate, Source } from './sources.ts'
@@ -23,8 +24,12 @@ interface Branch {
   /** Where it leaves the last common term, and when. */
   readonly leftAtOffset: number
   readonly leftAtMs: number
-  /** The brokers that have run on it, on disks that the other branch knows too. */
+  /** The brokers that have run on it. */
   readonly brokerIds: readonly number[]
+  /** Those of them whose disks the other branch knows too. */
+  readonly intactIds: readonly number[]
+  /** Most nodes have run on it, so it may have acknowledged records. */
+  readonly hasServed: boolean
 }
 
 export const candidatesOf = (sources: readonly Source[]): Candidate[] =>
@@ -63,34 +68,46 @@ function tipsOf(sources: readonly Source[]): Candidate[] {
   return tips
 }
 
-/** False if most nodes have run on the other branch, which may then have acknowledged records too. */
+/** False also if the other branch has served. */
 function isOriginal(one: Candidate, other: Candidate, sources: readonly Source[]): boolean {
   const [own, forked] = [branchOf(one, other, sources), branchOf(other, one, sources)]
   // Both end in the same term, so a controller that begins no terms has written the fork.
   if (positionOf(one.image).termId === positionOf(other.image).termId) return false
   const lead =
     own.leftAtOffset - forked.leftAtOffset ||
-    own.brokerIds.length - forked.brokerIds.length ||
+    own.intactIds.length - forked.intactIds.length ||
     forked.leftAtMs - own.leftAtMs
-  return lead > 0 && 2 * countNodes(forked.brokerIds) <= countNodesOf(one.image.brokers)
+  return lead > 0 && !forked.hasServed
 }
 
 function branchOf({ image }: Candidate, { image: other }: Candidate, sources: readonly Source[]): Branch {
   const forkOffset = forkOffsetOf(image, other)
   const isOnBranch = (at: HistoryPosition | null) => at !== null && continues(image, at) && !continues(other, at)
-  const brokers = [...image.brokers.values()].filter(({ id, epoch, logDirs }) => {
-    const hasRun = epoch >= forkOffset || sources.some((one) => one.brokerId === id && isOnBranch(one.applied))
-    const knownDirs = other.brokers.get(id)?.logDirs
+  const brokerIds = [...image.brokers.values()].flatMap(({ id, epoch }) =>
+    epoch >= forkOffset || sources.some((one) => one.brokerId === id && isOnBranch(one.applied)) ? id : [],
+  )
+  const intactIds = brokerIds.filter((id) => {
+    const [{ logDirs }, knownDirs] = [image.brokers.get(id)!, other.brokers.get(id)?.logDirs]
     // Old versions of the metadata record no directories.
-    return hasRun && knownDirs !== undefined && (logDirs.length === 0 || logDirs.some((dir) => knownDirs.includes(dir)))
+    return knownDirs !== undefined && (logDirs.length === 0 || logDirs.some((dir) => knownDirs.includes(dir)))
   })
-  return { ...departureOf(image, other), brokerIds: brokers.map(({ id }) => id) }
+  // By themselves, nodes with new disks serve only new topics.
+  const hasNewTopic = [...image.topics.values()].some(({ id }) => other.topics.byId(id) === undefined)
+  const hasServed = 2 * countNodes(hasNewTopic ? brokerIds : intactIds) > countNodesOf(other.brokers)
+  return { ...departureOf(image, other), brokerIds, intactIds, hasServed }
 }
 
-function departureOf(image: MetadataImage, other: MetadataImage): Omit<Branch, 'brokerIds'> {
+function departureOf(image: MetadataImage, other: MetadataImage): Pick<Branch, 'leftAtOffset' | 'leftAtMs'> {
   const othersTerms = successorsOf(other)
   const [, next] = [...successorsOf(image)].findLast(([id]) => othersTerms.has(id))!
   return { leftAtOffset: next?.priorEndOffset ?? image.offset + 1, leftAtMs: next?.timeMs ?? 0 }
+}
+
+/** Whether `own` is a fork of the history of `other`, for a node whose copy no recovery has looked at. */
+export function isForkOf(own: MetadataImage, other: MetadataImage): boolean {
+  const [ours, theirs] = [departureOf(own, other), departureOf(other, own)]
+  const isAtRestore = termsOf(other).some((term) => term.restore && term.priorEndOffset === theirs.leftAtOffset)
+  return (theirs.leftAtOffset - ours.leftAtOffset || (isAtRestore ? 0 : ours.leftAtMs - theirs.leftAtMs)) > 0
 }
 
 /** The end of the common history. */
@@ -115,10 +132,12 @@ export function decisionFor(taken: Candidate, sources: readonly Source[], withou
     if (!superseded.has(end.termId) && superseded.size === MAX_SUPERSEDED_TERMS) continue
     superseded.set(end.termId, Math.max(end.endOffset, superseded.get(end.termId) ?? 0))
   }
-  // Different generations have different leader epochs.
-  const sharesEpochs = ({ image }: Candidate) =>
-    !includes(image, taken.image) && generationOf(positionOf(image)) === generationOf(positionOf(taken.image))
-  const forkedIds = left.filter(sharesEpochs).flatMap((one) => branchOf(one, taken, sources).brokerIds)
+  const forkedIds = left.flatMap((one) => {
+    const { brokerIds, hasServed } = branchOf(one, taken, sources)
+    // A restore that most nodes have served has compared their logs, and its leader epochs are its own.
+    const isLater = hasServed && generationOf(positionOf(one.image)) > generationOf(positionOf(taken.image))
+    return isLater || includes(one.image, taken.image) ? [] : brokerIds
+  })
   const decision = { superseded: Object.fromEntries(superseded), withoutIds, forkedIds: [...new Set(forkedIds)] }
   return decision satisfies RestoreDecision
 }

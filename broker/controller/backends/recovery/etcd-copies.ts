@@ -47,8 +47,8 @@ export class EtcdCopies {
     await this.#client.txn([], [{ put: this.#keys.copies + name, value }])
   }
 
-  async offeringIds(): Promise<number[]> {
-    return (await this.#offers()).map(({ applied }) => applied.brokerId!)
+  async positions(): Promise<CopyMark[]> {
+    return (await this.#offers()).map(({ applied }) => applied)
   }
 
   async isOffered(brokerId: number): Promise<boolean> {

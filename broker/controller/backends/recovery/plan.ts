@@ -4,7 +4,7 @@
 
 import type { Host } from '../../../../host/host.ts'
 import { nodeOf } from '../../../../protocol/broker-ids.ts'
-import { generationOf, objectionTo } from '../../../metadata/history.ts'
+import { generationOf, objectionTo, termsOf } from '../../../metadata/history.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import { candidatesOf, choose, decisionFor, forkOffsetOf, includes, settles } from './choice.ts'
 import { differences } from './differences.ts'
@@ -69,12 +69,13 @@ export function planRecovery(host: Host, log: FoundLog, states: readonly BrokerS
   }
   const isLogTaken = taken.name === LOG
   const isAccepted = sources.every((one) => objectionTo(taken.image, one) === null)
+  const isForced = from === LOG && termsOf(taken.image).at(-1)?.restore === undefined
   const choices = best.length > 1 ? best.map(({ name }) => name) : []
   const decision = decisionFor(taken, sources, withoutIds)
   const ends = [{ endOffset: log.endOffset, epoch: 0 }, ...sources.flatMap(({ applied }) => applied ?? [])]
   return {
     log,
-    isNeeded: from === LOG || log.fault !== null || !isLogTaken || !isAccepted || choices.length > 0,
+    isNeeded: isForced || log.fault !== null || !isLogTaken || !isAccepted || choices.length > 0,
     choices,
     sources: sources.map((one) => reportOn(one, taken)),
     missingIds: missingNodes(taken, sources).filter((id) => !withoutIds.includes(id)),

@@ -18,7 +18,8 @@ import type { MetadataImage, PartitionImage } from '../../../metadata/image.ts'
 import { brokerRecord, topicRecords } from '../../../metadata/image-records.ts'
 import { MetadataReplay } from '../../../metadata/replay.ts'
 import { EPOCH_GAP, PRODUCER_ID_GAP } from '../../../metadata/restore-progress.ts'
-import { NO_LEADER, RECOVERED } from '../../partition-change.ts'
+import { noteFormerIsr } from '../../former-isrs.ts'
+import { NO_LEADER, partitionsOf, RECOVERED } from '../../partition-change.ts'
 import { holdDeletions } from '../../restore-hold.ts'
 import { skippedProducerIds } from '../metadata-copy.ts'
 
@@ -38,6 +39,7 @@ export function restoredImage(host: Host, image: MetadataImage, generation: numb
     skippedProducerIds(image, BigInt(gaps) * PRODUCER_ID_GAP),
     ...Array.from(image.brokers.values(), (broker) => brokerRecord(version, { ...broker, fenced: true })),
     ...partitions,
+    ...[...partitionsOf(image)].flatMap((ref) => noteFormerIsr(image, ref)),
     ...holdDeletions(image),
   ]
   const replay = new MetadataReplay(image)

@@ -38,6 +38,14 @@ async function newProducerId(cluster: EtcdCluster): Promise<bigint> {
   return (await (await cluster.connect(1)).request('InitProducerId', 4, request)).producerId
 }
 
+async function withReplicas(replicas: number[], configs = {}): Promise<EtcdCluster> {
+  const cluster = new EtcdCluster()
+  await cluster.startAll()
+  await createReplicated(await cluster.connect(1), 't', replicas, configs)
+  await cluster.write('first')
+  return cluster
+}
+
 /** All nodes are down, and etcd lacks the topic `newer`. */
 async function withOldEtcd(properties = {}): Promise<EtcdCluster> {
   const cluster = await EtcdCluster.withTopic({ ...NO_JOURNAL, ...properties })
@@ -94,11 +102,12 @@ t.test('running nodes offer their copies, and the command works on an empty node
   for (const id of NODES) t.equal(cluster.logged(id, /unclean leader election/), 0)
 })
 
-t.test('two of three replicas serve a recovered partition with min.insync.replicas=2', async (t) => {
-  const cluster = await withOldEtcd()
+t.test('two of three replicas serve a recovered partition with min.insync.replicas=2, after the wait', async (t) => {
+  const cluster = await withOldEtcd({ 'milena.replica.recovery.wait.ms': '20000' })
   await recover(cluster, 1, { withoutIds: [2, 3] })
   await cluster.startAll([1, 2])
   await cluster.simulation.run(15_000)
+  t.equal((await cluster.describe()).partition!.leaderId, -1)
   await cluster.write('second')
   t.strictSame(await cluster.read(), ['first', 'second'])
 })
@@ -148,31 +157,118 @@ t.test('without copies, old metadata elects no stale replica and repeats no prod
   }
 })
 
-t.test('a stale node that has served a fork sets its replica aside, although its epochs match', async (t) => {
-  const cluster = new EtcdCluster()
-  await cluster.startAll()
-  await createReplicated(await cluster.connect(1), 't', [1, 2, 3], { 'unclean.leader.election.enable': 'true' })
-  await cluster.write('first')
-  await killAll(cluster)
+for (const fork of ['on the snapshot', 'unknown to the command', 'on its own restore']) {
+  t.test(`a stale node that has served a fork sets its replica aside: ${fork}`, async (t) => {
+    const cluster = await withReplicas([1, 2, 3], { 'unclean.leader.election.enable': 'true' })
+    await killAll(cluster)
+    const backup = cluster.etcd.store.backup()
+    await cluster.startAll([2, 3])
+    await cluster.simulation.run(10_000)
+    await cluster.write('true', 2)
+    await killAll(cluster)
+    cluster.etcd.store.restore(backup)
+    if (fork === 'on its own restore') await recover(cluster, 1, { from: 'log' })
+    await cluster.start(1)
+    const client = await cluster.connect(1)
+    await client.request('ElectLeaders', 2, { electionType: 1, topicPartitions: null, timeoutMs: 5000 })
+    await cluster.simulation.run(10_000)
+    t.equal((await client.produce('t', batchOf(['forked', 'too']), { acks: 1 })).errorCode, 0)
+    await killAll(cluster)
+    const withoutIds = fork === 'unknown to the command' ? [1] : []
+    if (withoutIds.length > 0) cluster.etcd.store.restore()
+    for (const id of [2, 3]) await t.rejects(cluster.start(id), /run milena metadata recover/)
+    await recover(cluster, 2, { withoutIds })
+    await cluster.start(1)
+    await cluster.startAll()
+    await cluster.simulation.run(10_000)
+    for (const id of [2, 3]) await cluster.stop(id)
+    t.strictSame(await cluster.read(1), ['first', 'true'])
+    t.match(names(cluster, 1).join(), /t-0\.\w+-stray/)
+  })
+}
+
+/** Node 1 has stopped before the snapshot to which etcd returns. */
+async function withStaleNode(): Promise<EtcdCluster> {
+  const cluster = await withReplicas([1, 3])
+  await cluster.stop(1)
+  await cluster.simulation.run(3000)
   const backup = cluster.etcd.store.backup()
-  await cluster.startAll([2, 3])
-  await cluster.simulation.run(10_000)
-  await cluster.write('true', 2)
+  await cluster.create('newer', 2, 2)
   await killAll(cluster)
   cluster.etcd.store.restore(backup)
-  await cluster.start(1)
   await cluster.simulation.run(10_000)
-  t.equal((await (await cluster.connect(1)).produce('t', batchOf(['forked', 'too']), { acks: 1 })).errorCode, 0)
-  await killAll(cluster)
-  for (const id of [2, 3]) await t.rejects(cluster.start(id), /run milena metadata recover/)
-  t.strictSame((await recover(cluster, 2)).forkedIds, [1])
-  await cluster.startAll()
-  await cluster.simulation.run(5000)
+  return cluster
+}
+
+t.test('a replica that has run on a fork is elected if it is the last one', async (t) => {
+  const cluster = await withStaleNode()
   await cluster.start(1)
-  await cluster.simulation.run(5000)
-  for (const id of [2, 3]) await cluster.stop(id)
-  t.strictSame(await cluster.read(1), ['first', 'true'])
-  t.match(names(cluster, 1).join(), /t-0\.\w+-stray/)
+  await killAll(cluster)
+  t.strictSame((await recover(cluster, 2, { withoutIds: [3] })).forkedIds, [1])
+  await cluster.startAll([1, 2])
+  await cluster.start(3, EMPTY)
+  t.strictSame(await cluster.read(), ['first'])
+})
+
+t.test('a stale node waits for the recovery once another node has refused the log', async (t) => {
+  const cluster = await withStaleNode()
+  const head = cluster.etcd.store.get('/milena/default/head')
+  await t.rejects(cluster.start(2), /etcd was set back/)
+  const starting = cluster.launch(1)
+  await cluster.simulation.run(10_000)
+  t.equal(cluster.etcd.store.get('/milena/default/head'), head)
+  await t.rejects(recover(cluster, 3, {}, { 'milena.cluster.name': 'typo' }), /correct milena.cluster.name/)
+  t.notMatch(cluster.etcd.store.keys.join(), /typo/)
+  await recover(cluster, 3)
+  await cluster.simulation.complete(starting)
+  t.strictSame((await cluster.describe()).topics, ['newer', 't'])
+})
+
+t.test('an uncommitted record of a higher leader epoch does not replace a committed one', async (t) => {
+  const cluster = await withReplicas([1, 2, 3], { 'min.insync.replicas': '2' })
+  for (const id of [3, 2, 1]) await cluster.stop(id)
+  for (const [index, value] of ['committed', 'uncommitted'].entries()) {
+    await cluster.start(index + 1)
+    await cluster.simulation.run(5000)
+    t.equal((await (await cluster.connect(index + 1)).produce('t', batchOf([value]), { acks: 1 })).errorCode, 0)
+    await cluster.stop(index + 1)
+  }
+  await cluster.startAll([1, 3])
+  await cluster.simulation.run(3000)
+  t.strictSame(await cluster.read(), ['first', 'committed'])
+  await killAll(cluster)
+  cluster.etcd.store.restore()
+  await recover(cluster, 1, { withoutIds: [2, 3] })
+  await cluster.startAll()
+  await cluster.simulation.run(3000)
+  t.strictSame(await cluster.read(), ['first', 'committed'])
+})
+
+t.test('a partition that has moved since old metadata does not begin again on its former broker', async (t) => {
+  const cluster = await withReplicas([1])
+  const backup = cluster.etcd.store.backup()
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [2] }] }]
+  await (await cluster.connect(1)).request('AlterPartitionReassignments', 0, { timeoutMs: 1000, topics })
+  await cluster.simulation.run(3000)
+  await killAll(cluster)
+  cluster.etcd.store.restore(backup)
+  for (const id of NODES) cluster.node(id).restart().disk.remove(COPY)
+  for (let count = 0; count < 2; count++) await cluster.startAll()
+  await cluster.simulation.run(10_000)
+  t.equal((await cluster.describe()).partition!.leaderId, -1)
+  t.match(names(cluster, 2).join(), /t-0\.\w+-stray/)
+})
+
+t.test('one returning node does not outvote new disks that have served new topics', async (t) => {
+  const cluster = await withOldEtcd()
+  for (const id of [1, 2]) await cluster.start(id, EMPTY)
+  await cluster.create('served', 1, 2)
+  await cluster.simulation.run(3000)
+  await t.rejects(recover(cluster, 3), /different histories.*--from log or --from 3/)
+  await recover(cluster, 3, { from: 'log' })
+  await cluster.start(3)
+  t.strictSame((await cluster.describe(3)).topics, ['served', 't'])
+  t.strictSame(await cluster.read(3), ['first'])
 })
 
 t.test('a cluster that an empty node has created is replaced only by its id, and not while it runs', async (t) => {

@@ -1,0 +1,36 @@
+// Lists the logs with records that this broker has deleted because their replicas moved to other brokers. Metadata from
+// before such a move gives this broker the replica again, and its lack of a folder must not pass for an empty log.
+
+import type { Host } from '../../../host/host.ts'
+import { LogList } from '../../../storage/directory/log-list.ts'
+
+export class ReassignedLogs {
+  readonly #host: Host
+  /** By `topicId/index`, with the end offset that each log had. */
+  readonly #list: LogList
+
+  constructor(host: Host, directory: string) {
+    this.#host = host
+    this.#list = new LogList(host, directory, '.milena-reassigned-logs')
+  }
+
+  has(topicId: string, index: number): boolean {
+    return this.#list.get(`${topicId}/${index}`) !== undefined
+  }
+
+  add(topicId: string, index: number, endOffset: number): void {
+    this.#list.raise(`${topicId}/${index}`, endOffset)
+    this.#writeAfterTurn()
+  }
+
+  /** The log has been opened again, or its topic has been deleted. */
+  delete(topicId: string, index: number): void {
+    if (!this.has(topicId, index)) return
+    this.#list.delete(`${topicId}/${index}`)
+    this.#writeAfterTurn()
+  }
+
+  #writeAfterTurn(): void {
+    this.#host.timers.endOfTurn(() => this.#list.write())
+  }
+}
