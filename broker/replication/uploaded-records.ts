@@ -1,11 +1,12 @@
 // The call by which a follower of a tiered partition learns whether the bucket has its records, before it restarts at
 // its leader's first local offset. After an unclean election, the bucket may hold other records at those offsets.
 
-import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { bool, versions } from '../../protocol/schema.ts'
 import type { Log } from '../../storage/log/log.ts'
+import type { ReadDone } from '../../storage/log/log-reader.ts'
+import { readOnce } from '../../storage/log/read-once.ts'
 import { LOG_POSITION } from '../network/peers/log-ends.ts'
 import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
 
@@ -34,13 +35,11 @@ export function connectUploadCheck(
     // Two logs that reach the same leader epoch are equal up to the end of the shorter one.
     if (endOffset <= remote.startOffset || log.epochForOffset(log.logStartOffset) === lastEpoch)
       return { mayDrop: true, isBucketDown: false }
-    return new Promise((resolve) => {
-      remote.read(endOffset - 1, 1, log.logStartOffset, true, (errorCode, slices) => {
-        const isSame = slices.length > 0 && batchLeaderEpoch(viewOf(slices[0]!), 0) === lastEpoch
-        const mayDrop = isSame || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
-        resolve({ mayDrop, isBucketDown: errorCode === ErrorCode.KAFKA_STORAGE_ERROR })
-        releaseAll(slices)
-      })
+    const read = (done: ReadDone) => remote.read(endOffset - 1, 1, log.logStartOffset, true, done)
+    return readOnce(read, (errorCode, slices) => {
+      const isSame = slices.length > 0 && batchLeaderEpoch(viewOf(slices[0]!), 0) === lastEpoch
+      const mayDrop = isSame || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
+      return { mayDrop, isBucketDown: errorCode === ErrorCode.KAFKA_STORAGE_ERROR }
     })
   })
   return async (leaderId, position) => {

@@ -1,14 +1,15 @@
 // Makes the next segment for the bucket from the batches of a log. Its bounds are independent of the log's own
 // segments, which differ from replica to replica. Sealed batches stay sealed.
 
-import { isExclusive, MAX_CUT_SIZE, releaseAll, retain, type SlabPool } from '../../host/memory/slab.ts'
+import { isExclusive, MAX_CUT_SIZE, retain, type SlabPool } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { isTransactional, viewOf } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { Log } from '../log/log.ts'
-import { STALE_READ } from '../log/log-reader.ts'
+import { type ReadDone, STALE_READ } from '../log/log-reader.ts'
+import { readOnce } from '../log/read-once.ts'
 import { type Block, encodeHead, type Span } from './manifest.ts'
 
 /** A block holds what one fetch takes by default. Only a single batch makes it larger. */
@@ -89,13 +90,11 @@ function read(
   offset: number,
   limit: number,
 ): Promise<{ bytes: Uint8Array; nextOffset: number }> {
-  return new Promise((resolve, reject) => {
-    log.readStored(offset, BLOCK_SIZE, limit, true, (errorCode, slices, size, nextOffset) => {
-      if (errorCode !== ErrorCode.NONE) reject(new Error(`offset ${offset} cannot be read: ${errorName(errorCode)}`))
-      else if (nextOffset === STALE_READ) reject(new Error(`the log changed while offset ${offset} was read`))
-      else resolve({ bytes: ownCopy(slices, size, slabs), nextOffset })
-      releaseAll(slices)
-    })
+  const start = (done: ReadDone) => log.readStored(offset, BLOCK_SIZE, limit, true, done)
+  return readOnce(start, (errorCode, slices, size, nextOffset) => {
+    if (errorCode !== ErrorCode.NONE) throw new Error(`offset ${offset} cannot be read: ${errorName(errorCode)}`)
+    if (nextOffset === STALE_READ) throw new Error(`the log changed while offset ${offset} was read`)
+    return { bytes: ownCopy(slices, size, slabs), nextOffset }
   })
 }
 

@@ -6,11 +6,13 @@
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
-import { releaseAll } from '../../../host/memory/slab.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchBaseSequence, batchProducerId, setProducer, viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import type { Acceptance } from '../../../storage/log/append-validator.ts'
+import type { ReadDone } from '../../../storage/log/log-reader.ts'
+import { readOnce } from '../../../storage/log/read-once.ts'
 import { lastSequence } from '../../../storage/producers/producer-entry.ts'
 import type { ProducerIds } from '../../coordinator/transaction/producer-ids.ts'
 import { withoutMessageLimits } from '../../data/produce/oversized-batches.ts'
@@ -155,13 +157,10 @@ async function search({ log }: Partition, ticket: Ticket, from: number, end: num
   if (producer !== undefined) return searched(ErrorCode.NONE, lastSequence(producer) >= ticket.sequence)
   const start = Math.max(from, log.earliestOffset)
   if (start >= Math.min(end, ticket.offset + MAX_SPAN)) return searched(ErrorCode.NONE)
-  return await new Promise<ReturnType<typeof searched>>((resolve) => {
-    log.read(start, READ_SIZE, end, true, (errorCode, slices, _size, next) => {
-      const isStored = slices.some((slice) => hasBatch(slice, ticket))
-      releaseAll(slices)
-      if (isStored) resolve(searched(ErrorCode.NONE, true))
-      else resolve(searched(next > start ? errorCode : ErrorCode.OFFSET_NOT_AVAILABLE, false, next))
-    })
+  const read = (done: ReadDone) => log.read(start, READ_SIZE, end, true, done)
+  return await readOnce(read, (errorCode, slices, _size, next) => {
+    if (slices.some((slice) => hasBatch(slice, ticket))) return searched(ErrorCode.NONE, true)
+    return searched(next > start ? errorCode : ErrorCode.OFFSET_NOT_AVAILABLE, false, next)
   })
 }
 
@@ -176,8 +175,6 @@ function hasBatch(bytes: Uint8Array, { producerId, sequence }: Ticket): boolean 
 }
 
 function whenCommitted({ timers }: Host, partition: Partition, end: number): Promise<number> {
-  const { promise, resolve } = Promise.withResolvers<number>()
-  const timer = timers.after(WAIT_MS, () => resolve(ErrorCode.REQUEST_TIMED_OUT))
-  partition.whenCommitted(end, { onOffset: resolve })
-  return promise.finally(() => timer.cancel())
+  const committed = new Promise<number>((onOffset) => partition.whenCommitted(end, { onOffset }))
+  return within(timers, WAIT_MS, committed, ErrorCode.REQUEST_TIMED_OUT)
 }

@@ -1,6 +1,5 @@
 // Reads the records of a mover's source partition: the committed ones in order, or those at given offsets.
 
-import { releaseAll } from '../../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { isControl } from '../../../protocol/records/batch.ts'
 import type { RecordInput } from '../../../protocol/records/builder.ts'
@@ -9,6 +8,7 @@ import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
 import { copyHeaders, MAX_WALKED_SIZE, walkRecords } from '../../../protocol/records/record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
+import { readOnce } from '../../../storage/log/read-once.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { abortedBatches, ReadBatches } from '../share/read-batches.ts'
 
@@ -113,18 +113,10 @@ type UseBatches = (batches: ReadBatches, nextOffset: number) => number
 
 /** Rejects unless it reads past `from`: nothing may be skipped because a read failed. */
 function read({ log }: Partition, { from, size, end, isCommitted }: ReadRange, use: UseBatches): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const onRead: ReadDone = (errorCode, slices, _size, nextOffset) => {
-      try {
-        if (errorCode !== ErrorCode.NONE) throw new Error(`offset ${from} cannot be read: ${errorName(errorCode)}`)
-        if (nextOffset === STALE_READ || nextOffset <= from) throw new Error(`the log changed at offset ${from}`)
-        resolve(use(new ReadBatches(slices), nextOffset))
-      } catch (error) {
-        reject(error)
-      } finally {
-        releaseAll(slices)
-      }
-    }
-    log.read(from, size, end, true, onRead, isCommitted)
+  const start = (done: ReadDone) => log.read(from, size, end, true, done, isCommitted)
+  return readOnce(start, (errorCode, slices, _size, nextOffset) => {
+    if (errorCode !== ErrorCode.NONE) throw new Error(`offset ${from} cannot be read: ${errorName(errorCode)}`)
+    if (nextOffset === STALE_READ || nextOffset <= from) throw new Error(`the log changed at offset ${from}`)
+    return use(new ReadBatches(slices), nextOffset)
   })
 }

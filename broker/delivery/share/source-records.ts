@@ -1,7 +1,6 @@
 // Reads the original records of dead letters, one chunk at a time: a change may produce many letters, and they often
 // share batches.
 
-import { releaseAll } from '../../../host/memory/slab.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isControl, viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
@@ -9,7 +8,8 @@ import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { type Headers, memorySizeOf } from '../../../protocol/records/headers.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
 import { copyRecord, MAX_WALKED_SIZE, walkRecords } from '../../../protocol/records/record.ts'
-import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
+import { readOnce } from '../../../storage/log/read-once.ts'
 import type { ReadableLog } from '../../replication/partition.ts'
 
 const READ_SIZE = 1024 * 1024
@@ -59,25 +59,16 @@ export class SourceRecords {
     if (offset === from && from >= log.highWatermark && from < log.logEndOffset) {
       throw new Error(`the offset ${offset} is above the high watermark`)
     }
-    let isOvertaken = false
-    const end = await new Promise<number>((resolve, reject) => {
-      log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
-        isOvertaken = nextOffset === STALE_READ
-        try {
-          if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {
-            throw new Error('the source records cannot be read')
-          }
-          resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)
-        } catch (error) {
-          // A codec's package may fail to load, and nothing catches what this callback throws.
-          reject(error)
-        } finally {
-          releaseAll(slices)
-        }
-      })
+    const read = (done: ReadDone) => log.read(from, READ_SIZE, log.highWatermark, true, done)
+    const end = await readOnce(read, (errorCode, slices, _size, nextOffset) => {
+      if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {
+        throw new Error('the source records cannot be read')
+      }
+      if (nextOffset === STALE_READ) return null
+      return errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from
     })
     // The log was truncated or moved during the read, which returned nothing.
-    if (isOvertaken || (end === from && log !== this.#partition.log)) return await this.read(offset)
+    if (end === null || (end === from && log !== this.#partition.log)) return await this.read(offset)
     this.#from = offset
     this.#end = Math.max(end, offset + 1)
   }

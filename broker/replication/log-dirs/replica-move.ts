@@ -11,6 +11,7 @@
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { LogFiller } from '../log-filler.ts'
@@ -106,24 +107,24 @@ export class ReplicaMove {
   }
 
   async #run(): Promise<void> {
-    await this.#pause(PAUSE_MS)
+    await sleep(this.#host.timers, PAUSE_MS)
     while (!this.#isOver) {
       // Under a steady load the copy never reaches the present end.
       const endOffset = this.#log.writtenEndOffset
       while (this.#filler.nextOffset < endOffset) await this.#copyPiece()
       if (this.#isOver || this.#finish()) return
-      await this.#pause(IDLE_MS)
+      await sleep(this.#host.timers, IDLE_MS)
     }
   }
 
   async #copyPiece(): Promise<void> {
-    while (!this.#isOver && this.#pace.pauseMs > 0) await this.#pause(this.#pace.pauseMs)
+    while (!this.#isOver && this.#pace.pauseMs > 0) await sleep(this.#host.timers, this.#pace.pauseMs)
     // The chunk is charged before it is read, so that other waiting moves do not all proceed at once.
     const { pieceSize } = this.#pace
     this.#pace.copied(pieceSize)
     const size = await this.#filler.appendPiece(this.#log.writtenEndOffset, pieceSize)
     this.#pace.copied(size - pieceSize)
-    await this.#pause(size === 0 ? IDLE_MS : PAUSE_MS)
+    await sleep(this.#host.timers, size === 0 ? IDLE_MS : PAUSE_MS)
   }
 
   /** Completes the move synchronously. False if too much has been appended meanwhile. */
@@ -176,11 +177,5 @@ export class ReplicaMove {
       reason,
     })
     this.#onEnd(this, false)
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#host.timers.after(delayMs, resolve)
-    })
   }
 }
