@@ -49,7 +49,7 @@ export class LogCheckpoints {
    * controller knows of the loss.
    */
   readonly lost: LogList
-  /** The logs of followers of release e62d87cf that hold a part of a compacted log. No entry is added any more. */
+  /** The logs of followers of release 0.3 that hold a part of a compacted log. No entry is added any more. */
   readonly copiedGaps: LogList
   /** The logs that were written under metadata which a recovery has not taken. */
   readonly distrusted: LogList
@@ -78,7 +78,7 @@ export class LogCheckpoints {
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
   }
 
-  /** Release e62d87cf lists there the logs that it has emptied for a copy, with the offsets that they must reach. */
+  /** Release 0.3 lists there the logs that it has emptied for a copy, with the offsets that they must reach. */
   #adoptUnfinishedCopies(list: LogList): void {
     for (const name of list.names) this.lost.raise(name, list.get(name)!)
     this.lost.write()

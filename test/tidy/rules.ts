@@ -220,6 +220,29 @@ export const noMachineGlobals: Rule = (file) => {
   )
 }
 
+/** How a second mechanism usually begins, what to use instead, and the files that need their own. */
+const ownMechanisms = [
+  {
+    pattern: /\.after\(.*=> void this\./,
+    instead: 'a Task',
+    // Other code also runs the work of these timers, and awaits it.
+    except: ['seen-metadata.ts', 'broker-lifecycle.ts', 'key-set.ts', 'storage-quota.ts'],
+  },
+  { pattern: /for \(let attempt\b/, instead: 'retry or changeCatalog', except: ['catalog-changes.ts', 's3-store.ts'] },
+  { pattern: /Promise\.race\(.*, sleep\(/, instead: 'within', except: [] },
+]
+
+export const sharedMechanisms: Rule = (file) => {
+  if (isRim(file.path)) return []
+  const code = codeOf(file)
+  return ownMechanisms
+    .filter(({ except }) => !except.some((name) => file.path.endsWith(`/${name}`)))
+    .flatMap(({ pattern, instead }) => linesWith(code, pattern).map((line) => `${file.path}:${line}: use ${instead}`))
+}
+
+export const releasesByNumber: Rule = (file) =>
+  linesWith(file.text, /\brelease [0-9a-f]{7,}\b/i).map((line) => `${file.path}:${line}: name a release by its number`)
+
 export const noRawMarkup: Rule = (file) =>
   isWithin(file.path, 'console')
     ? linesWith(codeOf(file), /(inner|outer|Adjacent)HTML/i).map((line) => `${file.path}:${line}: text stays text`)

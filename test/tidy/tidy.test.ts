@@ -17,6 +17,8 @@ import {
   nothingUnfinished,
   oldFormatsHidden,
   type Rule,
+  releasesByNumber,
+  sharedMechanisms,
   storageLayers,
 } from './rules.ts'
 import { files } from './source-files.ts'
@@ -39,6 +41,8 @@ holds('so does the storage', storageLayers)
 holds('packages and node modules are imported only where they belong', importedModules)
 holds('only the host touches time, timers, randomness and the process', noMachineGlobals)
 holds('only the batch readers and codecs know the old message formats', oldFormatsHidden)
+holds('jobs, retries and time limits use the shared mechanisms', sharedMechanisms)
+holds('releases are named by their numbers', releasesByNumber)
 holds('lines are within 120 columns', lineLengths)
 holds('every file opens by saying what it is', headComment)
 holds('nothing is left unfinished', nothingUnfinished)
@@ -107,6 +111,10 @@ t.test('the rules see what they forbid', async (t) => {
   for (const code of ['cursor.magic < 2', 'const { magic } = cursor', 'bytes[MAGIC]', 'view.getInt8(at + MAGIC)']) {
     t.ok(complains(oldFormatsHidden, 'storage/a.ts', code))
   }
+  for (const code of ['t.after(5, () => void this.run())', 'for (let attempt = 0', 'Promise.race([a, sleep(t, 5)])']) {
+    t.ok(complains(sharedMechanisms, 'broker/a.ts', code))
+  }
+  t.ok(complains(releasesByNumber, 'a.ts', `// Release ${'0123abcd'} lacks it.`))
   t.ok(complains(noRawMarkup, 'console/a.tsx', '<p dangerouslySetInnerHTML={html} />'))
   t.ok(complains(lineLengths, 'a.ts', 'x'.repeat(121)))
   t.ok(complains(headComment, 'a.ts', 'import x'))

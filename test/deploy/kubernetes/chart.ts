@@ -194,7 +194,7 @@ await variant('with an existing Secret, etcd checks names on both ports', OWN_SE
   const lastArgument = async () => (await brokerSet(namespace)).spec.template.spec.containers[0].args.at(-1)
   const broker = `milena-0.milena-brokers.${namespace}.svc.cluster.local`
   assert.equal(await lastArgument(), `milena.node.certificate.host=${broker}`)
-  // Pods of release e62d87cf read this file during an upgrade, and would not start with that property.
+  // Pods of release 0.3 read this file during an upgrade, and would not start with that property.
   assert.equal((await checkedProperties(namespace))['milena.node.certificate.host'], undefined)
   await apply(namespace, { ...OWN_SECRETS, internalTls: { existingSecret: 'b', dedicatedCa: true } })
   assert.match(await lastArgument(), /server\.properties$/)

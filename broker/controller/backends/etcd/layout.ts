@@ -19,7 +19,7 @@ import { parseObject } from './response.ts'
 /** To be raised with any change that an older release would misread. */
 const LAYOUT_VERSION = 2
 
-/** A cluster without a tiered topic keeps layout 1, so that the release 898b9a1e can take part in it. */
+/** A cluster without a tiered topic keeps layout 1, so that release 0.2 can take part in it. */
 export const layoutOf = ({ isTiered }: Head): number => (isTiered ? 2 : 1)
 
 export interface ClusterRecord {
@@ -45,7 +45,7 @@ export interface LeaderRecord {
 export interface Head extends LogPosition {
   readonly writer: string
   /**
-   * Some topic is tiered. The release 898b9a1e looks for such a topic only when it starts. As the controller it would
+   * Some topic is tiered. Release 0.2 looks for such a topic only when it starts. As the controller it would
    * register itself, and as a leader hide the records in the bucket. It cannot parse a head with this mark, and a
    * take-over parses the head that it replaces, so not even a take-over that has already begun can succeed.
    */
