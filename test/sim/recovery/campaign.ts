@@ -14,6 +14,7 @@ import { withCluster } from '../faulty-cluster.ts'
 import { AuditedCluster } from './audited-cluster.ts'
 import { armCopyFault, STRIKES } from './copy-faults.ts'
 import { claimDestruction, DESTRUCTIONS, FAULTS, type Run, start, takeSnapshot } from './faults.ts'
+import { giveUpLostLogs } from './lost-logs.ts'
 import { createTopic, describe, type Topic, Writer } from './topics.ts'
 
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
@@ -114,6 +115,7 @@ async function injectFaults(run: Run, only: readonly string[], waitMs: number): 
   cluster.note('all faults end')
   cluster.diskHooks.clear()
   for (const end of active) end()
+  await giveUpLostLogs(run)
 }
 
 async function verify(run: Run, topics: readonly Topic[], writers: readonly Writer[]): Promise<void> {
