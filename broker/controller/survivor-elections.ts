@@ -98,7 +98,10 @@ const isIntact = ({ hasLoss, isDistrusted }: ReplicaEnd): boolean => !hasLoss &&
 function survivorOf(image: MetadataImage, ref: PartitionRef, ends: ReadonlyMap<number, ReplicaEnd>): number | null {
   const isLive = ({ brokerId }: ReplicaEnd) => canLead(image.brokers.get(brokerId), ref.partition)
   const all = ref.partition.replicas.flatMap((id) => ends.get(id) ?? []).sort((left, right) => compareEnds(right, left))
-  const candidates = withoutMisleading(all, formerIsrOf(image, ref))
+  const former = formerIsrOf(image, ref)
+  // The disks of the last in-sync replicas may return.
+  if (all.filter(isLive).every(({ brokerId }) => former.outOfSyncIds.includes(brokerId))) return null
+  const candidates = withoutMisleading(all, former)
   const survivor = candidates.find(isLive)
   // A log that was found in another directory than the recorded one can be elected once that has been reported.
   if (survivor === undefined || compareEnds(candidates[0]!, survivor) > 0) return null

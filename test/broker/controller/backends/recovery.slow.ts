@@ -188,8 +188,8 @@ for (const fork of ['on the snapshot', 'unknown to the command', 'on its own res
 }
 
 /** Node 1 has stopped before the snapshot to which etcd returns. */
-async function withStaleNode(): Promise<EtcdCluster> {
-  const cluster = await withReplicas([1, 3])
+async function withStaleNode(minIsr = '2'): Promise<EtcdCluster> {
+  const cluster = await withReplicas([1, 3], { 'min.insync.replicas': minIsr })
   await cluster.stop(1)
   await cluster.simulation.run(3000)
   const backup = cluster.etcd.store.backup()
@@ -207,6 +207,17 @@ t.test('a replica that has run on a fork is elected if it is the last one', asyn
   t.strictSame((await recover(cluster, 2, { withoutIds: [3] })).forkedIds, [1])
   await cluster.startAll([1, 2])
   await cluster.start(3, EMPTY)
+  t.strictSame(await cluster.read(), ['first'])
+})
+
+t.test('a recovered partition waits for the absent disk of its only in-sync replica', async (t) => {
+  const cluster = await withStaleNode('1')
+  await recover(cluster, 2, { withoutIds: [1, 3] })
+  await cluster.startAll([1, 2])
+  await cluster.start(3, EMPTY)
+  await cluster.simulation.run(10_000)
+  t.equal((await cluster.describe()).partition!.leaderId, -1)
+  await cluster.start(3)
   t.strictSame(await cluster.read(), ['first'])
 })
 
