@@ -1,7 +1,8 @@
 // npm run bench -- registry: look-ups by id beside a bare node:http server, and the load of 10,000 schemas.
 
 import { freePorts } from '../test/clients/brokers.ts'
-import { Child, until } from '../test/clients/harness.ts'
+import { Child } from '../test/harness/child.ts'
+import { until } from '../test/harness/until.ts'
 import { BrokerProcess } from './load/broker.ts'
 import { HttpConnection, httpRequest } from './queues/http-connection.ts'
 import { cpuSeconds } from './sampler.ts'

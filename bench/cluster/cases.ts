@@ -4,9 +4,10 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { eventually } from '../../test/clients/cluster/servers.ts'
-import { Child, run, until } from '../../test/clients/harness.ts'
+import { run } from '../../test/clients/harness.ts'
 import { jars, toolJvm } from '../../test/clients/java/kafka.ts'
+import { Child } from '../../test/harness/child.ts'
+import { eventually, until } from '../../test/harness/until.ts'
 import { produce } from '../load/produce.ts'
 import { cpuSeconds, resetPeak, residentSize } from '../sampler.ts'
 import type { Figures } from '../statistics.ts'
@@ -136,7 +137,7 @@ const manyPartitions: Case = async (cluster, { partitions: count }) => {
   await eventually(
     'all replicas exist',
     async () => cluster.nodes.every(({ directory }) => hasAllReplicas(directory)),
-    SLOW_LIMIT_MS,
+    { limitMs: SLOW_LIMIT_MS },
   )
   await settle(cluster)
   await cluster.start()

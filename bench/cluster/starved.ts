@@ -13,7 +13,8 @@ import { availableParallelism } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { Child, until } from '../../test/clients/harness.ts'
+import { Child } from '../../test/harness/child.ts'
+import { until } from '../../test/harness/until.ts'
 import { type Kind, kinds } from '../load/broker.ts'
 import { describe, machine } from '../machine.ts'
 import { resultFile } from '../result-file.ts'
@@ -50,7 +51,7 @@ class Subject {
       this.#acknowledged++
       this.#longestGapMs = Math.max(this.#longestGapMs, gapMs)
     })
-    await until('acknowledgements', () => this.#acknowledged > 1000, SLOW_LIMIT_MS)
+    await until('acknowledgements', () => this.#acknowledged > 1000, { limitMs: SLOW_LIMIT_MS })
   }
 
   /** What has happened so far is not counted. */

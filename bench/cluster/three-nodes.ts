@@ -9,9 +9,10 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { reservePorts } from '../../test/clients/brokers.ts'
 import { milenaCommand } from '../../test/clients/built.ts'
 import { loopback } from '../../test/clients/cluster/network.ts'
-import { etcdMembers, eventually, Server } from '../../test/clients/cluster/servers.ts'
+import { etcdMembers, Server } from '../../test/clients/cluster/servers.ts'
 import { run } from '../../test/clients/harness.ts'
 import { jars, toolJvm } from '../../test/clients/java/kafka.ts'
+import { eventually } from '../../test/harness/until.ts'
 import { Admin } from '../load/admin.ts'
 import { type Kind, kafkaJvm } from '../load/broker.ts'
 
@@ -76,7 +77,7 @@ export class ThreeNodes {
         const partitions = topics.flatMap((topic) => topic.partitions)
         return brokers.length === 3 && partitions.every(({ isrNodes }) => isrNodes.length === 3)
       }
-      await eventually(`${this.kind} node ${id} sees a whole cluster`, isWhole, SLOW_LIMIT_MS)
+      await eventually(`${this.kind} node ${id} sees a whole cluster`, isWhole, { limitMs: SLOW_LIMIT_MS })
     }
   }
 
@@ -85,13 +86,14 @@ export class ThreeNodes {
     return work(admin).finally(() => admin.close())
   }
 
-  controllerId(): Promise<number> {
+  async controllerId(): Promise<number> {
     const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-    return eventually('there is a controller', async () => {
+    const { leaderId } = await eventually('there is a controller', async () => {
       const response = await this.withAdmin(0, (admin) => admin.ask('DescribeQuorum', 1, { topics }))
       const quorum = response.topics[0]?.partitions[0]
-      return quorum?.errorCode === 0 && quorum.leaderId
+      return quorum?.errorCode === 0 && quorum
     })
+    return leaderId
   }
 
   /** With three replicas and min.insync.replicas=2. Resolves when partition P is led by node P % 3. */
@@ -117,7 +119,9 @@ export class ThreeNodes {
       const isAccepted = result?.errorCode === ErrorCode.NONE || result?.errorCode === ErrorCode.REQUEST_TIMED_OUT
       if (!isAccepted) throw new Error(`${name}: error ${result?.errorCode} ${result?.errorMessage}`)
       const indexes = some.map(({ partitionIndex }) => partitionIndex)
-      await eventually(`the partitions of ${name} have leaders`, () => this.#areLed(name, indexes), SLOW_LIMIT_MS)
+      await eventually(`the partitions of ${name} have leaders`, () => this.#areLed(name, indexes), {
+        limitMs: SLOW_LIMIT_MS,
+      })
     }
   }
 

@@ -1,6 +1,5 @@
 // A workload is a series of steps on a fresh broker, whose size is given by one number.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { Admin } from '../load/admin.ts'
 import { BrokerProcess } from '../load/broker.ts'
@@ -8,8 +7,6 @@ import { type Cost, costOf, costOfRestart } from './cost.ts'
 
 /** Concurrent requests share an fsync, which keeps the wall time short. */
 const CONNECTION_COUNT = 16
-const POLL_MS = 100
-const MAX_POLLS = 3000
 
 export interface Workload {
   readonly name: string
@@ -73,14 +70,6 @@ export async function runWorkload(workload: Workload, count: number): Promise<Re
 export function checked<Result extends { readonly errorCode: number }>(result: Result | undefined): Result {
   if (result?.errorCode !== 0) throw new Error(`a request of the workload failed with error ${result?.errorCode}`)
   return result
-}
-
-export async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (let poll = 0; poll < MAX_POLLS; poll++) {
-    if (await holds()) return
-    await sleep(POLL_MS)
-  }
-  throw new Error(`the broker did not get there in ${MAX_POLLS * POLL_MS} ms`)
 }
 
 /** Appends one batch to partition 0; it has one record unless `options` gives others. */

@@ -3,13 +3,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../test/clients/brokers.ts'
 import { milenaCommand, sourceCommand } from '../../test/clients/built.ts'
-import { Child } from '../../test/clients/harness.ts'
 import { startKafka } from '../../test/clients/java/kafka.ts'
 import { Peer } from '../../test/conformance/peer.ts'
 import type { Credentials } from '../../test/harness/certificates.ts'
+import type { Child } from '../../test/harness/child.ts'
+import { MilenaProcess } from '../../test/harness/milena-process.ts'
+import { until } from '../../test/harness/until.ts'
 import type { Load } from '../sampler.ts'
 import type { TlsTarget } from './connection.ts'
 
@@ -131,12 +132,13 @@ export class BrokerProcess {
     const startedAt = performance.now()
     const peer = new Peer(this.bootstrap)
     try {
-      for (;;) {
-        if (await responsesMetadata(peer)) return performance.now() - startedAt
+      const responds = async () => {
+        if (await responsesMetadata(peer)) return true
         if (!child.running) throw new Error(`${this.kind} has ended:\n${this.lines.join('\n')}`)
-        if (performance.now() - startedAt > startLimitMs) throw new Error(`${this.kind} does not answer`)
-        await sleep(probeMs)
+        return false
       }
+      await until(`${this.kind} responds`, responds, { limitMs: startLimitMs, pollMs: probeMs })
+      return performance.now() - startedAt
     } finally {
       peer.close()
     }
@@ -167,8 +169,10 @@ export class BrokerProcess {
   async #startMilena(settings: readonly string[]): Promise<Child> {
     const { nodeArguments = [], fromSource = false, credentials, checkout = root } = this.#options
     const command = fromSource ? sourceCommand(checkout) : milenaCommand(checkout)
-    const serve = [...command, 'serve', ...(credentials === undefined ? ['--listen', this.bootstrap] : [])]
-    return new Child(process.execPath, [...nodeArguments, ...serve, '--data', this.dataDir, ...settings])
+    const serve = ['serve', ...(credentials === undefined ? ['--listen', this.bootstrap] : [])]
+    return new MilenaProcess([...serve, '--data', this.dataDir, ...settings], {
+      command: [...nodeArguments, ...command],
+    })
   }
 
   signal(signal: NodeJS.Signals): void {

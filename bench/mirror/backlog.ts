@@ -3,10 +3,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTopic } from '../../client/admin/topics.ts'
-import { Child } from '../../test/clients/harness.ts'
 import { jars, KafkaTools } from '../../test/clients/java/kafka.ts'
+import { Child } from '../../test/harness/child.ts'
+import { until } from '../../test/harness/until.ts'
 import { touchFreeMemory, writeBackDirtyPages } from '../prepare.ts'
-import { createMirror, MB, type Node, poll, RECORD_SIZE, recordCount, withNode } from './node.ts'
+import { createMirror, MB, type Node, RECORD_SIZE, recordCount, WAIT_LIMIT_MS, withNode } from './node.ts'
 
 export const BACKLOG_PARTITIONS = 12
 const TOPIC = 'backlog'
@@ -76,12 +77,16 @@ async function withTarget(source: Node, copy: (target: Node, total: number) => P
 
 async function arrivalRate(target: Node, topic: string, total: number, copier?: Child): Promise<number> {
   const samples: { readonly count: number; readonly atMs: number }[] = []
-  await poll('the backlog arrives', POLL_MS, async () => {
-    if (copier?.running === false) throw new Error(`MirrorMaker has ended:\n${copier.lines.slice(-20).join('\n')}`)
-    const count = await recordCount(target, topic)
-    if (count >= WARM_SHARE * total) samples.push({ count, atMs: performance.now() })
-    return count >= total
-  })
+  await until(
+    'the backlog arrives',
+    async () => {
+      if (copier?.running === false) throw new Error(`MirrorMaker has ended:\n${copier.lines.slice(-20).join('\n')}`)
+      const count = await recordCount(target, topic)
+      if (count >= WARM_SHARE * total) samples.push({ count, atMs: performance.now() })
+      return count >= total
+    },
+    { limitMs: WAIT_LIMIT_MS, pollMs: POLL_MS },
+  )
   const [first, last] = [samples[0]!, samples.at(-1)!]
   return ((last.count - first.count) * RECORD_SIZE) / MB / ((last.atMs - first.atMs) / 1000)
 }

@@ -1,6 +1,5 @@
 // A broker of the mirror's benchmark, with a client.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { callMirrors } from '../../client/admin/mirrors.ts'
 import { listOffsets } from '../../client/admin/offsets.ts'
 import { findTopics } from '../../client/admin/topics.ts'
@@ -12,7 +11,7 @@ import { BrokerProcess, type Kind } from '../load/broker.ts'
 export const MIRROR = 'move'
 export const RECORD_SIZE = 1000
 export const MB = 1e6
-const WAIT_LIMIT_MS = 600_000
+export const WAIT_LIMIT_MS = 600_000
 const host = realHost({ logLevel: 'error' })
 
 export interface Node {
@@ -35,12 +34,6 @@ export async function withNode<Result>(kind: Kind, work: (node: Node) => Promise
 export async function createMirror(source: Node, target: Node, topic: string): Promise<void> {
   const settings = { source: [source.broker.bootstrap], topics: [topic] }
   await callMirrors(target.client, 'create', { name: MIRROR, settings, login: {} })
-}
-
-export async function poll(what: string, intervalMs: number, holds: () => Promise<boolean>): Promise<void> {
-  for (const startMs = performance.now(); !(await holds()); await sleep(intervalMs)) {
-    if (performance.now() - startMs > WAIT_LIMIT_MS) throw new Error(`${what}: not within ${WAIT_LIMIT_MS / 1000} s`)
-  }
 }
 
 /** The records that a consumer can read. A topic that does not exist has none. */

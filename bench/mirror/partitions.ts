@@ -5,9 +5,10 @@ import { setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { callMirrors } from '../../client/admin/mirrors.ts'
 import { listOffsets } from '../../client/admin/offsets.ts'
 import { createTopic } from '../../client/admin/topics.ts'
+import { until } from '../../test/harness/until.ts'
 import { produce, usual } from '../load/produce.ts'
 import { cpuSeconds, residentSize } from '../sampler.ts'
-import { createMirror, MB, MIRROR, type Node, poll, RECORD_SIZE, recordCount, withNode } from './node.ts'
+import { createMirror, MB, MIRROR, type Node, RECORD_SIZE, recordCount, WAIT_LIMIT_MS, withNode } from './node.ts'
 
 const TOPIC = 'wide'
 const PARTITIONS = Array.from({ length: 1000 }, (_, partition) => ({ topic: TOPIC, partition }))
@@ -17,8 +18,10 @@ const IDLE_MS = 10_000
 /** A group has an offset in each partition. */
 export async function createWideTopic({ client }: Node): Promise<void> {
   await createTopic(client, { name: TOPIC, partitions: PARTITIONS.length })
-  await poll('all partitions have a leader', 200, async () =>
-    (await listOffsets(client, PARTITIONS, 'latest')).every(({ error }) => error === null),
+  await until(
+    'all partitions have a leader',
+    async () => (await listOffsets(client, PARTITIONS, 'latest')).every(({ error }) => error === null),
+    { limitMs: WAIT_LIMIT_MS, pollMs: 200 },
   )
   const offsets = PARTITIONS.map((partition) => ({ ...partition, offset: 1n }))
   await setGroupOffsets(client, { id: 'readers', type: 'classic' }, offsets)
@@ -46,7 +49,10 @@ export function withMirror(source: Node) {
     const { broker, client } = target
     const total = await recordCount(source, TOPIC)
     await createMirror(source, target, TOPIC)
-    await poll('the backlog arrives', 500, async () => (await recordCount(target, TOPIC)) === total)
+    await until('the backlog arrives', async () => (await recordCount(target, TOPIC)) === total, {
+      limitMs: WAIT_LIMIT_MS,
+      pollMs: 500,
+    })
     await sleep(SETTLE_MS)
     const before = cpuSeconds(broker.pid)
     await sleep(IDLE_MS)
@@ -54,10 +60,10 @@ export function withMirror(source: Node) {
     const startMs = performance.now()
     await callMirrors(client, 'promote', { name: MIRROR, topics: null })
     // `milena mirrors promote` asks as often.
-    await poll(
+    await until(
       'the promotion ends',
-      100,
       async () => (await callMirrors(client, 'describe', { name: MIRROR })).state === 'promoted',
+      { limitMs: WAIT_LIMIT_MS, pollMs: 100 },
     )
     return { ...cost, promotionSeconds: (performance.now() - startMs) / 1000 }
   })

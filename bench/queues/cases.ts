@@ -11,7 +11,8 @@
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Child, until } from '../../test/clients/harness.ts'
+import { Child } from '../../test/harness/child.ts'
+import { until } from '../../test/harness/until.ts'
 import { type Load, mainThreadSeconds, measured, residentSize } from '../sampler.ts'
 import { type Figures, Latencies, median } from '../statistics.ts'
 import { large, locks } from './capacity.ts'

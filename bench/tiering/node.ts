@@ -4,13 +4,15 @@ import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { type Broker, freePorts, startBroker } from '../../test/clients/brokers.ts'
-import { sleep } from '../../test/clients/harness.ts'
 import { KEYS } from '../../test/clients/tiering/seaweed.ts'
+import { until } from '../../test/harness/until.ts'
 import { WireClient } from '../../test/harness/wire-client.ts'
 import { Connection } from '../load/connection.ts'
 import { FetchRequest } from '../load/fetch-request.ts'
 import { FetchScanner } from '../load/fetch-scanner.ts'
 import { SLOW_ADDRESS } from './slow-store.ts'
+
+const WAIT = { limitMs: 120_000, pollMs: 20 }
 
 export const RECORDS_PER_BATCH = 1000
 export const BATCH_SIZE = RECORDS_PER_BATCH * 1024
@@ -22,12 +24,6 @@ export const storeProperties = (prefix: string): Record<string, string> => ({
   ...KEYS,
   'milena.remote.url': `http://${SLOW_ADDRESS}/bucket/${prefix}`,
 })
-
-export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  for (const end = performance.now() + TIMEOUT_MS; !(await holds()); await sleep(20)) {
-    if (performance.now() > end) throw new Error(`${what}: not within ${TIMEOUT_MS / 1000} s`)
-  }
-}
 
 export class TieredNode {
   readonly broker: Broker
@@ -88,12 +84,16 @@ export class TieredNode {
     await this.untilLocalStart(name, endOffset)
   }
 
-  untilLocalStart(name: string, offset: number): Promise<void> {
+  untilLocalStart(name: string, offset: number): Promise<unknown> {
     const topics = [{ name, partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: EARLIEST_LOCAL }] }]
-    return until(`the local start of ${name}`, async () => {
-      const response = await this.client.send('ListOffsets', 8, { replicaId: -1, isolationLevel: 0, topics })
-      return Number(response?.topics[0]?.partitions[0]?.offset) >= offset
-    })
+    return until(
+      `the local start of ${name}`,
+      async () => {
+        const response = await this.client.send('ListOffsets', 8, { replicaId: -1, isolationLevel: 0, topics })
+        return Number(response?.topics[0]?.partitions[0]?.offset) >= offset
+      },
+      WAIT,
+    )
   }
 
   /** Reads one partition with one fetch in flight. It copies no records, because it shares a thread with the proxy. */

@@ -10,11 +10,13 @@ import { listAll, type StoredObject } from '../../host/object-store.ts'
 import { realHost } from '../../host/real/host.ts'
 import { sleep } from '../../test/clients/harness.ts'
 import { enterNamespace, startSeaweed } from '../../test/clients/tiering/seaweed.ts'
+import { until } from '../../test/harness/until.ts'
 import { median } from '../statistics.ts'
 import { markdown } from '../table.ts'
-import { BATCH_SIZE, RECORDS_PER_BATCH, storeProperties, TieredNode, until } from './node.ts'
+import { BATCH_SIZE, RECORDS_PER_BATCH, storeProperties, TieredNode } from './node.ts'
 import { SlowStore } from './slow-store.ts'
 
+const WAIT = { limitMs: 120_000, pollMs: 20 }
 const TOPIC = 'tiered'
 const LATENCY_MS = 20
 const PARALLEL_GETS = 8
@@ -111,13 +113,17 @@ async function recovery(first: TieredNode, prefix: string, batches: number) {
   const replicaMs = await timed(async () => {
     const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, replicas: [1, 2] }] }]
     await first.client.send('AlterPartitionReassignments', 0, { timeoutMs: 60_000, topics })
-    await until('the new replica', async () => {
-      const response = await first.client.send('Metadata', 9, {
-        topics: [{ name: TOPIC }],
-        allowAutoTopicCreation: false,
-      })
-      return response?.topics[0]?.partitions[0]?.isrNodes.length === 2
-    })
+    await until(
+      'the new replica',
+      async () => {
+        const response = await first.client.send('Metadata', 9, {
+          topics: [{ name: TOPIC }],
+          allowAutoTopicCreation: false,
+        })
+        return response?.topics[0]?.partitions[0]?.isrNodes.length === 2
+      },
+      WAIT,
+    )
   })
   // The next snapshot has all uploads.
   await sleep(2000)

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import t from 'tap'
 import { milenaCommand } from '../clients/built.ts'
+import { until } from '../harness/until.ts'
 
 const milena = milenaCommand(join(import.meta.dirname, '..', '..'))
 const directory = mkdtempSync(join(tmpdir(), 'milena-cli-'))
@@ -183,12 +184,7 @@ t.test('a signal while a log is compacted ends it cleanly, too', async (t) => {
     return names.some((name) => name.endsWith('.cleaned'))
   }
   // It begins with a sync, for which a disk may take its time.
-  let hasBegun = isCleaning()
-  for (let attempt = 0; attempt < 12_000 && !hasBegun; attempt++) {
-    await new Promise((resolve) => setTimeout(resolve, 10))
-    hasBegun = isCleaning()
-  }
-  t.ok(hasBegun)
+  await until('the compaction begins', isCleaning, { pollMs: 10 })
   command.process.kill('SIGTERM')
   t.equal(await command.ended, 0)
   t.match(command.errors, /^(\S+ INFO .*\n)*$/)

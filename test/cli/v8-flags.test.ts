@@ -11,7 +11,8 @@ import t from 'tap'
 import { realHost } from '../../host/real/host.ts'
 import { BrokerProcess } from '../clients/broker-process.ts'
 import { sourceCommand } from '../clients/built.ts'
-import { sleep, until } from '../clients/harness.ts'
+import { sleep } from '../clients/harness.ts'
+import { until } from '../harness/until.ts'
 
 /** From this many connections on, the command stops the growth of the young generation. */
 const MANY_CONNECTIONS = 1000
@@ -31,7 +32,7 @@ for (const [version, isChanged] of [
     command.push(...sourceCommand(join(import.meta.dirname, '../..')))
     const directory = mkdtempSync(join(tmpdir(), 'milena-flags-'))
     t.teardown(() => rmSync(directory, { recursive: true, force: true }))
-    const broker = new BrokerProcess(directory, ['milena.journal.size=0'], [process.execPath, ...command])
+    const broker = new BrokerProcess(directory, ['milena.journal.size=0'], { command })
     await broker.start()
     // Some flags are set a second after the start.
     if (!isChanged) await sleep(1500)

@@ -1,25 +1,23 @@
 // A broker in a process of its own, on the same port and data through all its lives.
 
-import { type ChildProcess, spawn } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
-
-const script = fileURLToPath(new URL('../../cli/milena.mjs', import.meta.url))
-const FROM_SOURCE = [process.execPath, '--conditions=milena-source', script]
+import { type LaunchOptions, MilenaProcess } from '../harness/milena-process.ts'
 
 export class BrokerProcess {
   readonly #directory: string
   readonly #settings: readonly string[]
-  readonly #command: readonly string[]
-  #process: ChildProcess | null = null
+  readonly #options: LaunchOptions
+  #process: MilenaProcess | null = null
   port = 0
-  /** What the latest process has printed. */
-  output = ''
 
-  constructor(directory: string, settings: readonly string[] = [], command: readonly string[] = FROM_SOURCE) {
-    this.#command = command
+  constructor(directory: string, settings: readonly string[] = [], options: LaunchOptions = {}) {
+    this.#options = options
     this.#directory = directory
     this.#settings = settings
-    process.on('exit', () => this.#process?.kill('SIGKILL'))
+  }
+
+  /** What the latest process has printed. */
+  get output(): string {
+    return this.#process?.output ?? ''
   }
 
   async start(): Promise<void> {
@@ -32,24 +30,8 @@ export class BrokerProcess {
       'group.initial.rebalance.delay.ms=0',
       ...this.#settings,
     ]
-    const child = spawn(this.#command[0]!, [...this.#command.slice(1), ...words], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-    })
-    this.#process = child
-    this.output = ''
-    await new Promise<void>((resolve, reject) => {
-      child.stderr.on('data', (text) => {
-        this.output += text
-      })
-      child.stdout.on('data', (text) => {
-        this.output += text
-        const port = / serves \S+:(\d+) /.exec(this.output)?.[1]
-        if (port === undefined) return
-        this.port = Number(port)
-        resolve()
-      })
-      child.on('exit', (code) => reject(new Error(`the broker ended with ${code}: ${this.output}`)))
-    })
+    this.#process = new MilenaProcess(words, this.#options)
+    this.port = (await this.#process.ready()).port
   }
 
   /** It stands still, or goes on. */
@@ -57,12 +39,7 @@ export class BrokerProcess {
     this.#process?.kill(signal)
   }
 
-  kill(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    const child = this.#process
-    if (child === null || child.exitCode !== null || child.signalCode !== null) return Promise.resolve()
-    return new Promise((resolve) => {
-      child.on('close', () => resolve())
-      child.kill(signal)
-    })
+  async kill(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    await this.#process?.stop(signal)
   }
 }

@@ -4,8 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Child } from '../harness/child.ts'
+import { MilenaProcess } from '../harness/milena-process.ts'
+import { until } from '../harness/until.ts'
 import { milenaCommand } from './built.ts'
-import { Child, sleep, type Target, until } from './harness.ts'
+import type { Target } from './harness.ts'
 import { startKafka, toolJvm } from './java/kafka.ts'
 
 export interface Broker extends Target {
@@ -16,7 +19,6 @@ export interface Broker extends Target {
 }
 
 const root = join(import.meta.dirname, '..', '..')
-const startLimitMs = 300_000
 
 /** Kafka lets members of KIP-848 groups be silent for 45 s; tests that kill one wait for less. */
 const briskGroups = [
@@ -58,13 +60,9 @@ async function milena(settings: readonly string[]): Promise<Broker> {
   const controller = isListening ? undefined : `127.0.0.1:${controllerPort}`
   const listeners = `listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://${controller}`
   const listen = isListening ? [] : [listeners, 'controller.listener.names=CONTROLLER']
-  const serve = [...milenaCommand(root), 'serve', '--data', dataDir, ...listen]
-  const child = new Child(process.execPath, [...serve, ...settings], { cwd: dir })
-  let port: string | undefined
-  child.onLine = (line) => {
-    port ??= /(?<!http:\/\/)127\.0\.0\.1:(\d+)/.exec(line)?.[1]
-  }
-  await up(child, () => port !== undefined)
+  const words = ['serve', '--data', dataDir, ...listen, ...settings]
+  const child = new MilenaProcess(words, { command: milenaCommand(root), cwd: dir })
+  const { port } = await child.ready()
   return owned(child, dir, dataDir, `127.0.0.1:${port}`, controller)
 }
 
@@ -72,26 +70,14 @@ async function kafka(settings: readonly string[], jvm?: readonly string[], jarDi
   const dir = mkdtempSync(join(tmpdir(), 'milena-kafka-'))
   const [port, controllerPort] = await freePorts(2)
   const child = await startKafka(dir, port!, controllerPort!, settings, jvm, jarDir)
-  let open = false
-  void (async () => {
-    while (child.running && !open) {
-      open = await accepts(port!)
-      await sleep(100)
-    }
-  })()
-  await up(child, () => open)
+  await until('the broker is up', () => !child.running || accepts(port!), { pollMs: 100 })
+  if (!child.running) throw new Error(`the broker ended at once:\n${child.lines.slice(-30).join('\n')}`)
   return owned(child, dir, join(dir, 'data'), `127.0.0.1:${port}`, `127.0.0.1:${controllerPort}`)
-}
-
-async function up(child: Child, ready: () => boolean): Promise<void> {
-  await until('the broker is up', () => ready() || !child.running, startLimitMs)
-  if (!ready()) throw new Error(`the broker ended at once:\n${child.lines.slice(-30).join('\n')}`)
 }
 
 function owned(child: Child, dir: string, dataDir: string, bootstrap: string, controller: string | undefined): Broker {
   const stop = async () => {
-    if (child.running) child.kill('SIGTERM')
-    await child.exited()
+    await child.stop('SIGTERM')
     return true
   }
   const dispose = async (keep: boolean) => {

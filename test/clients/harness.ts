@@ -3,11 +3,8 @@
 // ends the suite.
 
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-
-/** Long enough for a JVM on a busy two-core machine; a check that hangs fails instead of holding CI. */
-const commandTimeoutMs = 300_000
-const waitTimeoutMs = 300_000
+import { Child, tail } from '../harness/child.ts'
+import { until } from '../harness/until.ts'
 
 export interface Target {
   readonly bootstrap: string
@@ -66,81 +63,6 @@ export class Report {
   }
 }
 
-const children = new Set<ChildProcess>()
-process.on('exit', () => {
-  for (const child of children) child.kill('SIGKILL')
-})
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(1))
-
-/** A process and the lines it prints (standard output and error as they come). */
-export class Child {
-  readonly lines: string[] = []
-  onLine: (line: string) => void = () => {}
-  readonly #process: ChildProcess
-  readonly #exit: Promise<number>
-  readonly #command: string
-
-  constructor(command: string, args: readonly string[], options: { cwd?: string; input?: string } = {}) {
-    this.#command = `${command.split('/').at(-1)} ${args.join(' ')}`
-    const child = spawn(command, args, { cwd: options.cwd, stdio: ['pipe', 'pipe', 'pipe'] })
-    this.#process = child
-    children.add(child)
-    for (const stream of [child.stdout, child.stderr]) {
-      let rest = ''
-      stream.setEncoding('utf8').on('data', (text: string) => {
-        const parts = (rest + text).split('\n')
-        rest = parts.pop() ?? ''
-        for (const line of parts) this.#take(line)
-      })
-      stream.on('end', () => rest && this.#take(rest))
-    }
-    child.stdin.on('error', () => {}) // a command may end before it has read its input: its exit code tells
-    child.stdin.end(options.input ?? '')
-    this.#exit = new Promise((resolve) => {
-      child.on('error', (error) => {
-        this.#take(error.message)
-        children.delete(child)
-        resolve(127)
-      })
-      child.on('close', (code) => {
-        children.delete(child)
-        resolve(code ?? 128)
-      })
-    })
-  }
-
-  get pid(): number | undefined {
-    return this.#process.pid
-  }
-
-  get running(): boolean {
-    return this.#process.exitCode === null && this.#process.signalCode === null
-  }
-
-  #take(line: string): void {
-    this.lines.push(line)
-    this.onLine(line)
-  }
-
-  kill(signal: NodeJS.Signals): void {
-    this.#process.kill(signal)
-  }
-
-  /** The exit code; a process that is still there after the limit is killed, which is an error. */
-  async exited(limitMs = commandTimeoutMs): Promise<number> {
-    let timer: NodeJS.Timeout | undefined
-    const timeout = new Promise<undefined>((resolve) => {
-      timer = setTimeout(resolve, limitMs, undefined)
-    })
-    const code = await Promise.race([this.#exit, timeout])
-    clearTimeout(timer)
-    if (code !== undefined) return code
-    this.kill('SIGKILL')
-    await this.#exit
-    throw new Error(`${this.#command}: still running after ${limitMs / 1000} s\n${tail(this.lines)}`)
-  }
-}
-
 export interface RunOptions {
   readonly input?: string
   readonly cwd?: string
@@ -158,10 +80,6 @@ export async function run(command: string, args: readonly string[], options: Run
   return child.lines.join('\n')
 }
 
-function tail(lines: readonly string[]): string {
-  return lines.slice(-15).join('\n')
-}
-
 export function expect(text: string, ...patterns: readonly RegExp[]): void {
   for (const pattern of patterns)
     if (!pattern.test(text)) throw new Error(`expected ${pattern} in:\n${tail(text.split('\n'))}`)
@@ -171,14 +89,6 @@ export function expect(text: string, ...patterns: readonly RegExp[]): void {
 export function refuse(text: string, ...patterns: readonly RegExp[]): void {
   const wrong = text.split('\n').filter((line) => patterns.some((pattern) => pattern.test(line)))
   if (wrong.length > 0) throw new Error(`${wrong.length} lines must not be there:\n${tail(wrong)}`)
-}
-
-export async function until(what: string, holds: () => boolean, limitMs = waitTimeoutMs): Promise<void> {
-  const end = performance.now() + limitMs
-  while (!holds()) {
-    if (performance.now() > end) throw new Error(`${what}: not within ${limitMs / 1000} s`)
-    await sleep(50)
-  }
 }
 
 export function sleep(ms: number): Promise<void> {

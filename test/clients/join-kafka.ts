@@ -17,10 +17,13 @@ import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { readRecords } from '../../protocol/records/record.ts'
+import { Child } from '../harness/child.ts'
+import { until } from '../harness/until.ts'
 import { BrokerProcess } from './broker-process.ts'
-import { Child, run } from './harness.ts'
+import { run } from './harness.ts'
 import { jars, toolJvm } from './java/kafka.ts'
 
+const WAIT = { limitMs: 120_000, pollMs: 200 }
 const CLUSTER_ID = 'MilenaPeerKafkaBrokerA'
 const BROKER_ID = 10
 const KAFKA_BROKER_ID = 11
@@ -71,25 +74,25 @@ function startController(id: number): Promise<void> {
   return startKafkaNode(id, ['process.roles=controller', `listeners=CONTROLLER://${addressOf(id)}`, snapshots])
 }
 
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  for (let attempt = 0; attempt < 300; attempt++) {
-    if (await holds()) return
-    await sleep(200)
-  }
-  assert.fail(`still waiting for ${what}`)
-}
-
 /** Waits until the broker behind `at` sees this leader and ISR for the topic's partition. */
-function untilState(at: PeerClient, name: string, leader: number, isr: readonly number[]): Promise<void> {
-  return until(`${name} to have leader ${leader} and ISR ${isr}`, async () => {
-    const { topics } = await at.send('Metadata', { topics: [{ name }], allowAutoTopicCreation: false })
-    const partition = topics[0]?.partitions[0]
-    return partition?.leaderId === leader && String(partition.isrNodes.toSorted()) === String(isr)
-  })
+function untilState(at: PeerClient, name: string, leader: number, isr: readonly number[]): Promise<unknown> {
+  return until(
+    `${name} to have leader ${leader} and ISR ${isr}`,
+    async () => {
+      const { topics } = await at.send('Metadata', { topics: [{ name }], allowAutoTopicCreation: false })
+      const partition = topics[0]?.partitions[0]
+      return partition?.leaderId === leader && String(partition.isrNodes.toSorted()) === String(isr)
+    },
+    WAIT,
+  )
 }
 
-function untilRecords(leader: PeerClient, name: string, expected: readonly string[]): Promise<void> {
-  return until(`${name} to have ${expected}`, async () => String(await consume(name, leader)) === String(expected))
+function untilRecords(leader: PeerClient, name: string, expected: readonly string[]): Promise<unknown> {
+  return until(
+    `${name} to have ${expected}`,
+    async () => String(await consume(name, leader)) === String(expected),
+    WAIT,
+  )
 }
 
 async function replicateWithKafka(): Promise<void> {
@@ -100,7 +103,7 @@ async function replicateWithKafka(): Promise<void> {
       `listeners=PLAINTEXT://${addressOf(4)}`,
       'log.cleaner.dedupe.buffer.size=4000000',
     ])
-    await until('two brokers', async () => (await client.send('Metadata', { topics: [] })).brokers.length === 2)
+    await until('two brokers', async () => (await client.send('Metadata', { topics: [] })).brokers.length === 2, WAIT)
   })
   await step('leads, and Kafka follows', async () => {
     const assignments = [{ partitionIndex: 0, brokerIds: both }]

@@ -8,14 +8,15 @@ import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { PeerClient } from '../../client/connection/peer-client.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { readRecords } from '../../protocol/records/record.ts'
+import { Child } from '../harness/child.ts'
+import { until } from '../harness/until.ts'
 import { BrokerProcess } from './broker-process.ts'
-import { Child, run } from './harness.ts'
+import { run } from './harness.ts'
 import { jars, toolJvm } from './java/kafka.ts'
 
 const VALUES = ['one', 'two', 'three']
@@ -66,13 +67,12 @@ async function startController(): Promise<Child> {
 }
 
 async function untilState(name: string, leaderId: number, isrSize: number): Promise<void> {
-  for (let attempt = 0; attempt < 300; attempt++) {
+  const holds = async () => {
     const { topics } = await observer.client.send('Metadata', { topics: [{ name }], allowAutoTopicCreation: false })
     const partition = topics[0]?.partitions[0]
-    if (partition?.leaderId === leaderId && partition.isrNodes.length === isrSize) return
-    await sleep(200)
+    return partition?.leaderId === leaderId && partition.isrNodes.length === isrSize
   }
-  assert.fail(`still waiting for ${name} to have leader ${leaderId} and an ISR of ${isrSize}`)
+  await until(`${name} has leader ${leaderId} and an ISR of ${isrSize}`, holds, { limitMs: 120_000, pollMs: 200 })
 }
 
 async function fill(name: string): Promise<void> {

@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util'
 import { Kafka, logLevel } from 'kafkajs'
 import { realHost } from '../../host/real/host.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
+import type { LaunchOptions } from '../harness/milena-process.ts'
 import { topic, Workload } from '../sim/workload.ts'
 import { BrokerProcess } from './broker-process.ts'
 
@@ -30,11 +31,11 @@ export async function runKill9(
   rounds: number,
   seed: number,
   print: (line: string) => void,
-  command?: readonly string[],
+  launch?: LaunchOptions,
 ): Promise<Kill9Report> {
   const random = new SeededRandom(seed)
   const directory = mkdtempSync(join(tmpdir(), 'milena-kill9-'))
-  const broker = new BrokerProcess(directory, [], command)
+  const broker = new BrokerProcess(directory, [], launch)
   let slowestStartMs = 0
   try {
     await broker.start()

@@ -5,7 +5,8 @@
 //   member BOOTSTRAP GROUP TOPIC STRATEGY   a group's member until SIGTERM; prints `assigned P,P,…` (all it has now)
 //                                           and `read P:O` for each record; commits as it goes; session timeout 6 s
 
-import { Child, checkGroup, type Member, type Report, run, type Target } from './harness.ts'
+import { Child } from '../harness/child.ts'
+import { checkGroup, type Member, type Report, run, type Target } from './harness.ts'
 
 const partitions = 6
 const listTimeoutMs = 900_000

@@ -15,11 +15,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
+import { retried } from '../harness/until.ts'
 import { buildRelease } from '../release/builds.ts'
 import { milenaCommand } from './built.ts'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from './cluster/network.ts'
 import { startSshServers } from './cluster/ssh-servers.ts'
-import { expect, Report, refuse, run, sleep } from './harness.ts'
+import { expect, Report, refuse, run } from './harness.ts'
 import { KafkaTools } from './java/kafka.ts'
 
 const LIMIT_MS = 180_000
@@ -59,16 +60,6 @@ const sections = guide.split(/^#+ /m).map((text) => ({
 const exported = [`export PATH='${bin}':$PATH NODE_COMPILE_CACHE='${join(scratch, 'compiled')}'`]
 const bash = (script: string, exitCode = 0) =>
   run('bash', ['-eo', 'pipefail', '-c', [...exported, script].join('\n')], { cwd, exitCode, timeoutMs: LIMIT_MS })
-
-async function retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
-  for (const end = performance.now() + LIMIT_MS; ; await sleep(250)) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > end) throw error
-    }
-  }
-}
 
 const metricsOf = async (host: string) => (await fetch(`http://${host}:9644/metrics`)).text()
 

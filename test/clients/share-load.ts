@@ -9,18 +9,17 @@
 // broker's pid its CPU is told, too. The first of the --rounds is what a fresh process does.
 
 import { readFileSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { realHost } from '../../host/real/host.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ACCEPT } from '../../protocol/share-record-state.ts'
 import { batch, ShareMember } from '../broker/delivery/share/harness.ts'
+import { until } from '../harness/until.ts'
 import { WireClient } from '../harness/wire-client.ts'
 
+const WAIT = { limitMs: 120_000, pollMs: 300 }
 const FETCHES_A_ROUND = 340
-const RETRY_MS = 300
-const MAX_ATTEMPTS = 100
 /** Of a process, in the kernel's ticks of 10 ms, behind its name: utime and stime. */
 const [USER_TICKS, SYSTEM_TICKS] = [11, 12]
 
@@ -38,14 +37,6 @@ const newCount = (): Count => ({ fetches: 0, empty: 0, size: 0, latencies: [] })
 /** New ones each time: what former ones have locked does not count for them. */
 const memberName = (index: number): string => `load-${process.pid}-${index}`
 
-/** Coordinators and partitions are there once they have been asked for often enough. */
-async function eventually(attempt: () => Promise<boolean>): Promise<void> {
-  for (let attempts = 1; !(await attempt()); attempts++) {
-    if (attempts === MAX_ATTEMPTS) throw new Error('there is no share group to be had')
-    await sleep(RETRY_MS)
-  }
-}
-
 class Worker {
   readonly #client: WireClient
   readonly #member: ShareMember
@@ -58,15 +49,23 @@ class Worker {
 
   async join(topic: string): Promise<void> {
     const asked = { key: '', keyType: 0, coordinatorKeys: [this.#member.groupId] }
-    await eventually(async () => {
-      const found = await this.#client.send('FindCoordinator', 6, asked)
-      return found?.coordinators[0]?.errorCode === ErrorCode.NONE
-    })
+    await until(
+      'the group has a coordinator',
+      async () => {
+        const found = await this.#client.send('FindCoordinator', 6, asked)
+        return found?.coordinators[0]?.errorCode === ErrorCode.NONE
+      },
+      WAIT,
+    )
     let topics: readonly string[] | null = [topic]
-    await eventually(async () => {
-      if ((await this.#member.heartbeat(topics)).errorCode === ErrorCode.NONE) topics = null
-      return this.#member.assigned.length > 0
-    })
+    await until(
+      'the member has partitions',
+      async () => {
+        if ((await this.#member.heartbeat(topics)).errorCode === ErrorCode.NONE) topics = null
+        return this.#member.assigned.length > 0
+      },
+      WAIT,
+    )
   }
 
   async fetch(count: Count): Promise<void> {

@@ -6,12 +6,13 @@ import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { realHost } from '../../host/real/host.ts'
 import { JOURNAL_MARKER } from '../../storage/file-names.ts'
+import type { Child } from '../harness/child.ts'
+import { MilenaProcess } from '../harness/milena-process.ts'
+import { retried } from '../harness/until.ts'
 import { WireClient } from '../harness/wire-client.ts'
-import { sourceCommand } from './built.ts'
-import { Child, refuse, sleep, until } from './harness.ts'
+import { refuse } from './harness.ts'
 import { KafkaTools, startKafka, writeProperties } from './java/kafka.ts'
 
-const root = join(import.meta.dirname, '..', '..')
 const startLimitMs = 180_000
 /** What a killed Milena may not have made yet; Kafka looks through such a segment anyhow, and makes it. */
 const NO_INDEX = /Could not find offset index file/
@@ -52,15 +53,8 @@ export class SwapDirectory {
   }
 
   async connect(): Promise<WireClient> {
-    const end = performance.now() + startLimitMs
-    for (;;) {
-      try {
-        return new WireClient(await this.host.network.connect(this.address), 'swap')
-      } catch (error) {
-        if (performance.now() > end) throw error
-        await sleep(200)
-      }
-    }
+    const connection = await retried(() => this.host.network.connect(this.address), { limitMs: startLimitMs })
+    return new WireClient(connection, 'swap')
   }
 
   async #kafka(): Promise<Running> {
@@ -81,10 +75,8 @@ export class SwapDirectory {
     const config = writeProperties(this.#dir, this.#port, this.#controllerPort, this.#settings)
     const data = join(this.#dir, 'data')
     mkdirSync(data, { recursive: true })
-    const child = new Child(process.execPath, [...sourceCommand(root), 'serve', '--config', config, ...ofMilena])
-    const isUp = () => child.lines.some((line) => line.includes(` serves 127.0.0.1:${this.#port}`))
-    await until('Milena serves', () => isUp() || !child.running, startLimitMs)
-    if (!isUp()) throw new Error(`Milena ended at once:\n${child.lines.join('\n')}`)
+    const child = new MilenaProcess(['serve', '--config', config, ...ofMilena])
+    assert.equal((await child.ready(startLimitMs)).address, `127.0.0.1:${this.#port}`)
     return {
       pid: child.pid,
       stop: async (isClean) => {

@@ -6,7 +6,8 @@ import { randomBytes } from 'node:crypto'
 import { constants, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
-import { type Report, until } from './harness.ts'
+import { until } from '../harness/until.ts'
+import type { Report } from './harness.ts'
 import { type BrokerName, SwapDirectory } from './swap-brokers.ts'
 
 const TOPIC = 'direct'
@@ -42,8 +43,10 @@ export async function swapWithDirectIo(report: Report, dir: string, ports: reado
         if (turn === 0) await createTopic(kafka)
         const wantedCount = acknowledged.size + REQUESTS_PER_TURN * VALUE_SIZES.length
         writing = writeUntilFailure(kafka, acknowledged)
-        await until('the records are acknowledged', () => acknowledged.size >= wantedCount, PATIENCE_MS)
-        await until('both logs and the journal use O_DIRECT', () => directFiles(broker.pid).size === 3, PATIENCE_MS)
+        await until('the records are acknowledged', () => acknowledged.size >= wantedCount, { limitMs: PATIENCE_MS })
+        await until('both logs and the journal use O_DIRECT', () => directFiles(broker.pid).size === 3, {
+          limitMs: PATIENCE_MS,
+        })
       } finally {
         await broker.stop(name === 'Kafka')
         await writing
@@ -89,7 +92,9 @@ async function expectServed(kafka: Kafka, acknowledged: Map<string, number>, gro
       eachMessage: async ({ partition, message }) =>
         void served.set(`${partition}@${message.offset}`, crc32(message.value)),
     })
-    await until('all records are read', () => [...acknowledged.keys()].every((key) => served.has(key)), PATIENCE_MS)
+    await until('all records are read', () => [...acknowledged.keys()].every((key) => served.has(key)), {
+      limitMs: PATIENCE_MS,
+    })
   } finally {
     await consumer.disconnect()
   }

@@ -11,6 +11,7 @@
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { ShareWorkload, WORKLOAD_PROPERTIES } from '../broker/delivery/share/share-workload.ts'
+import { retried, until } from '../harness/until.ts'
 import { ChainWorkload } from '../sim/chain-workload.ts'
 import { partitionCount, topic, Workload } from '../sim/workload.ts'
 import { type Report, sleep } from './harness.ts'
@@ -99,7 +100,8 @@ export class SwapUnderLoad {
   async #work(): Promise<void> {
     const end = performance.now() + PATIENCE_MS
     const before = this.#progress()
-    await this.#produceShared(end)
+    // A broker that has just come back may not lead its partitions yet.
+    await retried(() => this.#shares.produce(SHARED_RECORDS), { limitMs: PATIENCE_MS })
     const goals = [LEAST_COMMITS, LEAST_COMMITS, SHARED_RECORDS, LEAST_COMMITS]
     for (;;) {
       this.#check()
@@ -119,18 +121,6 @@ export class SwapUnderLoad {
     this.#workload.check()
     this.#chain.check()
     this.#group.check()
-  }
-
-  /** A broker that has just come back may not lead its partitions yet. */
-  async #produceShared(end: number): Promise<void> {
-    for (;;) {
-      try {
-        return await this.#shares.produce(SHARED_RECORDS)
-      } catch (error) {
-        if (performance.now() > end) throw error
-        await sleep(200)
-      }
-    }
   }
 
   /**
@@ -175,31 +165,24 @@ export class SwapUnderLoad {
   }
 
   async #until(what: string, holds: () => boolean): Promise<void> {
-    const end = performance.now() + PATIENCE_MS
-    while (!holds()) {
+    const probe = () => {
       this.#check()
-      assert.ok(performance.now() < end, `${what}: not within ${PATIENCE_MS / 1000} s`)
-      await sleep(50)
+      return holds()
     }
-    this.#check()
+    await until(what, probe, { limitMs: PATIENCE_MS })
   }
 
   /** Coordinators load, and transactions end, a moment later: asked again until it is as expected. */
   async #settled(expected: Served | null): Promise<Served> {
-    const end = performance.now() + PATIENCE_MS
     const client = await this.#directory.connect()
-    for (;;) {
-      try {
-        const now = await served(client)
-        const open = Object.entries(now.transactions).filter(([, state]) => /^(Ongoing|Prepare)/.test(state))
-        assert.deepEqual(open, [])
-        if (expected !== null) assertServed(now, expected)
-        client.close()
-        return now
-      } catch (error) {
-        if (performance.now() > end) throw error
-        await sleep(500)
-      }
+    const attempt = async () => {
+      const now = await served(client)
+      const open = Object.entries(now.transactions).filter(([, state]) => /^(Ongoing|Prepare)/.test(state))
+      assert.deepEqual(open, [])
+      if (expected !== null) assertServed(now, expected)
+      client.close()
+      return now
     }
+    return await retried(attempt, { limitMs: PATIENCE_MS, pollMs: 500 })
   }
 }

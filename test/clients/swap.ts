@@ -9,9 +9,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { retried } from '../harness/until.ts'
 import type { WireClient } from '../harness/wire-client.ts'
 import { freePorts } from './brokers.ts'
-import { Report, sleep } from './harness.ts'
+import { Report } from './harness.ts'
 import { assertServed, type Served, served } from './served.ts'
 import { type BrokerName, SwapDirectory } from './swap-brokers.ts'
 import { swapWithDirectIo } from './swap-direct.ts'
@@ -73,16 +74,7 @@ class Swap {
 
   /** Coordinators load, and markers are written, a moment after the start: asked again until it holds. */
   async #settled(client: WireClient, check: (now: Served) => void): Promise<void> {
-    const until = performance.now() + startLimitMs
-    for (;;) {
-      try {
-        check(await served(client))
-        return
-      } catch (error) {
-        if (performance.now() > until) throw error
-        await sleep(500)
-      }
-    }
+    await retried(async () => check(await served(client)), { limitMs: startLimitMs, pollMs: 500 })
   }
 }
 

@@ -13,9 +13,9 @@ import { underPrefix } from '../../broker/security/tls/settings.ts'
 import { realHost } from '../../host/real/host.ts'
 import { NAME_CASES } from '../broker/security/tls/name-cases.ts'
 import { Authority, type Credentials, clientOptions } from '../harness/certificates.ts'
+import { MilenaProcess } from '../harness/milena-process.ts'
 import { freePorts } from './brokers.ts'
-import { sourceCommand } from './built.ts'
-import { Child, Report, run, until } from './harness.ts'
+import { Report, run } from './harness.ts'
 
 const PASSWORD = 'store-secret'
 const LEGACY = '-provider legacy -provider default'
@@ -153,18 +153,15 @@ async function checkMountedSecret(): Promise<void> {
   mount('first', own)
   const [port = 0] = await freePorts(1)
   const inSecret = (name: string) => `\${dir:${join(root, 'secret')}:${name}}`
-  const command = sourceCommand(join(import.meta.dirname, '..', '..'))
-  const broker = new Child(process.execPath, [
-    ...[...command, 'serve', '--data', join(root, 'data'), `listeners=SSL://127.0.0.1:${port}`, 'config.providers=dir'],
+  const broker = new MilenaProcess([
+    ...['serve', '--data', join(root, 'data'), `listeners=SSL://127.0.0.1:${port}`, 'config.providers=dir'],
     'config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider',
     `ssl.keystore.key=${inSecret('tls.key')}`,
     `ssl.keystore.certificate.chain=${inSecret('tls.crt')}`,
     `ssl.truststore.certificates=${inSecret('ca.crt')}`,
   ])
   const expectServed = async (line: RegExp, { chain }: Credentials) => {
-    const isLogged = () => broker.lines.some((one) => line.test(one))
-    await until(String(line), () => isLogged() || !broker.running)
-    assert.ok(isLogged(), broker.lines.join('\n'))
+    await broker.printed(line)
     const connection = await host.network.connect({ host: '127.0.0.1', port }, clientOptions(authority))
     connection.destroy()
     assert.deepEqual(connection.peerCertificate, new X509Certificate(chain).raw)
@@ -179,8 +176,7 @@ async function checkMountedSecret(): Promise<void> {
     rmSync(join(root, 'secret', 'renewed', 'tls.key'))
     await expectServed(/the renewal of ssl.keystore.key failed/, renewed)
   } finally {
-    broker.kill('SIGTERM')
-    await broker.exited()
+    await broker.stop('SIGTERM')
   }
 }
 

@@ -8,13 +8,14 @@ import assert from 'node:assert/strict'
 import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
+import { Child } from '../harness/child.ts'
+import { until } from '../harness/until.ts'
 import { BrokerProcess } from './broker-process.ts'
 import { freePorts } from './brokers.ts'
-import { Child } from './harness.ts'
 
+const WAIT = { limitMs: 150_000, pollMs: 100 }
 const TOPIC = 'secret'
 const ROOT_TOKEN = 'root-of-a-test'
 /** As docs/guides/encryption.md prints it. */
@@ -48,13 +49,6 @@ async function post(path: string, body: object = {}): Promise<{ auth?: { client_
   return text === '' ? {} : JSON.parse(text)
 }
 
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (let attempt = 0; !(await holds()); attempt++) {
-    assert.ok(attempt < 1200, `${what}, within two minutes`)
-    await sleep(100)
-  }
-}
-
 async function produce(value: string, retries = 20): Promise<void> {
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, retry: { retries } })
   await producer.connect()
@@ -72,7 +66,7 @@ async function consume(count: number): Promise<string[]> {
   await consumer.connect()
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true })
   await consumer.run({ eachMessage: async ({ message }) => void found.push(String(message.value)) })
-  await until(`${count} records`, () => found.length >= count).finally(() => consumer.disconnect())
+  await until(`${count} records`, () => found.length >= count, WAIT).finally(() => consumer.disconnect())
   return found
 }
 
@@ -96,7 +90,7 @@ async function step(name: string, work: () => Promise<void>): Promise<void> {
 
 try {
   const isUp = async () => (await fetch(`${url}/v1/sys/health`).catch(() => null))?.ok === true
-  await until(`${values.server} to serve`, isUp)
+  await until(`${values.server} to serve`, isUp, WAIT)
   await post('sys/mounts/transit', { type: 'transit' })
   await post('transit/keys/milena')
   await post('sys/policies/acl/milena', { policy: POLICY })
@@ -120,7 +114,7 @@ try {
     const rewrapped = () =>
       filesWith('vault:v2:').map((path) => readFileSync(path, 'latin1').split('vault:v2:').length - 1)
     // The keys of the topic and of the secrets.
-    await until('both keys under version 2', () => rewrapped().includes(2))
+    await until('both keys under version 2', () => rewrapped().includes(2), WAIT)
     await post('transit/keys/milena/config', { min_decryption_version: 2 })
     await restart()
     assert.deepEqual(await consume(2), ['CONFIDENTIAL-1', 'CONFIDENTIAL-2'])

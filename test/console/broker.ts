@@ -1,7 +1,5 @@
 // The broker that the browser tests share: the built command in a process of its own, on free ports.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,6 +8,7 @@ import { realHost } from '../../host/real/host.ts'
 import { reservePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
 import { BRISK_METRICS, logIn, serviceProperties } from '../clients/dms/session.ts'
+import { MilenaProcess } from '../harness/milena-process.ts'
 
 export const USER_PASSWORD = 'User-password-1'
 
@@ -34,26 +33,13 @@ export async function startBroker(more: readonly string[] = []) {
   const data = join(directory, 'data')
   const firstPort = await reservePorts(2)
   const properties = [...PROPERTIES, ...more, `milena.instances.ports=${firstPort}-${firstPort + 1}`]
-  const args = [...command, 'serve', '--data', data, ...properties]
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  const exited = once(child, 'exit')
+  const child = new MilenaProcess(['serve', '--data', data, ...properties], { command })
   process.on('exit', () => {
-    child.kill('SIGKILL')
     rmSync(directory, { recursive: true, force: true, maxRetries: 3 })
   })
 
-  let log = ''
-  const { port, address } = await new Promise<{ port: number; address: string }>((resolve, reject) => {
-    const read = (text: Buffer) => {
-      log += text
-      const port = / serves \S+:(\d+) /.exec(log)?.[1]
-      const address = /the console .*http:\/\/([\d.:]+)/.exec(log)?.[1]
-      if (port !== undefined && address !== undefined) resolve({ port: Number(port), address })
-    }
-    child.stdout.on('data', read)
-    child.stderr.on('data', read)
-    exited.then(([code]) => reject(new Error(`the broker ended with ${code}: ${log}`)))
-  })
+  const { port } = await child.ready()
+  const address = (await child.printed(/the console .*http:\/\/([\d.:]+)/))[1]!
   const admin = await logIn(address)
   const kafka = new WireClient(realHost(), { bootstrap: [{ host: '127.0.0.1', port }] })
 
@@ -78,7 +64,7 @@ export async function startBroker(more: readonly string[] = []) {
     /** A super user's client, for client/admin/ and client/records/. */
     kafka,
     rest,
-    log: () => log,
+    log: () => child.output,
 
     /** With USER_PASSWORD, and the role on the domain or in the default project. Resolves to the user's id. */
     async createUser(name: string, role: string, scope: 'domain' | 'project'): Promise<string> {
@@ -90,8 +76,7 @@ export async function startBroker(more: readonly string[] = []) {
 
     async stop(): Promise<void> {
       kafka.close()
-      child.kill('SIGKILL')
-      await exited
+      await child.stop('SIGKILL')
     },
   }
 }

@@ -9,7 +9,8 @@ import { connect, createServer, type Server } from 'node:net'
 import { join } from 'node:path'
 import { cacheDir } from '../clients/cache.ts'
 import type { Machine, PrivateNetwork } from '../clients/cluster/network.ts'
-import { run, sleep } from '../clients/harness.ts'
+import { run } from '../clients/harness.ts'
+import { retried } from '../harness/until.ts'
 import { Container, type Mount } from './container.ts'
 import type { Image } from './image.ts'
 
@@ -28,7 +29,6 @@ export interface Service {
 export type Services = Readonly<Record<string, Service>>
 
 const INSTALL_LIMIT_MS = 600_000
-const WAIT_LIMIT_MS = 120_000
 const prefix = join(cacheDir(), 'docker-compose')
 const program = join(prefix, 'bin/docker-compose')
 
@@ -40,18 +40,6 @@ export async function installCompose(): Promise<void> {
 /** A warning of Compose makes the output invalid JSON, and so fails too. `variables` are NAME=VALUE. */
 export async function readCompose(file: string, ...variables: string[]): Promise<Services> {
   return JSON.parse(await run('env', [...variables, program, '--file', file, 'config', '--format=json'])).services
-}
-
-/** Repeats `attempt` until it does not throw. */
-export async function eventually<Result>(attempt: () => Promise<Result>): Promise<Result> {
-  const end = performance.now() + WAIT_LIMIT_MS
-  for (; ; await sleep(200)) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > end) throw error
-    }
-  }
 }
 
 /** Runs a shell command in the container, and returns its output. Fails unless it exits with 0. */
@@ -133,7 +121,7 @@ export class Project {
   async healthy(name: string): Promise<void> {
     const service = this.#services[name]!
     const container = this.container(name)
-    await eventually(async () => {
+    await retried(async () => {
       if (!container.isRunning) return
       const check = await container.exec(service.healthcheck?.test.slice(1) ?? this.#imageOf(service).healthCheck)
       assert.equal(check.code, 0, `${name} is unhealthy: ${check.stdout}${check.stderr}\n${container.output}`)

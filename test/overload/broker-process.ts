@@ -1,12 +1,12 @@
 // A broker in a process of its own, seen from outside: its memory, its sockets, and how soon it answers a ping.
 
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
+import { MilenaProcess } from '../harness/milena-process.ts'
+import { until } from '../harness/until.ts'
 
 const MILENA = fileURLToPath(new URL('../../cli/milena.mjs', import.meta.url))
 const SLOW_BROKER = fileURLToPath(new URL('slow-broker.ts', import.meta.url))
@@ -51,43 +51,29 @@ export class BrokerProcess {
   port = 0
   /** MiB resident when it was ready. */
   idleSize = 0
-  readonly logLines: string[] = []
   readonly #directory = mkdtempSync(join(tmpdir(), 'milena-overload-'))
   readonly #properties: readonly string[]
-  #child: ChildProcess | null = null
+  #child: MilenaProcess | null = null
   #watcher: Worker | null = null
 
   constructor(properties: Readonly<Record<string, string>>) {
     this.#properties = Object.entries(properties).map(([key, value]) => `${key}=${value}`)
-    process.on('exit', () => this.#child?.kill('SIGKILL'))
   }
 
   /** On the same port and data, after `kill`. `diskRate` as in BrokerSetting. */
   async start(diskRate?: number): Promise<void> {
     const address = `127.0.0.1:${this.port}`
-    const words =
+    const [script, ...words] =
       diskRate === undefined
         ? [MILENA, 'serve', '--listen', address, '--data', this.#directory]
         : [SLOW_BROKER, `${diskRate}`, `listeners=PLAINTEXT://${address}`, `log.dirs=${this.#directory}`]
-    const nodeWords = ['--conditions=milena-source', '--expose-gc', '--import', COLLECTOR]
-    const child = spawn(process.execPath, [...nodeWords, ...words, ...this.#properties], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-    })
+    const command = ['--conditions=milena-source', '--expose-gc', '--import', COLLECTOR, script!]
+    const child = new MilenaProcess([...words, ...this.#properties], { command })
     this.#child = child
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      this.logLines.push(...text.split('\n').filter((line) => line !== ''))
-      if (this.logLines.length > KEPT_LOG_LINES) this.logLines.splice(0, this.logLines.length - KEPT_LOG_LINES)
-    })
-    this.port = await new Promise<number>((resolve, reject) => {
-      child.on('exit', (code, signal) => {
-        this.logLines.push(`(ended with ${code ?? signal})`)
-        reject(new Error('the broker does not start'))
-      })
-      child.stdout.on('data', (text) => {
-        const port = / serves \S+:(\d+) /.exec(`${text}`)?.[1]
-        if (port !== undefined) resolve(Number(port))
-      })
-    })
+    this.port = (await child.ready()).port
+    child.onLine = () => {
+      if (child.lines.length > KEPT_LOG_LINES) child.lines.shift()
+    }
     this.idleSize = this.memory('VmRSS')
     const watcher = new Worker(WATCHER, { workerData: { port: this.port, pid: child.pid } })
     this.#watcher = watcher
@@ -95,7 +81,12 @@ export class BrokerProcess {
   }
 
   get isRunning(): boolean {
-    return this.#child !== null && this.#child.exitCode === null && this.#child.signalCode === null
+    return this.#child?.running ?? false
+  }
+
+  get logLines(): readonly string[] {
+    const { lines = [], status = null } = this.#child ?? {}
+    return status === null ? lines : [...lines, `(ended with ${status})`]
   }
 
   /** MiB: VmRSS now, VmHWM the most since it began. */
@@ -109,11 +100,7 @@ export class BrokerProcess {
     const told = () => this.logLines.flatMap((line) => /^heap (\d+)$/.exec(line)?.[1] ?? [])
     const before = told().length
     this.#child?.kill('SIGUSR2')
-    const endAt = performance.now() + COLLECTION_MS
-    while (told().length === before) {
-      if (performance.now() > endAt) throw new Error('the broker does not collect')
-      await sleep(20)
-    }
+    await until('the broker collects', () => told().length !== before, { limitMs: COLLECTION_MS, pollMs: 20 })
     return Number(told().at(-1)) / MIB
   }
 
@@ -152,12 +139,7 @@ export class BrokerProcess {
   async kill(): Promise<void> {
     await this.#watcher?.terminate()
     this.#watcher = null
-    const child = this.#child
-    if (child === null || !this.isRunning) return
-    await new Promise((resolve) => {
-      child.on('exit', resolve)
-      child.kill('SIGKILL')
-    })
+    await this.#child?.stop('SIGKILL')
   }
 
   async remove(): Promise<void> {

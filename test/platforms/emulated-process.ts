@@ -4,7 +4,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, until } from '../clients/harness.ts'
+import { expect } from '../clients/harness.ts'
+import { until } from '../harness/until.ts'
 
 /** An emulated Node is about ten times slower than a native one. */
 export const PATIENCE_MS = 300_000
@@ -32,13 +33,13 @@ export class EmulatedProcess {
   }
 
   async printed(pattern: RegExp): Promise<void> {
-    await until(`output like ${pattern}`, () => this.#hasEnded || pattern.test(this.output), PATIENCE_MS)
+    await until(`output like ${pattern}`, () => this.#hasEnded || pattern.test(this.output), { limitMs: PATIENCE_MS })
     expect(this.output, pattern)
   }
 
   /** Resolves to the output, and rejects unless the process ends with `exitCode`. */
   async ended(exitCode = 0): Promise<string> {
-    await until('the end of the process', () => this.#hasEnded, PATIENCE_MS)
+    await until('the end of the process', () => this.#hasEnded, { limitMs: PATIENCE_MS })
     const status = this.#process.exitCode ?? this.#process.signalCode
     if (status !== exitCode) throw new Error(`the process ended with ${status}:\n${this.output.slice(-2000)}`)
     return this.output

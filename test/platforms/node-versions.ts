@@ -59,11 +59,11 @@ const versions = process.argv.length > 2 ? process.argv.slice(2) : await extreme
 const nodes = await Promise.all(versions.map(installNode))
 for (const [index, version] of versions.entries()) {
   const node = nodes[index]!
-  const command = [node, join(project, 'node_modules/milena/dist/cli/milena.js')]
+  const launch = { node, command: [join(project, 'node_modules/milena/dist/cli/milena.js')] }
 
   t.test(`Node ${version} keeps what it has acknowledged through kill -9 (seed ${seed})`, async (t) => {
     t.equal(await run(node, ['--version']), `v${version}`)
-    const { records } = await runKill9(KILLS, seed, t.comment.bind(t), command)
+    const { records } = await runKill9(KILLS, seed, t.comment.bind(t), launch)
     t.ok(records > 0, `${records} records`)
   })
 
@@ -78,7 +78,7 @@ for (const [index, version] of versions.entries()) {
       'milena.service.listeners': 'https://127.0.0.1:0',
     }
     const settings = Object.entries(properties).map(([name, value]) => `${name}=${value}`)
-    const broker = new BrokerProcess(join(project, `data-${version}`), settings, command)
+    const broker = new BrokerProcess(join(project, `data-${version}`), settings, launch)
     t.teardown(() => broker.kill('SIGKILL'))
     await broker.start()
     await sleep(SETTLED_AFTER_MS)

@@ -14,7 +14,8 @@ import { SeededRandom } from '../../host/simulated/random.ts'
 import { CODECS } from '../../protocol/records/layout.ts'
 import { freePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
-import { expect, Report, refuse, run, sleep, until } from '../clients/harness.ts'
+import { expect, Report, refuse, run, sleep } from '../clients/harness.ts'
+import { until } from '../harness/until.ts'
 import { Client } from '../release/client.ts'
 import { Workload } from '../sim/workload.ts'
 import { EmulatedProcess, PATIENCE_MS } from './emulated-process.ts'
@@ -82,7 +83,7 @@ async function checkKills(): Promise<void> {
   } finally {
     workload.finish()
   }
-  await until('the end of the workload', () => workload.isDone, PATIENCE_MS)
+  await until('the end of the workload', () => workload.isDone, { limitMs: PATIENCE_MS })
   const { records } = await workload.verify()
   assert.ok(records > 0, 'no record was produced')
 }

@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import type { Codec } from '../../protocol/records/layout.ts'
 import { readRecords } from '../../protocol/records/record.ts'
-import { type Client, eventually } from '../release/client.ts'
+import { retried } from '../harness/until.ts'
+import type { Client } from '../release/client.ts'
 
 /** On a disk that ignores case, these would meet each other, the metadata log, or a device. */
 export const AWKWARD_TOPICS = ['Orders', 'orders', '__CLUSTER_METADATA', 'con', 'nul.txt', 'long'.repeat(62)]
@@ -75,15 +76,15 @@ const logFilesOf = (data: string, topic: string): string[] =>
 
 export async function checkRetention(client: Client, data: string): Promise<void> {
   await fillSegments(client, 'expiring', { 'retention.bytes': '1' })
-  await eventually(async () => assert.deepEqual(logFilesOf(data, 'expiring'), ['00000000000000000003.log']))
+  await retried(async () => assert.deepEqual(logFilesOf(data, 'expiring'), ['00000000000000000003.log']))
   assert.equal((await fetchFrom(client, 'expiring', 3)).logStartOffset, 3n)
 }
 
 export async function checkCompaction(client: Client, data: string): Promise<void> {
   await fillSegments(client, 'compacted', { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0.01' })
   const firstDigits = async () => (await valuesOf(client, 'compacted')).map((value) => value[0])
-  await eventually(async () => assert.deepEqual(await firstDigits(), ['2', '3']))
-  await eventually(async () => assert.doesNotMatch(logFilesOf(data, 'compacted').join(), /deleted|cleaned|swap/))
+  await retried(async () => assert.deepEqual(await firstDigits(), ['2', '3']))
+  await retried(async () => assert.doesNotMatch(logFilesOf(data, 'compacted').join(), /deleted|cleaned|swap/))
 }
 
 /** `producer` keeps writes and fsyncs in flight while the topic is deleted. */
@@ -101,5 +102,5 @@ export async function checkDeletion(client: Client, producer: Client, data: stri
     await Promise.all(sent)
   }
   const left = () => readdirSync(data).filter((name) => /^busy-|-delete$/.test(name))
-  await eventually(async () => assert.deepEqual(left(), []))
+  await retried(async () => assert.deepEqual(left(), []))
 }

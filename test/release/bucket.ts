@@ -10,10 +10,10 @@ import { pathToFileURL } from 'node:url'
 import { groupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { produceRecords } from '../../client/records/producer.ts'
-import { eventually } from '../clients/cluster/servers.ts'
 import { runAndExit } from '../clients/mirror/case.ts'
 import { type Side, sideAt } from '../clients/mirror/clusters.ts'
 import { recordsOf } from '../clients/mirror/contents.ts'
+import { eventually } from '../harness/until.ts'
 import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
 
 const GROUPS = [

@@ -4,7 +4,9 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildScriptOf } from '../clients/built.ts'
 import { cacheDir } from '../clients/cache.ts'
-import { Child, run, until } from '../clients/harness.ts'
+import { run } from '../clients/harness.ts'
+import type { Child } from '../harness/child.ts'
+import { MilenaProcess } from '../harness/milena-process.ts'
 
 /** Programs written against these commits keep working, and their data opens. A new release becomes `latest`. */
 const RELEASES = {
@@ -62,16 +64,11 @@ export interface Running {
 
 /** Runs `milena serve`, and resolves when it has printed its ready line. */
 export async function serve(checkout: string, args: readonly string[], cwd: string): Promise<Running> {
-  const child = new Child(process.execPath, [commandOf(checkout), 'serve', ...args], { cwd })
-  const find = () => child.lines.find((line) => /^milena \S+ serves /.test(line))
-  await until('the ready line', () => find() !== undefined || !child.running)
-  const readyLine = find()
-  if (readyLine === undefined) throw new Error(`exit code ${await child.exited()}:\n${child.lines.join('\n')}`)
-  return { child, readyLine, port: Number(/:(\d+) \(/.exec(readyLine)?.[1]) }
+  const child = new MilenaProcess(['serve', ...args], { command: [commandOf(checkout)], cwd })
+  return { child, ...(await child.ready()) }
 }
 
 /** Resolves to the exit code. */
 export function stop({ child }: Running, signal: NodeJS.Signals = 'SIGTERM'): Promise<number> {
-  child.kill(signal)
-  return child.exited()
+  return child.stop(signal)
 }

@@ -7,6 +7,7 @@ import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type BatchOptions, buildBatch } from '../../protocol/records/builder.ts'
 import { sleep } from '../clients/harness.ts'
+import { retried } from '../harness/until.ts'
 import { WireClient } from '../harness/wire-client.ts'
 
 /** A coordinator that is being created, loads its log, or still completes a transaction. */
@@ -22,16 +23,6 @@ export interface Producer {
   readonly transactionalId: string | null
   readonly producerId: bigint
   readonly producerEpoch: number
-}
-
-/** Repeats `attempt` for about a minute at most, until it does not throw. */
-export async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  for (let count = 1; count < MAX_ATTEMPTS; count++) {
-    const [result] = await Promise.allSettled([attempt()])
-    if (result.status === 'fulfilled') return result.value
-    await sleep(50)
-  }
-  return attempt()
 }
 
 export class Client extends WireClient {
@@ -106,7 +97,7 @@ export class Client extends WireClient {
   async endTransaction(producer: Producer, committed: boolean): Promise<void> {
     const transactionalId = producer.transactionalId!
     await this.ask('EndTxn', 5, { ...producer, transactionalId, committed })
-    await eventually(async () => {
+    await retried(async () => {
       const { transactionStates } = await this.ask('DescribeTransactions', 0, { transactionalIds: [transactionalId] })
       assert.equal(transactionStates[0]?.transactionState, committed ? 'CompleteCommit' : 'CompleteAbort')
     })

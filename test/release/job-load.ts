@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict'
 import type { SeededRandom } from '../../host/simulated/random.ts'
 import { logIn, type Session } from '../clients/dms/session.ts'
-import { sleep, until } from '../clients/harness.ts'
+import { sleep } from '../clients/harness.ts'
+import { until } from '../harness/until.ts'
 
 const KEYS = 3
 const PAUSE_MS = 100
@@ -74,7 +75,7 @@ export class JobLoad {
   /** Once all nodes are upgraded: waits until every feature has worked, and ends the load. */
   async verify(): Promise<void> {
     const unlessFaulty = (what: string, holds: () => boolean) =>
-      until(what, () => holds() || this.#faults.length > 0, DRAIN_LIMIT_MS)
+      until(what, () => holds() || this.#faults.length > 0, { limitMs: DRAIN_LIMIT_MS })
     const [counts, before] = [this.#counts, { ...this.#counts }]
     await unlessFaulty('a lock is renewed', () => counts.renewals > before.renewals)
     await unlessFaulty('a retry is delayed', () => counts.delays > before.delays)

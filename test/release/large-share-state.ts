@@ -11,10 +11,12 @@ import { ACCEPT, RELEASE } from '../../protocol/share-record-state.ts'
 import { batch, ShareMember } from '../broker/delivery/share/harness.ts'
 import { reservePorts } from '../clients/brokers.ts'
 import { logIn, serviceProperties } from '../clients/dms/session.ts'
-import { type Child, Report } from '../clients/harness.ts'
+import { Report } from '../clients/harness.ts'
 import { startKafka, writeProperties } from '../clients/java/kafka.ts'
+import type { Child } from '../harness/child.ts'
+import { retried } from '../harness/until.ts'
 import { build, buildRelease, CURRENT, serve } from './builds.ts'
-import { Client, eventually } from './client.ts'
+import { Client } from './client.ts'
 
 /** Every other one is accepted, so each is a state batch of 20 bytes. */
 const RECORDS = 60_000
@@ -62,7 +64,7 @@ class Consumer {
   /** Begins as a new member. The earlier one's connection is closed, which releases its records. */
   async connect(port: number): Promise<void> {
     this.#client?.close()
-    const client = await eventually(() => Client.connect(port))
+    const client = await retried(() => Client.connect(port))
     this.#client = client
     await client.findCoordinator(0)
     this.#member = new ShareMember(client, this.#groupId, `MilenaShareConsumer${++this.#memberCount}AA`)
@@ -71,7 +73,7 @@ class Consumer {
 
   /** Waits for records, and acknowledges each with its type; null keeps it locked. Resolves to their offsets. */
   async consume(maxRecords: number, typeOf: (offset: number) => number | null): Promise<number[]> {
-    const acquired = await eventually(async () => {
+    const acquired = await retried(async () => {
       const { acquired, response } = await this.#member.fetch({
         maxRecords,
         batchSize: maxRecords,
@@ -112,7 +114,7 @@ class Consumer {
 /** Resolves to the topic's id. */
 async function fill(client: Client, topic: string): Promise<string> {
   const values = Array.from({ length: PRODUCED_AT_ONCE }, () => '0')
-  await eventually(() => client.produce(topic, values))
+  await retried(() => client.produce(topic, values))
   for (let count = PRODUCED_AT_ONCE; count < RECORDS; count += PRODUCED_AT_ONCE) await client.produce(topic, values)
   const request = { topics: [{ name: topic }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false }
   return (await client.ask('Metadata', 12, request)).topics[0]!.topicId

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { eventually } from '../clients/cluster/servers.ts'
 import { logIn, serviceProperties } from '../clients/dms/session.ts'
 import { expect, run, sameLines } from '../clients/harness.ts'
 import { connected, consume, createTopic, kafkaOf, PASSWORD, produce } from '../clients/instances/kafka.ts'
 import { Api, type Json } from '../clients/instances/service.ts'
+import { eventually } from '../harness/until.ts'
 import { CURRENT, commandOf } from './builds.ts'
 
 /** The value of the records of encrypted topics, which no file may hold. */
@@ -146,7 +146,7 @@ export class ServiceData {
           assert.deepEqual(sameFields(await this.#api.ok('GET', path), shown), sameFields(shown, shown))
           return true
         },
-        30_000,
+        { limitMs: 30_000 },
       )
     }
     const worker = await this.#logInAsWorker()

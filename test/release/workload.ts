@@ -5,7 +5,8 @@ import { RESOURCE } from '../../broker/metadata/image.ts'
 import { CODECS } from '../../protocol/records/layout.ts'
 import { batch, ShareMember } from '../broker/delivery/share/harness.ts'
 import { type Served, served } from '../clients/served.ts'
-import { type Client, eventually, offsetOf, type Producer } from './client.ts'
+import { retried } from '../harness/until.ts'
+import { type Client, offsetOf, type Producer } from './client.ts'
 
 const CONFIGS = [
   [RESOURCE.topic, 'orders', 'retention.ms', '864000000'],
@@ -127,7 +128,7 @@ async function writeShareState(client: Client): Promise<void> {
 
 function acquireJobs(client: Client, memberId: string) {
   const member = new ShareMember(client, 'workers', memberId)
-  return eventually(async () => {
+  return retried(async () => {
     await member.heartbeat(['jobs'])
     assert.notDeepEqual(member.assigned, [])
     const { records } = await member.fetch()
@@ -138,7 +139,7 @@ function acquireJobs(client: Client, memberId: string) {
 
 /** Waits for the coordinators to load. */
 export function read(client: Client): Promise<Served> {
-  return eventually(() => served(client))
+  return retried(() => served(client))
 }
 
 function valuesOf({ topics }: Served, topic: string, index = 0): unknown[] | undefined {

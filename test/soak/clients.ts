@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { Consumer, stringDeserializers } from '@platformatic/kafka'
 import type { Kafka } from 'kafkajs'
 import { type Access, kafkajs } from '../clients/cluster/access.ts'
-import { until } from '../clients/harness.ts'
+import { until } from '../harness/until.ts'
 
 const CONNECT_LIMIT_MS = 30_000
 export const READ_LIMIT_MS = 120_000
@@ -35,7 +35,9 @@ export async function readValues(access: Access, topic: string, groupId: string,
     await consumer.connect()
     await consumer.subscribe({ topic, fromBeginning: true })
     await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) })
-    await until(`${groupId} reads ${count} records of ${topic}`, () => values.length >= count, READ_LIMIT_MS)
+    await until(`${groupId} reads ${count} records of ${topic}`, () => values.length >= count, {
+      limitMs: READ_LIMIT_MS,
+    })
     return values
   } finally {
     await consumer.disconnect()

@@ -8,8 +8,8 @@ import { openStore } from '../../broker/tiering/open-store.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { listAll } from '../../host/object-store.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
-import { eventually, type MilenaNode } from '../clients/cluster/servers.ts'
-import { until } from '../clients/harness.ts'
+import type { MilenaNode } from '../clients/cluster/servers.ts'
+import { retried, until } from '../harness/until.ts'
 import { BUCKET, host, probeFileOf, type SoakCluster } from './cluster.ts'
 import type { Memory } from './probe.ts'
 
@@ -57,9 +57,7 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
   const processes = [...cluster.nodes, cluster.source]
   const memories: Memory[] = []
   for (const node of processes) memories.push(await memoryOf(node))
-  const metrics = await Promise.all(
-    processes.map((node) => eventually(`${node.name}'s metrics`, () => node.metricsText())),
-  )
+  const metrics = await Promise.all(processes.map((node) => retried(() => node.metricsText())))
   const disks = cluster.nodes.map(({ directory }) => filesIn(directory))
   const sizesOf = (kind: ReturnType<typeof kindOf>) =>
     disks.map((files) => sum(files.filter(({ path }) => kindOf(path) === kind).map(({ size }) => size)))

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { request } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { SeededRandom } from '../../host/simulated/random.ts'
-import { eventually } from '../clients/cluster/servers.ts'
+import { eventually } from '../harness/until.ts'
 import type { SoakCluster } from './cluster.ts'
 
 const NEW_CONNECTION_CHANCE = 0.2

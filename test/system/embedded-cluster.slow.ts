@@ -1,25 +1,12 @@
 // Cluster.start as an application's test uses it, with a real client.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import t from 'tap'
 import { Cluster, type ClusterOptions } from '../../broker/index.ts'
+import { eventually } from '../harness/until.ts'
 
+const WAIT = { pollMs: 20 }
 const topic = 'letters'
-
-async function eventually<Result>(attempt: () => Promise<Result | false>): Promise<Result> {
-  let cause: unknown
-  for (let count = 0; count < 2000; count++) {
-    try {
-      const result = await attempt()
-      if (result !== false) return result
-    } catch (error) {
-      cause = error
-    }
-    await sleep(20)
-  }
-  throw new Error('the condition never held', { cause })
-}
 
 t.test('acknowledged records survive a crash and a stop of every node', async (t) => {
   const cluster = await Cluster.start({ nodes: 3 })
@@ -35,7 +22,11 @@ t.test('acknowledged records survive a crash and a stop of every node', async (t
     return topics[0]!.partitions[0]!
   }
   const untilIsr = (size: number) =>
-    eventually(() => partitionState().then((state) => state.isr.length === size && state.leader > 0 && state))
+    eventually(
+      'the ISR has its size',
+      () => partitionState().then((state) => state.isr.length === size && state.leader > 0 && state),
+      WAIT,
+    )
   const sent: string[] = []
   const send = async (value: string) => {
     const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
@@ -64,7 +55,7 @@ t.test('acknowledged records survive a crash and a stop of every node', async (t
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
   await consumer.run({ eachMessage: async ({ message }) => void read.push(String(message.value)) })
-  await eventually(async () => read.includes(sent.at(-1)!))
+  await eventually('the last record is read', async () => read.includes(sent.at(-1)!), WAIT)
   await consumer.disconnect()
   // A producer that is not idempotent may write a record twice.
   t.strictSame([...new Set(read)], sent)

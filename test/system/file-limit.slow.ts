@@ -3,13 +3,15 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf } from '../harness/broker.ts'
+import { until } from '../harness/until.ts'
 import { WireClient } from '../harness/wire-client.ts'
 import { linuxOnly, startWithFileLimit } from '../low-file-limit.ts'
+
+const WAIT = { limitMs: 30_000, pollMs: 20 }
 
 /** Kafka clients leave 1/32 of the limit to the REST API, which must exceed the error of the broker's count. */
 const FILE_LIMIT = 512
@@ -23,14 +25,6 @@ async function produceToAll(client: WireClient) {
   const request = { acks: -1, timeoutMs: 30_000, topicData: [{ name: 't', partitionData }] }
   const response = await client.send('Produce', 9, request)
   return response?.responses[0]?.partitionResponses.map(({ errorCode, baseOffset }) => [errorCode, baseOffset])
-}
-
-async function eventually(isDone: () => boolean | Promise<boolean>): Promise<boolean> {
-  for (let attempt = 0; attempt < 500; attempt++) {
-    if (await isDone()) return true
-    await sleep(20)
-  }
-  return false
 }
 
 t.test('a broker short of descriptors closes idle files, then refuses clients, and recovers', linuxOnly, async (t) => {
@@ -68,7 +62,7 @@ t.test('a broker short of descriptors closes idle files, then refuses clients, a
     clients.push(client)
   }
   t.ok(clients.length > FILE_LIMIT / 4, `idle files made room for ${clients.length} clients`)
-  t.ok(await eventually(() => /connection refused .*open files \(ulimit -n\)/.test(broker.log())), 'logs the refusal')
+  await until('the refusal is logged', () => /connection refused .*open files \(ulimit -n\)/.test(broker.log()), WAIT)
   t.strictSame(await readiness(), { status: 503, text: 'too many open files: new connections are refused' })
   t.strictSame(await produceToAll(producer), accepted(1n), 'a connected client is still served')
   // The service may still be loading its modules, whose descriptors take that room until the next count.
@@ -77,9 +71,10 @@ t.test('a broker short of descriptors closes idle files, then refuses clients, a
       ({ ok }) => ok,
       () => false,
     )
-  t.ok(await eventually(isRestServed), 'Kafka clients leave room for the REST API', { log: broker.log() })
+  const isServed = await until('the REST API', isRestServed, WAIT).catch((error) => error)
+  t.equal(isServed, true, 'Kafka clients leave room for the REST API', { log: broker.log() })
 
   for (const client of clients) client.close()
-  t.ok(await eventually(async () => (await readiness()).status === 200), 'ready again when the clients have left')
+  await until('it is ready again when the clients have left', async () => (await readiness()).status === 200, WAIT)
   t.not(await connect(), null)
 })

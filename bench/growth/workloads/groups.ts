@@ -1,7 +1,8 @@
 // Workloads that grow in groups and in committed offsets.
 
+import { until } from '../../../test/harness/until.ts'
 import type { Admin } from '../../load/admin.ts'
-import { checked, type Run, until, type Workload } from '../workload.ts'
+import { checked, type Run, type Workload } from '../workload.ts'
 
 const TOPIC = 'orders'
 const OFFSETS_PER_GROUP = 100
@@ -18,7 +19,10 @@ async function commit(admin: Admin, groupId: string, name: string, partitionCoun
 /** ListGroups fails while any partition of `__consumer_offsets` is loading. */
 export async function groupsLoaded({ admin }: Run): Promise<void> {
   await admin.awaitCoordinator('any')
-  await until(async () => (await admin.ask('ListGroups', 4, { statesFilter: ['Dead'] })).errorCode === 0)
+  await until(
+    'the groups are loaded',
+    async () => (await admin.ask('ListGroups', 4, { statesFilter: ['Dead'] })).errorCode === 0,
+  )
 }
 
 async function joinClassic(admin: Admin, groupId: string): Promise<void> {

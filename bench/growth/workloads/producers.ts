@@ -1,6 +1,7 @@
 // Workloads that grow in producer ids and in transactions.
 
-import { checked, produce, until, type Workload } from '../workload.ts'
+import { until } from '../../../test/harness/until.ts'
+import { checked, produce, type Workload } from '../workload.ts'
 import { fetchAt } from './segments.ts'
 
 const TOPIC = 'orders'
@@ -27,7 +28,7 @@ export const transactions: Workload = {
   async run(run) {
     await run.admin.topic(TOPIC, 1)
     await run.admin.ask('FindCoordinator', 2, { key: 'any', keyType: 1 })
-    await until(async () => {
+    await until('the transactions are loaded', async () => {
       return (await run.admin.ask('InitProducerId', 4, { transactionalId: 'any', ...TIMEOUT })).errorCode === 0
     })
     const producerIds: bigint[] = []

@@ -1,7 +1,8 @@
 // A workload that grows in the segments of one partition, with every kind of read.
 
+import { until } from '../../../test/harness/until.ts'
 import type { Admin } from '../../load/admin.ts'
-import { checked, produce, until, type Workload } from '../workload.ts'
+import { checked, produce, type Workload } from '../workload.ts'
 
 const TOPIC = 'orders'
 const TOPIC_RESOURCE = 2
@@ -38,7 +39,7 @@ export const segments: Workload = {
       const configs = [{ name: 'retention.ms', configOperation: 0, value: '1' }]
       const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: TOPIC, configs }]
       checked((await admin.ask('IncrementalAlterConfigs', 1, { resources, validateOnly: false })).responses[0])
-      await until(async () => {
+      await until('the segments are deleted', async () => {
         const { results } = await admin.ask('DescribeLogDirs', 4, { topics: [{ topic: TOPIC, partitions: [0] }] })
         return results[0]?.topics[0]?.partitions[0]?.partitionSize === 0n
       })

@@ -1,7 +1,8 @@
 // A workload that grows in the records that a share group has in flight.
 
 import { batch, ShareMember } from '../../../test/broker/delivery/share/harness.ts'
-import { checked, produce, until, type Workload } from '../workload.ts'
+import { until } from '../../../test/harness/until.ts'
+import { checked, produce, type Workload } from '../workload.ts'
 import { groupsLoaded } from './groups.ts'
 
 const TOPIC = 'jobs'
@@ -29,7 +30,10 @@ export const shareAcknowledgements: Workload = {
     const resources = [{ resourceType: GROUP_RESOURCE, resourceName: GROUP, configs }]
     checked((await admin.ask('IncrementalAlterConfigs', 1, { resources, validateOnly: false })).responses[0])
     const member = new ShareMember({ send: (name, version, body) => admin.ask(name, version, body) }, GROUP, 'member')
-    await until(async () => (await member.heartbeat([TOPIC])).errorCode === 0 && member.assigned.length > 0)
+    await until(
+      'the member has partitions',
+      async () => (await member.heartbeat([TOPIC])).errorCode === 0 && member.assigned.length > 0,
+    )
     const { topicId } = member.assigned[0]!
     await run.step('acquire one by one', async () => {
       let acquired = 0
@@ -47,7 +51,7 @@ export const shareAcknowledgements: Workload = {
     await run.step('acknowledge every other', () => acknowledgeFrom(1))
     await run.step('acknowledge the gaps', () => acknowledgeFrom(2))
     await run.restart(() =>
-      until(async () => {
+      until('the share state is loaded', async () => {
         const { groups } = await admin.ask('DescribeShareGroupOffsets', 0, {
           groups: [{ groupId: GROUP, topics: null }],
         })

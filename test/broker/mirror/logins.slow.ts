@@ -16,10 +16,10 @@ import { formatAddress } from '../../../host/network.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { memoryDisk } from '../../../host/simulated/memory-disk.ts'
 import { freePorts } from '../../clients/brokers.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
 import { sleep } from '../../clients/harness.ts'
 import { Authority, clientOptions, pemProperties } from '../../harness/certificates.ts'
 import { IdentityProvider } from '../../harness/identity-provider.ts'
+import { eventually } from '../../harness/until.ts'
 
 const SESSION_MS = 2000
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'

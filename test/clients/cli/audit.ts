@@ -1,7 +1,8 @@
 // milena audit list and milena audit verify.
 
 import assert from 'node:assert/strict'
-import { expect, until } from '../harness.ts'
+import { until } from '../../harness/until.ts'
+import { expect } from '../harness.ts'
 import type { CliSuite } from './cli.ts'
 
 interface Event {

@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
 import { Cluster } from '../../../broker/index.ts'
-import { type Report, until } from '../harness.ts'
+import { until } from '../../harness/until.ts'
+import type { Report } from '../harness.ts'
 import type { Cli, CliSuite } from './cli.ts'
-import { eventually } from './eventually.ts'
 
+const WAIT = { limitMs: 60_000 }
 const TOPIC = 'moved'
 const PARTITION_COUNT = 6
 const BATCH_COUNT = 20
@@ -55,9 +56,9 @@ async function moves(cli: Cli, report: Report, cluster: Cluster, admin: kafkajs.
   const runningCount = async () =>
     (await admin.listPartitionReassignments({})).topics.flatMap((t) => t.partitions).length
   const holds = (name: string, leaders: number[], replicas: number[]) =>
-    eventually(name, async () => `${await spread(admin)}` === `${[leaders, replicas]}`)
+    until(name, async () => `${await spread(admin)}` === `${[leaders, replicas]}`, WAIT)
   const hasThrottles = (count: number) =>
-    eventually(`${count} throttle configs`, async () => (await throttleCount(admin)) === count)
+    until(`${count} throttle configs`, async () => (await throttleCount(admin)) === count, WAIT)
 
   await report.check('a dry run shows the plan and moves nothing', async () => {
     const plan = await cli.json<{ state: string; moves: unknown[]; bytes: number }>(at('rebalance --dry-run'))
@@ -70,7 +71,7 @@ async function moves(cli: Cli, report: Report, cluster: Cluster, admin: kafkajs.
 
   await report.check('Ctrl-C cancels the moves and removes the throttles', async () => {
     const running = cli.start(at(`rebalance ${CRAWL}`), { exitCode: 130 })
-    await eventually('the moves run', async () => (await runningCount()) === 4)
+    await until('the moves run', async () => (await runningCount()) === 4, WAIT)
     await hasThrottles(8)
     running.child.kill('SIGINT')
     await running.ended
@@ -92,7 +93,7 @@ async function moves(cli: Cli, report: Report, cluster: Cluster, admin: kafkajs.
   await report.check('the next run removes the throttles of moves that finished unattended', async () => {
     await cli.run(at(`rebalance ${CRAWL} --no-wait`))
     await cli.run(at('reassignments --throttle 1GiB'))
-    await eventually('the moves end', async () => (await runningCount()) === 0)
+    await until('the moves end', async () => (await runningCount()) === 0, WAIT)
     const { stdout, stderr } = await cli.run(at('rebalance'))
     assert.match(stdout + stderr, /is balanced.*Removed the throttles/s)
     await hasThrottles(0)
@@ -116,7 +117,7 @@ async function moves(cli: Cli, report: Report, cluster: Cluster, admin: kafkajs.
     await hasThrottles(0)
     await cluster.stopNode(1)
     const down = /^ +1 +\S+ +- +down +0 +0 /m
-    await eventually('broker 1 is down', async () => down.test((await cli.run(at('describe'))).stdout))
+    await until('broker 1 is down', async () => down.test((await cli.run(at('describe'))).stdout), WAIT)
     await cli.run(at('unregister 1'))
     await cli.run(at('rebalance'))
     await holds('two brokers share the topic', [0, 3, 3], [0, 6, 6])
@@ -149,7 +150,7 @@ async function readBack(kafka: kafkajs.Kafka): Promise<void> {
       autoCommit: false,
       eachMessage: async ({ partition, message }) => void values[partition]!.push(String(message.value)),
     })
-    await until('all records', () => values.flat().length >= PARTITION_COUNT * BATCH_COUNT, 60_000)
+    await until('all records', () => values.flat().length >= PARTITION_COUNT * BATCH_COUNT, WAIT)
   } finally {
     await consumer.disconnect()
   }

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { eventually } from '../../harness/until.ts'
 import { logIn } from '../dms/session.ts'
 import { expect } from '../harness.ts'
-import { until } from '../instances/service.ts'
 import type { CliSuite, CommandOptions } from './cli.ts'
 
 const PASSWORD = 'Some-secret-1'
@@ -76,7 +76,7 @@ export const suite: CliSuite = async (cli, report) => {
       const usage = await json<Usage>('usage shop')
       return usage['bytes_in_per_second']!.used !== null && usage
     }
-    const usage = await until('a sample', measured, 500)
+    const usage = await eventually('a sample', measured, { pollMs: 500 })
     assert.deepEqual(usage['partitions'], { used: 2, limit: 10 })
     assert.ok(usage['storage_bytes']!.used! > 'hello'.length)
     assert.deepEqual([usage['storage_bytes']!.limit, usage['bytes_out_per_second']!.limit], [2 * 2 ** 30, 5 * 2 ** 20])

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
-import { expect, type Report, sleep, until } from '../harness.ts'
+import { retried, until } from '../../harness/until.ts'
+import { expect, type Report } from '../harness.ts'
 import type { Cli, CliSuite, Printed } from './cli.ts'
 
 const { Kafka, logLevel, Partitioners } = kafkajs
@@ -46,19 +47,6 @@ export const suite: CliSuite = async (cli, report) => {
 
 /** KafkaJS repeats a whole request if one partition has no leader yet, which duplicates the others' records. */
 const untilServed = (admin: kafkajs.Admin, topic: string) => retried(() => admin.fetchTopicOffsets(topic))
-
-/** KafkaJS gives up early on a leader or a coordinator that is still being set up. */
-async function retried<T>(attempt: () => Promise<T>): Promise<T> {
-  const endMs = performance.now() + 120_000
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > endMs) throw error
-      await sleep(100)
-    }
-  }
-}
 
 async function recordsOf(cli: Cli, topic: string, options = ''): Promise<Record<string, unknown>[]> {
   const { stdout } = await cli.run(`consume ${topic} --until end --json ${options}`.trim())
@@ -192,11 +180,11 @@ async function checkReading(cli: Cli, report: Report, kafka: kafkajs.Kafka): Pro
   })
   await report.check('a pattern finds a new topic, and outlives a deleted one', async () => {
     const consume = cli.start('consume --pattern rec-many\\..* -f %s')
-    await until('both topics are read', () => consume.printed().stdout.length === 2, 120_000)
+    await until('both topics are read', () => consume.printed().stdout.length === 2, { limitMs: 120_000 })
     await cli.run('topics delete rec-many.a')
     await cli.run('produce rec-many.c', { input: 'c' })
     const isDone = ({ stdout, stderr }: Printed) => stdout.endsWith('c') && stderr.includes('rec-many.a was deleted')
-    await until('both changes are noticed', () => isDone(consume.printed()), 120_000)
+    await until('both changes are noticed', () => isDone(consume.printed()), { limitMs: 120_000 })
     consume.child.kill('SIGINT')
     assert.match((await consume.ended).stdout, /^(ab|ba)c$/)
   })
@@ -220,7 +208,7 @@ async function checkReading(cli: Cli, report: Report, kafka: kafkajs.Kafka): Pro
     const produce = cli.start('produce rec-follow', { input: null, exitCode: 130 })
     for (const line of ['a\n', 'b\n']) {
       produce.child.stdin.write(line)
-      await until('the line is printed', () => consume.printed().stdout.endsWith(line), 120_000)
+      await until('the line is printed', () => consume.printed().stdout.endsWith(line), { limitMs: 120_000 })
     }
     for (const { child } of [consume, produce]) child.kill('SIGINT')
     assert.equal((await consume.ended).stdout, 'a\nb\n')

@@ -6,11 +6,12 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { Authority, pemProperties } from '../../harness/certificates.ts'
+import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { loopback } from '../cluster/network.ts'
 import { filesWith } from '../cluster/secure.ts'
-import { etcdMembers, eventually, MilenaNode, untilInSync } from '../cluster/servers.ts'
+import { etcdMembers, MilenaNode, untilInSync } from '../cluster/servers.ts'
 import { expect, type Report } from '../harness.ts'
 import { hang } from '../java/transactions.ts'
 import type { Cli, CliSuite } from './cli.ts'
@@ -151,7 +152,7 @@ async function inCluster(cli: Cli, report: Report): Promise<void> {
           expect(await milena('audit list --resource orders'), /ElectLeaders/, /ReadSetAside/, /DeleteSetAside/)
           return true
         },
-        60_000,
+        { limitMs: 60_000 },
       )
     })
   } finally {
@@ -208,7 +209,9 @@ async function dropsDamage(cli: Cli): Promise<void> {
     const bytes = readFileSync(segment)
     writeFileSync(segment, bytes.with(bytes.indexOf('damaged'), 0), { flag: 'r+' })
     const command = 'topics drop-damage orders --partition 0'
-    await eventually('the doctor names the command', async () => (await milena('doctor')).includes(command), 60_000)
+    await eventually('the doctor names the command', async () => (await milena('doctor')).includes(command), {
+      limitMs: 60_000,
+    })
     expect(await milena(`${command} --dry-run`), /Would lose: offsets 1 to 1/, /deleted keys can return/)
     expect(await milena(command), /Dropped the damage of orders-0/)
     await node.kill()

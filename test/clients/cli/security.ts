@@ -3,12 +3,14 @@
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
 import { Broker } from '../../../broker/index.ts'
+import { until } from '../../harness/until.ts'
 import type { Cli, CliSuite } from './cli.ts'
-import { eventually } from './eventually.ts'
+
+const WAIT = { limitMs: 60_000 }
 
 /** Apache Kafka responds before the change has reached the broker's own copy of the metadata. */
 async function prints(cli: Cli, words: string, pattern: RegExp): Promise<void> {
-  await eventually(`${words} prints ${pattern}`, async () => pattern.test((await cli.run(words)).stdout))
+  await until(`${words} prints ${pattern}`, async () => pattern.test((await cli.run(words)).stdout), WAIT)
 }
 
 export const suite: CliSuite = async (cli, report) => {

@@ -10,11 +10,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { eventually, until } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
-import { expect, Report, refuse, run, sleep, until } from '../harness.ts'
+import { expect, Report, refuse, run, sleep } from '../harness.ts'
 import { loopback } from './network.ts'
-import { activeController, etcdMembers, eventually, MilenaNode, untilInSync } from './servers.ts'
+import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
 
 const TOPIC = 'balanced'
 const PARTITION_COUNT = 8
@@ -127,7 +128,7 @@ await report.check('every acknowledged record is at its offset', async () => {
       eachMessage: async ({ partition, message }) =>
         void missing.delete(`${partition} ${message.offset} ${message.key}`),
     })
-    await until('all records are read', () => missing.size === 0, 120_000)
+    await until('all records are read', () => missing.size === 0, { limitMs: 120_000 })
   } finally {
     await consumer.disconnect()
   }

@@ -13,12 +13,13 @@ import { parseArgs } from 'node:util'
 import { Kafka, logLevel } from 'kafkajs'
 import { isQueueTopic } from '../../../broker/metadata/derived-topics.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
+import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import { serviceProperties } from '../dms/session.ts'
 import { Report, refuse } from '../harness.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { QueueLoad } from './queue-load.ts'
-import { activeController, etcdMembers, eventually, MilenaNode, untilInSync } from './servers.ts'
+import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
 
 const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' } } })
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())

@@ -12,14 +12,16 @@ import { PeerClient } from '../../../client/connection/peer-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { Child } from '../../harness/child.ts'
+import { eventually, until } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
-import { Child, run, sleep, until } from '../harness.ts'
+import { run, sleep } from '../harness.ts'
 import { jars, toolJvm } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
 import { kafkajs } from './access.ts'
 import { loopback } from './network.ts'
 import { RequestProxy } from './request-proxy.ts'
-import { eventually, Server } from './servers.ts'
+import { Server } from './servers.ts'
 
 const PREFERRED_ELECTION = 0
 
@@ -140,7 +142,7 @@ await t.test("kafkajs delivers a committed record again if the former leader's r
     },
   })
   await delayed
-  await until('a second batch is processed', () => events.length >= 5, 60_000)
+  await until('a second batch is processed', () => events.length >= 5, { limitMs: 60_000 })
   t.strictSame(events, ['joined', 'read 0', 'processed', 'read 0', 'processed'])
   t.strictSame(await stored(topic, 0), ['record'])
 })

@@ -8,9 +8,11 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
+import { MilenaProcess } from '../../harness/milena-process.ts'
+import { until } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
-import { Child, expect, Report, until } from '../harness.ts'
+import { expect, Report } from '../harness.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'milena-command-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
@@ -18,15 +20,14 @@ const report = new Report('cluster-command')
 const port = await reservePorts(4)
 const listen = ['--listen', `127.0.0.1:${port}`]
 
-function spawn(hasEtcd: boolean, words: readonly string[]): Child {
-  const path = hasEtcd ? [] : [`PATH=${root}`]
-  return new Child('env', [...path, process.execPath, ...milena, 'cluster', ...words], { cwd: root })
+function spawn(hasEtcd: boolean, words: readonly string[]): MilenaProcess {
+  return new MilenaProcess(['cluster', ...words], { command: milena, cwd: root, env: hasEtcd ? {} : { PATH: root } })
 }
 
 async function start(hasEtcd: boolean, ...words: string[]) {
   const child = spawn(hasEtcd, [...listen, ...words])
   const output = () => child.lines.join('\n')
-  await until('the ready line', () => /^milena .* ready in /m.test(output()) || !child.running)
+  await child.ready()
   assert.ok(child.running, output())
   const pids = [...output().matchAll(/\(pid (\d+)\)/g)].map(([, pid]) => Number(pid))
   const stop = async () => {

@@ -12,10 +12,12 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { LocalEtcd } from '../../../cli/local-etcd.ts'
 import { brokerIdOf } from '../../../protocol/broker-ids.ts'
 import { Authority, pemProperties } from '../../harness/certificates.ts'
+import { MilenaProcess } from '../../harness/milena-process.ts'
+import { until } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
-import { Child, Report } from '../harness.ts'
+import { Report } from '../harness.ts'
 
-const LIMIT_MS = 120_000
+const WAIT = { limitMs: 120_000 }
 const PARTITIONS = 4
 const SECOND = brokerIdOf(1, 1)
 
@@ -49,24 +51,18 @@ const properties = {
   'milena.service.listeners': 'http://127.0.0.1:0',
 }
 
-let node: Child
+let node: MilenaProcess
 let kafka: Kafka
 const logged = (pattern: RegExp) => node.lines.map((line) => pattern.exec(line)).find(Boolean)
 const get = (path: string) => fetch(logged(/metrics and health are served at=(\S+)/)![1] + path)
 
-async function until(what: string, holds: () => unknown): Promise<void> {
-  for (const endMs = performance.now() + LIMIT_MS; !(await holds()); await sleep(50)) {
-    assert.ok(performance.now() < endMs, `not in time: ${what}`)
-  }
-}
-
 async function start(...words: string[]): Promise<void> {
   const settings = Object.entries(properties).map((entry) => entry.join('='))
-  node = new Child(process.execPath, [...milena, 'serve', '--data', data, ...settings, ...words])
-  await until('the start', () => logged(/^milena \S+ serves /) || !node.running)
+  node = new MilenaProcess(['serve', '--data', data, ...settings, ...words], { command: milena })
+  const { address } = await node.ready(WAIT.limitMs)
   assert.ok(node.running, 'the node has ended')
   const sasl = { mechanism: 'plain', username: 'admin', password: 'secret' } as const
-  const brokers = [logged(/^milena \S+ serves (\S+)/)![1]!]
+  const brokers = [address]
   const retry = { initialRetryTime: 50, maxRetryTime: 500 }
   kafka = new Kafka({ brokers, ssl: { ca: credentials.authority }, sasl, retry, logLevel: logLevel.NOTHING })
 }
@@ -114,7 +110,7 @@ const acknowledged = new Set<string>()
 let sentCount = 0
 
 /** Writes to every partition for as long as `work` takes. `more` resolves once further writes are acknowledged. */
-async function underLoad(work: (more: () => Promise<void>) => Promise<void>): Promise<void> {
+async function underLoad(work: (more: () => Promise<unknown>) => Promise<unknown>): Promise<void> {
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, retry: { retries: 1 } })
   await producer.connect()
   let isRunning = true
@@ -128,7 +124,7 @@ async function underLoad(work: (more: () => Promise<void>) => Promise<void>): Pr
       await sleep(written.length > 0 ? 2 : 50)
     }
   })()
-  const more = (count = acknowledged.size) => until('further writes', () => acknowledged.size >= count + 100)
+  const more = (count = acknowledged.size) => until('further writes', () => acknowledged.size >= count + 100, WAIT)
   try {
     await more()
     await work(more)
@@ -145,7 +141,7 @@ async function expectAllAcknowledged(): Promise<void> {
   await consumer.connect()
   await consumer.subscribe({ topic: 'orders', fromBeginning: true })
   await consumer.run({ eachMessage: async ({ message }) => void missing.delete(String(message.value)) })
-  await until('all acknowledged records', () => missing.size === 0).finally(() => consumer.disconnect())
+  await until('all acknowledged records', () => missing.size === 0, WAIT).finally(() => consumer.disconnect())
 }
 
 const steps: Record<string, () => Promise<void>> = {
@@ -157,16 +153,22 @@ const steps: Record<string, () => Promise<void>> = {
     await underLoad(async () => {})
     await stop()
     await start('--cores', '2')
-    await underLoad(() => until('the spread', async () => (await layout())?.replicas === `1,1,${SECOND},${SECOND}`))
+    await underLoad(() =>
+      until('the spread', async () => (await layout())?.replicas === `1,1,${SECOND},${SECOND}`, WAIT),
+    )
   },
   'one log, /metrics and /readyz cover both cores': async () => {
     assert.ok(logged(/a core is ready core=1 /))
-    await until('readiness', async () => (await get('/readyz')).ok)
+    await until('readiness', async () => (await get('/readyz')).ok, WAIT)
     let text = ''
-    await until('the metrics of both', async () => {
-      text = await (await get('/metrics')).text()
-      return text.includes('milena_ready{core="0"} 1\nmilena_ready{core="1"} 1\n')
-    })
+    await until(
+      'the metrics of both',
+      async () => {
+        text = await (await get('/metrics')).text()
+        return text.includes('milena_ready{core="0"} 1\nmilena_ready{core="1"} 1\n')
+      },
+      WAIT,
+    )
     assert.match(text, /^milena_memory_limit_bytes\{kind="requests",core="1"\} 134217728$/m)
     const described = text.match(/^# TYPE \S+/gm)!
     assert.equal(new Set(described).size, described.length)
@@ -174,19 +176,19 @@ const steps: Record<string, () => Promise<void>> = {
   'a core that is killed under load is restarted': () =>
     underLoad(async (more) => {
       process.kill(childPids()[0]!, 'SIGKILL')
-      await until('the notice', () => logged(/a core has ended, and is restarted core=1/))
+      await until('the notice', () => logged(/a core has ended, and is restarted core=1/), WAIT)
       await more()
-      await until('readiness', async () => (await get('/readyz')).ok)
+      await until('readiness', async () => (await get('/readyz')).ok, WAIT)
     }),
   'no core outlives a node that is killed under load': async () => {
     const pids = childPids()
     assert.equal(pids.length, 1)
     await underLoad(async () => node.kill('SIGKILL'))
-    await until('the end of the core', () => !pids.some(isAlive))
+    await until('the end of the core', () => !pids.some(isAlive), WAIT)
   },
   'a start without the flag empties and removes the second core, and nothing is lost': async () => {
     await start()
-    await underLoad(() => until('the removal', () => logged(/a core has been removed/)))
+    await underLoad(() => until('the removal', () => logged(/a core has been removed/), WAIT))
     assert.ok(logged(/audit log closed core=1 /))
     assert.deepEqual(await layout(), { brokers: [1], replicas: '1,1,1,1' })
     assert.deepEqual([childPids(), existsSync(join(data, 'milena-cores'))], [[], false])

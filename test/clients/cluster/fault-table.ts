@@ -3,9 +3,10 @@
 
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '../../harness/until.ts'
 import { sleep } from '../harness.ts'
 import type { PrivateNetwork } from './network.ts'
-import { eventually, type MilenaNode, type Server, untilInSync } from './servers.ts'
+import { type MilenaNode, type Server, untilInSync } from './servers.ts'
 import type { SmallDisks } from './small-disks.ts'
 
 export interface Scene {

@@ -5,13 +5,16 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Child } from '../../harness/child.ts'
+import { READY_LINE } from '../../harness/milena-process.ts'
+import { eventually, until } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
-import { Child, expect, Report, refuse, run, until } from '../harness.ts'
+import { expect, Report, refuse, run } from '../harness.ts'
 import { jars, KafkaTools, toolJvm } from '../java/kafka.ts'
 import { assertNone } from './history.ts'
 import { loopback } from './network.ts'
-import { etcdMembers, eventually, Server } from './servers.ts'
+import { etcdMembers, Server } from './servers.ts'
 
 const PARTITIONS = ['plain-0', 'plain-1', 'plain-2', 'transactions-0']
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
@@ -69,7 +72,7 @@ async function start(id: number, words: readonly string[], readyLine: RegExp): P
 }
 
 export const startMilena = (id: number, suffix = '') =>
-  start(id, [process.execPath, ...milena, 'serve', configOf(id) + suffix], /^milena .* ready in /)
+  start(id, [process.execPath, ...milena, 'serve', configOf(id) + suffix], READY_LINE)
 
 export function kafkaOf(classPath: string) {
   const jvm = [...toolJvm, '-Dlog4j2.level=INFO', '-cp', classPath]
@@ -191,8 +194,8 @@ export class Clients {
     return this.#child.lines.flatMap((line) => (line.startsWith(`${kind} ${partition} `) ? line.split(' ')[2]! : []))
   }
 
-  #until(what: string, holds: () => boolean): Promise<void> {
-    return until(what, () => {
+  async #until(what: string, holds: () => boolean): Promise<void> {
+    await until(what, () => {
       const output = this.#child.lines.join('\n')
       assert.ok(this.#child.running, output)
       refuse(output, /^failed /)

@@ -5,7 +5,8 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { expect, run, until } from '../harness.ts'
+import { until } from '../../harness/until.ts'
+import { expect, run } from '../harness.ts'
 import { OldKafka, oldKafkaJars } from '../java/old-kafka.ts'
 import * as site from './kraft-site.ts'
 

@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Child } from '../../harness/child.ts'
+import { eventually } from '../../harness/until.ts'
 import { cacheDir } from '../cache.ts'
-import { Child, type Report, run, sleep } from '../harness.ts'
+import { type Report, run, sleep } from '../harness.ts'
 import { jars, toolJvm } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
 import { type Access, credentialWords, kcatOptions, withAdmin } from './access.ts'
@@ -18,7 +20,6 @@ import {
   missing,
   PARTITIONS,
 } from './history.ts'
-import { eventually } from './servers.ts'
 
 const TRANSACTIONS = 'java-transactions'
 const CLIENTS = ['java', 'librdkafka', 'franz-go', 'kafkajs'] as const

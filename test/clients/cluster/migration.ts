@@ -7,6 +7,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { READY_LINE } from '../../harness/milena-process.ts'
+import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { Report, run } from '../harness.ts'
@@ -15,7 +17,7 @@ import { withAdmin } from './access.ts'
 import { assertNone } from './history.ts'
 import { buildClients, Load, untilReplicasAreEqual } from './load.ts'
 import { loopback } from './network.ts'
-import { eventually, Server, TEST_PROPERTIES } from './servers.ts'
+import { Server, TEST_PROPERTIES } from './servers.ts'
 
 const CLUSTER_ID = 'MilenaPeerKafkaBrokerA'
 const CONTROLLER_ID = 0
@@ -69,7 +71,7 @@ async function start(kind: Kind, id: number): Promise<void> {
     machine: loopback,
     ...(kind === 'kafka'
       ? { command: [...java, '-Dlog4j2.level=INFO', 'kafka.Kafka', config], readyLine: /Kafka Server started/ }
-      : { command: [process.execPath, ...milena, 'serve', config], readyLine: /^milena .* ready in / }),
+      : { command: [process.execPath, ...milena, 'serve', config], readyLine: READY_LINE }),
   })
   running.set(id, server)
   all.push(server)

@@ -7,7 +7,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readlinkSync, writeFileSync } from 'node:fs'
-import { run, until } from '../harness.ts'
+import { until } from '../../harness/until.ts'
+import { run } from '../harness.ts'
 
 const INSIDE = 'MILENA_TEST_OUTER_NETWORK'
 const ROUTER = '10.77.0.254'

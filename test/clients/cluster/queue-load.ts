@@ -3,9 +3,10 @@
 
 import assert from 'node:assert/strict'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
+import { until } from '../../harness/until.ts'
 import { QueueWorkload, type Reply } from '../../sim/queues/workload.ts'
 import { logIn } from '../dms/session.ts'
-import { sleep, until } from '../harness.ts'
+import { sleep } from '../harness.ts'
 
 const DRAIN_LIMIT_MS = 300_000
 /** Messages that each queue must confirm to have made progress. */
@@ -74,7 +75,7 @@ export class QueueLoad {
     void Promise.all(this.#workloads.map((workload) => workload.drain())).then(() => {
       isDrained = true
     })
-    await until('the queues are drained', () => isDrained, DRAIN_LIMIT_MS)
+    await until('the queues are drained', () => isDrained, { limitMs: DRAIN_LIMIT_MS })
     for (const { history } of this.#workloads) {
       process.stdout.write(`# ${JSON.stringify(history.counts)}\n`)
       assert.deepEqual(history.faults, [])

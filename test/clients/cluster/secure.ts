@@ -7,9 +7,9 @@ import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import kafkajs from 'kafkajs'
 import { Authority, pemProperties } from '../../harness/certificates.ts'
+import { eventually } from '../../harness/until.ts'
 import { type Access, type Credentials, withAdmin } from './access.ts'
 import { LOAD_TOPICS } from './load.ts'
-import { eventually } from './servers.ts'
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } = kafkajs
 

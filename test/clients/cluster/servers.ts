@@ -3,7 +3,9 @@
 import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
-import { Child, sleep, until } from '../harness.ts'
+import { Child } from '../../harness/child.ts'
+import { READY_LINE } from '../../harness/milena-process.ts'
+import { eventually, until } from '../../harness/until.ts'
 import type { Machine } from './network.ts'
 
 export interface ServerOptions {
@@ -143,7 +145,7 @@ export class MilenaNode extends Server {
     const http = `http://${machine.address}:${httpPort}`
     const own = [`listeners=${protocol}://${machine.address}:${port}`, `milena.http.listeners=${http}`]
     const serve = ['serve', '--data', join(root, name), `node.id=${id}`, ...own, ...TEST_PROPERTIES, ...properties]
-    super({ name, root, machine, command: [process.execPath, ...milena, ...serve], readyLine: /^milena .* ready in / })
+    super({ name, root, machine, command: [process.execPath, ...milena, ...serve], readyLine: READY_LINE })
     this.id = id
     this.address = `${machine.address}:${port}`
     this.#httpUrl = http
@@ -166,24 +168,6 @@ export class MilenaNode extends Server {
     const lines = scrape.status === 'fulfilled' ? [...scrape.value.matchAll(/^kafka_\w+_([a-z]+) (\S+)$/gm)] : []
     return new Map(lines.map(([, name, value]) => [name!, Number(value)]))
   }
-}
-
-/** Polls an asynchronous condition. Its rejections count as "not yet", and the last one is reported. */
-export async function eventually<Result>(
-  what: string,
-  attempt: () => Promise<Result | false | undefined>,
-  limitMs = 180_000,
-): Promise<Result> {
-  let cause = ''
-  for (const deadline = performance.now() + limitMs; performance.now() < deadline; await sleep(250)) {
-    try {
-      const result = await attempt()
-      if (result !== false && result !== undefined) return result
-    } catch (error) {
-      cause = `; last error: ${error}`
-    }
-  }
-  throw new Error(`${what}: not within ${limitMs / 1000} s${cause}`)
 }
 
 export function activeController(nodes: readonly MilenaNode[]): Promise<MilenaNode> {

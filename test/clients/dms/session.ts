@@ -1,9 +1,8 @@
 // The administrator of a broker's REST service, for tests and benchmarks that set up queues and instances.
 
-import { setTimeout as sleep } from 'node:timers/promises'
+import { retried } from '../../harness/until.ts'
 
 export const ADMIN_PASSWORD = 'Test-password-1'
-const START_LIMIT_MS = 180_000
 const REQUEST_LIMIT_MS = 120_000
 
 export const serviceProperties = (address: string): string[] => [
@@ -104,14 +103,4 @@ async function textOf(response: Response): Promise<string> {
   const text = await response.text()
   if (!response.ok) throw new Error(`${response.url}: ${response.status} ${text}`)
   return text
-}
-
-async function retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
-  for (const endMs = performance.now() + START_LIMIT_MS; ; await sleep(200)) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > endMs) throw error
-    }
-  }
 }

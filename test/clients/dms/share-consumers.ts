@@ -4,8 +4,9 @@
 // `release CLIENT_ID 13`, and releases that record and the rest of the poll.
 
 import assert from 'node:assert/strict'
-import { eventually } from '../cluster/servers.ts'
-import { Child, type Report, until } from '../harness.ts'
+import { Child } from '../../harness/child.ts'
+import { eventually, until } from '../../harness/until.ts'
+import type { Report } from '../harness.ts'
 import type { Session } from './session.ts'
 
 const DELAY_MS = 2000
@@ -49,7 +50,9 @@ export async function checkShareConsumer(report: Report, session: Session, boots
     child.lines.flatMap((line) => new RegExp(`^${pattern} (\\d+)$`).exec(line)?.slice(1).map(Number) ?? [])
   const accepted = async (clientId: string, count: number) => {
     const values = () => printed(`accept ${clientId}`)
-    await until(`${clientId} accepts ${count} messages`, () => values().length >= count || !child.running, 120_000)
+    await until(`${clientId} accepts ${count} messages`, () => values().length >= count || !child.running, {
+      limitMs: 120_000,
+    })
     assert.ok(child.running, child.lines.slice(-15).join('\n'))
     return values()
   }

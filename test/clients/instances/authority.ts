@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { promisify } from 'node:util'
 import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
+import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { connected, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
-import { ROOT, Service, until } from './service.ts'
+import { OFTEN, ROOT, Service } from './service.ts'
 
 const certificatesIn = (bundle: string) => bundle.match(/-----BEGIN[^-]+-----[^-]+-----END[^-]+-----\n/g) ?? []
 
@@ -48,7 +49,8 @@ export async function authority(report: Report): Promise<void> {
   const sasl = { mechanism: 'plain', username: 'root', password: PASSWORD } as const
   const kafka = (ca: string) => kafkaOf({ connect_address: '', port: 0 }, { brokers, ssl: { ca }, sasl })
   const trustOf = (ca: string) => Promise.all(brokers.map((address) => isTrusted(address, ca)))
-  const issuedBy = (ca: string) => until('new certificates', async () => !(await trustOf(ca)).includes(false), 200)
+  const issuedBy = (ca: string) =>
+    eventually('new certificates', async () => !(await trustOf(ca)).includes(false), { pollMs: 200 })
   const pids = () => nodes.flatMap((node) => node.brokerPids())
   const firstPids = pids()
   const old = await download()
@@ -92,13 +94,19 @@ export async function authority(report: Report): Promise<void> {
     assert.deepEqual(pids(), firstPids)
     // A restarted broker has to connect anew to the one that has kept running.
     process.kill(firstPids[1]!, 'SIGKILL')
-    await until('a new process', () => pids().length === 2 && !pids().includes(firstPids[1]!))
+    await eventually('a new process', () => pids().length === 2 && !pids().includes(firstPids[1]!), OFTEN)
     await api.status(instance.instance_id, 'RUNNING')
-    await until('both replicas', async () => {
-      await produce(kafka(bundle), 'orders', ['new'])
-      const { topics } = await connected(kafka(bundle).admin(), (one) => one.fetchTopicMetadata({ topics: ['orders'] }))
-      return topics[0]!.partitions.every(({ isr }) => isr.length === 2)
-    })
+    await eventually(
+      'both replicas',
+      async () => {
+        await produce(kafka(bundle), 'orders', ['new'])
+        const { topics } = await connected(kafka(bundle).admin(), (one) =>
+          one.fetchTopicMetadata({ topics: ['orders'] }),
+        )
+        return topics[0]!.partitions.every(({ isr }) => isr.length === 2)
+      },
+      OFTEN,
+    )
     await api.ok('GET', `${path}/management/topics/orders`)
   })
 

@@ -5,11 +5,12 @@ import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
 import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
+import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import { BRISK_METRICS } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import { connected, consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
-import { type Json, ROOT, Service, until } from './service.ts'
+import { type Json, OFTEN, ROOT, Service } from './service.ts'
 
 const RACKS = ['a', 'b', 'c']
 
@@ -65,12 +66,12 @@ export async function cluster(report: Report): Promise<void> {
     }
     const { partitions } = await api.ok('GET', `${path}/management/topics/orders`)
     const size = 2 * partitions[0].replicas.find(({ leader }: Json) => leader).size
-    const newest = await until(
+    const newest = await eventually(
       'a sample',
       async () => {
         return (await read(api, 'topic_data_size', Date.now())).find(({ max }) => max === size)
       },
-      200,
+      { pollMs: 200 },
     )
     const [first, ...others] = await Promise.all(apis.map((at) => read(at, 'topic_data_size', newest.timestamp)))
     assert.deepEqual([first!.at(-1), ...others], [newest, first, first])
@@ -100,14 +101,14 @@ export async function cluster(report: Report): Promise<void> {
     await api.status(id, 'RUNNING')
     const after = nodes.flatMap((node) => node.brokerPids(id))
     assert.equal(new Set([...before, ...after]).size, 6)
-    await until('replicas in sync', async () => (await replicaCounts())[0] === 2)
+    await eventually('replicas in sync', async () => (await replicaCounts())[0] === 2, OFTEN)
   })
 
   await report.check('no broker starts empty, and the copies of the metadata restore what etcd has lost', async () => {
     const directories = nodes.map((node) => join(node.instancesPath, id))
     /** Resolves to the first group of the pattern in each node's output, once all have it. */
     const logged = (pattern: RegExp) =>
-      Promise.all(nodes.map((node) => until(`${pattern}`, () => pattern.exec(node.output)?.[1])))
+      Promise.all(nodes.map((node) => eventually(`${pattern}`, () => pattern.exec(node.output)?.[1], OFTEN)))
     await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
     await etcd.ctl('del', '--prefix', `/milena/default.${id}/`)
     for (const directory of directories) renameSync(directory, `${directory}.away`)
@@ -118,7 +119,7 @@ export async function cluster(report: Report): Promise<void> {
     const highest = Math.max(...offsets)
     writeFileSync(join(directories[offsets.indexOf(highest)]!, 'restore-offset'), `${highest}\n`)
     await api.status(id, 'RUNNING')
-    await until('replicas in sync', async () => (await replicaCounts())[0] === 2)
+    await eventually('replicas in sync', async () => (await replicaCounts())[0] === 2, OFTEN)
     assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
   })
 
@@ -134,14 +135,14 @@ export async function cluster(report: Report): Promise<void> {
     assert.match(await nodes[1]!.recoverMetadata(), /Nothing needs to be recovered/)
     await Promise.all(nodes.map((node) => node.start()))
     await api.status(id, 'RUNNING')
-    await until('replicas in sync', async () => (await replicaCounts())[0] === 2)
+    await eventually('replicas in sync', async () => (await replicaCounts())[0] === 2, OFTEN)
     assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
   })
 
   await report.check('it serves without one node, and its status names that node', async () => {
     await nodes[1]!.kill('SIGKILL')
     assert.match((await api.status(id, 'ERROR')).status_reason, /node 2: the node is down/)
-    await until('a record', async () => (await produce(await kafka(), 'orders', ['second'])) === undefined)
+    await eventually('a record', async () => (await produce(await kafka(), 'orders', ['second'])) === undefined, OFTEN)
     assert.deepEqual([...new Set(await consume(await kafka(), 'orders'))], ['first', 'second'])
   })
 
@@ -153,7 +154,7 @@ export async function cluster(report: Report): Promise<void> {
       [[], [id], []],
     )
     await nodes[1]!.start()
-    await until('the removal of its directory', () => nodes[1]!.directories().length === 0)
+    await eventually('the removal of its directory', () => nodes[1]!.directories().length === 0, OFTEN)
     assert.deepEqual(
       nodes.flatMap((node) => node.brokerPids()),
       [],

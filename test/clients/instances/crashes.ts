@@ -6,11 +6,12 @@ import { renameSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
+import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { consume, createTopic, kafkaOf, produce } from './kafka.ts'
-import { FIRST_PORT, ROOT, Service, until } from './service.ts'
+import { FIRST_PORT, OFTEN, ROOT, Service } from './service.ts'
 
 export async function crashes(report: Report): Promise<void> {
   await using service = await Service.start({ command: milenaCommand(ROOT) })
@@ -27,19 +28,19 @@ export async function crashes(report: Report): Promise<void> {
   }
   const killNode = async () => {
     await node.kill('SIGKILL')
-    await until('the end of its brokers', () => node.brokerPids().length === 0)
+    await eventually('the end of its brokers', () => node.brokerPids().length === 0, OFTEN)
   }
 
   await report.check('a broker that is killed comes back', async () => {
     const [pid] = node.brokerPids()
     process.kill(pid!, 'SIGKILL')
-    await until('another process', () => node.brokerPids().some((other) => other !== pid))
+    await eventually('another process', () => node.brokerPids().some((other) => other !== pid), OFTEN)
     await isBack()
   })
 
   await report.check('a node that is killed in a creation takes its brokers along, and then finishes it', async () => {
     const { instance_id: newId } = await api.ok('POST', '/instances', { name: 'interrupted' })
-    await until('its process', () => node.brokerPids(newId).length > 0, 1)
+    await eventually('its process', () => node.brokerPids(newId).length > 0, { pollMs: 1 })
     await killNode()
     await node.start()
     await api.status(newId, 'RUNNING')

@@ -8,11 +8,12 @@ import { mapConcurrently } from '../../../client/admin/batches.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import { BRISK_METRICS } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import { consume, createTopic, kafkaOf, produce } from './kafka.ts'
-import { type Json, processFile, ROOT, Service, until } from './service.ts'
+import { type Json, processFile, ROOT, Service } from './service.ts'
 
 const MEBIBYTE = 1024 * 1024
 const CPU_PERCENT = 25
@@ -110,14 +111,16 @@ export async function isolation(report: Report): Promise<void> {
     assert.equal((await api.ok('GET', `${path}/management/cluster`)).cluster.consumers_count, storedCount + 2)
     const series = `namespace=SYS.DMS&metric_name=group_msgs&dim.0=kafka_instance_id,${id}&period=1&filter=max`
     const read = () => api.ok('GET', `/V1.0/{p}/metric-data?${series}&from=0&to=${Date.now()}`)
-    await until('a sample', async () => (await read()).datapoints.some(({ max }: Json) => max > storedCount), POLL_MS)
+    await eventually('a sample', async () => (await read()).datapoints.some(({ max }: Json) => max > storedCount), {
+      pollMs: POLL_MS,
+    })
   })
 
   await report.check('groups do not fill the heap, so the broker can start again', async () => {
     await api.ok('POST', `${path}/extend`, { oper_type: 'storage', new_storage_space: 100 })
     await api.status(id, 'RUNNING', POLL_MS)
     const pid = brokerPid()
-    await until('room', async () => (await commit('another')) === ErrorCode.NONE, POLL_MS)
+    await eventually('room', async () => (await commit('another')) === ErrorCode.NONE, { pollMs: POLL_MS })
     const indexes = Array.from({ length: 4000 }, (_, index) => index)
     const codes = await mapConcurrently(indexes, (index) => commit(String(index).padEnd(32_000, 'y')))
     assert.deepEqual([...new Set(codes)], [ErrorCode.NONE, ErrorCode.POLICY_VIOLATION])
@@ -126,10 +129,10 @@ export async function isolation(report: Report): Promise<void> {
     await api.status(id, 'RUNNING', POLL_MS)
     const restartedPid = brokerPid()
     const count = async () => (await api.ok('GET', `${path}/management/cluster`)).cluster.consumers_count
-    await until(
+    await eventually(
       'all groups',
       async () => (await count()) > codes.filter((code) => code === ErrorCode.NONE).length,
-      POLL_MS,
+      { pollMs: POLL_MS },
     )
     assert.equal(brokerPid(), restartedPid)
   })

@@ -1,7 +1,8 @@
 // KafkaJS, unchanged, at the address that the API shows for an instance.
 
 import { Kafka, type KafkaConfig, logLevel, type Message, Partitioners, type Producer } from 'kafkajs'
-import { type Json, until } from './service.ts'
+import { eventually } from '../../harness/until.ts'
+import type { Json } from './service.ts'
 
 export const PASSWORD = 'Odd,pass]"$x=1'
 
@@ -47,7 +48,7 @@ export async function consume(kafka: Kafka, topic: string, knownCount?: number):
   await connected(kafka.consumer({ groupId: `readers-${groupCount++}`, maxWaitTimeInMs: 100 }), async (consumer) => {
     await consumer.subscribe({ topic, fromBeginning: true })
     await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) })
-    await until(`${count} records`, () => values.length >= count)
+    await eventually(`${count} records`, () => values.length >= count)
   })
   return values
 }

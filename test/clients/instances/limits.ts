@@ -4,10 +4,11 @@ import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
+import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { connected, createTopic, kafkaOf, produce, producerOf } from './kafka.ts'
-import { ROOT, Service, until } from './service.ts'
+import { OFTEN, ROOT, Service } from './service.ts'
 
 const MEGABYTE = 1024 * 1024
 /** What counts as a gigabyte of storage here. */
@@ -85,7 +86,10 @@ export async function limits(report: Report): Promise<void> {
 
   await report.check('produce_reject refuses at the storage limit, until the storage is extended', async () => {
     assert.match((await fill(GIGABYTE)).error ?? '', /configured policy/)
-    const used: number = await until('the usage', async () => (await api.ok('GET', path)).used_storage_bytes)
+    const { used_storage_bytes: used } = await eventually('the usage', async () => {
+      const instance = await api.ok('GET', path)
+      return instance.used_storage_bytes !== undefined && instance
+    })
     assert.ok(used >= GIGABYTE && used <= GIGABYTE + 2 * LARGE.length, `${used} bytes are used`)
     await extend({ oper_type: 'storage', new_storage_space: 2 })
     assert.deepEqual(await fill(MEGABYTE), { sent: MEGABYTE, error: null })
@@ -97,7 +101,7 @@ export async function limits(report: Report): Promise<void> {
     const directory = join(service.nodes[0]!.instancesPath, id, 'data', 'orders-0')
     const segments = () => readdirSync(directory).filter((name) => name.includes('.log'))
     const sizeOnDisk = () => segments().reduce((size, name) => size + statSync(join(directory, name)).size, 0)
-    await until('the removal of the segments', () => sizeOnDisk() <= 2 * GIGABYTE)
+    await eventually('the removal of the segments', () => sizeOnDisk() <= 2 * GIGABYTE, OFTEN)
     const [offsets] = await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets('orders'))
     const keptSize = (Number(offsets!.high) - Number(offsets!.low)) * LARGE.length
     assert.ok(keptSize >= 1.5 * GIGABYTE && keptSize <= 2 * GIGABYTE, `${keptSize} bytes are kept`)

@@ -8,10 +8,11 @@ import { WireClient } from '../../../client/connection/wire-client.ts'
 import { formatAddress } from '../../../host/network.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
+import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { connected, consume, kafkaOf, produce } from './kafka.ts'
-import { ROOT, Service, until } from './service.ts'
+import { ROOT, Service } from './service.ts'
 
 const DELAY_MS = 8000
 const POLL_MS = 200
@@ -48,7 +49,7 @@ export async function moves(report: Report): Promise<void> {
   }
   const directories = () => nodes.map((node) => Number(node.directories().includes(id))).join('')
   const reason = (pattern: RegExp) =>
-    until(`${pattern}`, async () => pattern.test((await show()).status_reason), POLL_MS)
+    eventually(`${pattern}`, async () => pattern.test((await show()).status_reason), { pollMs: POLL_MS })
   const topics = [
     { topic: 'replicated', replicaAssignment: [{ partition: 0, replicas: [1, 0] }] },
     { topic: 'single', replicaAssignment: [{ partition: 0, replicas: [1] }] },
@@ -64,7 +65,9 @@ export async function moves(report: Report): Promise<void> {
     assert.equal(directories(), '1100')
     await nodes[1]!.kill('SIGKILL')
     await reason(/node 2: partitions such as single-0 have no other current copy/)
-    await until('the new replica', async () => (await inSync('replicated')).join() === '0,100', POLL_MS)
+    await eventually('the new replica', async () => (await inSync('replicated')).join() === '0,100', {
+      pollMs: POLL_MS,
+    })
     assert.deepEqual(await consume(await kafka(), 'replicated'), ['replicated'])
     assert.equal(directories(), '1110')
   })
@@ -78,14 +81,14 @@ export async function moves(report: Report): Promise<void> {
 
   await report.check('the node that returns hands over its only copy, and removes its directory', async () => {
     await nodes[1]!.start()
-    await until('the removal', () => directories() === '1010', POLL_MS)
+    await eventually('the removal', () => directories() === '1010', { pollMs: POLL_MS })
     assert.equal((await api.status(id, 'RUNNING', POLL_MS)).node_num, 2)
     assert.deepEqual([await inSync('single'), nodes[1]!.brokerPids(id)], [[100], []])
     await hasAllRecords()
   })
 
   await report.check('the order gets its missing broker', async () => {
-    await until('a fourth broker', async () => (await show(smallId)).node_num === 4, POLL_MS)
+    await eventually('a fourth broker', async () => (await show(smallId)).node_num === 4, { pollMs: POLL_MS })
     await api.status(smallId, 'RUNNING', POLL_MS)
     await api.remove(smallId)
   })
@@ -93,7 +96,7 @@ export async function moves(report: Report): Promise<void> {
   await report.check('a broker leaves a drained node while it serves', async () => {
     await milena('topics', 'create', 'everywhere', '--replication-factor', '3', '--partitions', '4')
     await milena('cluster', 'drain', '3', '--yes')
-    await until('the removal', () => directories() === '1100', POLL_MS)
+    await eventually('the removal', () => directories() === '1100', { pollMs: POLL_MS })
     assert.deepEqual([await inSync('single'), await inSync('replicated')], [[101], [0, 101]])
     await hasAllRecords()
   })
@@ -105,7 +108,7 @@ export async function moves(report: Report): Promise<void> {
     await reason(/node 2: the node is down/)
     const client = new WireClient(realHost(), { bootstrap: [bootstrap] })
     await unregisterBroker(client, 2).finally(() => client.close())
-    await until('its successor', () => directories() === '1101', POLL_MS)
+    await eventually('its successor', () => directories() === '1101', { pollMs: POLL_MS })
     await api.status(id, 'RUNNING', POLL_MS)
     assert.deepEqual(await inSync('replicated'), [0, 102])
     assert.deepEqual(await consume(await kafka(), 'replicated'), ['replicated'])

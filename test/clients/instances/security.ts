@@ -15,10 +15,11 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
 import { SERVICE_USER } from '../../../service/instances/definition.ts'
 import { Authority } from '../../harness/certificates.ts'
+import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
-import { ROOT, Service, until } from './service.ts'
+import { OFTEN, ROOT, Service } from './service.ts'
 
 const SECRET_TEXT = 'a-record-that-no-disk-may-show'
 const CLUSTER_DENIED = { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED }
@@ -114,7 +115,11 @@ export async function security(report: Report): Promise<void> {
     const { results } = await api.ok('POST', '/instances/action', { action: 'restart', instances: [id] })
     assert.match(results[0].reason, /is disabled/)
     process.kill(node.brokerPids(id)[0]!, 'SIGTERM')
-    await until('the failed start', async () => /is disabled/.test((await api.status(id, 'ERROR')).status_reason))
+    await eventually(
+      'the failed start',
+      async () => /is disabled/.test((await api.status(id, 'ERROR')).status_reason),
+      OFTEN,
+    )
     await api.ok('POST', '/v1.0/{p}/kms/enable-key', { key_id: keyId })
     await api.status(id, 'RUNNING')
     const renewed = kafkaOf(instance, { ssl: { ca }, sasl: plain('Another-password-2') })

@@ -2,43 +2,27 @@
 // hundred that begin there.
 
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { MilenaProcess } from '../../harness/milena-process.ts'
+import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { sourceCommand } from '../built.ts'
 import { logIn, serviceProperties } from '../dms/session.ts'
 
 export const ROOT = join(import.meta.dirname, '..', '..', '..')
-const WAIT_LIMIT_MS = Number(process.env['WAIT_LIMIT_MS'] ?? 120_000)
+const REQUEST_LIMIT_MS = 120_000
+/** For a state that may soon pass, or a wait whose time is reported. */
+export const OFTEN = { pollMs: 25 }
 /** From the block of 20 ports that `reservePorts` gives to a block that it never gives. */
 const PORT_DISTANCE = 10_000
 export const FIRST_PORT = Number(process.env['PORT'] ?? 0)
 
 // biome-ignore lint/suspicious/noExplicitAny: the checks assert the shapes of responses.
 export type Json = any
-
-/** Resolves to the first result of `probe` that is not false or undefined. A rejection counts as "not yet". */
-export async function until<Result>(
-  what: string,
-  probe: () => Result | false | undefined | Promise<Result | false | undefined>,
-  pollMs = 25,
-): Promise<Result> {
-  let cause: unknown = 'it never held'
-  for (const endMs = performance.now() + WAIT_LIMIT_MS; performance.now() < endMs; await sleep(pollMs)) {
-    try {
-      const result = await probe()
-      if (result !== false && result !== undefined) return result
-    } catch (error) {
-      cause = error
-    }
-  }
-  throw new Error(`waited in vain for ${what}: ${cause}`)
-}
 
 export interface ServiceOptions {
   readonly properties?: readonly string[]
@@ -53,47 +37,42 @@ export class ServiceNode {
   readonly dataPath: string
   readonly instancesPath: string
   readonly address: string
-  output = ''
+  readonly #command: readonly string[]
   readonly #words: readonly string[]
   readonly #env: NodeJS.ProcessEnv
-  #child: ChildProcess | null = null
+  readonly #runs: MilenaProcess[] = []
 
   constructor(dataPath: string, port: number, properties: readonly string[], options: ServiceOptions) {
     this.dataPath = dataPath
     this.instancesPath = `${dataPath}-instances`
     this.address = `127.0.0.1:${port + 1}`
     const own = ['--listen', `127.0.0.1:${port}`, '--data', dataPath, ...serviceProperties(this.address)]
-    const command = options.command ?? sourceCommand(ROOT)
-    this.#words = [...command, 'serve', ...own, 'milena.service.password.cost=4', ...properties]
+    this.#command = options.command ?? sourceCommand(ROOT)
+    this.#words = [...own, 'milena.service.password.cost=4', ...properties]
     this.#env = { ...process.env, ...options.env }
-    process.on('exit', () => this.#child?.kill('SIGKILL'))
+  }
+
+  /** What the node has printed in all its runs. */
+  get output(): string {
+    return this.#runs.map((run) => run.output).join('')
   }
 
   /** `properties` hold for this run only. */
   async start(properties: readonly string[] = []): Promise<void> {
-    const child = spawn(process.execPath, [...this.#words, ...properties], { env: this.#env })
-    this.#child = child
-    await new Promise<void>((resolve, reject) => {
-      child.stderr.on('data', (text) => {
-        this.output += text
-      })
-      child.stdout.once('data', () => resolve())
-      child.on('exit', (code) => reject(new Error(`the node ended with ${code}: ${this.output}`)))
-    })
+    const run = new MilenaProcess(['serve', ...this.#words, ...properties], { command: this.#command, env: this.#env })
+    this.#runs.push(run)
+    await run.ready()
   }
 
   /** Runs `milena metadata recover` with this node's settings, and resolves to what it prints. */
   async recoverMetadata(...options: string[]): Promise<string> {
-    const command = [...this.#words.slice(0, this.#words.indexOf('serve')), 'metadata', 'recover', ...options]
+    const command = [...this.#command, 'metadata', 'recover', ...options]
     const settings = [`log.dirs=${this.dataPath}`, ...this.#words.filter((word) => /^[a-z.]+=/.test(word))]
     return (await promisify(execFile)(process.execPath, [...command, ...settings], { env: this.#env })).stdout
   }
 
   async kill(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    const child = this.#child
-    if (child === null || child.exitCode !== null || child.signalCode !== null) return
-    child.kill(signal)
-    await once(child, 'exit')
+    await this.#runs.at(-1)?.stop(signal)
   }
 
   /** The ids of the instances that have a directory here. */
@@ -139,7 +118,7 @@ export class Api {
       method,
       headers: { 'Content-Type': 'application/json', 'X-Auth-Token': this.token },
       body: body === undefined ? null : JSON.stringify(body),
-      signal: AbortSignal.timeout(WAIT_LIMIT_MS),
+      signal: AbortSignal.timeout(REQUEST_LIMIT_MS),
     })
     const text = await response.text()
     const isJson = response.headers.get('content-type') === 'application/json'
@@ -166,19 +145,19 @@ export class Api {
     return await this.status((await this.ok('POST', path, order)).instance_id, 'RUNNING')
   }
 
-  async status(id: string, wanted: string, pollMs?: number): Promise<Json> {
+  async status(id: string, wanted: string, pollMs = OFTEN.pollMs): Promise<Json> {
     const probe = async () => {
       const instance = await this.ok('GET', `/instances/${id}`)
       if (instance.status === wanted || instance.status === 'CREATEFAILED') return instance
       throw new Error(`it is ${instance.status} (${instance.status_reason})`)
     }
-    const instance = await until(`the status ${wanted}`, probe, pollMs)
+    const instance = await eventually(`the status ${wanted}`, probe, { pollMs })
     assert.equal(instance.status, wanted, instance.status_reason)
     return instance
   }
 
   async gone(id: string): Promise<void> {
-    await until('the deletion', async () => (await this.call('GET', `/instances/${id}`)).status === 404)
+    await eventually('the deletion', async () => (await this.call('GET', `/instances/${id}`)).status === 404, OFTEN)
   }
 
   async remove(id: string): Promise<void> {
@@ -222,7 +201,7 @@ export class Service implements AsyncDisposable {
   async stop(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill('SIGKILL')))
     for (const pid of this.nodes.flatMap((node) => node.brokerPids())) killIfAlive(pid)
-    await until('the end of all brokers', () => this.nodes.every((node) => node.brokerPids().length === 0))
+    await eventually('the end of all brokers', () => this.nodes.every((node) => node.brokerPids().length === 0), OFTEN)
     rmSync(this.directory, { recursive: true, maxRetries: 5 })
     const lines = this.nodes.flatMap(({ output }) => output.split('\n'))
     assert.deepEqual(

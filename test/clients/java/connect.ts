@@ -6,8 +6,10 @@ import assert from 'node:assert/strict'
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Child } from '../../harness/child.ts'
+import { until } from '../../harness/until.ts'
 import { freePorts } from '../brokers.ts'
-import { Child, type Report, sleep, type Target } from '../harness.ts'
+import type { Report, Target } from '../harness.ts'
 import { jars, toolJvm } from './kafka.ts'
 
 const startLimitMs = 120_000
@@ -141,12 +143,13 @@ class ConnectSuite {
   }
 
   async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    const end = performance.now() + startLimitMs
-    while (!(await holds())) {
-      const end_ = this.#worker?.lines.slice(-20).join('\n') ?? ''
-      if (this.#worker?.running === false) throw new Error(`the worker has ended:\n${end_}`)
-      if (performance.now() > end) throw new Error(`${what}: not within ${startLimitMs / 1000} s\n${end_}`)
-      await sleep(300)
+    const probe = async () => {
+      if (await holds()) return true
+      if (this.#worker?.running === false) throw new Error('the worker has ended')
+      return false
     }
+    await until(what, probe, { limitMs: startLimitMs, pollMs: 300 }).catch((error: Error) => {
+      throw new Error(`${error.message}\n${this.#worker?.lines.slice(-20).join('\n')}`, { cause: error })
+    })
   }
 }

@@ -3,8 +3,9 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Child } from '../../harness/child.ts'
 import { cacheDir } from '../cache.ts'
-import { Child, type RunOptions, run } from '../harness.ts'
+import { type RunOptions, run } from '../harness.ts'
 
 export const JAR_SETS = ['tools', 'broker', 'streams', 'connect', 'openstack4j', 'old'] as const
 

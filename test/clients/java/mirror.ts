@@ -7,13 +7,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { realHost } from '../../../host/real/host.ts'
+import { Child } from '../../harness/child.ts'
+import { retried } from '../../harness/until.ts'
 import { WireClient } from '../../harness/wire-client.ts'
 import { freePorts } from '../brokers.ts'
-import { Child, type Report, sleep, type Target } from '../harness.ts'
+import type { Report, Target } from '../harness.ts'
 import { type Served, served } from '../served.ts'
 import { jars, startKafka, toolJvm } from './kafka.ts'
 
-const limitMs = 180_000
+const WAIT = { pollMs: 1000 }
 const recordCount = 100
 const committedOffset = 40
 
@@ -33,7 +35,7 @@ export async function suite(target: Target, report: Report): Promise<void> {
   let mirror: Child | null = null
   try {
     await report.check('both clusters have records and a group', async () => {
-      for (const side of [here, there]) await retry('the load', () => load(side))
+      for (const side of [here, there]) await retried(() => load(side), WAIT)
     })
     await report.check('MirrorMaker 2 starts', async () => {
       const file = join(dir, 'mirror.properties')
@@ -46,9 +48,11 @@ export async function suite(target: Target, report: Report): Promise<void> {
       [there, here],
     ] as const) {
       const way = `from ${from.name} to ${to.name}`
-      const last = () => mirror?.lines.slice(-20).join('\n') ?? ''
-      await report.check(`records go ${way}`, () => retry(way, () => sameRecords(from, to), last))
-      await report.check(`offsets of a group go ${way}`, () => retry(way, () => sameOffset(from, to), last))
+      const withLog = (error: Error) => {
+        throw new Error(`${error.message}\n${mirror?.lines.slice(-20).join('\n')}`)
+      }
+      await report.check(`records go ${way}`, () => retried(() => sameRecords(from, to), WAIT).catch(withLog))
+      await report.check(`offsets of a group go ${way}`, () => retried(() => sameOffset(from, to), WAIT).catch(withLog))
     }
   } finally {
     const running: Child | null = mirror
@@ -131,19 +135,4 @@ async function sameRecords(from: Side, to: Side): Promise<void> {
 async function sameOffset(from: Side, to: Side): Promise<void> {
   const offset = (await look(to)).offsets[from.group]?.[`${from.name}.${from.topic}-0`]
   assert.ok(offset !== undefined && offset > 0 && offset <= committedOffset, `the offset is ${offset}`)
-}
-
-async function retry(what: string, attempt: () => Promise<void>, context: () => string = () => ''): Promise<void> {
-  const until = performance.now() + limitMs
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > until) {
-        const message = error instanceof Error ? error.message : String(error)
-        throw new Error(`${what}: not within ${limitMs / 1000} s: ${message}\n${context()}`)
-      }
-      await sleep(1000)
-    }
-  }
 }

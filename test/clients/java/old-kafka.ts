@@ -9,8 +9,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { Child } from '../../harness/child.ts'
+import { until } from '../../harness/until.ts'
 import { freePorts } from '../brokers.ts'
-import { Child, sleep, until } from '../harness.ts'
 import { jarsOfPomText } from './kafka.ts'
 
 /** A broker describes its loggers through this, and Kafka's pom leaves it out. */
@@ -106,10 +107,8 @@ export class OldKafka {
 
   /** Starts a broker that has ended, once its ZooKeeper session has expired. `more` are properties for this run. */
   async restart(brokerId = 1, more: readonly string[] = []): Promise<void> {
-    for (let waitedMs = 0; await this.#isRegistered(brokerId); waitedMs += POLL_MS) {
-      if (waitedMs > START_LIMIT_MS) throw new Error(`broker ${brokerId} stays registered in ZooKeeper`)
-      await sleep(POLL_MS)
-    }
+    const isGone = async () => !(await this.#isRegistered(brokerId))
+    await until(`broker ${brokerId} leaves ZooKeeper`, isGone, { pollMs: POLL_MS })
     await this.#startBroker(brokerId, more)
   }
 
@@ -149,7 +148,7 @@ export class OldKafka {
     ])
     this.brokers.set(id, broker)
     const hasStarted = () => broker.lines.some((line) => line.includes(`[KafkaServer id=${id}] started`))
-    await until(`the start of broker ${id}`, () => hasStarted() || !broker.running, START_LIMIT_MS)
+    await until(`the start of broker ${id}`, () => hasStarted() || !broker.running, { limitMs: START_LIMIT_MS })
     if (!broker.running) throw new Error(`broker ${id} has ended:\n${broker.lines.slice(-60).join('\n')}`)
   }
 

@@ -3,7 +3,8 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, type Report, type RunOptions, type Target, until } from '../harness.ts'
+import { until } from '../../harness/until.ts'
+import { expect, type Report, type RunOptions, type Target } from '../harness.ts'
 import type { KafkaTools } from './kafka.ts'
 
 export async function operating(
@@ -51,7 +52,7 @@ export async function operating(
     const named = ['--broker-list', target.bootstrap, '--topics-include', topic, '--report-interval-ms', '2000']
     const child = tools.start('kafka-replica-verification', named)
     // It reports for as long as it is left alone.
-    await until('a report', () => !child.running || child.lines.some((line) => /max lag is/.test(line)), 300_000)
+    await until('a report', () => !child.running || child.lines.some((line) => /max lag is/.test(line)))
     child.kill('SIGTERM')
     await child.exited()
     expect(child.lines.join('\n'), /max lag is 0/)

@@ -1,7 +1,8 @@
 // kcat (librdkafka), as Debian packages it. It makes no topic with several partitions: Kafka's own tool does that.
 
 import assert from 'node:assert/strict'
-import { Child, checkGroup, expect, type Member, type Report, run, sameLines, sleep, type Target } from '../harness.ts'
+import { Child } from '../../harness/child.ts'
+import { checkGroup, expect, type Member, type Report, run, sameLines, sleep, type Target } from '../harness.ts'
 import { KafkaTools } from '../java/kafka.ts'
 
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd']

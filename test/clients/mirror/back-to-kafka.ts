@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { alterConfigs, describeConfigs, topicResource } from '../../../client/admin/configs.ts'
-import { eventually } from '../cluster/servers.ts'
+import { eventually } from '../../harness/until.ts'
 import { refuse, run } from '../harness.ts'
 import type { Run } from './case.ts'
 import { startKraft, type Target } from './clusters.ts'
@@ -46,7 +46,7 @@ export async function backToKafka({ root, report }: Run, target: Target, topics:
         await write(COMPACTED, 'roll')
         return (await recordsOf(kafka, COMPACTED)).filter(({ key }) => key === 'replaced1').length === 1
       },
-      60_000,
+      { limitMs: 60_000 },
     )
     refuse(readFileSync(`${dir}.log`, { encoding: 'utf8', flag: 'a+' }), /FATAL|[Cc]orrupt|\bfault\b/)
   })

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict'
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Child } from '../../harness/child.ts'
+import { until } from '../../harness/until.ts'
 import { History, PARTITIONS } from '../cluster/history.ts'
-import { Child, until } from '../harness.ts'
 import { jars, toolJvm } from '../java/kafka.ts'
 
 export const ORDERS = 'orders'
@@ -43,7 +44,7 @@ export class LoadClient {
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {
-    await until(`the client of ${this.topic} ${what}`, () => holds() || !this.child.running, 180_000)
+    await until(`the client of ${this.topic} ${what}`, () => holds() || !this.child.running, { limitMs: 180_000 })
     assert.ok(this.child.running, `the client of ${this.topic} has ended:\n${this.remarks.slice(-10).join('\n')}`)
   }
 

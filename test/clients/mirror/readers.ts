@@ -5,8 +5,10 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { checkedBatches } from '../../../broker/mirror/copy/batches.ts'
 import { batchRecordCount, hasProducerId } from '../../../protocol/records/batch.ts'
+import { Child } from '../../harness/child.ts'
+import { until } from '../../harness/until.ts'
 import { kafkajs } from '../cluster/access.ts'
-import { Child, run, until } from '../harness.ts'
+import { run } from '../harness.ts'
 import { python } from '../python/suite.ts'
 import type { Run } from './case.ts'
 import type { Target } from './clusters.ts'
@@ -46,7 +48,9 @@ export async function readWithOthers({ root, report }: Run, target: Target): Pro
       const [command, ...args] = await build()
       const child = new Child(command!, [...args, 'member', address, name, COMPACTED, 'range'])
       const read = () => child.lines.flatMap((line) => /^read 0:(\d+)/.exec(line)?.[1] ?? []).map(Number)
-      await until('the last record', () => read().includes(expected.at(-1)!) || !child.running, READ_LIMIT_MS)
+      await until('the last record', () => read().includes(expected.at(-1)!) || !child.running, {
+        limitMs: READ_LIMIT_MS,
+      })
       assert.ok(child.running, child.lines.slice(-10).join('\n'))
       child.kill('SIGKILL')
       assert.deepEqual(read(), expected)
@@ -60,7 +64,9 @@ export async function readWithOthers({ root, report }: Run, target: Target): Pro
       const read: number[] = []
       await consumer.subscribe({ topic: COMPACTED, fromBeginning: true })
       await consumer.run({ eachMessage: async ({ message }) => void read.push(Number(message.offset)) })
-      await until('the last record', () => read.includes(expected.at(-1)!), READ_LIMIT_MS).finally(consumer.disconnect)
+      await until('the last record', () => read.includes(expected.at(-1)!), { limitMs: READ_LIMIT_MS }).finally(
+        consumer.disconnect,
+      )
       assert.deepEqual(read, expected)
     })
   }

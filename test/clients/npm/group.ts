@@ -1,8 +1,10 @@
 /** What every client's group must go through, whoever the client is: two members, a third that joins, and dies. */
 
 import type { Test } from 'tap'
+import { until } from '../../harness/until.ts'
 import { Member, type Membership } from './member.ts'
-import { until } from './target.ts'
+
+const WAIT = { limitMs: 120_000, pollMs: 20 }
 
 export const GROUP_PARTITIONS = 6
 const MESSAGES_A_ROUND = 60
@@ -21,7 +23,7 @@ export async function liveAsGroup(t: Test, membership: Membership, send: Send): 
   const killed = await Member.inChild(membership)
   try {
     await round('early')
-    await until('three members with two partitions each', () => shares([...members, killed], [2, 2, 2]))
+    await until('three members with two partitions each', () => shares([...members, killed], [2, 2, 2]), WAIT)
     await round('of three')
     await arrived([...members, killed], sent)
     t.pass('three members share the partitions, and everything arrives')
@@ -29,12 +31,12 @@ export async function liveAsGroup(t: Test, membership: Membership, send: Send): 
     await killed.stop()
     killed.assigned = []
     await round('after the kill')
-    await until('the others to take over', () => shares(members, [3, 3]))
+    await until('the others to take over', () => shares(members, [3, 3]), WAIT)
     await arrived([...members, killed], sent)
     t.pass('after the kill of one member the others take over its partitions, with nothing left out')
 
     await members[1].stop()
-    await until('the last one to have all', () => shares(members, [0, 6]))
+    await until('the last one to have all', () => shares(members, [0, 6]), WAIT)
     await round('for the last')
     await arrived([...members, killed], sent)
     t.pass('when one more leaves, the last has all')
@@ -61,7 +63,7 @@ async function arrived(members: readonly Member[], values: readonly string[]): P
     const found = new Set(members.flatMap((member) => member.messages))
     return values.filter((value) => !found.has(value))
   }
-  await until('all messages', () => missing().length === 0).catch((error) => {
+  await until('all messages', () => missing().length === 0, WAIT).catch((error) => {
     throw new Error(`${missing().length} messages did not arrive, the first: ${missing()[0]}`, { cause: error })
   })
 }

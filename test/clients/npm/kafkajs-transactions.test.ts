@@ -1,9 +1,11 @@
 // kafkajs in transactions: a client of the old rules (AddPartitionsToTxn v1, EndTxn v1), which nobody changes any more.
 
 import t from 'tap'
+import { until } from '../../harness/until.ts'
 import { connect } from './kafkajs.ts'
-import { startTarget, unique, until } from './target.ts'
+import { startTarget, unique } from './target.ts'
 
+const WAIT = { limitMs: 120_000, pollMs: 20 }
 const target = await startTarget()
 const kafka = connect(target.bootstrap)
 const admin = kafka.admin()
@@ -26,7 +28,7 @@ async function readUntil(topic: string, last: string): Promise<string[]> {
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
   await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) })
-  await until(`${last} of ${topic}`, () => values.includes(last)).finally(() => consumer.disconnect())
+  await until(`${last} of ${topic}`, () => values.includes(last), WAIT).finally(() => consumer.disconnect())
   return values.sort()
 }
 
@@ -79,12 +81,16 @@ t.test('offsets are committed with the records, or not at all', async (t) => {
   }
   await commit('5', true)
   let seen: string | undefined
-  await until('the offset of the first transaction', () => {
-    void offset().then((value) => {
-      seen = value
-    })
-    return seen === '5'
-  })
+  await until(
+    'the offset of the first transaction',
+    () => {
+      void offset().then((value) => {
+        seen = value
+      })
+      return seen === '5'
+    },
+    WAIT,
+  )
   await commit('9', false)
   t.equal(await offset(), '5')
   await producer.disconnect()

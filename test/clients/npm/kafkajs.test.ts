@@ -1,9 +1,11 @@
 import kafkajs, { type CompressionTypes, type ConsumerConfig, type KafkaMessage } from 'kafkajs'
 import t from 'tap'
+import { until } from '../../harness/until.ts'
 import { GROUP_PARTITIONS, liveAsGroup } from './group.ts'
 import { connect } from './kafkajs.ts'
-import { startTarget, unique, until } from './target.ts'
+import { startTarget, unique } from './target.ts'
 
+const WAIT = { limitMs: 120_000, pollMs: 20 }
 const { ConfigResourceTypes, KafkaJSAggregateError, KafkaJSNonRetriableError, KafkaJSProtocolError } = kafkajs
 const target = await startTarget()
 const kafka = connect(target.bootstrap)
@@ -34,7 +36,9 @@ async function read({ topic, groupId = unique('reader'), count, seekTo, config }
   await consumer.subscribe({ topic, fromBeginning: true })
   await consumer.run({ autoCommit: false, eachMessage: async ({ message }) => void messages.push(message) })
   if (seekTo !== undefined) consumer.seek({ topic, partition: 0, offset: seekTo })
-  await until(`${count} messages of ${topic}`, () => messages.length >= count).finally(() => consumer.disconnect())
+  await until(`${count} messages of ${topic}`, () => messages.length >= count, WAIT).finally(() =>
+    consumer.disconnect(),
+  )
   return messages
 }
 
@@ -176,7 +180,7 @@ t.test('a consumer at the end gets what comes as it comes', async (t) => {
   await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) })
   for (const value of numbered(0, 10)) {
     await producer.send({ topic, messages: [{ value, partition: Number(value) % 2 }] })
-    await until(`message ${value}`, () => values.includes(value))
+    await until(`message ${value}`, () => values.includes(value), WAIT)
   }
   await consumer.disconnect()
   t.same(values, numbered(0, 10))
@@ -191,7 +195,7 @@ t.test('a group goes on where it committed, and its offsets can be read and dele
   await consumer.subscribe({ topic, fromBeginning: true })
   let count = 0
   await consumer.run({ autoCommit: false, eachMessage: async () => void count++ })
-  await until('all messages', () => count === 20)
+  await until('all messages', () => count === 20, WAIT)
   await consumer.commitOffsets([{ topic, partition: 0, offset: '12', metadata: 'twelve' }])
   const [described] = (await admin.describeGroups([groupId])).groups
   t.same([described?.state, described?.protocolType, described?.members.length], ['Stable', 'consumer', 1])

@@ -11,9 +11,11 @@ import {
   stringSerializers,
 } from '@platformatic/kafka'
 import t from 'tap'
+import { until } from '../../harness/until.ts'
 import { GROUP_PARTITIONS, liveAsGroup } from './group.ts'
-import { startTarget, unique, until } from './target.ts'
+import { startTarget, unique } from './target.ts'
 
+const WAIT = { limitMs: 120_000, pollMs: 20 }
 const target = await startTarget()
 const base = { clientId: 'milena-test', bootstrapBrokers: [target.bootstrap], retries: 5, retryDelay: 100 }
 const admin = new Admin(base)
@@ -48,7 +50,7 @@ async function read({ topic, groupId = unique('reader'), count, options }: Readi
   const stream = await consumer.consume({ topics: [topic], mode: 'earliest', autocommit: false, ...options })
   stream.on('data', (message) => messages.push(message))
   try {
-    await until(`${count} messages of ${topic}`, () => messages.length >= count)
+    await until(`${count} messages of ${topic}`, () => messages.length >= count, WAIT)
   } finally {
     await stream.close()
     await consumer.close(true)
@@ -194,7 +196,7 @@ t.test('a consumer at the end gets what comes as it comes', async (t) => {
   await stream.resume()
   for (const value of numbered(0, 10)) {
     await producer.send({ messages: [{ topic, value, partition: Number(value) % 2 }] })
-    await until(`message ${value}`, () => values.includes(value))
+    await until(`message ${value}`, () => values.includes(value), WAIT)
   }
   await stream.close()
   await consumer.close(true)
@@ -209,7 +211,7 @@ t.test('a group goes on where it committed, and its offsets can be read, altered
   const stream = await consumer.consume({ topics: [topic], mode: 'earliest', autocommit: false })
   const messages: Text[] = []
   stream.on('data', (message) => messages.push(message))
-  await until('all messages', () => messages.length === 20)
+  await until('all messages', () => messages.length === 20, WAIT)
   await messages[11]?.commit()
   const described = (await admin.describeGroups({ groups: [groupId] })).get(groupId)
   t.match(described, { id: groupId, state: 'Stable', protocolType: 'consumer' })

@@ -4,12 +4,9 @@
  */
 
 import { randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Broker } from 'milena'
 
 export type Target = { bootstrap: string; stop(): Promise<void> }
-
-const POLL_MS = 20
 
 export async function startTarget(): Promise<Target> {
   const bootstrap = process.env['MILENA_BOOTSTRAP']
@@ -20,12 +17,4 @@ export async function startTarget(): Promise<Target> {
 /** Names are new in each run, so that a suite can run again on the same broker. */
 export function unique(prefix: string): string {
   return `${prefix}-${randomUUID().slice(0, 8)}`
-}
-
-export async function until(what: string, holds: () => boolean, timeoutMs = 120_000): Promise<void> {
-  const deadline = Date.now() + timeoutMs
-  while (!holds()) {
-    if (Date.now() > deadline) throw new Error(`waited ${timeoutMs} ms for: ${what}`)
-    await sleep(POLL_MS)
-  }
 }

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Child } from '../../harness/child.ts'
 import { accepts, freePorts } from '../brokers.ts'
-import { Child, run, sleep } from '../harness.ts'
+import { run, sleep } from '../harness.ts'
 
 const MAX_POLLS = 240
 

@@ -10,7 +10,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
-import { expect, type Report, run, type Target, until } from '../harness.ts'
+import { until } from '../../harness/until.ts'
+import { expect, type Report, run, type Target } from '../harness.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const node = process.execPath

@@ -7,9 +7,12 @@ import { scramClient } from '../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
 import { realHost } from '../../../host/real/host.ts'
 import type { Authority } from '../../harness/certificates.ts'
+import { Child } from '../../harness/child.ts'
 import type { IdentityProvider } from '../../harness/identity-provider.ts'
+import { MilenaProcess } from '../../harness/milena-process.ts'
+import { until } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
-import { Child, run, sleep, until } from '../harness.ts'
+import { run } from '../harness.ts'
 import { jars, toolJvm, writeProperties } from '../java/kafka.ts'
 import { MECHANISMS, type Ports, SESSION_MS, write, writePem } from './cases.ts'
 
@@ -98,17 +101,16 @@ export class SecuredNode {
         ({ brokers }) => brokers.length > 0,
         () => false,
       )
-    for (let attempt = 0; attempt < 600 && child.running && !(await isUp()); attempt++) await sleep(500)
-    client.close()
+    await until('Kafka serves', () => !child.running || isUp(), { pollMs: 500 }).finally(() => client.close())
     return running(child)
   }
 
   /** `overrides` have the form `key=value`. */
   async startMilena(...overrides: string[]): Promise<Child> {
-    const command = [process.execPath, ...milenaCommand(join(import.meta.dirname, '..', '..', '..'))]
-    const args = [`KAFKA_OPTS=${this.#jaasOption}`, ...command, 'serve', this.#config, ...overrides]
-    const child = new Child('env', args, { cwd: this.#directory })
-    await until('Milena serves', () => !child.running || child.lines.some((line) => line.includes(' serves ')))
+    const command = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
+    const env = { KAFKA_OPTS: this.#jaasOption }
+    const child = new MilenaProcess(['serve', this.#config, ...overrides], { command, env, cwd: this.#directory })
+    await child.ready()
     return running(child)
   }
 

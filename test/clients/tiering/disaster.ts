@@ -9,11 +9,13 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
+import { Child } from '../../harness/child.ts'
+import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { loopback } from '../cluster/network.ts'
-import { etcdMembers, eventually, MilenaNode, untilInSync } from '../cluster/servers.ts'
-import { Child, run, sleep } from '../harness.ts'
+import { etcdMembers, MilenaNode, untilInSync } from '../cluster/servers.ts'
+import { run, sleep } from '../harness.ts'
 import { runAndExit } from '../mirror/case.ts'
 import { type Side, sideAt } from '../mirror/clusters.ts'
 import { recordsOf } from '../mirror/contents.ts'
@@ -84,7 +86,7 @@ await runAndExit('disaster', async ({ root, random, step, note }) => {
   const restored = await site(root, 'restored', 3, ['milena.remote.restore=true'])
   await step('one node restores the cluster and becomes ready, and the others join', async () => {
     await restored.nodes[0]!.start()
-    await eventually('the first node is ready', () => restored.nodes[0]!.isReady(), 30_000)
+    await eventually('the first node is ready', () => restored.nodes[0]!.isReady(), { limitMs: 30_000 })
     const [words, counts] = [await recordsOf(restored, 'words'), await recordsOf(restored, COUNTS)]
     note(`${words.length} words and ${counts.length} counts are restored`)
     assert.ok(counts.length > 0)

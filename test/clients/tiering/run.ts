@@ -11,14 +11,15 @@ import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { openStore } from '../../../broker/tiering/open-store.ts'
 import { listAll } from '../../../host/object-store.ts'
 import { realHost } from '../../../host/real/host.ts'
+import { until } from '../../harness/until.ts'
 import { STORE_CONTRACT } from '../../host/store-contract.ts'
 import { type Broker, startBroker } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
-import { expect, Report, run, sameLines, sleep } from '../harness.ts'
+import { expect, Report, run, sameLines } from '../harness.ts'
 import { checkDoctor } from './doctor.ts'
 import { ADDRESS, enterNamespace, KEYS, startSeaweed } from './seaweed.ts'
 
-const PATIENCE_MS = 120_000
+const WAIT = { limitMs: 120_000, pollMs: 100 }
 const METRICS = 'http://127.0.0.1:9644'
 
 await enterNamespace()
@@ -78,12 +79,6 @@ const hasLeftTheDisk = (topic: string, endOffset: number) => async () => {
   return segments.every((name) => Number.parseInt(name, 10) === endOffset)
 }
 
-async function eventually(what: string, holds: () => Promise<boolean>): Promise<void> {
-  for (const end = performance.now() + PATIENCE_MS; !(await holds()); await sleep(100)) {
-    assert.ok(performance.now() < end, `${what}: not within ${PATIENCE_MS / 1000} s`)
-  }
-}
-
 const tiered = ['remote.storage.enable=true', 'local.retention.ms=1', 'milena.remote.max.delay.ms=0']
 const createTopic = (name: string, ...more: string[]) =>
   milena('topics', 'create', name, '--partitions', '1', ...[...tiered, ...more].flatMap((one) => ['--config', one]))
@@ -93,8 +88,8 @@ await report.check('records leave the disk, and are read from the bucket', async
   await createTopic('secrets', 'milena.encryption.enable=true')
   await produce('events', lines(0, 40_000))
   await produce('secrets', lines(0, 10))
-  await eventually('the upload', hasLeftTheDisk('events', 40_000))
-  await eventually('the encrypted upload', hasLeftTheDisk('secrets', 10))
+  await until('the upload', hasLeftTheDisk('events', 40_000), WAIT)
+  await until('the encrypted upload', hasLeftTheDisk('secrets', 10), WAIT)
   sameLines(await consume('events'), lines(0, 40_000))
   sameLines(await consume('events', '-o', '25000', '-c', '2'), lines(25_000, 2))
   expect(await kcat(['-Q', '-t', 'events:0:1']), /offset 0/)
@@ -111,15 +106,17 @@ await report.check('while the store hangs, clients go on and an alarm is raised'
   seaweed.kill('SIGSTOP')
   try {
     await produce('events', lines(40_000, 100))
-    await eventually('the alarm', async () => (await metric('milena_remote_failing')) > 0)
-    await eventually('the error', async () =>
-      /UPLOAD-ERROR\n +0 +\S/.test(await milena('topics', 'describe', 'events')),
+    await until('the alarm', async () => (await metric('milena_remote_failing')) > 0, WAIT)
+    await until(
+      'the error',
+      async () => /UPLOAD-ERROR\n +0 +\S/.test(await milena('topics', 'describe', 'events')),
+      WAIT,
     )
     sameLines(await consume('events', '-o', '40000'), lines(40_000, 100))
   } finally {
     seaweed.kill('SIGCONT')
   }
-  await eventually('the upload', hasLeftTheDisk('events', 40_100))
+  await until('the upload', hasLeftTheDisk('events', 40_100), WAIT)
 })
 
 await report.check('a node with an empty directory restores the cluster, and a group goes on', async () => {
@@ -130,7 +127,7 @@ await report.check('a node with an empty directory restores the cluster, and a g
     const sinceMs = performance.now() - committedAt
     return (await metric('milena_remote_snapshot_age_seconds')) * 1000 < sinceMs
   }
-  await eventually('the snapshot', isSaved)
+  await until('the snapshot', isSaved, WAIT)
   process.kill(broker.pid!, 'SIGKILL')
   await broker.dispose(false)
   broker = await startBroker('milena', [...settings, 'milena.remote.restore=true'])
@@ -142,7 +139,7 @@ await report.check('a node with an empty directory restores the cluster, and a g
 await report.check('the objects of deleted topics are deleted', async () => {
   for (const topic of ['events', 'secrets']) await milena('topics', 'delete', topic, '--yes')
   expect(await milena('backups', 'confirm', '--yes'), /deleted after the restore: .*events/)
-  await eventually('the deletion', async () => (await storeAt('cluster').list('v1/topics/', '')).objects.length === 0)
+  await until('the deletion', async () => (await storeAt('cluster').list('v1/topics/', '')).objects.length === 0, WAIT)
 })
 
 await broker.dispose(report.failed > 0)

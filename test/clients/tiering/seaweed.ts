@@ -4,9 +4,10 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { authorizationOf, formatTime, sha256Hex } from '../../../client/aws/signature-v4.ts'
+import { Child } from '../../harness/child.ts'
 import { cacheDir } from '../cache.ts'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../cluster/network.ts'
-import { Child, run, sleep } from '../harness.ts'
+import { run, sleep } from '../harness.ts'
 import { forgetAwsSettings } from '../sqs/environment.ts'
 
 const INSTALL_LIMIT_MS = 600_000

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { until } from '../../clients/instances/service.ts'
+import { eventually } from '../../harness/until.ts'
 import type { Flow } from '../flow.ts'
 
 const NAME = 'instances-shop'
@@ -119,7 +119,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     const series = `namespace=SYS.DMS&metric_name=instance_data_size&dim.0=kafka_instance_id,${id}`
     const data = `/V1.0/{project}/metric-data?${series}&from=0&to=${Number.MAX_SAFE_INTEGER}&period=1&filter=max`
     const hasSamples = async () => (await broker.rest('GET', data)).datapoints.slice(1).at(-1)?.max > 50_000
-    await until('two samples', hasSamples, 200)
+    await eventually('two samples', hasSamples, { pollMs: 200 })
     await tab('Usage')
     await admin.sees('of 5 MiB/s')
     await admin.sees('of 2 GiB')
@@ -206,10 +206,10 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await click('Restart')
     await submit('Restart')
     const tasks = `/v2/{project}/instances/${(await shown()).instance_id}/tasks`
-    await until(
+    await eventually(
       'the restart',
       async () => /restartInstance.*SUCCESS/.test(JSON.stringify(await broker.rest('GET', tasks))),
-      200,
+      { pollMs: 200 },
     )
     await removeInstance(NAME)
   })

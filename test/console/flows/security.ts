@@ -6,7 +6,7 @@ import { deleteRecords } from '../../../client/admin/offsets.ts'
 import { listQuotas } from '../../../client/admin/quotas.ts'
 import { listScramUsers } from '../../../client/admin/scram.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
-import { until } from '../../clients/instances/service.ts'
+import { eventually } from '../../harness/until.ts'
 import { USER_PASSWORD } from '../broker.ts'
 import type { Flow } from '../flow.ts'
 
@@ -147,7 +147,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await createTopic(broker.kafka, { name: topic, partitions: 1 })
     for (let count = 0; count < 60; count++) await deleteRecords(broker.kafka, [{ topic, partition: 0, offset: 0n }])
     const purges = `/milena/v1/audit/events?operation=DeleteRecords&resource=${topic}&outcome=success&limit=100`
-    await until('the purges', async () => (await broker.rest('GET', purges)).events.length === 60, 200)
+    await eventually('the purges', async () => (await broker.rest('GET', purges)).events.length === 60, { pollMs: 200 })
     await admin.open(`/audit?resource=${topic}`)
     await page.getByRole('row', { name: 'CreateTopics' }).waitFor()
     await page.getByRole('row', { name: '×60' }).getByRole('button', { name: 'Details of' }).click()

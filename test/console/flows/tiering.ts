@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
+import { until } from '../../harness/until.ts'
 import { startBroker } from '../broker.ts'
 import type { Flow } from '../flow.ts'
 
@@ -22,18 +22,16 @@ export const flow: Flow = async ({ visit, step }) => {
     'milena.remote.max.delay.ms=0',
     'remote.log.manager.task.interval.ms=200',
   ])
-  const until = async (holds: (tier: { bucket_size: number; error: string | null }) => unknown) => {
-    for (let round = 0; !holds((await broker.rest('GET', '/milena/v1/topics/events')).tier); round++) {
-      assert.ok(round < 600, 'the state of the tier does not change')
-      await sleep(100)
-    }
+  const untilTier = async (holds: (tier: { bucket_size: number; error: string | null }) => unknown) => {
+    const probe = async () => holds((await broker.rest('GET', '/milena/v1/topics/events')).tier)
+    await until('the state of the tier changes', probe, { limitMs: 120_000, pollMs: 100 })
   }
   const produce = () => produceRecords(broker.kafka, 'events', [{ partition: 0, value: Buffer.alloc(3000, 'x') }])
   try {
     await createTopic(broker.kafka, { name: 'plain', partitions: 1 })
     await createTopic(broker.kafka, { name: 'events', partitions: 2, configs: { 'remote.storage.enable': 'true' } })
     await produce()
-    await until((tier) => tier.bucket_size > 0)
+    await untilTier((tier) => tier.bucket_size > 0)
     const admin = await visit('admin', '/topics', broker.url)
     const { page } = admin
 
@@ -63,7 +61,7 @@ export const flow: Flow = async ({ visit, step }) => {
     await step('the overview and the topic name the cause of failing uploads', async () => {
       renameSync(volume, `${volume}-away`)
       await produce()
-      await until((tier) => tier.error)
+      await untilTier((tier) => tier.error)
       await admin.open('/')
       await admin.sees(`1 partition: the directory ${bucket} does not exist`)
       await admin.inspect('overview')

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { expect, refuse, run } from '../../clients/harness.ts'
-import { eventually, shell } from '../compose.ts'
+import { retried } from '../../harness/until.ts'
+import { shell } from '../compose.ts'
 import { type Context, expectRecords, logIn, produce } from './suite.ts'
 
 const HOST = 'localhost:9092'
@@ -70,8 +71,8 @@ export async function alone({ report, image, createProject }: Context): Promise<
   })
   await report.check('the console is published and needs the generated password; the metrics are not', async () => {
     expect(await (await fetch('http://127.0.0.1:9292/')).text(), /<title>Milena/)
-    password = await eventually(() => inside('cat data/milena-admin-password'))
-    await eventually(async () => assert.equal(await logIn(9292, password), 201))
+    password = await retried(() => inside('cat data/milena-admin-password'))
+    await retried(async () => assert.equal(await logIn(9292, password), 201))
     assert.equal(await logIn(9292, 'another password'), 401)
     assert.ok(!project.container('milena').output.includes(password))
     await assert.rejects(fetch('http://127.0.0.1:9644/metrics'))
@@ -84,7 +85,7 @@ export async function alone({ report, image, createProject }: Context): Promise<
     const orphan = await inside('sleep 600 >/dev/null 2>&1 & echo $!')
     expect(await inside(`cat /proc/${orphan}/status`), /^PPid:\t1$/m)
     await inside(`kill ${orphan}`)
-    await eventually(() => inside(`[ ! -e /proc/${orphan} ]`))
+    await retried(() => inside(`[ ! -e /proc/${orphan} ]`))
   })
   await report.check('SIGTERM stops it cleanly, and a new container has the records and the password', async () => {
     const first = project.container('milena')
@@ -93,7 +94,7 @@ export async function alone({ report, image, createProject }: Context): Promise<
     refuse(first.output, /lost with this container/)
     await project.up('milena')
     await expectRecords(HOST, records)
-    await eventually(async () => assert.equal(await logIn(9292, password), 201))
+    await retried(async () => assert.equal(await logIn(9292, password), 201))
   })
   await report.check('SIGKILL loses no record', async () => {
     await produce(HOST, 'last')
@@ -108,7 +109,7 @@ export async function alone({ report, image, createProject }: Context): Promise<
   })
   await report.check('the health check finds another port, and says why the broker is not ready', async () => {
     const moved = await project.start('moved')
-    await eventually(async () => {
+    await retried(async () => {
       const { code, stdout } = await moved.exec(image.healthCheck)
       expect(stdout, /default\.replication\.factor=2 is above the number of brokers/)
       assert.equal(code, 1)

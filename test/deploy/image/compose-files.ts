@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { expect, refuse, until } from '../../clients/harness.ts'
-import { eventually, type Project, readCompose, type Services, shell } from '../compose.ts'
+import { expect, refuse } from '../../clients/harness.ts'
+import { retried, until } from '../../harness/until.ts'
+import { type Project, readCompose, type Services, shell } from '../compose.ts'
 import { repository } from '../image.ts'
 import { type Context, expectRecords, kcat, logIn, produce } from './suite.ts'
 
@@ -41,7 +42,7 @@ export async function single({ report, createProject }: Context): Promise<void> 
   await report.check(
     'the host reaches a dedicated instance, which stops with its node and returns with it',
     async () => {
-      await eventually(() => shell(milena, 'milena login < data/milena-admin-password'))
+      await retried(() => shell(milena, 'milena login < data/milena-admin-password'))
       const created = await shell(milena, 'milena instances create shop --storage 1 --auto-create-topics')
       const [address = ''] = /localhost:94\d\d/.exec(created) ?? assert.fail(created)
       await produce(address, 'in the instance')
@@ -72,7 +73,7 @@ export async function cluster({ report, createProject }: Context): Promise<void>
     expect(metadata, /replicas: \d,\d,\d,/)
   })
   await report.check('every node has the console, with the chosen password', async () => {
-    for (const port of [9292, 9293, 9294]) await eventually(async () => assert.equal(await logIn(port, PASSWORD), 201))
+    for (const port of [9292, 9293, 9294]) await retried(async () => assert.equal(await logIn(port, PASSWORD), 201))
   })
   await report.check("it takes records after the loss of a partition's leader and of an etcd member", async () => {
     const [, leader] = /leader (\d)/.exec(await kcat(host, [], ['-L', '-t', 'letters'])) ?? []

@@ -5,9 +5,10 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pkcs12Of } from '../../broker/security/tls/stores.ts'
-import { expect, refuse, until } from '../../clients/harness.ts'
+import { expect, refuse } from '../../clients/harness.ts'
 import { Authority } from '../../harness/certificates.ts'
-import { eventually, shell } from '../compose.ts'
+import { retried, until } from '../../harness/until.ts'
+import { shell } from '../compose.ts'
 import { Container } from '../container.ts'
 import { type Context, expectRecords, expectScramLogin, produce } from './suite.ts'
 
@@ -92,7 +93,7 @@ export async function launchers({ report, image, directory, network }: Context):
     const container = await Container.start(image, { ...options, env, args, isWritable: true })
     try {
       // Process 1 enters the container's root a moment after the start.
-      await eventually(() => shell(container, '[ -d /opt/milena ]'))
+      await retried(() => shell(container, '[ -d /opt/milena ]'))
       container.copyIn(KEY_STORE, pkcs12Of(authority.issue('CN=box', { hosts: [address] }), 'store-secret'), 0o644)
       const secure = env.KAFKA_SSL_KEYSTORE_LOCATION ? `,SECURE://${address}:9096` : ''
       const advertise = `export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://${address}:9093,BROKER://box:9092${secure}`

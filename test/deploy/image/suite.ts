@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import type { PrivateNetwork } from '../../clients/cluster/network.ts'
 import { type Report, run } from '../../clients/harness.ts'
-import { eventually, type Project, type Services } from '../compose.ts'
+import { retried } from '../../harness/until.ts'
+import type { Project, Services } from '../compose.ts'
 import type { Image } from '../image.ts'
 
 export interface Context {
@@ -27,7 +28,7 @@ export async function produce(bootstrap: string, value: string, settings: readon
 }
 
 export async function expectRecords(bootstrap: string, values: readonly string[], settings: readonly string[] = []) {
-  await eventually(async () => {
+  await retried(async () => {
     assert.deepEqual((await kcat(bootstrap, settings, ['-C', '-e', '-t', 'letters'])).split('\n'), values)
   })
 }

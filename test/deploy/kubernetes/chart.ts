@@ -12,9 +12,9 @@ import { join } from 'node:path'
 import { checkProperties } from '../../../broker/config/properties.ts'
 import { fillPlaceholders } from '../../../cli/providers.ts'
 import { parseEntries } from '../../../storage/java-properties.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
 import { expect, Report, refuse, run } from '../../clients/harness.ts'
 import { Authority } from '../../harness/certificates.ts'
+import { retried } from '../../harness/until.ts'
 import { CHART, ControlPlane, installTools, pathOf, repository } from './control-plane.ts'
 import { checkGeneratedSecrets } from './generated-secrets.ts'
 
@@ -321,7 +321,7 @@ const GUARD = { scaleDown: { guard: true } }
 await variant('the guard refuses a kubectl scale that would skip the drain', GUARD, async (namespace) => {
   const scale = (name: string, count: number, exitCode = 0, ...more: string[]) =>
     plane.kubectl(namespace, ['scale', `statefulset/${name}`, `--replicas=${count}`, ...more], { exitCode })
-  await eventually('the policy is in force', () => scale('milena', 2, 1, '--dry-run=server'))
+  await retried(() => scale('milena', 2, 1, '--dry-run=server'))
   await scale('milena', 0)
   expect(await scale('milena', 2, 1), /lower the chart's value replicas/)
   for (const count of [3, 5]) await scale('milena', count)

@@ -7,8 +7,9 @@ import { join, resolve } from 'node:path'
 import { send } from '../../../cli/kubernetes/https.ts'
 import { freePorts } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { cacheDir } from '../../clients/cache.ts'
-import { Child, type RunOptions, run, sleep } from '../../clients/harness.ts'
+import { type RunOptions, run, sleep } from '../../clients/harness.ts'
 import { Authority } from '../../harness/certificates.ts'
+import { Child } from '../../harness/child.ts'
 
 export const repository = resolve(import.meta.dirname, '../../..')
 export const CHART = join(repository, 'deploy/helm/milena')

@@ -3,8 +3,7 @@
 //   node --conditions=milena-source test/deploy/kubernetes/recovery.ts
 
 import assert from 'node:assert/strict'
-import { eventually } from '../../clients/cluster/servers.ts'
-import { until } from '../../clients/harness.ts'
+import { eventually, until } from '../../harness/until.ts'
 import { BROKERS, DOMAIN, MEMBERS } from './release.ts'
 import { startScenario } from './scenario.ts'
 
@@ -60,7 +59,7 @@ await step('a release that is uninstalled and installed again has its data and i
   await plane.helm('default', ['uninstall', 'milena'])
   // The last broker may wait for the others, in vain, for stopWaitSeconds.
   const areGone = async () => (await plane.get('default', 'pods')).items.length === 0
-  await eventually('the pods are gone', areGone, 600_000)
+  await eventually('the pods are gone', areGone, { limitMs: 600_000 })
   await release.helm('install')
   await release.assertSample()
   await release.logIn()

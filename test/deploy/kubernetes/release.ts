@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { jsonOf, send } from '../../../cli/kubernetes/https.ts'
 import type { PrivateNetwork } from '../../clients/cluster/network.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
-import { sameLines, until } from '../../clients/harness.ts'
+import { sameLines } from '../../clients/harness.ts'
+import { eventually, retried, until } from '../../harness/until.ts'
 import type { Image } from '../image.ts'
 import { CHART, ControlPlane, pathOf } from './control-plane.ts'
 import { Nodes } from './nodes.ts'
@@ -98,7 +98,7 @@ export class Release {
 
   async assertSample(): Promise<void> {
     const read = () => this.milena(['consume', 'sample', '--from', 'beginning', '--until', 'end'])
-    sameLines((await eventually('the sample is read', read)).trim().split('\n'), SAMPLE)
+    sameLines((await retried(read)).trim().split('\n'), SAMPLE)
   }
 
   /** By name. */
@@ -126,7 +126,9 @@ export class Release {
   async deletePods(...names: string[]): Promise<void> {
     const before = names.map((name) => this.nodes.pod(name))
     for (const name of names) await this.plane.call('DELETE', pathOf('default', 'pods', name))
-    await until('the pods are replaced', () => before.every((pod) => this.nodes.pod(pod.name) !== pod), HELM_LIMIT_MS)
+    await until('the pods are replaced', () => before.every((pod) => this.nodes.pod(pod.name) !== pod), {
+      limitMs: HELM_LIMIT_MS,
+    })
   }
 
   /** The containers die without warning, and their successors get new volumes. */
@@ -139,7 +141,7 @@ export class Release {
     for (const pod of pods) pod.failureCount--
   }
 
-  untilReady(): Promise<void> {
+  untilReady(): Promise<unknown> {
     const isReady = (name: string) => this.nodes.pod(name).isReady && !this.nodes.pod(name).isStopping
     return until('all pods are ready', () => [...BROKERS, ...MEMBERS].every(isReady))
   }

@@ -4,8 +4,7 @@
 
 import assert from 'node:assert/strict'
 import { send } from '../../../cli/kubernetes/https.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
-import { until } from '../../clients/harness.ts'
+import { eventually, until } from '../../harness/until.ts'
 import { BROKERS, DOMAIN, MEMBERS } from './release.ts'
 import { startScenario } from './scenario.ts'
 

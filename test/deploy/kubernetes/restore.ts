@@ -3,7 +3,7 @@
 //   node --conditions=milena-source test/deploy/kubernetes/restore.ts
 
 import assert from 'node:assert/strict'
-import { eventually } from '../../clients/cluster/servers.ts'
+import { eventually, retried } from '../../harness/until.ts'
 import { pathOf } from './control-plane.ts'
 import { startScenario } from './scenario.ts'
 
@@ -23,12 +23,14 @@ await step('the chart installs with backups, and a point is taken', async () => 
   const { id } = JSON.parse(await release.milena(['backups', 'take', '--json']))
   release.set(`restore.enabled=true,restore.point=${id},credentials.existingSecret=milena-credentials`)
   await release.milena(['topics', 'delete', 'sample'])
-  await eventually('a later point is taken', () => release.milena(['backups', 'take']))
+  await retried(() => release.milena(['backups', 'take']))
 })
 
 await step('one installation on empty volumes restores that point, and the other pods join', async () => {
   await plane.helm('default', ['uninstall', 'milena'])
-  await eventually('the pods are gone', async () => (await plane.get('default', 'pods')).items.length === 0, 600_000)
+  await eventually('the pods are gone', async () => (await plane.get('default', 'pods')).items.length === 0, {
+    limitMs: 600_000,
+  })
   await plane.kubectl('default', ['delete', 'pvc', '--selector=app.kubernetes.io/instance=milena'])
   await release.helm('install')
   assert.match(nodes.pod('milena-1').log, /waiting for pod 0/)

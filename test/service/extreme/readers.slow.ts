@@ -14,7 +14,8 @@ import { MAX_SHOWN_SIZE } from '../../../service/http/record-text.ts'
 import { ORDER, ROOT_USER } from '../../clients/instances/inside/fixture.ts'
 import { acknowledgements, signedAs } from '../../clients/instances/inside/signed.ts'
 import { PASSWORD } from '../../clients/instances/kafka.ts'
-import { type Json, until } from '../../clients/instances/service.ts'
+import type { Json } from '../../clients/instances/service.ts'
+import { eventually } from '../../harness/until.ts'
 import { batchOf, EXTREMES, header, MIB, produceBatch, tinyRecords } from './batches.ts'
 import { CappedNode } from './node.ts'
 
@@ -74,7 +75,10 @@ async function browse(t: Test, path: string, note: string): Promise<void> {
 }
 
 const receive = (path: string, note: string, query = 'max_msgs=1'): Promise<Json> =>
-  until(`a message at ${path}`, async () => (await node.call('GET', `${path}?${query}`, undefined, note)).json()[0])
+  eventually(
+    `a message at ${path}`,
+    async () => (await node.call('GET', `${path}?${query}`, undefined, note)).json()[0],
+  )
 
 async function throughQueue(t: Test, note: string, batch: Uint8Array, size: number): Promise<void> {
   await withQueue(async ({ queue, group, topic }) => {
@@ -83,7 +87,10 @@ async function throughQueue(t: Test, note: string, batch: Uint8Array, size: numb
     if (browsed !== null) await browse(t, browsed, note)
     const { handler } = await receive(`${group}/messages`, note)
     await api.ok('POST', `${group}/ack`, { message: [{ handler, status: 'fail' }] })
-    await until('the dead letter', async () => (await api.ok('GET', `${group}/deadletters/causes`)).causes.length > 0)
+    await eventually(
+      'the dead letter',
+      async () => (await api.ok('GET', `${group}/deadletters/causes`)).causes.length > 0,
+    )
     t.equal(
       (await node.call('GET', `${queue}/messages/0/0/fate`, undefined, note)).json().groups[0].state,
       'dead_letter',
@@ -146,7 +153,7 @@ await t.test('millions of records in one batch, in a topic and its view', async 
   ]
   await api.ok('POST', '/milena/v1/topics', { name: 'red', partition_count: 1, configs: view })
   const search = async () => (await api.ok('POST', '/milena/v1/topics/red/messages/search', {})).messages[0]
-  t.equal((await until('the record in the view', search)).truncated, true)
+  t.equal((await eventually('the record in the view', search)).truncated, true)
 })
 
 await t.test('as many searches at once as a node admits', async (t) => {
@@ -181,7 +188,9 @@ await t.test('delayed records, and many batches that a group skips', async (t) =
     await browse(t, `${queue}/delayed`, 'delayed:')
     const skipped = batchOf(EXTREMES['a binary value']!(SHOWN, []), 'zstd')
     for (let count = 0; count < 20; count++) await store(t, kafka, topic, skipped)
-    await until('the release', async () => (await api.call('GET', `${queue}/messages/0/34`)).status === 200, 200)
+    await eventually('the release', async () => (await api.call('GET', `${queue}/messages/0/34`)).status === 200, {
+      pollMs: 200,
+    })
     await api.ok('POST', `${queue}/messages`, { messages: [{ body: 'wanted', tags: ['red'] }] })
     t.equal((await receive(`${queue}/groups/${groups[0].id}/messages`, 'skipping:', 'tag=red')).message.body, 'wanted')
   })

@@ -9,7 +9,7 @@ import { sqsRoutes } from '../../../service/api/sqs/table.ts'
 import { MAX_SHOWN_SIZE } from '../../../service/http/record-text.ts'
 import { DEFAULT_MAX_BODY_SIZE } from '../../../service/http/route.ts'
 import type { QueueContext } from '../../../service/queues/context.ts'
-import { until } from '../../clients/instances/service.ts'
+import { eventually } from '../../harness/until.ts'
 import { REGION, signedFormHeaders, signedHeaders } from '../api/sqs/sqs-client.ts'
 import type { Schema } from '../generated-requests.ts'
 import { batchOf, EXTREMES, produceBatch } from './batches.ts'
@@ -79,8 +79,11 @@ await t.test('no extreme record blocks a queue', async (t) => {
     const batch = batchOf(recordsOf(MAX_SHOWN_SIZE - 64 * 1024, []), 'zstd')
     t.equal((await produceBatch(kafka, topic, batch)).errorCode, ErrorCode.NONE)
     const form = 'Action=ReceiveMessage&QueueUrl=known&WaitTimeSeconds=5&VisibilityTimeout=0&MessageAttributeName=All'
-    await until(`${name} in XML`, async () => (await callWithForm(form)).text.includes('</Message></Receive'))
-    const { ReceiptHandle } = await until(name, async () => (await call('ReceiveMessage', asked)).body.Messages?.[0])
+    await eventually(`${name} in XML`, async () => (await callWithForm(form)).text.includes('</Message></Receive'))
+    const { ReceiptHandle } = await eventually(
+      name,
+      async () => (await call('ReceiveMessage', asked)).body.Messages?.[0],
+    )
     t.equal((await call('DeleteMessage', { QueueUrl, ReceiptHandle })).status, 200, name)
     t.equal((await call('PurgeQueue', { QueueUrl })).status, 200)
   }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { callBackups } from '../../../client/admin/backups.ts'
 import type { VerifyStep } from '../../../protocol/backups.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
+import { eventually } from '../../harness/until.ts'
 import type { Workload } from '../workload.ts'
 
 export const backups: Workload = {

@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
 import { sameLines } from '../../clients/harness.ts'
+import { eventually, retried } from '../../harness/until.ts'
 import { RestUser } from '../rest.ts'
 import { numbered, type Workload } from '../workload.ts'
 
@@ -102,7 +102,7 @@ export const passingQueues: Workload = {
       await tenant.logOut()
 
       await admin.call('DELETE', `/v3/users/${user.id}`)
-      await eventually('the project is empty', () => admin.call('DELETE', `/v3/projects/${project.id}`))
+      await retried(() => admin.call('DELETE', `/v3/projects/${project.id}`))
     }
   },
 }

@@ -4,8 +4,8 @@
 import { Partitioners } from 'kafkajs'
 import { groupOffsets } from '../../../client/admin/group-offsets.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
-import { sameLines, until } from '../../clients/harness.ts'
+import { sameLines } from '../../clients/harness.ts'
+import { eventually, until } from '../../harness/until.ts'
 import { kafkajsClient, READ_LIMIT_MS } from '../clients.ts'
 import { numbered, type Workload } from '../workload.ts'
 
@@ -53,7 +53,7 @@ export const transactions: Workload = {
       } finally {
         await producer.disconnect()
       }
-      await until(`${id} is read`, () => committed.every((value) => seen.includes(value)), READ_LIMIT_MS)
+      await until(`${id} is read`, () => committed.every((value) => seen.includes(value)), { limitMs: READ_LIMIT_MS })
       sameLines(seen.splice(0), committed)
       await eventually(`the offset of ${id} is committed`, async () => {
         const [stored] = await groupOffsets(admin, { id, type: 'classic' })

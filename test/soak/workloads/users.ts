@@ -9,7 +9,7 @@ import { createTopic, deleteTopic } from '../../../client/admin/topics.ts'
 import { checked } from '../../../client/errors.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { eventually } from '../../clients/cluster/servers.ts'
+import { eventually } from '../../harness/until.ts'
 import { readUpTo } from '../clients.ts'
 import type { Workload } from '../workload.ts'
 

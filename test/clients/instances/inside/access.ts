@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict'
 import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import { DMS_ERROR } from '../../../../service/http/failure.ts'
+import { eventually } from '../../../harness/until.ts'
 import type { Report } from '../../harness.ts'
 import { PASSWORD } from '../kafka.ts'
-import { Api, type Json, until } from '../service.ts'
+import { Api, type Json } from '../service.ts'
 import { Fixture, pick } from './fixture.ts'
 import { signedAs } from './signed.ts'
 
@@ -81,7 +82,7 @@ export async function checkAccess(report: Report, it: Fixture): Promise<void> {
       'Kafka_batch_delete_group',
     ]) {
       const path = `/v1.0/{p}/system/trace?trace_name=${name}&limit=1`
-      const trace = await until(name, async () => (await it.api.ok('GET', path)).traces[0])
+      const trace = await eventually(name, async () => (await it.api.ok('GET', path)).traces[0])
       assert.deepEqual(pick(trace, 'resource_type', 'resource_id'), ['kafka', it.instance.instance_id])
       assert.doesNotMatch(JSON.stringify(trace), /Odd,pass/)
     }

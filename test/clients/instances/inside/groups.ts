@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
+import { eventually } from '../../../harness/until.ts'
 import type { Report } from '../../harness.ts'
 import { connected, producerOf } from '../kafka.ts'
-import { type Json, until } from '../service.ts'
+import type { Json } from '../service.ts'
 import { type Fixture, pick } from './fixture.ts'
 
 const RESET = '/management/groups/billing/reset-message-offset'
@@ -52,7 +53,7 @@ export async function checkGroups(report: Report, it: Fixture): Promise<void> {
       const offsets: string[] = []
       await consumer.subscribe({ topic })
       await consumer.run({ autoCommit: false, eachMessage: async ({ message }) => void offsets.push(message.offset) })
-      await until('the messages after the reset', () => offsets.length >= 3)
+      await eventually('the messages after the reset', () => offsets.length >= 3)
       assert.deepEqual(offsets, ['1', '2', '3'])
       const { group } = await it.ok('GET', '/management/groups/billing')
       assert.deepEqual([group.state, group.members[0].assignment], ['Stable', [{ topic, partitions: [0, 1] }]])

@@ -4,10 +4,11 @@
 import assert from 'node:assert/strict'
 import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import { RealEtcd } from '../../../broker/controller/backends/etcd/real-etcd.ts'
+import { eventually } from '../../../harness/until.ts'
 import { milenaCommand } from '../../built.ts'
 import type { Report } from '../../harness.ts'
 import { consume, produce } from '../kafka.ts'
-import { type Json, ROOT, Service, until } from '../service.ts'
+import { type Json, ROOT, Service } from '../service.ts'
 import { Fixture, ORDER, pick, ROOT_USER } from './fixture.ts'
 import { acknowledgements, signedAs } from './signed.ts'
 
@@ -31,14 +32,15 @@ export async function replicas(report: Report): Promise<void> {
     return partitions.map((partition: Json) => partition.replicas.map(({ broker }: Json) => broker))
   }
   const taskStatus = async (id: string) => (await it.ok('GET', `/tasks/${id}`)).tasks[0].status
-  const succeeds = (id: string) => until('the end of the task', async () => (await taskStatus(id)) === 'SUCCESS', 200)
+  const succeeds = (id: string) =>
+    eventually('the end of the task', async () => (await taskStatus(id)) === 'SUCCESS', { pollMs: 200 })
 
   await report.check('a topic has its three replicas, and synchronous replication needs two', async () => {
     await it.ok('POST', '/topics', { id: 'wide', sync_replication: true })
     assert.deepEqual(pick(await it.topic('wide'), 'effective_replication', 'sync_replication'), [3, true])
-    await until('the config', async () => (await it.topicConfigs('wide', 'min.insync.replicas'))[0] === '2')
+    await eventually('the config', async () => (await it.topicConfigs('wide', 'min.insync.replicas'))[0] === '2')
     await it.ok('POST', '/messages/action', { topic: 'wide', body: 'first' })
-    await until('replicas without lag', async () => {
+    await eventually('replicas without lag', async () => {
       const { partitions } = await it.ok('GET', '/management/topics/wide')
       return partitions.flatMap((one: Json) => one.replicas).every(({ lag, in_sync }: Json) => lag === 0 && in_sync)
     })
@@ -51,7 +53,7 @@ export async function replicas(report: Report): Promise<void> {
     )
     assert.equal((await first!('POST', 'wide/messages', { messages: [{ content: 'second' }] })).status, 200)
     const received: Json[] = []
-    await until('both messages', async () => {
+    await eventually('both messages', async () => {
       received.push(...(await second!('GET', 'wide/group/workers/messages?ack_wait=300')).body)
       return received.length >= 2
     })
@@ -73,7 +75,7 @@ export async function replicas(report: Report): Promise<void> {
     await succeeds((await it.ok('POST', '/reassign', { ...plan, throttle: 10_000_000 })).job_id)
     assert.deepEqual((await layoutOf('moved')).map(String).sort(), ['1,2', '2,1'])
     assert.deepEqual(pick(await it.topic('moved'), 'replication', 'effective_replication'), [2, 2])
-    await until('no throttle', async () => (await it.topicConfigs('moved', THROTTLED_REPLICAS))[0] === '')
+    await eventually('no throttle', async () => (await it.topicConfigs('moved', THROTTLED_REPLICAS))[0] === '')
     assert.deepEqual(await consume(it.kafka(), 'moved'), ['x'.repeat(10_000)])
   })
 

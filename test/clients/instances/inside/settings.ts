@@ -6,9 +6,10 @@ import { encodeBatch } from '../../../../client/records/encode.ts'
 import { realHost } from '../../../../host/real/host.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
+import { eventually } from '../../../harness/until.ts'
 import type { Report } from '../../harness.ts'
 import { consume, createTopic, PASSWORD, produce } from '../kafka.ts'
-import { type Json, until } from '../service.ts'
+import type { Json } from '../service.ts'
 import { type Fixture, pick } from './fixture.ts'
 
 const QUOTAS = '/kafka-user-client-quota'
@@ -128,7 +129,7 @@ export async function checkSettings(report: Report, it: Fixture): Promise<void> 
     await produce(it.kafka('slow'), 'guarded', ['open'])
 
     await it.api.ok('POST', '/instances/action', { action: 'restart', instances: [it.instance.instance_id] })
-    await until('the restart', async () => (await config('allow.everyone.if.no.acl.found'))[2] === false)
+    await eventually('the restart', async () => (await config('allow.everyone.if.no.acl.found'))[2] === false)
     await it.api.status(it.instance.instance_id, 'RUNNING')
     assert.deepEqual(await config('log.retention.hours'), ['5', '5', false])
     await assert.rejects(produce(it.kafka('slow'), 'guarded', ['closed']), /Not authorized/)

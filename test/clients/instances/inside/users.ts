@@ -4,9 +4,10 @@ import assert from 'node:assert/strict'
 import { type Kafka, Partitioners } from 'kafkajs'
 import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import { SERVICE_USER } from '../../../../service/instances/definition.ts'
+import { eventually } from '../../../harness/until.ts'
 import type { Report } from '../../harness.ts'
 import { connected, consume, kafkaOf, PASSWORD, produce } from '../kafka.ts'
-import { type Json, until } from '../service.ts'
+import type { Json } from '../service.ts'
 import { type Fixture, pick, ROOT_USER } from './fixture.ts'
 
 const DENIED = /Not authorized to access topics/
@@ -23,7 +24,7 @@ async function readFailure(kafka: Kafka, topic: string): Promise<string> {
     })
     await consumer.subscribe({ topic, fromBeginning: true })
     await consumer.run({ eachMessage: async () => void events.push('it has read a message') })
-    return await until('the refusal', () => events[0])
+    return await eventually('the refusal', () => events[0])
   })
 }
 

@@ -4,7 +4,9 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isInsidePrivateNetwork } from '../../../clients/cluster/network.ts'
-import { Child, run, until } from '../../../clients/harness.ts'
+import { run } from '../../../clients/harness.ts'
+import { Child } from '../../../harness/child.ts'
+import { until } from '../../../harness/until.ts'
 
 const SOCKET = '/run/podman.sock'
 const HYBRID = '/sys/fs/cgroup/unified'

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { eventually } from '../../../../release/client.ts'
+import { retried } from '../../../../harness/until.ts'
 
 const START_LIMIT_MS = 60_000
 
@@ -136,17 +136,17 @@ export class RealEtcd {
     const peerUrl = this.#peerUrls[member]!
     const listedId = async () => new RegExp(`^(\\w+),.* ${peerUrl},`, 'm').exec(await change('list'))?.[1]
     // The removal of etcd's leader may take effect without a response.
-    await eventually(async () => {
+    await retried(async () => {
       const id = await listedId()
       if (id !== undefined) await change('remove', id)
     })
     await this.kill(member)
     rmSync(join(this.directory, `member${member}`), { recursive: true })
-    await eventually(
+    await retried(
       async () => (await listedId()) ?? change('add', `member${member}`, '--learner', `--peer-urls=${peerUrl}`),
     )
     await this.restart(member, ['--initial-cluster-state=existing'])
-    return () => eventually(async () => change('promote', (await listedId())!))
+    return () => retried(async () => change('promote', (await listedId())!))
   }
 
   /** Replaces the data of all members with a file from `ctl('snapshot', 'save', path)`, and starts them again. */

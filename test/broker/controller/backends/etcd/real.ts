@@ -15,9 +15,10 @@ import { EtcdClient } from '../../../../../broker/controller/backends/etcd/clien
 import { EtcdError } from '../../../../../broker/controller/backends/etcd/etcd-error.ts'
 import type { Host, LogFields } from '../../../../../host/host.ts'
 import { realHost } from '../../../../../host/real/host.ts'
-import { Report, until } from '../../../../clients/harness.ts'
+import { Report } from '../../../../clients/harness.ts'
 import { Authority, pemProperties } from '../../../../harness/certificates.ts'
-import { Client, eventually } from '../../../../release/client.ts'
+import { retried, until } from '../../../../harness/until.ts'
+import { Client } from '../../../../release/client.ts'
 import { type AuthAdmin, authSuite, LOGIN } from './auth-suite.ts'
 import { freePorts, RealEtcd, type RealEtcdOptions } from './real-etcd.ts'
 import { useRelease } from './releases.ts'
@@ -59,7 +60,7 @@ class Nodes {
     return Client.connect(broker.listeners[0]!.address.port)
   }
 
-  logs(pattern: RegExp): Promise<void> {
+  logs(pattern: RegExp): Promise<unknown> {
     return until(`a line with ${pattern}`, () => this.lines.some((line) => pattern.test(line)))
   }
 
@@ -94,7 +95,7 @@ async function withEtcd(options: RealEtcdOptions, use: (etcd: RealEtcd, nodes: N
 
 /** A creation whose response was lost has still taken effect. */
 const create = (client: Client, name: string) =>
-  eventually(async () => ((await topicsOf(client)).includes(name) ? undefined : client.createTopic(name)))
+  retried(async () => ((await topicsOf(client)).includes(name) ? undefined : client.createTopic(name)))
 
 async function topicsOf(client: Client): Promise<(string | null)[]> {
   return (await client.send('Metadata', 12, { topics: null }))!.topics.map(({ name }) => name).sort()
@@ -136,7 +137,7 @@ async function tiered(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await etcd.ctl('snapshot', 'save', backup)
   await client.createTopic('tiered', 1, { 'remote.storage.enable': 'true' })
   await hasLayout(2)
-  assert.equal(await eventually(() => client.produce('tiered', ['first'])), 0)
+  assert.equal(await retried(() => client.produce('tiered', ['first'])), 0)
   await nodes.stop()
   await nodes.start(1, tiering)
   await hasLayout(2)
@@ -147,9 +148,9 @@ async function tiered(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   assert.ok(offset !== undefined, refusal)
   const again = await nodes.start(1, { ...PATIENT, ...tiering, 'milena.etcd.restore.offset': offset })
   await hasLayout(2)
-  assert.equal(await eventually(() => again.produce('tiered', ['next'])), 1)
+  assert.equal(await retried(() => again.produce('tiered', ['next'])), 1)
   await again.send('DeleteTopics', 5, { topicNames: ['tiered'], timeoutMs: 30_000 })
-  await eventually(() => hasLayout(1))
+  await retried(() => hasLayout(1))
 }
 
 async function full(etcd: RealEtcd, nodes: Nodes): Promise<void> {
@@ -162,7 +163,7 @@ async function full(etcd: RealEtcd, nodes: Nodes): Promise<void> {
     isFull = put.status === 'rejected' && put.reason instanceof EtcdError && put.reason.reason === 'full'
   }
   filler.close()
-  await eventually(async () => assert.match(await etcd.ctl('alarm', 'list'), /NOSPACE/))
+  await retried(async () => assert.match(await etcd.ctl('alarm', 'list'), /NOSPACE/))
   await assert.rejects(client.createTopic('during'), /errorCode: 7/)
   await nodes.logs(/the database is full: run etcdctl compact, defrag and alarm disarm/)
   assert.equal(await client.produce('before', ['served meanwhile']), 0)
@@ -181,7 +182,7 @@ async function memberLost(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await etcd.restart(0)
   await etcd.kill(1)
   await create(client, 'killed')
-  await eventually(async () => assert.deepEqual(await topicsOf(client), ['frozen', 'killed']))
+  await retried(async () => assert.deepEqual(await topicsOf(client), ['frozen', 'killed']))
 }
 
 async function membersReplaced(etcd: RealEtcd, nodes: Nodes): Promise<void> {
@@ -191,13 +192,13 @@ async function membersReplaced(etcd: RealEtcd, nodes: Nodes): Promise<void> {
     const learnerFirst = [...etcd.urls.slice(member), ...etcd.urls.slice(0, member)]
     const direct = new EtcdClient(realHost(), etcdEndpoints(learnerFirst.slice(0, 1)))
     const refusal = { reason: 'unavailable', message: /not supported for learner/ }
-    await eventually(() => assert.rejects(direct.txn([], [{ get: '/a' }]), refusal))
+    await retried(() => assert.rejects(direct.txn([], [{ get: '/a' }]), refusal))
     await assert.rejects(direct.keepAlive('1'), refusal).finally(() => direct.close())
     await nodes.start(2 + member, { ...PATIENT, 'milena.etcd.endpoints': learnerFirst.join(',') })
     await create(client, `learner${member}`)
     await promote()
   }
-  await eventually(async () => assert.deepEqual(await topicsOf(client), ['learner0', 'learner1', 'learner2']))
+  await retried(async () => assert.deepEqual(await topicsOf(client), ['learner0', 'learner1', 'learner2']))
   assert.equal(nodes.count(/this node is the controller|is fenced/), 1)
 }
 
