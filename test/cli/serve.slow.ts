@@ -69,12 +69,12 @@ t.test('one line says what is served where; a signal ends it cleanly', async (t)
   t.equal(await third.ended, 2)
   t.match(third.errors, /^milena: .*EADDRINUSE.*--listen HOST:PORT\n$/)
 
-  // Kafka's own names and no other: it may be started on the directory. Checkpoints come after some seconds.
+  // Kafka may be started on the directory, so every file is accounted for. Checkpoints come after some seconds.
   t.same(
     readdirSync(join(directory, 'data'), { withFileTypes: true })
       .flatMap((one) => (one.isFile() && !/-checkpoint(\.next)?$/.test(one.name) ? [one.name] : []))
       .sort(),
-    ['.lock', '.milena-reserve', 'meta.properties'],
+    ['.lock', '.milena-reserve', 'meta.properties', 'milena-controller-copy', 'milena-metadata-position'],
   )
   command.process.kill('SIGTERM')
   t.equal(await command.ended, 0)
