@@ -1,5 +1,6 @@
 // The command as an operator runs it: built, in a process of its own, on a free port.
 
+import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -8,7 +9,7 @@ import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import t from 'tap'
 import { milenaCommand } from '../clients/built.ts'
-import { until } from '../harness/until.ts'
+import { retried, until } from '../harness/until.ts'
 
 const milena = milenaCommand(join(import.meta.dirname, '..', '..'))
 const directory = mkdtempSync(join(tmpdir(), 'milena-cli-'))
@@ -70,12 +71,13 @@ t.test('one line says what is served where; a signal ends it cleanly', async (t)
   t.match(third.errors, /^milena: .*EADDRINUSE.*--listen HOST:PORT\n$/)
 
   // Kafka may be started on the directory, so every file is accounted for. Checkpoints come after some seconds.
-  t.same(
+  const files = () =>
     readdirSync(join(directory, 'data'), { withFileTypes: true })
       .flatMap((one) => (one.isFile() && !/-checkpoint(\.next)?$/.test(one.name) ? [one.name] : []))
-      .sort(),
-    ['.lock', '.milena-reserve', 'meta.properties', 'milena-controller-copy', 'milena-metadata-position'],
-  )
+      .sort()
+  const expected = ['.lock', '.milena-reserve', 'meta.properties', 'milena-controller-copy', 'milena-metadata-position']
+  // The copy of the metadata is written after a delay.
+  await retried(async () => assert.deepEqual(files(), expected), { limitMs: 60_000 })
   command.process.kill('SIGTERM')
   t.equal(await command.ended, 0)
   t.match(command.output, /\nmilena has stopped\n$/)
