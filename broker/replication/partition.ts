@@ -7,9 +7,10 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
+import type { Hold } from '../../storage/log/holds.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
-import type { BackupHold, LogListener } from '../../storage/log/log-options.ts'
+import type { LogListener } from '../../storage/log/log-options.ts'
 import type { RemoteTier } from '../../storage/log/remote-tier.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { Follower } from './follower.ts'
@@ -97,8 +98,6 @@ export class Partition implements LogListener {
   bytesOut = 0
   /** Set by broker/tiering/ while this broker leads a tiered partition. */
   remote: RemoteTier | null = null
-  /** Set by broker/tiering/ while the records of a cut are uploaded. */
-  backupHold: BackupHold | null = null
   readonly #replica: LocalReplica
   #leaderEpoch = -1
   #leader: Leader | null = null
@@ -107,7 +106,7 @@ export class Partition implements LogListener {
   #copier: Follower | null = null
   #closeError: number = ErrorCode.NONE
   #isIsrFull = false
-  #purgeHolds = 0
+  #holds: readonly Hold[] = []
 
   constructor(topicId: string, log: Log, broker: ReplicaContext, isPartialCopy = false) {
     this.#replica = new LocalReplica(topicId, log, broker)
@@ -333,14 +332,22 @@ export class Partition implements LogListener {
    * A follower knows only its metadata, which may be stale. If it removes a tombstone too early and leads later, the
    * replica that missed the tombstone copies the log from its start (follower.ts).
    */
-  mayPurge(): boolean {
-    return this.#isIsrFull && this.#purgeHolds === 0 && (this.#leader?.mayPurge() ?? this.#follower !== null)
+  get holds(): readonly Hold[] {
+    const areAllInSync = this.#isIsrFull && (this.#leader?.mayPurge() ?? this.#follower !== null)
+    return areAllInSync ? this.#holds : [...this.#holds, { reason: 'replica', purging: 0 }]
   }
 
-  /** Keeps tombstones and markers for a reader that replays the log, until it calls the returned function once. */
-  holdPurging(): () => void {
-    this.#purgeHolds++
-    return () => this.#purgeHolds--
+  mayPurge(): boolean {
+    return this.holds.every(({ purging }) => purging === undefined)
+  }
+
+  /** The hold lasts until the returned function is called. */
+  hold(hold: Omit<Hold, 'retention'>): () => void {
+    const own = { ...hold }
+    this.#holds = [...this.#holds, own]
+    return () => {
+      this.#holds = this.#holds.filter((one) => one !== own)
+    }
   }
 
   get #role(): Leader | Follower | null {

@@ -20,7 +20,7 @@ const REQUEST = { topicId: uuid(), index: int32(), holdId: string(), isFirst: bo
 const HoldPurging = privateCall('HoldPurging', versions(0, 0, { flexible: 0 }), REQUEST, { isHeld: bool() })
 
 interface HeldPartition {
-  holdPurging(): () => void
+  hold(hold: { reason: 'repair'; purging: 0 }): () => void
 }
 
 interface Hold {
@@ -78,7 +78,7 @@ export class PurgeHolds {
     const { host, find } = this.#options
     const partition = find(topicId, index)
     if (isFirst && partition !== undefined && !this.#granted.has(holdId) && this.#granted.size < MAX_HOLDS) {
-      this.#granted.set(holdId, { partition, release: partition.holdPurging(), expiry: null })
+      this.#granted.set(holdId, { partition, release: partition.hold({ reason: 'repair', purging: 0 }), expiry: null })
     }
     const hold = this.#granted.get(holdId)
     if (hold === undefined) return false

@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import { liveBrokerIds } from '../../client/admin/cluster.ts'
 import { describeConfigs, describeTopicConfigs, topicResource } from '../../client/admin/configs.ts'
+import { type ReplicaHold, topicHolds } from '../../client/admin/holds.ts'
 import { type ReplicaSizes, replicaSizes } from '../../client/admin/log-dirs.ts'
 import { type OffsetRange, offsetRanges } from '../../client/admin/offsets.ts'
 import { enablesTiering, partitionTiers, TIERING_ENABLE, type Tier, totalTier } from '../../client/admin/tiers.ts'
@@ -16,6 +17,7 @@ import {
 import { hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { HOLD_REASONS } from '../../protocol/messages/cluster/describe-holds.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
@@ -183,6 +185,7 @@ async function describe(context: Context, name: string): Promise<void> {
     QueueNames.of(context, [name]),
   ])
   const tierOf = enablesTiering(configs ?? []) ? await partitionTiers(client, [topic].filter(hasSize(sizes))) : null
+  const holds = configs === null ? [] : await holdsOf(context, client, topic, sizes)
   const partitions = topic.partitions.map((one, index) => {
     const { partition, leader, leaderEpoch, replicas, isr, offlineReplicas } = one
     const { start: startOffset, end: endOffset } = ranges[index]!
@@ -192,32 +195,36 @@ async function describe(context: Context, name: string): Promise<void> {
   const summary: Summary = { ...summaryOf(topic), ...(tierOf && { tier: totalTier(topic.partitions.map(tierOf)) }) }
   const totals = { records: recordCount(ranges), sizeBytes: totalSize(topic.partitions.map(sizes.of)) }
   const values = configs && new Map(configs.map((entry) => [entry.name, shownValue(entry)]))
-  output.result(snakeCase({ ...summary, ...totals, configs: values, partitions }), () => {
-    output.fields([
-      ['Topic', name],
-      ...names.fields(name),
-      ['Id', shownId(topic.id)],
-      ['Partitions', summary.partitions],
-      ['Replicas', summary.replicationFactor],
-      ['Offsets', totals.records],
-      ...sizeFields(totals.sizeBytes, summary.tier),
-      ['Health', healthOf(summary)],
-    ])
-    output.line()
-    output.table(partitions, [
-      ['PARTITION', (row) => row.partition],
-      ['LEADER', (row) => row.leader],
-      ['REPLICAS', (row) => row.replicas],
-      ['IN-SYNC', (row) => row.isr],
-      ['START', (row) => row.startOffset],
-      ['END', (row) => row.endOffset],
-      ...sizeColumns(partitions),
-    ])
-    printUploadErrors(context, partitions)
-    if (configs === null || configs.length === 0) return
-    output.line()
-    printConfigs(output, configs)
-  })
+  output.result(
+    snakeCase({ ...summary, ...totals, configs: values, partitions, ...(holds.length > 0 && { holds }) }),
+    () => {
+      output.fields([
+        ['Topic', name],
+        ...names.fields(name),
+        ['Id', shownId(topic.id)],
+        ['Partitions', summary.partitions],
+        ['Replicas', summary.replicationFactor],
+        ['Offsets', totals.records],
+        ...sizeFields(totals.sizeBytes, summary.tier),
+        ['Health', healthOf(summary)],
+      ])
+      output.line()
+      output.table(partitions, [
+        ['PARTITION', (row) => row.partition],
+        ['LEADER', (row) => row.leader],
+        ['REPLICAS', (row) => row.replicas],
+        ['IN-SYNC', (row) => row.isr],
+        ['START', (row) => row.startOffset],
+        ['END', (row) => row.endOffset],
+        ...sizeColumns(partitions),
+      ])
+      printUploadErrors(context, partitions)
+      printHolds(context, holds)
+      if (configs === null || configs.length === 0) return
+      output.line()
+      printConfigs(output, configs)
+    },
+  )
   reportErrors(context, ranges.map(errorOf))
 }
 
@@ -239,6 +246,31 @@ function printUploadErrors({ output }: Context, partitions: readonly { partition
     ['PARTITION', (row) => row.partition],
     ['UPLOAD-ERROR', (row) => row.tier?.error],
   ])
+}
+
+/** Asks the brokers that have told a size, because those are up and let this caller describe the cluster. */
+async function holdsOf({ output }: Context, client: KafkaClient, topic: TopicDescription, sizes: ReplicaSizes) {
+  const ids = topic.partitions.flatMap((one) => one.replicas.filter((id) => sizes.onBroker(one, id) !== null))
+  const { holds, failures } = await topicHolds(client, topic.name, [...new Set(ids)])
+  for (const { brokerId, error } of failures)
+    output.warn(`the holds of broker ${brokerId} are unknown: ${error.message}`)
+  return holds.sort((a, b) => a.partition - b.partition || a.brokerId - b.brokerId)
+}
+
+function printHolds({ output }: Context, holds: readonly ReplicaHold[]): void {
+  if (holds.length === 0) return
+  const ends: Readonly<Record<string, string>> = HOLD_REASONS
+  output.line()
+  output.table(
+    [...Map.groupBy(holds, ({ partition, reason }) => `${partition} ${reason}`).values()],
+    [
+      ['PARTITION', ([first]) => first!.partition],
+      ['HOLD', ([first]) => first!.reason],
+      ['BROKERS', (all) => all.map(({ brokerId }) => brokerId)],
+      ['FROM-OFFSET', (all) => Math.min(...all.map(({ fromOffset }) => fromOffset))],
+      ['UNTIL', ([first]) => ends[first!.reason]],
+    ],
+  )
 }
 
 /** null for a caller who may describe the topic but not its configs, as a plain consumer. */

@@ -8,6 +8,7 @@
 //
 // Source: LogCleanerManager.cleanableOffsets, LogToClean.
 
+import { heldFrom, holdsOf } from '../log/holds.ts'
 import type { Log } from '../log/log.ts'
 import { UNLIMITED } from '../log/log-config.ts'
 import { lastTime } from '../log/retention.ts'
@@ -30,8 +31,7 @@ export function cleanable(log: Log, now: number): LogToClean | null {
   const { segments, config } = log
   if (segments.length < 2) return null
   const firstDirtyOffset = firstDirty(log)
-  const cutOffset = log.listener.backupHold?.stableOffset ?? Number.POSITIVE_INFINITY
-  const heldOffset = Math.max(Math.min(log.heldOffset, cutOffset), segments[0]!.baseOffset)
+  const heldOffset = Math.max(heldFrom(holdsOf(log), 'compaction'), segments[0]!.baseOffset)
   const bound = Math.min(segments.at(-1)!.baseOffset, log.lastStableOffset, log.recoveryPoint, heldOffset)
   const upper =
     firstDirtyOffset >= bound ? segmentIndexFor(segments, bound) : upperIndex(log, firstDirtyOffset, bound, now)

@@ -6,6 +6,7 @@ import type { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { ReserveUse } from '../limits/disk-reserve.ts'
 import type { SetAside } from '../set-aside/set-aside.ts'
+import type { Hold } from './holds.ts'
 import type { LogConfig } from './log-config.ts'
 import type { RemoteTier } from './remote-tier.ts'
 
@@ -65,19 +66,11 @@ export interface DirectoryListener {
   onDiskFailed(error: DiskError): void
 }
 
-/** Keeps a log's records as they were at a cut, until they are uploaded. */
-export interface BackupHold {
-  /** Segments stay from this offset on, also when the log's start passes them, unless the disk is full. */
-  readonly startOffset: number
-  /** Compaction stays below this offset, so that no later record replaces one of the cut. */
-  readonly stableOffset: number
-}
-
 /** Events for whoever appends to the log. */
 export interface LogListener {
   /** The log's older records, while this replica leads a tiered partition. */
   readonly remote?: RemoteTier | null
-  readonly backupHold?: BackupHold | null
+  readonly holds?: readonly Hold[]
   /** writtenEndOffset or undeferredEndOffset has moved. */
   onWritten(): void
   /** durableEndOffset has moved. */

@@ -8,6 +8,7 @@ import { syncOfDirectory } from '../durability/sync-files.ts'
 import type { LogPlace } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
+import { heldFrom } from './holds.ts'
 import { roll } from './log-append.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogState } from './log-state.ts'
@@ -74,7 +75,7 @@ function youngOffset({ config: { isTiered, minRetentionMs }, local }: LogState, 
  */
 export function* deleteExpired(log: LogState, checkpointedStart: number): Coroutine {
   const { local, range } = log
-  const neededOffset = () => log.listener.backupHold?.startOffset ?? range.logStartOffset
+  const neededOffset = () => heldFrom(log.listener.holds ?? [], 'files')
   while (local.isOldestDeletable(Math.min(checkpointedStart, range.logStartOffset, neededOffset()))) {
     local.deleteOldest(log.config.fileDeleteDelayMs)
     log.producers.deletedBelow(local.segments[0]!.baseOffset)

@@ -105,6 +105,7 @@ t.test('a rehearsal verifies points, and refuses changes', async (t) => {
 t.test('a dry run shows what a restored cluster would delete, and confirms nothing', async (t) => {
   await using broker = await start({ ...BACKUP, 'milena.remote.restore': 'true' })
   await milena('configs set --topic orders retention.ms=1', broker)
+  t.match(await milena('topics describe orders', broker), /^ +0 +restore +1 +0 +you run milena backups confirm$/m)
   t.match(await milena('backups confirm --dry-run', broker), /^0 Retention.*orders +1 +2 +2 .*Nothing was changed/s)
   t.match(await milena('doctor --production', broker), /^WARNING +backups: the restore is not confirmed/m)
   t.match(await milena('backups confirm --json', broker), /^0 \{.*"expired_count": ?2.*"is_confirmed": ?true/s)

@@ -39,7 +39,7 @@ export class ReplicaPartition implements CoordinatorPartition {
   }
 
   holdPurging(): () => void {
-    return this.#partition.holdPurging()
+    return this.#partition.hold({ reason: 'coordinator', purging: 0 })
   }
 
   read(offset: number, maxSize: number, done: (errorCode: number, chunks: readonly Uint8Array[]) => void): void {

@@ -39,7 +39,7 @@ export class PartitionCut {
   readonly #endOffset: number
   readonly #unstableOffset: number
   readonly #tier: TierCut | undefined
-  readonly #hold: NonNullable<Partition['backupHold']>
+  readonly #release: () => void
 
   /** Takes the cut, of a partition that this broker leads. Throws DiskError. */
   constructor(parts: CutParts, partition: Partition, tiered: TieredLeader | undefined) {
@@ -53,8 +53,8 @@ export class PartitionCut {
     this.#startOffset = log.logStartOffset
     this.#endOffset = cutOffset
     this.#tier = tiered?.beginCut(stableOffset)
-    this.#hold = { startOffset: this.#startOffset, stableOffset }
-    partition.backupHold = this.#hold
+    // No later record may replace one of the cut before that is uploaded.
+    this.#release = partition.hold({ reason: 'backup', files: this.#startOffset, compaction: stableOffset })
   }
 
   /** `isCopied`: as in `Scope`. Resolves to nothing saved if the partition's uploads are not due. */
@@ -80,7 +80,7 @@ export class PartitionCut {
 
   end(): void {
     this.#tier?.end()
-    if (this.partition.backupHold === this.#hold) this.partition.backupHold = null
+    this.#release()
   }
 
   async #copy(startOffset: number, endOffset: number) {
@@ -92,7 +92,7 @@ export class PartitionCut {
     try {
       return await uploader.copy({ partition, startOffset, endOffset, isSealed: plan.isSealed, checkLeader, signal })
     } catch (error) {
-      if (signal.aborted) context.host.timers.after(PURGE_HOLD_MS, partition.holdPurging())
+      if (signal.aborted) context.host.timers.after(PURGE_HOLD_MS, partition.hold({ reason: 'backup', purging: 0 }))
       throw error
     }
   }

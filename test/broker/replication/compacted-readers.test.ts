@@ -146,7 +146,7 @@ await t.test('a segment without its tombstones is not swapped in once a replica 
   await append('b', '2')
   const round = cleaner.clean()
   await simulation.runUntil(() => host.disk.list(log.directory).some(({ name }) => name.endsWith('.log.cleaned')))
-  const release = partition.holdPurging()
+  const release = partition.hold({ reason: 'coordinator', purging: 0 })
   t.equal(await simulation.complete(round), 0)
   t.equal(log.purgedOffset, 0)
   release()

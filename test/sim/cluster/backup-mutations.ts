@@ -20,8 +20,8 @@ export const BACKUP_MUTATIONS = {
     ...backup(['exactlyOnce'], ['slowDisk']),
   },
   'backup: compaction stays below a cut until it is uploaded': {
-    file: 'storage/cleaner/cleanable.ts',
-    original: 'log.listener.backupHold?.stableOffset ?? ',
+    file: 'broker/tiering/points/partition-cut.ts',
+    original: ', compaction: stableOffset',
     broken: '',
     ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['slowBucket']),
   },

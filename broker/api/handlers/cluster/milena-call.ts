@@ -42,6 +42,7 @@ const OPERATOR_CALLS = [
   'DeleteSetAside',
   'DropDamage',
   'DescribeClients',
+  'DescribeHolds',
 ]
 const CLIENT_CALLS: ReadonlySet<string> = new Set([CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES, ...OPERATOR_CALLS])
 

@@ -13,6 +13,7 @@ import { backupCalls } from './backups.ts'
 import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
 import { serveDropDamage } from './damage.ts'
 import { describeClients } from './describe-clients.ts'
+import { describeHolds } from './describe-holds.ts'
 import { mirrorCalls } from './mirrors.ts'
 import { deleteSetAside, listSetAside, readSetAside } from './set-aside.ts'
 import { describeReplicas, describeWaits, endWaits } from './waits.ts'
@@ -28,6 +29,7 @@ const CALLS = [
   ...mirrorCalls,
   ...backupCalls,
   describeClients,
+  describeHolds,
 ]
 
 export async function serveOperatorCall(

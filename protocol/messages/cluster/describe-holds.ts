@@ -1,0 +1,27 @@
+// The operator's call that says why a broker's replicas of a topic keep records beyond the topic's settings.
+
+import { array, float64, int32, string } from '../../schema.ts'
+import { call } from './operator-call.ts'
+
+/** With what ends each hold. */
+export const HOLD_REASONS = {
+  restore: 'you run milena backups confirm',
+  mirror: "the mirror's source deletes the records",
+  upload: 'the records are in the bucket and in a restore point',
+  backup: 'a restore point is uploaded',
+  'dead-letters': 'the waiting dead letters are known and written',
+  transaction: 'an open transaction ends',
+  move: 'the replica has moved to another disk',
+  replica: 'all replicas have the tombstones',
+  repair: 'another replica has copied the log',
+  coordinator: 'a coordinator has loaded the log',
+} as const
+
+export type HoldReason = keyof typeof HOLD_REASONS
+
+/** A later release may give other reasons. */
+export const DescribeHolds = call(
+  'DescribeHolds',
+  { topic: string() },
+  { holds: array({ partition: int32(), reason: string(), fromOffset: float64() }) },
+)
