@@ -57,6 +57,13 @@ export class SwapDirectory {
     return new WireClient(connection, 'swap')
   }
 
+  /** Replaces the metadata log of the stopped broker by a restored one. */
+  async recoverMetadata(): Promise<void> {
+    const config = writeProperties(this.#dir, this.#port, this.#controllerPort, this.#settings)
+    const child = new MilenaProcess(['metadata', 'recover', config, '--from', 'log'])
+    assert.equal(await child.exited(startLimitMs), 0, child.lines.join('\n'))
+  }
+
   async #kafka(): Promise<Running> {
     // Milena was killed while it used its journal, and the manual says to start and stop it once.
     if (existsSync(join(this.#dir, 'data', JOURNAL_MARKER))) await (await this.#milena()).stop(true)

@@ -78,6 +78,8 @@ export interface MetadataBackend {
 
 export interface OpenBackend {
   readonly seen: SeenMetadata
+  /** Why this node may be serving the wrong metadata; null if no other node has said so. */
+  readonly doubt?: () => string | null
   readonly channel: ControllerChannel
   /** The controller in this process, while this node has that role. Looked up for each request of another broker. */
   readonly activeController: () => Controller | null
@@ -90,7 +92,7 @@ export interface OpenBackend {
   /** Present if the controller is another node, for good. */
   readonly copy?: MetadataCopy
   /** Present if this node is the controller, for good, and other brokers can reach it. */
-  readonly probation?: Pick<Probation, 'held' | 'failure' | 'doubt'>
+  readonly probation?: Pick<Probation, 'held' | 'failure'>
 }
 
 /** A node's copy of the metadata, by which it notices that the original has lost records. */

@@ -108,9 +108,8 @@ export class ControlPlane {
     return this.#backend.seen.isContinuous
   }
 
-  /** Why this node's controller may be serving the wrong metadata; null if nobody has said so. */
   get doubt(): string | null {
-    return this.#backend.probation?.doubt ?? null
+    return this.#backend.doubt?.() ?? null
   }
 
   /** Undefined unless the metadata is in etcd. */

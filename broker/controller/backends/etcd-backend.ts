@@ -13,6 +13,7 @@ import { EtcdClient } from './etcd/client.ts'
 import { Election } from './etcd/election.ts'
 import { EtcdSlowdown } from './etcd/etcd-slowdown.ts'
 import { endOf, Keys } from './etcd/layout.ts'
+import { Objections } from './etcd/objections.ts'
 import { LogStore } from './etcd/store.ts'
 import { Survivor } from './etcd/survivors.ts'
 import { EtcdJoin, hasOwnMetadata, lossIn, restoreAdvice } from './etcd-join.ts'
@@ -68,6 +69,7 @@ function open(
   const endpoint = controllerListener ?? advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!
   const survivor = new Survivor({ host, config, client, store, clusterId, seen })
   shutdownHooks.push(() => survivor.stop())
+  const objections = new Objections({ nodeId: seen.nodeId, clusterId, wasEmpty: seen.applied === null })
   const channel = new EtcdChannel({
     host,
     nodeId,
@@ -103,6 +105,7 @@ function open(
     brokers: () => metadata!.image.brokers,
     applied: () => metadata!.mark,
     accepts(state, applied) {
+      objections.review(state.objection, metadata!.image.brokers)
       const loss = lossIn(state, store, clusterId, applied)
       if (loss === null) return true
       metadata!.haltAtLoss(loss)
@@ -116,6 +119,7 @@ function open(
   shutdownHooks.push(() => close('the broker is stopping'))
   return {
     seen,
+    doubt: () => objections.doubt,
     channel,
     activeController: () => election.controller,
     errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),

@@ -32,6 +32,7 @@ import { encodeSnapshot } from '../snapshot-file.ts'
 import type { NodeContext, NodeEndpoints, NodeStorage } from './backend.ts'
 import type { EtcdClient } from './etcd/client.ts'
 import { EtcdError } from './etcd/etcd-error.ts'
+import { object } from './etcd/objections.ts'
 import type { ClusterState, LogStore, Snapshot } from './etcd/store.ts'
 import { survivorIds } from './etcd/survivors.ts'
 import { openLocalQuorum } from './local-backend.ts'
@@ -157,7 +158,11 @@ export class EtcdJoin {
       // A write of this import that is still in flight cannot succeed any more.
       const isOvertaken = isImport && cluster !== null && cluster.importedFrom !== ownId
       if (isOvertaken && imported !== undefined && !wasMarked) for (const path of paths) unmark(host.disk, path, 'etcd')
-      if (cluster !== null && cluster.clusterId !== clusterId) throw this.#foreign(storage, cluster.clusterId, isImport)
+      const wasMember = wasMarked && mayOffer(seen, store.keys)
+      if (cluster !== null && cluster.clusterId !== clusterId) {
+        if (wasMember) await object(this.#client, store.keys, config.nodeId, clusterId)
+        throw this.#foreign(storage, cluster.clusterId, isImport)
+      }
       if (cluster === null && head === null && metadata !== null) {
         if (!(await this.#mayCreate())) return null
         if (isImport) imported ??= await this.#readOwnLog(storage, endpoints, seen)
@@ -175,7 +180,8 @@ export class EtcdJoin {
       if (loss === null) await this.#awaitRecovery(state, seen)
       // Another node may have restored the log meanwhile.
       if (loss === null || lossIn(await store.readState(), store, clusterId, applied) === null) return { result: null }
-      if (wasMarked && mayOffer(seen, store.keys)) await offerCopies(host, config, this.#client)
+      if (wasMember && cluster !== null) await object(this.#client, store.keys, config.nodeId, clusterId)
+      if (wasMember) await offerCopies(host, config, this.#client)
       const otherwise = isFromKraft && seen.copied === null ? MOVE_FIRST : restoreAdvice(seen)
       const advice = seen.applied?.controllers === undefined ? otherwise : CONTROLLER_FIRST
       throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${advice}`)

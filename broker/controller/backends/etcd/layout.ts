@@ -4,6 +4,7 @@
 //                 /leader                        JSON: the controller and its address; bound to a lease
 //                 /complaints/<node id>          the writer of a controller that the node cannot reach; with a lease
 //                 /survivors/<node id>           a running node whose metadata etcd has lost; with a lease
+//                 /objection                     a broker that has just refused the log, and its cluster; with a lease
 //                 /head                          epoch:endOffset:writer, and in layout 2 also :tiered
 //                 /log/<offset>/<epoch>/<part>   the KRaft batches of one append; numbers padded to 20 digits
 //                 /snapshot                      JSON: the newest complete snapshot, and where the log starts
@@ -68,6 +69,7 @@ export class Keys {
   readonly leader: string
   readonly complaints: string
   readonly survivors: string
+  readonly objection: string
   readonly head: string
   readonly log: string
   readonly snapshot: string
@@ -82,6 +84,7 @@ export class Keys {
     this.leader = `${this.prefix}leader`
     this.complaints = `${this.prefix}complaints/`
     this.survivors = `${this.prefix}survivors/`
+    this.objection = `${this.prefix}objection`
     this.head = `${this.prefix}head`
     this.log = `${this.prefix}log/`
     this.snapshot = `${this.prefix}snapshot`

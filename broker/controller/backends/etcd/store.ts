@@ -36,6 +36,7 @@ export interface ClusterState {
   readonly head: Head | null
   readonly leader: LeaderRecord | null
   readonly leaderRevision: string
+  readonly objection: string | null
 }
 
 export interface Snapshot extends LogPosition {
@@ -65,12 +66,13 @@ export class LogStore {
 
   async readState(): Promise<ClusterState> {
     const { keys } = this
-    const [cluster, head, leader] = await this.#get(keys.cluster, keys.head, keys.leader)
+    const [cluster, head, leader, objection] = await this.#get(keys.cluster, keys.head, keys.leader, keys.objection)
     return {
       cluster: cluster === undefined ? null : parseCluster(cluster),
       head: head === undefined ? null : parseHead(head),
       leader: leader === undefined ? null : parseLeader(leader),
       leaderRevision: leader?.modRevision ?? ABSENT,
+      objection: objection?.value.toString() ?? null,
     }
   }
 
@@ -95,6 +97,7 @@ export class LogStore {
       { put: keys.cluster, value: JSON.stringify(cluster) },
       { put: keys.head, value: headText(head) },
       { deleteFrom: keys.leader, to: `${keys.leader}\0` },
+      { deleteFrom: keys.objection, to: `${keys.objection}\0` },
       { deleteFrom: keys.log, to: endOf(keys.log) },
     ]
     if (snapshot === null) operations.push({ deleteFrom: keys.snapshot, to: endOf(keys.snapshotParts) })

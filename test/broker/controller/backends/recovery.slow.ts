@@ -80,6 +80,22 @@ t.test('the longer log of an empty node is refused, also behind snapshots, and l
   t.notMatch(cluster.etcd.store.keys.join(), /copies|copy-parts/)
 })
 
+t.test('an empty node on an old or an empty etcd is not ready once a sound node has objected', async (t) => {
+  for (const isEmptied of [false, true]) {
+    const cluster = await withOldEtcd({ 'milena.http.listeners': 'http://0.0.0.0:9644' })
+    const readyz = async () => {
+      await cluster.simulation.run(15_000)
+      const { body } = await cluster.simulation.complete(cluster.node(1).http.request(9644, 'GET', '/readyz'))
+      return Buffer.concat(body).toString()
+    }
+    if (isEmptied) cluster.etcd.store.restore()
+    await cluster.start(1, EMPTY)
+    t.notMatch(await readyz(), /lost metadata/)
+    await t.rejects(cluster.start(2), /run milena metadata recover/)
+    t.match(await readyz(), /broker 2 says that etcd has lost metadata/)
+  }
+})
+
 t.test('the restore property takes the original history, even on the node with the highest offset', async (t) => {
   const cluster = await withOldEtcd()
   await cluster.start(1, EMPTY)
@@ -279,6 +295,12 @@ t.test('one returning node does not outvote new disks that have served new topic
   await recover(cluster, 3, { from: 'log' })
   await cluster.start(3)
   t.strictSame((await cluster.describe(3)).topics, ['served', 't'])
+  // In the history that was taken, the lost disks were the last ones in sync.
+  await (await cluster.connect(3)).request('ElectLeaders', 2, {
+    electionType: 1,
+    topicPartitions: null,
+    timeoutMs: 5000,
+  })
   t.strictSame(await cluster.read(3), ['first'])
 })
 
