@@ -72,9 +72,9 @@ export class LogCopies {
       if (place === directory) freeSize -= this.#neededSize(other)
     }
     const { staged } = directory
-    const { leaderEpoch } = this.#partitionOf(log)
-    const linked = keepsSegments && freeSize > 0 ? staged.openLinked(log, leaderEpoch) : null
-    const copy = new LogFiller(linked ?? staged.open(log, leaderEpoch), log)
+    const known = { replicatedEpoch: this.#partitionOf(log).leaderEpoch }
+    const linked = keepsSegments && freeSize > 0 ? staged.openLinked(log, known) : null
+    const copy = new LogFiller(linked ?? staged.open(log, known), log)
     const size = this.#neededSize(copy)
     if (freeSize <= size) {
       staged.discard(copy.log)
@@ -101,13 +101,13 @@ export class LogCopies {
       if (finished === null) return false
       const { log, original } = copy
       const partition = this.#partitionOf(original)
-      const directory = placement.requireDirectory(original)
+      const { staged } = placement.requireDirectory(original)
       log.updateHighWatermark(finished.highWatermark)
       copy.adoptEpochs(finished.epochs)
       // The copy may be less compacted than the original.
       if (original.cleanedOffset !== null) log.cleanedOffset = log.logStartOffset
       placement.moves.restart(partition)
-      const replacement = directory.staged.swap(original, log, partition.leaderEpoch)
+      const replacement = staged.swap(staged, original, log, { replicatedEpoch: partition.leaderEpoch })
       this.#running.delete(copy)
       partition.replaceLog(replacement)
       return true

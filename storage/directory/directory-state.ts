@@ -56,7 +56,7 @@ export class DirectoryState {
     for (const log of this.partitions.values()) if (log !== null) yield log
   }
 
-  uniquePath(topic: string, partition: number, kind: 'delete' | 'stray'): string {
+  uniquePath(topic: string, partition: number, kind: 'delete' | 'stray' | 'future'): string {
     return this.names.suffixedPath(topic, partition, randomHex(this.environment.host.random), kind)
   }
 
@@ -68,6 +68,11 @@ export class DirectoryState {
   forget(topic: string, partition: number): void {
     this.partitions.delete(partitionDirectoryName(topic, partition))
     this.checkpoints.forget(topic, partition)
+  }
+
+  /** For a deleted log whose partition may return. */
+  cancelJournalEntries({ topicId, partition }: Log): void {
+    if (topicId !== null) this.attempt('journal truncation', () => this.journal.cancelFormerLog(topicId, partition))
   }
 
   /** Runs a disk operation unless the directory is offline. Returns its error, which has been reported, or null. */

@@ -31,8 +31,6 @@ import { DirectoryRetention } from './directory-retention.ts'
 import { shutDown } from './directory-shutdown.ts'
 import { DirectoryState } from './directory-state.ts'
 import { startTimers } from './directory-timers.ts'
-import { FutureLogs } from './future-logs.ts'
-import { promoteFuture } from './future-promotion.ts'
 import { intervalsOf, type LogDirectoryOptions } from './log-directory-options.ts'
 import type { LogList } from './log-list.ts'
 import { type KnownLog, LogOpener } from './log-opener.ts'
@@ -43,7 +41,6 @@ import { StagedLogs } from './staged-logs.ts'
 export class LogDirectory {
   readonly path: string
   readonly properties: MetaProperties
-  readonly futures: FutureLogs
   readonly staged: StagedLogs
   readonly wasCleanShutdown: boolean
   /** The broker epoch at the last clean shutdown, or -1. The broker sends it when it registers (KIP-966). */
@@ -74,7 +71,6 @@ export class LogDirectory {
     this.#lock = lock
     this.properties = properties
     const names = new DirectoryNames(host.disk, path)
-    this.futures = new FutureLogs(environment, path, names)
     let state: DirectoryState | undefined
     try {
       const epoch = cleanShutdownEpoch(host.disk, path)
@@ -84,7 +80,8 @@ export class LogDirectory {
       state = new DirectoryState(environment, path, names, this.wasCleanShutdown, onOffline)
       this.#state = state
       this.#directories = new PartitionDirectories(this.#state, () => this.#checkpointWriter.dropDeletedEndOffsets())
-      this.#directories.scan(this.futures)
+      this.staged = new StagedLogs(state, this)
+      this.#directories.scan(this.staged)
       if (this.wasCleanShutdown) removeCleanShutdown(host.disk, path)
     } catch (error) {
       // The scan may have scheduled the removal of deleted partitions.
@@ -92,7 +89,6 @@ export class LogDirectory {
       lock.release()
       throw error
     }
-    this.staged = new StagedLogs(this.#state, this)
     const retention = new DirectoryRetention(host, this)
     const checkpointWriter = new CheckpointWriter(this.#state, () => retention.syncNewLogs())
     const opener = new LogOpener(this.#state, this.#directories, checkpointWriter)
@@ -271,16 +267,6 @@ export class LogDirectory {
     if (mayReturn) void this.#checkpointWriter.dropDeletedEndOffsets()
   }
 
-  /** For a deleted log that had to stay complete until its deletion was durable, and whose partition may return. */
-  cancelJournalEntries(log: Log): void {
-    this.#directories.cancelJournalEntries(log)
-  }
-
-  /** Makes deletions durable. If that fails, the directory goes offline with the logs that remain in it. */
-  syncDeletions(): void {
-    this.#state.attempt('directory fsync', () => this.#state.environment.host.disk.syncDirectory(this.path))
-  }
-
   /** Renames an unopened partition to …-stray, and lists it in `setAside`. `mayReturn` allows `takingBack`. */
   markStray(topic: string, partition: number, { mayReturn = false } = {}): void {
     this.#directories.markStray(topic, partition, mayReturn && !this.isDistrusted(topic, partition))
@@ -302,29 +288,6 @@ export class LogDirectory {
   dropStrayEndOffsets(): void {
     const { recoveryPoints, highWatermarks } = this.#state.checkpoints
     for (const checkpoint of [recoveryPoints, highWatermarks]) this.#checkpointWriter.write(checkpoint)
-  }
-
-  // Moves between directories
-
-  /** Copies what `source` has noted about the records that the log lacks. Returns false if that is not durable. */
-  takeOverListEntries({ topic, partition }: Log, source: LogDirectory): boolean {
-    return this.#state.checkpoints.takeOver(partitionDirectoryName(topic, partition), source.#state.checkpoints)
-  }
-
-  /** Makes one of `futures`, complete and closed, the partition's log, durably. Throws DiskError. */
-  adopt(future: Log, known: KnownLog): Log {
-    const { topic, partition, topicId, config } = future
-    const open = (): Log => this.openLog(topic, topicId ?? '', partition, config, { ...known, cleanShutdown: true })
-    const log = promoteFuture(this.#state, future, open)
-    this.futures.forget(future, false)
-    return log
-  }
-
-  /** Before opening a partition that has no log here: uses the future log of an earlier run. Throws DiskError. */
-  promoteFutureLog(topic: string, partition: number): void {
-    const name = partitionDirectoryName(topic, partition)
-    const { partitions } = this.#state
-    if (!partitions.has(name) && this.futures.promoteLeftover(name)) partitions.set(name, null)
   }
 
   // Checkpoints and retention

@@ -19,8 +19,7 @@ import { readTopicId, removeUnreadableTopicId } from '../log/partition-metadata.
 import { JOURNALED_BATCHES, STRAY_NOTE, writeStrayNote } from '../set-aside/stray-log.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
-import type { FutureLogs } from './future-logs.ts'
-import { finishSwap } from './staged-logs.ts'
+import type { StagedLogs } from './staged-logs.ts'
 
 export class PartitionDirectories {
   readonly #state: DirectoryState
@@ -35,7 +34,7 @@ export class PartitionDirectories {
   }
 
   /** Registers the partitions and future logs on disk, and resumes the removal of deleted partitions. */
-  scan(futures: FutureLogs): void {
+  scan(staged: StagedLogs): void {
     const { environment, path, names, partitions, checkpoints, wasCleanShutdown } = this.#state
     const deleted = new Set<string>()
     const copies = new Map<string, PartitionDirectoryName>()
@@ -54,9 +53,7 @@ export class PartitionDirectories {
       } else if (parsed.kind === 'future') copies.set(entry.name, parsed)
       else this.#state.setAside.found(join(path, entry.name))
     }
-    for (const [name, { topic, partition }] of copies) {
-      if (!finishSwap(this.#state, join(path, name))) futures.found(topic, partition, name)
-    }
+    for (const [name, parsed] of copies) staged.found(join(path, name), parsed)
     // A crash may come between the deletion of a log and that of its checkpoint lines.
     const wasDeleted = (name: string): boolean => !wasCleanShutdown && deleted.has(name)
     checkpoints.retain((name) => partitions.has(name), wasDeleted)
@@ -110,7 +107,7 @@ export class PartitionDirectories {
     if (state.partitions.get(name) !== log) throw new Error(`assertion: ${name} is not open in ${state.path}`)
     log.abandon()
     // Before the rename: recovery would take journal entries without a directory for the whole of a new log.
-    if (mayReturn) this.cancelJournalEntries(log)
+    if (mayReturn) state.cancelJournalEntries(log)
     if (!log.hasDirectory) {
       state.forget(log.topic, log.partition)
       state.names.release(name)
@@ -121,11 +118,6 @@ export class PartitionDirectories {
       const path = this.#rename(log.topic, log.partition, 'delete')
       this.#removeLater(path, log.config.fileDeleteDelayMs)
     })
-  }
-
-  cancelJournalEntries({ topicId, partition }: Log): void {
-    const state = this.#state
-    if (topicId !== null) state.attempt('journal truncation', () => state.journal.cancelFormerLog(topicId, partition))
   }
 
   markStray(topic: string, partition: number, mayReturn: boolean): void {

@@ -1,11 +1,14 @@
-// Logs that are filled beside a partition's log, and then take its place.
+// Copies that take the place of a partition's log, which lies in this log directory or moves here (KIP-113).
 //
-//   the copy       …-delete ──complete, fsynced──▶ …-future ─────────────▶ topic-0
-//   the old log    topic-0 ──────────────────────────────────▶ …-delete
+//   a move         the copy       …-future ──complete, fsynced──▶ topic-0
+//                  the old log    topic-0 ────────────────────────────────▶ …-delete
 //
-// Each rename is durable before the next. Every release, and Kafka, removes a `-delete` folder at its start, so a
-// partial copy never becomes the log. If a start finds the complete copy and no log, it makes the last rename.
-// Whatever needs disk space comes before the first rename, or may fail.
+//   a replacement  the copy       …-delete ──complete, fsynced──▶ …-future ─────────────▶ topic-0
+//                  the old log    topic-0 ────────────────────────────────▶ …-delete
+//
+// Each rename is durable before the next, so a crash leaves one or two complete logs, never none. Every release, and
+// Kafka, removes a `-delete` folder at its start, and takes a `-future` folder for a move that is to go on. If a start
+// finds a complete copy and no log, it makes the last rename. Source: LogManager.replaceCurrentWithFutureLog.
 
 import { DiskError } from '../../host/disk.ts'
 import { checkpointText, readFile, readTextFile, writeFile } from '../checkpoint.ts'
@@ -13,6 +16,7 @@ import {
   join,
   LOG_SUFFIX,
   leadingOffset,
+  type PartitionDirectoryName,
   partitionDirectoryName,
   SEGMENT_SUFFIXES,
   SNAPSHOT_SUFFIX,
@@ -22,10 +26,11 @@ import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import type { LogOptions } from '../log/log-options.ts'
 import type { DirectoryState } from './directory-state.ts'
-import { randomHex } from './meta-properties.ts'
 
 /** Tells a complete copy from the future log of a move. It names the partition, which a folder's name may cut short. */
 const MARKER = 'milena-replaces'
+
+type Replication = Pick<LogOptions, 'replicatedEpoch'>
 
 /** What a swap needs of LogDirectory. */
 interface Directory {
@@ -37,24 +42,26 @@ interface Directory {
 export class StagedLogs {
   readonly #state: DirectoryState
   readonly #directory: Directory
+  /** The `-future` folders of an earlier run, by `<topic>-<partition>`. */
+  readonly #leftovers = new Map<string, PartitionDirectoryName & { readonly path: string }>()
 
   constructor(state: DirectoryState, directory: Directory) {
     this.#state = state
     this.#directory = directory
   }
 
-  /** An empty log that is in no checkpoint and uses no journal. Throws DiskError. */
-  open(old: Log, replicatedEpoch: number): Log {
-    return Log.open(this.#optionsFor(old, replicatedEpoch))
+  /** An empty log that is in no checkpoint and uses no journal. `swap` or `discard` follows. Throws DiskError. */
+  open(old: Log, known: Replication = {}): Log {
+    return Log.open(this.#optionsFor(old, known))
   }
 
   /**
    * As `open`, but the log begins with the closed segments of the old one, which must be durable. They are hard links,
    * so they take no space. Returns null if that fails, as it does on file systems without links.
    */
-  openLinked(old: Log, replicatedEpoch: number): Log | null {
+  openLinked(old: Log, known: Replication): Log | null {
     const { disk, logger } = this.#state.environment.host
-    const options = this.#optionsFor(old, replicatedEpoch)
+    const options = this.#optionsFor(old, known)
     const { directory } = options
     const { logStartOffset, cleanedOffset, segments } = old
     const { baseOffset } = segments.at(-1)!
@@ -80,10 +87,12 @@ export class StagedLogs {
     }
   }
 
-  #optionsFor({ topic, topicId, partition, config }: Log, replicatedEpoch: number): LogOptions {
-    const { environment, names } = this.#state
-    const directory = names.suffixedPath(topic, partition, randomHex(environment.host.random), 'delete')
-    return { environment, directory, topic, partition, topicId: topicId!, config, replicatedEpoch, isStaged: true }
+  #optionsFor(old: Log, known: Replication): LogOptions {
+    const { topic, topicId, partition, config } = old
+    const { environment } = this.#state
+    const isMove = this.#state.log(topic, partition) !== old
+    const directory = this.#state.uniquePath(topic, partition, isMove ? 'future' : 'delete')
+    return { ...known, environment, directory, topic, partition, topicId: topicId!, config, isStaged: !isMove }
   }
 
   discard(staged: Log): void {
@@ -91,23 +100,77 @@ export class StagedLogs {
     this.#remove(staged.directory)
   }
 
-  #remove(path: string): void {
-    const isWanted = (): boolean => !this.#state.isClosed
-    this.#state.environment.removals.add({ path, isDirectory: true, what: 'an unfinished copy of a log', isWanted })
+  /** Renames to -delete first, as Kafka does: it would resume a half-removed -future folder as if it were intact. */
+  #remove(directory: string): void {
+    const { host, removals } = this.#state.environment
+    const path = directory.replace(/future$/, 'delete')
+    const what = 'an unfinished copy of a log'
+    try {
+      if (path !== directory && host.disk.exists(directory)) {
+        host.disk.rename(directory, path)
+        host.disk.syncDirectory(this.#state.path)
+      }
+      host.timers.after(0, () => removals.add({ path, isDirectory: true, what, isWanted: () => !this.#state.isClosed }))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      host.logger.warn(`${what} stays on disk`, { path: directory, error: error.message })
+    }
   }
 
   /**
-   * Returns the partition's new log. Throws DiskError: the old log is then still in use, or the directory is offline
-   * and the next start finds one of the two.
+   * Returns the partition's new log. `source` belongs to the directory of the old one. Throws DiskError: the old log is
+   * then still in use, or its directory is offline and the next start finds one of the two.
    */
-  swap(old: Log, staged: Log, replicatedEpoch: number): Log {
+  swap(source: StagedLogs, old: Log, staged: Log, given: Replication = {}): Log {
+    const { topic, topicId, partition, config } = old
+    const name = partitionDirectoryName(topic, partition)
+    const isMove = source !== this
+    const { logStartOffset, highWatermark, cleanedOffset, logEndOffset: recoveryPoint } = isMove ? old : staged
+    const known = { ...given, logStartOffset, highWatermark, cleanedOffset, recoveryPoint, cleanShutdown: true }
+    const install = (future: string): Log => {
+      this.#promote(future, name)
+      return this.#directory.openLog(topic, topicId!, partition, config, known)
+    }
+    return isMove ? this.#move(source, name, old, staged, install) : this.#replace(name, old, staged, install)
+  }
+
+  /** The copy is installed first, because a start looks for the log in the source until it finds it here. */
+  #move(source: StagedLogs, name: string, old: Log, staged: Log, install: (future: string) => Log): Log {
+    const state = this.#state
+    const { checkpoints, partitions, names } = state
+    if (partitions.has(name)) throw new DiskError('exists', names.pathOf(name), 'is in the way of a move')
+    if (!checkpoints.takeOver(name, source.#state.checkpoints)) {
+      throw new DiskError('failed', state.path, 'the list of incomplete logs cannot be written')
+    }
+    staged.close()
+    checkpoints.purge(name, () => state.logs())
+    let log: Log
+    try {
+      log = install(staged.directory)
+      // Only the source, which is deleted next, knows how far DeleteRecords went into the first segment.
+      if (log.logStartOffset > log.segments[0]!.baseOffset) checkpoints.logStartOffsets.write(state.logs())
+    } catch (error) {
+      if (!partitions.has(name)) throw error
+      // The source stays in use, and the next start must not find the partition twice.
+      partitions.get(name)?.abandon()
+      state.forget(old.topic, old.partition)
+      state.environment.host.disk.rename(names.pathOf(name), staged.directory)
+      names.release(name)
+      throw error
+    }
+    source.#directory.deleteLog(old)
+    source.#state.attempt('directory fsync', () => state.environment.host.disk.syncDirectory(source.#state.path))
+    // The old log had to stay complete until its deletion was durable.
+    source.#state.cancelJournalEntries(old)
+    return log
+  }
+
+  /** The old log has to free its name first. Whatever needs disk space comes before the first rename, or may fail. */
+  #replace(name: string, old: Log, staged: Log, install: (future: string) => Log): Log {
     const state = this.#state
     const directory = this.#directory
     const { disk } = state.environment.host
-    const { topic, topicId, partition, config } = old
-    const name = partitionDirectoryName(topic, partition)
-    const { logStartOffset, highWatermark, cleanedOffset, logEndOffset: recoveryPoint } = staged
-    const known = { logStartOffset, highWatermark, cleanedOffset, recoveryPoint, replicatedEpoch, cleanShutdown: true }
+    const { logStartOffset } = staged
     this.#seal(staged)
     const failure = state.attempt('swap of a log', () => {
       old.leaveJournal()
@@ -123,8 +186,7 @@ export class StagedLogs {
       directory.deleteLog(old)
       if (state.partitions.has(name)) throw new DiskError('failed', old.directory, 'cannot be renamed')
       disk.syncDirectory(state.path)
-      promote(state, future, name)
-      const log = directory.openLog(topic, topicId!, partition, config, known)
+      const log = install(future)
       directory.checkpoint()
       state.checkpoints.writeLists()
       return log
@@ -149,24 +211,60 @@ export class StagedLogs {
     writeFile(disk, join(staged.directory, MARKER), text, true)
     disk.syncDirectory(staged.directory)
   }
-}
 
-/** For a `-future` folder at a start. Returns whether it has become its partition's log. Throws DiskError. */
-export function finishSwap(state: DirectoryState, future: string): boolean {
-  const { disk, logger } = state.environment.host
-  const text = readTextFile(disk, join(future, MARKER))
-  const name = text?.split('\n')[2] ?? ''
-  if (text !== checkpointText([name]) || state.partitions.has(name)) return false
-  promote(state, future, name)
-  logger.info('a complete copy has replaced its log', { partition: name })
-  return true
-}
+  /** The only way in which a copy gets its partition's name. The partition is registered once it has been renamed. */
+  #promote(future: string, name: string): void {
+    const { environment, names, partitions, path } = this.#state
+    const { disk } = environment.host
+    disk.rename(future, names.pathOf(name))
+    partitions.set(name, null)
+    if (this.#leftovers.get(name)?.path === future) this.#leftovers.delete(name)
+    disk.syncDirectory(path)
+    disk.remove(join(names.pathOf(name), MARKER))
+  }
 
-function promote(state: DirectoryState, future: string, name: string): void {
-  const { disk } = state.environment.host
-  const directory = state.names.pathOf(name)
-  disk.rename(future, directory)
-  disk.syncDirectory(state.path)
-  disk.remove(join(directory, MARKER))
-  state.partitions.set(name, null)
+  // The copies of an earlier run
+
+  /** The partitions that were moving here. Their copies may be incomplete, so the moves begin again. */
+  get leftovers(): PartitionDirectoryName[] {
+    return [...this.#leftovers.values()]
+  }
+
+  /** For a `-future` folder at a start, once all partitions are registered. Throws DiskError. */
+  found(path: string, parsed: PartitionDirectoryName): void {
+    const { disk, logger } = this.#state.environment.host
+    const text = readTextFile(disk, join(path, MARKER))
+    const replaced = text?.split('\n')[2] ?? ''
+    if (text === checkpointText([replaced]) && !this.#state.partitions.has(replaced)) {
+      this.#promote(path, replaced)
+      logger.info('a complete copy has replaced its log', { partition: replaced })
+      return
+    }
+    const name = partitionDirectoryName(parsed.topic, parsed.partition)
+    const other = this.#leftovers.get(name)
+    if (other !== undefined) this.#remove(other.path)
+    this.#leftovers.set(name, { ...parsed, path })
+  }
+
+  /**
+   * For a partition that the metadata assigns to this directory. Kafka assigns it once its copy is complete, and if the
+   * source is gone, that copy is the only one (KAFKA-16082). Throws DiskError.
+   */
+  promoteLeftover(topic: string, partition: number): void {
+    const { environment, names, partitions } = this.#state
+    const name = partitionDirectoryName(topic, partition)
+    const leftover = this.#leftovers.get(name)
+    if (leftover === undefined || partitions.has(name)) return
+    this.#promote(leftover.path, name)
+    const directory = names.pathOf(name)
+    environment.host.logger.warn('a partition is served from its future log, because its log is gone', { directory })
+  }
+
+  removeLeftovers(isNeeded: (topic: string, partition: number) => boolean): void {
+    for (const [name, { topic, partition, path }] of this.#leftovers) {
+      if (isNeeded(topic, partition)) continue
+      this.#leftovers.delete(name)
+      this.#remove(path)
+    }
+  }
 }

@@ -123,7 +123,7 @@ export class LogPlacement {
     if (directory !== undefined) {
       try {
         if (directory.directoryId === this.#assignedDirectory(topic, index))
-          directory.promoteFutureLog(topic.name, index)
+          directory.staged.promoteLeftover(topic.name, index)
         const isFromStart = !this.#hasStarted || this.#unopened.has(key)
         if (isFromStart) yield* directory.takingBack(topic.name, topic.id, index)
         if (!this.#hasStarted) this.missing.examine(topic, index, directory)
@@ -203,9 +203,11 @@ export class LogPlacement {
 
   /** Copies left by unfinished moves. The copy of an unavailable replica stays, since it may be the only one. */
   removeAbandonedCopies(isUnavailable: (topic: string, index: number) => boolean): void {
+    // The start has yet to promote the copies, or to resume their moves.
+    if (!this.#hasStarted) return
     // Metadata that was set back may not know the replica of which a copy is all that is left.
     if (this.#options.isRestored()) return
-    for (const { futures } of this.directories) futures.removeLeft((topic, index) => !isUnavailable(topic, index))
+    for (const { staged } of this.directories) staged.removeLeftovers(isUnavailable)
   }
 
   stop(): void {

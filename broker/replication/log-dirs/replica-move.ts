@@ -2,10 +2,9 @@
 //
 //   old directory  topic-0                                    ──────────────┐ copied as long as it grows
 //   new directory  topic-0.<hex>-future  ◀── what is written ◀──────────────┘
-//   then, in one turn: the rest is copied and synced │ -future becomes topic-0 │ the old one becomes …-delete
 //
-// The renames happen in this order, each followed by a directory fsync: a crash leaves one or two complete logs, never
-// none. The final step takes two fsyncs, or four after DeleteRecords, and until then only the old log counts.
+// Then, in one turn, the rest is copied and the logs are swapped (storage/directory/staged-logs.ts). The swap takes two
+// fsyncs, or four after DeleteRecords, and until then only the old log counts.
 // Compaction is paused meanwhile: a copy that has a record but missed its tombstone would resurrect it. Source:
 // ReplicaAlterLogDirsThread, LogManager.
 
@@ -68,8 +67,7 @@ export class ReplicaMove {
     this.#pace = pace
     this.#onEnd = onEnd
     this.#log = log
-    const { topic, topicId, index } = partition
-    this.#future = target.futures.open(topic, topicId, index, log.config)
+    this.#future = target.staged.open(log)
     this.#filler = new LogFiller(this.#future, log)
     log.isCopied = true
   }
@@ -136,22 +134,17 @@ export class ReplicaMove {
       return true
     }
     if (!this.#filler.appendRest()) return false
-    if (!target.takeOverListEntries(log, this.#source)) {
-      this.#giveUp('the list of incomplete logs cannot be written')
+    this.#filler.adoptEpochs(log.integrity.epochs)
+    // A source that fails while the old log is deleted must not cancel the move.
+    this.#isOver = true
+    let moved: Log
+    try {
+      moved = target.staged.swap(this.#source.staged, log, this.#future)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#giveUp(error.message)
       return true
     }
-    const { logStartOffset, highWatermark, cleanedOffset, logEndOffset } = log
-    // The topic's settings may have changed since the copy began.
-    this.#future.config = log.config
-    this.#filler.adoptEpochs(log.integrity.epochs)
-    // The move cannot be resumed past this point. A failure leaves the old log intact until it is renamed.
-    this.#future.close()
-    const known = { logStartOffset, highWatermark, cleanedOffset, recoveryPoint: logEndOffset }
-    const moved = target.adopt(this.#future, known)
-    this.#isOver = true
-    this.#source.deleteLog(log)
-    this.#source.syncDeletions()
-    this.#source.cancelJournalEntries(log)
     partition.replaceLog(moved)
     const from = this.#source.path
     this.#host.logger.info('a log has moved', {
@@ -168,7 +161,7 @@ export class ReplicaMove {
     this.#isOver = true
     this.#log.isCopied = false
     this.#filler.fail(reason)
-    this.target.futures.forget(this.#future, true)
+    this.target.staged.discard(this.#future)
     const { topic, index } = this.partition
     this.#host.logger.warn('a move between log directories has stopped', {
       topic,

@@ -5,7 +5,6 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
-import { parsePartitionDirectory } from '../../../storage/file-names.ts'
 import { type MovableReplica, ReplicaMove } from './replica-move.ts'
 
 const MAX_PAUSE_MS = 1000
@@ -109,9 +108,8 @@ export class ReplicaMoves {
   /** Restarts the moves that were running before the last shutdown. */
   resume(find: (topic: string, index: number) => MovableReplica | undefined): void {
     for (const target of this.#directories) {
-      for (const [name, log] of [...target.futures.logs]) {
-        const parsed = log === null ? parsePartitionDirectory(name) : null
-        const partition = parsed === null ? undefined : find(parsed.topic, parsed.partition)
+      for (const leftover of target.staged.leftovers) {
+        const partition = find(leftover.topic, leftover.partition)
         if (partition !== undefined) this.begin(partition, target)
       }
     }

@@ -226,6 +226,32 @@ t.test('a partition moves off a disk that fails at the end of the move, and is s
   }
 })
 
+t.test('a log stays where it is if its copy cannot be renamed durably, and moves later', async (t) => {
+  for (const failing of ['rename', 'sync']) {
+    const { world, client, from, to } = await withPartition(t, 5, 1000)
+    const { disk } = world.node.host
+    let isRenamed = false
+    world.node.disk.fault = (operation, path) => {
+      isRenamed ||= operation === 'rename' && path.endsWith('-future')
+      if (!isRenamed || operation !== failing) return null
+      world.node.disk.fault = null
+      return 'failed'
+    }
+    await move(client, 't', 0, to)
+    await world.simulation.run(2000)
+    t.same(await placesOf(client, 't'), [from], failing)
+    t.notOk(disk.list(to).some(({ name }) => name.startsWith('t-0')))
+    t.equal((await client.produce('t', batch('v'))).errorCode, ErrorCode.NONE)
+    await move(client, 't', 0, to)
+    await world.simulation.run(2000)
+    world.node.crash()
+    await world.restart()
+    const again = await world.connect()
+    t.same(await placesOf(again, 't'), [to])
+    t.equal((await offsets(again, 't')).length, 6)
+  }
+})
+
 t.test('settings that change during a move count after it', async (t) => {
   const { world, client, from, to } = await withPartition(t, 10, 1000)
   await setRate(client, '5000')
