@@ -16,10 +16,6 @@ export type Contents = Map<string, { readonly offset: number; readonly value: st
 
 const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString('latin1')
 
-/** A message of the old formats has neither a producer nor the flags of transactions. */
-const producerOf = ({ magic, position }: BatchCursor, view: DataView) =>
-  magic === 2 ? batchProducerId(view, position) : -1n
-
 /** Those of the partitions whose topic is compacted. */
 export const compactedOf = (cluster: FaultyCluster, partitions: readonly PartitionState[]) =>
   partitionsWith(cluster, partitions, 'cleanup.policy', 'compact')
@@ -53,9 +49,9 @@ export function committedBatches({ records, abortedTransactions }: FetchedPartit
   cursor.reset(bytes, view, 0, bytes.length)
   while (cursor.next()) {
     const { position, lastOffset } = cursor
-    const producerId = producerOf(cursor, view)
+    const producerId = batchProducerId(view, position)
     while (upcoming.length > 0 && upcoming[0]!.firstOffset <= lastOffset) aborting.add(upcoming.shift()!.producerId)
-    if (producerId >= 0n && isControl(view, position)) {
+    if (isControl(view, position)) {
       if (controlTypeOf(readBatch(bytes, view, position)[0]?.key ?? null) === 'abort') aborting.delete(producerId)
     } else if (!isTransactional(view, position) || !aborting.has(producerId)) {
       batches.push(bytes.subarray(position, position + cursor.size))
@@ -99,12 +95,12 @@ export class ServedRecords {
     while (cursor.next()) {
       const { position } = cursor
       for (const { offset, key, value } of readBatch(bytes, view, position)) {
-        const text = JSON.stringify([String(producerOf(cursor, view)), textOf(key), textOf(value)])
+        const text = JSON.stringify([String(batchProducerId(view, position)), textOf(key), textOf(value)])
         const first = this.#byOffset.get(offset) ?? { text, nodeId }
         this.#byOffset.set(offset, first)
         const what = `${name} on node ${nodeId} has the record that node ${first.nodeId} served at ${offset}`
         assert.equal(text, first.text, what)
-        if (producerOf(cursor, view) >= 0n && isTransactional(view, position)) continue
+        if (isTransactional(view, position)) continue
         this.#lastOffsets.set(textOf(key)!, Math.max(offset, this.#lastOffsets.get(textOf(key)!) ?? 0))
       }
       this.endOffset = Math.max(this.endOffset, cursor.lastOffset + 1)

@@ -38,13 +38,7 @@ export function storedBatches(bytes: Uint8Array, position = 0): StoredBatch[] {
   cursor.reset(bytes, view, position, bytes.length)
   while (cursor.next() && cursor.verifyCrc()) {
     const { position, size, baseOffset, lastOffset } = cursor
-    batches.push({
-      position,
-      size,
-      baseOffset,
-      lastOffset,
-      epoch: cursor.magic === 2 ? batchLeaderEpoch(view, position) : -1,
-    })
+    batches.push({ position, size, baseOffset, lastOffset, epoch: batchLeaderEpoch(view, position) })
   }
   return batches
 }
