@@ -146,6 +146,8 @@ export class LogOpener {
       if (this.#recovering.length === 0) break
       await sleep(timers, RECOVERED_CHECK_MS)
     }
+    // The logs of a failed directory may never have been opened, so the next start needs the journal.
+    if (state.fault !== null) return
     if (hasRecovered) this.removeLeftovers()
     if (this.#isRecoveryPointAhead) this.#checkpointWriter.writeAll(true)
     state.checkpoints.forgetLost((name) => state.partitions.has(name) || this.awaited.has(name))

@@ -262,6 +262,21 @@ t.test('a gap that the journal has batches for is not mistaken for compaction', 
   t.same(valuesOf(open(node).log(0, { cleanupPolicy: ['compact'] })), ['first', 'second', 'third'])
 })
 
+t.test('a directory that fails before its logs are opened keeps their entries for the next start', async (t) => {
+  const { simulation, node, logs } = await setUp(7, 2)
+  for (const log of logs) append(log, 'third')
+  await simulation.run(10)
+  losePower(node)
+  const { directory } = open(node)
+  node.disk.fault = () => 'failed'
+  directory.dropStrayEndOffsets()
+  node.disk.fault = null
+  t.ok(directory.isOffline)
+  await simulation.complete(directory.whenRecovered())
+  losePower(node)
+  t.same(valuesOf(open(node).log(1)), ['first', 'second', 'third'])
+})
+
 t.test('the entries of a log that cannot be opened are kept for the next start', async (t) => {
   const { simulation, node, logs } = await setUp(7, 2)
   for (const log of logs) append(log, 'third')
