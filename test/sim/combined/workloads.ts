@@ -68,7 +68,8 @@ export async function startLasting(stage: CombinedStage): Promise<BackupWorkload
   return [
     await startArchive(stage),
     ...(has.transactions ? [await startPipeline(stage, true)] : []),
-    ...(has.queues ? [await startJobs(stage)] : []),
+    // A restore may repeat a delayed message of a tiered queue (docs/guides/backups.md).
+    ...(has.queues ? [await startJobs(stage, !has.tiering)] : []),
   ]
 }
 
