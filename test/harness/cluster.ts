@@ -65,6 +65,10 @@ export class SimulatedCluster {
   launch(id: number, properties: Properties = {}, signal?: AbortSignal): Promise<Broker> {
     const host = this.#started.has(id) ? this.node(id).restart() : this.node(id).host
     this.#started.add(id)
+    return Broker.start({ host, signal, properties: { ...this.propertiesOf(id), ...properties } })
+  }
+
+  propertiesOf(id: number): Properties {
     const listeners = `PLAINTEXT://${this.machine(id)}:9092`
     const role =
       this.etcd !== null
@@ -82,7 +86,7 @@ export class SimulatedCluster {
       'offsets.topic.num.partitions': '2',
       'group.initial.rebalance.delay.ms': '0',
     }
-    return Broker.start({ host, signal, properties: { ...defaults, ...role, ...this.#properties, ...properties } })
+    return { ...defaults, ...role, ...this.#properties }
   }
 
   async start(id: number, properties: Properties = {}): Promise<Broker> {

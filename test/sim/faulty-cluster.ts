@@ -3,11 +3,13 @@
 
 import { strict as assert } from 'node:assert'
 import type { Broker } from '../../broker/assembly/broker.ts'
+import { ConfigError } from '../../broker/assembly/options.ts'
 import type { Disk } from '../../host/disk.ts'
 import type { Host, LogFields } from '../../host/host.ts'
 import { logLine } from '../../host/logging/log-line.ts'
 import type { Address } from '../../host/network.ts'
 import type { LogEvent } from '../../host/simulated/logger.ts'
+import { StorageFault } from '../../storage/storage-fault.ts'
 import { SimulatedCluster } from '../harness/cluster.ts'
 
 export type Outage = 'crash' | 'kill' | 'stop'
@@ -41,6 +43,8 @@ const EXPLAINED = [
 ]
 
 export class FaultyCluster extends SimulatedCluster {
+  /** While this is set, a node may end with a message for its operator. It has the messages of those that are down. */
+  refusals: Map<number, string> | null = null
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
   readonly #failures: unknown[] = []
   readonly #log: LogEntry[] = []
@@ -82,12 +86,13 @@ export class FaultyCluster extends SimulatedCluster {
   }
 
   /** Does nothing unless the node is down. */
-  beginStart(id: number): void {
+  beginStart(id: number, properties: Readonly<Record<string, string>> = {}): void {
     if (this.stateOf(id) !== 'down') return
     this.note(`start node ${id}`)
     this.#states.set(id, 'starting')
+    this.refusals?.delete(id)
     this.node(id).logger.onEvent = (event) => this.#onLogged(id, event)
-    this.launch(id).then(
+    this.launch(id, properties).then(
       (broker) => this.onStarted(id, broker),
       (error) => this.#onExit(id, error),
     )
@@ -96,7 +101,7 @@ export class FaultyCluster extends SimulatedCluster {
   onStarted(id: number, broker: Broker): void {
     this.brokers.set(id, broker)
     this.#states.set(id, 'running')
-    void broker.failure.then(this.#fail)
+    void broker.failure.then((error) => (this.refusals === null ? this.#fail(error) : this.#onExit(id, error)))
   }
 
   /** A node that is starting or stopping is killed instead of being stopped cleanly. */
@@ -186,7 +191,9 @@ export class FaultyCluster extends SimulatedCluster {
   /** A full disk, or one that is expected to fail, may fail a start or a clean stop, which ends the process. */
   #onExit(id: number, error: unknown): void {
     const isInjected = String(error).includes(IO_ERROR) && this.#expectedErrors.get(id)?.test(IO_ERROR)
-    if (!isInjected && !NO_SPACE.test(String(error))) this.#fail(error)
+    const isRefusal = error instanceof ConfigError || error instanceof StorageFault
+    if (this.refusals !== null && isRefusal) this.refusals.set(id, error.message)
+    else if (!isInjected && !NO_SPACE.test(String(error))) this.#fail(error)
     this.note(`node ${id} exits: ${error}`)
     this.takeDown(id, 'kill')
   }

@@ -22,10 +22,10 @@ export class StoppedDisk {
   }
 
   /** A snapshot of the data directory, which leaves a running broker alone. */
-  static copyOf(cluster: FaultyCluster, id: number): Backup {
+  static copyOf(cluster: FaultyCluster, id: number, directory = DATA): Backup {
     const node = cluster.node(id)
     const disk = new StoppedDisk(node, cluster.stateOf(id) === 'down' ? node.restart().disk : node.host.disk)
-    return new Map(disk.files(DATA).map((path) => [path, disk.read(path)]))
+    return new Map(disk.files(directory).map((path) => [path, disk.read(path)]))
   }
 
   /** The paths of all files below a directory, sorted. */
@@ -44,7 +44,7 @@ export class StoppedDisk {
     this.#unhindered((disk) => {
       disk.makeDirectory(parentOf(path))
       writeFile(disk, path, content, true)
-      for (let above = parentOf(path); above.startsWith(DATA); above = parentOf(above)) disk.syncDirectory(above)
+      for (let at = path; at.lastIndexOf('/') > 0; at = parentOf(at)) disk.syncDirectory(parentOf(at))
     })
   }
 
@@ -60,8 +60,8 @@ export class StoppedDisk {
     })
   }
 
-  restore(backup: Backup): void {
-    for (const { name } of this.#unhindered((disk) => disk.list(DATA))) this.remove(`${DATA}/${name}`)
+  restore(backup: Backup, directory = DATA): void {
+    for (const { name } of this.#unhindered((disk) => disk.list(directory))) this.remove(`${directory}/${name}`)
     for (const [path, bytes] of backup) this.write(path, bytes)
   }
 

@@ -7,14 +7,18 @@ import { LOG_SUFFIX, parentOf } from '../../../storage/file-names.ts'
 import { FaultyCluster, type Outage } from '../faulty-cluster.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { type Check, RecordAudit } from './record-audit.ts'
-import { SEGMENT, StoredRecords } from './stored-records.ts'
-import type { Topic } from './topics.ts'
+import { DIRECTORIES, SEGMENT, StoredRecords } from './stored-records.ts'
+import type { Topic, Writer } from './topics.ts'
 
 /** Sees each disk operation before it happens, and may fail it. */
 export type DiskHook = (nodeId: number, operation: DiskOperation, path: string) => DiskErrorReason | null
 
-export const isInPartition = ({ partition }: Topic, path: string): boolean => path.startsWith(`/data/${partition}`)
-export const isFolder = (path: string): boolean => parentOf(path) === '/data'
+/** The faults explain errors about disks and lost records, which the checks judge. They explain no bug. */
+export const EXPLAINED = /^(?!.*(assertion|TypeError|RangeError|ReferenceError|while it is open|after its close))/is
+
+export const isInPartition = ({ partition }: Topic, path: string): boolean =>
+  DIRECTORIES.some((directory) => path.startsWith(`${directory}/${partition}`))
+export const isFolder = (path: string): boolean => DIRECTORIES.includes(parentOf(path))
 
 export function mayRemoveRecords(operation: DiskOperation, path: string): boolean {
   return ['truncate', 'rename', 'remove'].includes(operation) && (SEGMENT.test(path) || isFolder(path))
@@ -25,13 +29,16 @@ export class AuditedCluster extends FaultyCluster {
   readonly diskHooks = new Set<DiskHook>()
   /** The first failure of each check. The run goes on, to show what follows from it. */
   readonly problems = new Map<Check, string>()
+  readonly #disks = new Map<number, StoredRecords>()
 
   get time(): string {
     return `${(Math.floor(this.simulation.nowMs) / 1000).toFixed(3)} s`
   }
 
+  /** Adds topics that have no records yet. */
   audit(topics: readonly Topic[]): void {
-    const disks = new Map(this.nodeIds.map((id) => [id, new StoredRecords(this.node(id).disk)]))
+    const disks = this.#disks
+    for (const id of this.nodeIds) if (!disks.has(id)) disks.set(id, new StoredRecords(this.node(id).disk))
     this.audits.push(...topics.map((topic) => new RecordAudit(topic, disks, this)))
     for (const [id, records] of disks) {
       const audits = this.auditsOf(id)
@@ -57,6 +64,15 @@ export class AuditedCluster extends FaultyCluster {
     if (this.problems.has(check)) return
     this.problems.set(check, `check ${check} fails at ${this.time}: ${problem}`)
     this.note(this.problems.get(check)!)
+  }
+
+  /** Runs a scenario, and throws what the checks have found, or else its own error or a writer's. */
+  async judge(writers: readonly Writer[], scenario: () => Promise<void>): Promise<void> {
+    const errors: unknown[] = []
+    await scenario().catch((error) => errors.push(error))
+    errors.push(...writers.flatMap(({ fault }) => fault ?? []))
+    if (this.problems.size > 0) throw new Error([...[...this.problems.values()].sort(), ...errors].join(' | '))
+    if (errors.length > 0) throw errors[0]
   }
 
   checkDisks(): void {

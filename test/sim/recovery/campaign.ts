@@ -2,25 +2,26 @@
 // absent replicas expire. So records may be lost, but never by a broker's own doing (record-audit.ts).
 //
 //   start ──▶ ( fault ─ destroy data of stopped nodes ─ some return, one by one ) … ──▶ all return ──▶ verify
+//
+// The even seeds lose the metadata or start without a disk instead (metadata/campaign.ts).
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { brokerProperties, type Choices, draw, narrowed, retry, whyNotInSync } from '../cluster/campaign.ts'
+import { brokerProperties, type Choices, draw, narrowed } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { shuffled } from '../cluster/faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
-import { type CommittedLogs, ReplicaAudit } from '../cluster/replica-audit.ts'
-import { damageOnDisks } from '../cluster/stored-logs.ts'
 import { withCluster } from '../faulty-cluster.ts'
-import { AuditedCluster } from './audited-cluster.ts'
+import { AuditedCluster, EXPLAINED } from './audited-cluster.ts'
+import { commitMore, converge } from './convergence.ts'
 import { armCopyFault, STRIKES } from './copy-faults.ts'
 import { claimDestruction, DESTRUCTIONS, FAULTS, type Run, start, takeSnapshot } from './faults.ts'
 import { giveUpLostLogs } from './lost-logs.ts'
-import { createTopic, describe, type Topic, Writer } from './topics.ts'
+import { METADATA_ROWS, runMetadataLoss } from './metadata/campaign.ts'
+import { createTopic, type Topic, Writer } from './topics.ts'
 
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
-export const RECOVERY_ROWS = { ...BACKENDS, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
-/** The faults explain errors about disks and lost records, which the checks judge. They explain no bug. */
-const EXPLAINED = /^(?!.*(assertion|TypeError|RangeError|ReferenceError|while it is open|after its close))/is
+const REPLICA_ROWS = { replicas: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
+export const RECOVERY_ROWS = { ...BACKENDS, ...REPLICA_ROWS, ...METADATA_ROWS }
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
 export function runRecovery(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
@@ -28,6 +29,9 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   if (unknown.length > 0) throw new Error(`the recovery campaign has no backend or fault named ${unknown}`)
   const random = new SeededRandom(-seed)
   const [backend, etcdMembers] = draw(narrowed(BACKENDS, only) ?? BACKENDS, random)
+  const isNamed = (rows: object) => only.some((name) => name in rows)
+  if (isNamed(METADATA_ROWS) || (seed % 2 === 0 && !isNamed(REPLICA_ROWS)))
+    return runMetadataLoss(seed, etcdMembers, only, onLog)
   const waitMs = random.pick([1000, 1000, 1000, 2000, 4000])
   const properties = {
     ...brokerProperties(random),
@@ -56,18 +60,12 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
         counts[name] = (counts[name] ?? 0) + 1
       },
     }
-    const errors: unknown[] = []
-    try {
+    await cluster.judge(writers, async () => {
       for (const writer of writers) writer.start()
       await commitMore(run, topics)
       await injectFaults(run, only, waitMs)
       await verify(run, topics, writers)
-    } catch (error) {
-      errors.push(error)
-    }
-    errors.push(...writers.flatMap(({ fault }) => fault ?? []))
-    if (cluster.problems.size > 0) throw new Error([...[...cluster.problems.values()].sort(), ...errors].join(' | '))
-    if (errors.length > 0) throw errors[0]
+    })
     const records = topics.reduce((sum, { committed }) => sum + committed.size, 0)
     return { ...counts, records, events: simulation.eventCount }
   })
@@ -120,12 +118,7 @@ async function injectFaults(run: Run, only: readonly string[], waitMs: number): 
 
 async function verify(run: Run, topics: readonly Topic[], writers: readonly Writer[]): Promise<void> {
   const { cluster } = run
-  const logs = await converge(run, topics, writers).catch((error: Error) => {
-    cluster.check()
-    cluster.report('D', `${error.message.split('\n')[0]}; the partitions are ${topics.map(describe).join(' and ')}`)
-    return null
-  })
-  cluster.checkDisks()
+  const logs = await converge(run, topics, writers)
   if (logs === null) return
   for (const audit of cluster.audits) {
     if (cluster.hasReportedUncleanElection(audit.topic)) run.count('uncleanPartitions')
@@ -134,29 +127,4 @@ async function verify(run: Run, topics: readonly Topic[], writers: readonly Writ
       run.count('losslessPartitions')
     }
   }
-}
-
-/** Check D: without an operator, each partition gets a full ISR and accepts writes, and its replicas agree. */
-async function converge(run: Run, topics: readonly Topic[], writers: readonly Writer[]): Promise<CommittedLogs> {
-  const { cluster } = run
-  await cluster.startAll()
-  await retry(cluster, () => whyNotInSync(cluster))
-  await commitMore(run, topics)
-  for (const writer of writers) writer.stop()
-  return retry(cluster, async () => {
-    const partitions = await cluster.partitions()
-    const compacted = partitions.filter(({ topic }) => topics.some((one) => one.name === topic && one.isCompacted))
-    const audit = new ReplicaAudit(cluster, partitions, compacted, () => 0)
-    return (await whyNotInSync(cluster)) ?? (await damageOnDisks(cluster)) ?? audit.readAll(partitions)
-  })
-}
-
-/** Runs the simulation until each topic has acknowledged another write. */
-async function commitMore({ cluster, pace }: Run, topics: readonly Topic[]): Promise<void> {
-  const sizes = topics.map(({ committed }) => committed.size)
-  await retry(cluster, async () => {
-    await pace.burst(50)
-    const stalled = topics.find(({ committed }, index) => committed.size === sizes[index])
-    return stalled && `${stalled.partition} acknowledges no write`
-  })
 }

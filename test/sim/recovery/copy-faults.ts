@@ -70,7 +70,7 @@ export function armCopyFault(run: Run, returningId: number, strikes: Choices<Str
 }
 
 /** The disk refuses the rest of this event, so that the process ends between two synchronous calls. */
-function halt({ cluster }: Run, id: number, outage: 'kill' | 'crash'): void {
+export function halt({ cluster }: Pick<Run, 'cluster'>, id: number, outage: 'kill' | 'crash'): void {
   const hook: DiskHook = (nodeId, operation) => {
     // A failed fsync would drop pages that the page cache keeps through a kill.
     return nodeId === id && (operation !== 'sync' || outage === 'crash') ? 'failed' : null

@@ -8,7 +8,7 @@ import { contentsOf } from '../cluster/compacted-log.ts'
 import { JOURNAL, type Place, type StoredRecord, type StoredRecords } from './stored-records.ts'
 import { describe, type Entry, entriesOf, type Topic } from './topics.ts'
 
-export type Check = 'A' | 'B' | 'C' | 'D'
+export type Check = 'A' | 'B' | 'C' | 'D' | 'E' | 'F' | 'G'
 
 export interface Reporter {
   readonly time: string
@@ -37,6 +37,8 @@ class Replica {
 export class RecordAudit {
   readonly topic: Topic
   destroyedCopyCount = 0
+  /** Records that were acknowledged under a fork of the metadata. They must be kept, but need not be served. */
+  readonly forked = new Set<string>()
   readonly #disks: ReadonlyMap<number, StoredRecords>
   readonly #reporter: Reporter
   readonly #replicas: ReadonlyMap<number, Replica>
@@ -104,20 +106,35 @@ export class RecordAudit {
     }
   }
 
+  /** The disk of the only replica is back, so its absence excuses nothing. */
+  afterReturn(nodeId: number): void {
+    for (const id of this.#replicas.get(nodeId)!.stored.keys()) this.#erased.delete(id)
+  }
+
+  get hasErasedRecords(): boolean {
+    return [...this.#erased].some((id) => this.topic.committed.has(id))
+  }
+
+  /** The nodes that stored the record at the last `checkDisks`. */
+  holdersOf(id: string): number[] {
+    return this.topic.replicas.filter((nodeId) => this.#replicas.get(nodeId)!.stored.has(id))
+  }
+
   /** Checks C against the batches that all replicas serve. */
   checkServed(batches: Uint8Array): void {
     const { committed, isCompacted, minInsyncReplicas } = this.topic
     const served = new Set(entriesOf(batches).map(({ id }) => id))
+    // With min.insync.replicas=1, one copy may be all that a committed record has.
+    const mayBeErased = this.destroyedCopyCount >= minInsyncReplicas
     const contents = contentsOf([batches])
     for (const { id, key, offset } of committed.values()) {
-      // With min.insync.replicas=1, one copy may be all that a committed record has.
-      if (served.has(id) || (minInsyncReplicas === 1 && this.#erased.has(id))) continue
+      if (served.has(id) || this.forked.has(id) || (mayBeErased && this.#erased.has(id))) continue
       const last = contents.get(key)
       if (isCompacted && (last === undefined ? this.#deletedKeys.has(key) : last.offset > offset)) continue
-      if (minInsyncReplicas === 1 && this.destroyedCopyCount > 0 && this.#mayBeReplaced(key, offset)) continue
-      const holders = this.topic.replicas.filter((nodeId) => this.#replicas.get(nodeId)!.stored.has(id))
+      if (mayBeErased && this.#mayBeReplaced(key, offset)) continue
+      const holders = this.holdersOf(id)
       const facts = `destroyed copies: ${this.destroyedCopyCount}, nodes that store it: ${holders.join() || 'none'}`
-      this.#report('C', `${id} is not served, and no unclean election was reported (${facts})`)
+      this.#report('C', `${id} is not served (${facts})`)
     }
   }
 

@@ -5,11 +5,13 @@ import type { FileContent, SyncSnapshot } from '../../../host/simulated/file.ts'
 import { JournalContents } from '../../../storage/durability/journal/journal-contents.ts'
 import { decodeHead, JOURNAL_FILES } from '../../../storage/durability/journal/journal-layout.ts'
 import { parentOf, parsePartitionDirectory } from '../../../storage/file-names.ts'
-import { storedBatches } from '../cluster/stored-logs.ts'
+import { JOURNALED_BATCHES } from '../../../storage/set-aside/stray-log.ts'
+import { SEVERAL_DISKS, storedBatches } from '../cluster/stored-logs.ts'
 import { type Entry, entriesOf, type Topic } from './topics.ts'
 
 /** A start completes the swap of a compacted segment, so that one counts too. */
 export const SEGMENT = /\d{20}\.log(\.swap)?$/
+export const DIRECTORIES = ['/data', ...SEVERAL_DISKS]
 export const JOURNAL = 'journal'
 
 /** A segment file, under whatever name, or the journal. */
@@ -78,7 +80,10 @@ export class StoredRecords {
 
   /** To be called after the simulation itself has written files, which it does durably. */
   markSynced(topic: Topic): void {
-    for (const file of [...this.#segments(topic), ...this.#journalFiles()]) file.synced = file.current
+    for (const directory of DIRECTORIES) {
+      for (const file of [...this.#segments(directory, topic), ...this.#journalFiles(directory)])
+        file.synced = file.current
+    }
   }
 
   /** By id. */
@@ -91,39 +96,48 @@ export class StoredRecords {
         if (syncedIds?.has(entry.id) ?? true) records.get(entry.id)!.places.push(place)
       }
     }
-    for (const file of this.#segments(topic)) add(file, this.#parse(file.current), this.#parse(file.synced))
-    add(JOURNAL, this.#journaled(topic, 'current'), this.#journaled(topic, 'synced'))
+    for (const directory of DIRECTORIES.filter((one) => this.#disk.names(one).length > 0)) {
+      for (const file of this.#segments(directory, topic))
+        add(file, this.#parse(file.current), this.#parse(file.synced))
+      add(JOURNAL, this.#journaled(directory, topic, 'current'), this.#journaled(directory, topic, 'synced'))
+    }
     return records
   }
 
-  #segments({ name: topic, partition }: Topic): WatchedFile[] {
-    const names = this.#disk.names('/data')
+  #segments(directory: string, { name: topic, id, partition }: Topic): WatchedFile[] {
+    const names = this.#disk.names(directory)
     // A start promotes a complete copy whose predecessor is gone.
     const kinds = ['stray', names.includes(partition) ? 'partition' : 'future']
     return names
-      .filter((name) => name.startsWith(`${topic}-`) && kinds.includes(parsePartitionDirectory(name)?.kind ?? ''))
+      .filter(
+        (name) =>
+          (name.startsWith(`${topic}-`) || name.startsWith(id)) &&
+          kinds.includes(parsePartitionDirectory(name)?.kind ?? ''),
+      )
       .flatMap((folder) => (folder.endsWith('-stray') ? [folder, `${folder}/records`] : folder))
       .flatMap((folder) => {
-        const segments = this.#disk.names(`/data/${folder}`).filter((name) => SEGMENT.test(name))
-        return segments.map((name) => this.#watched(`/data/${folder}/${name}`))
+        const segments = this.#disk
+          .names(`${directory}/${folder}`)
+          .filter((name) => SEGMENT.test(name) || name === JOURNALED_BATCHES)
+        return segments.map((name) => this.#watched(`${directory}/${folder}/${name}`))
       })
   }
 
-  #journalFiles(): WatchedFile[] {
-    const names = this.#disk.names('/data')
-    return JOURNAL_FILES.filter((name) => names.includes(name)).map((name) => this.#watched(`/data/${name}`))
+  #journalFiles(directory: string): WatchedFile[] {
+    const names = this.#disk.names(directory)
+    return JOURNAL_FILES.filter((name) => names.includes(name)).map((name) => this.#watched(`${directory}/${name}`))
   }
 
   /** Only what a start would read counts: neither cancelled entries nor the remains of earlier generations. */
-  #journaled(topic: Topic, version: 'current' | 'synced'): Entry[] {
-    const files = this.#journalFiles().map((file) => file[version])
-    let journal = this.#journals.get(version)
+  #journaled(directory: string, topic: Topic, version: 'current' | 'synced'): Entry[] {
+    const files = this.#journalFiles(directory).map((file) => file[version])
+    let journal = this.#journals.get(directory + version)
     if (journal === undefined || JOURNAL_FILES.some((_, index) => files[index] !== journal!.files[index])) {
       journal = { files, contents: new JournalContents() }
       const inUse = files.map((bytes) => ({ bytes, head: decodeHead(bytes)! })).filter(({ head }) => head?.isInUse)
       inUse.sort((a, b) => a.head.generation - b.head.generation)
       for (const { bytes, head } of inUse) journal.contents.addFile(bytes, head)
-      this.#journals.set(version, journal)
+      this.#journals.set(directory + version, journal)
     }
     return journal.contents
       .entriesOf(topic.id, 0)

@@ -49,23 +49,34 @@ export async function createTopic(cluster: FaultyCluster, random: SeededRandom, 
   const replicas = shuffled(cluster.nodeIds, random).slice(0, random.pick([2, 2, 3, 4]))
   const minInsyncReplicas = random.pick(isCompacted && replicas.length === 2 ? [1, 1, 2] : [1, 2, 2])
   const allowsUnclean = random.chance(0.3)
+  const configs = {
+    'delete.retention.ms': random.pick([0, 300]),
+    'segment.ms': random.pick(isCompacted ? [200, 1000] : [2000, 86_400_000]),
+  }
+  return createWith(cluster, { name, replicas, isCompacted, minInsyncReplicas, allowsUnclean }, configs)
+}
+
+export async function createWith(
+  cluster: FaultyCluster,
+  settings: Omit<Topic, 'id' | 'partition' | 'committed'>,
+  moreConfigs: Readonly<Record<string, string | number>>,
+): Promise<Topic> {
+  const { name, replicas, isCompacted, minInsyncReplicas, allowsUnclean } = settings
   const configs = Object.entries({
     'cleanup.policy': isCompacted ? 'compact' : 'delete',
     'min.insync.replicas': minInsyncReplicas,
     'unclean.leader.election.enable': allowsUnclean,
     'retention.ms': -1,
-    'delete.retention.ms': random.pick([0, 300]),
     'min.cleanable.dirty.ratio': 0,
-    'segment.ms': random.pick(isCompacted ? [200, 1000] : [2000, 86_400_000]),
+    ...moreConfigs,
   }).map(([name, value]) => ({ name, value: String(value) }))
-  const topics = [{ ...creatableTopic(name, 1, () => replicas), configs }]
+  const topics = [{ ...creatableTopic(name, 1, () => [...replicas]), configs }]
   const client = await cluster.connect(1)
   const response = await client.request('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
   client.close()
   const { errorCode, topicId: id } = response.topics[0]!
   assert.equal(errorCode, ErrorCode.NONE, `${name} is created`)
-  const settings = { replicas, isCompacted, minInsyncReplicas, allowsUnclean }
-  const topic = { name, id, partition: `${name}-0`, ...settings, committed: new Map() }
+  const topic = { id, partition: `${name}-0`, ...settings, committed: new Map() }
   cluster.note(`create ${describe(topic)}`)
   return topic
 }
@@ -92,12 +103,18 @@ export class Writer extends LastingClient {
   }
 
   protected onConnected(client: Requester): void {
+    this.write(client, {})
+  }
+
+  /** Sends one batch, and calls `onConnected` for the next. */
+  protected write(client: Requester, fields: Partial<Parameters<typeof buildBatch>[0]>): void {
     if (this.isStopped) return
     const { name, committed } = this.#topic
     const acks = this.#random.chance(this.#acksOneChance) ? 1 : -1
     const records = buildBatch({
       timestamp: this.host.clock.now(),
-      records: Array.from({ length: this.#random.between(1, 2) }, () => this.#nextRecord()),
+      records: Array.from({ length: this.#random.between(1, 2) }, () => this.nextRecord()),
+      ...fields,
     })
     const topicData = [{ name, partitionData: [{ index: 0, records }] }]
     this.ask(client, 'Produce', 9, { acks, timeoutMs: 2000, transactionalId: null, topicData }, (response) => {
@@ -113,7 +130,7 @@ export class Writer extends LastingClient {
   }
 
   /** Most keys are written once, so compaction does not excuse their loss. A deleted key is not used again. */
-  #nextRecord() {
+  protected nextRecord() {
     const [random, keys] = [this.#random, this.#liveKeys]
     const value = Buffer.from(`value${++this.#recordCount}`)
     if (this.#topic.isCompacted && random.chance(0.6)) {

@@ -1,0 +1,81 @@
+// A run of the recovery campaign in which the metadata is lost, or a disk is absent and returns, once or twice. No
+// unclean election excuses a record that is not served.
+
+import { SeededRandom } from '../../../../host/simulated/random.ts'
+import { brokerProperties, type Choices, draw, narrowed } from '../../cluster/campaign.ts'
+import { BurstPace } from '../../cluster/pace.ts'
+import { SEVERAL_DISKS } from '../../cluster/stored-logs.ts'
+import { withCluster } from '../../faulty-cluster.ts'
+import { AuditedCluster, EXPLAINED } from '../audited-cluster.ts'
+import { commitMore, converge } from '../convergence.ts'
+import { absentDisk } from './absent-disk.ts'
+import { CHANGES } from './changes.ts'
+import { COMPLICATIONS_WITH_BACKUP, CONTROLLER_LOSSES, ETCD_LOSSES, type Snapshot, STATES } from './losses.ts'
+import { loseMetadata } from './lost-metadata.ts'
+import { knownAudits, OPERATORS } from './operator.ts'
+import type { Run } from './run.ts'
+import { Workload } from './workload.ts'
+
+const DISKS: Choices<number> = { oneDisk: [2, 1], twoDisks: [1, 2] }
+const ROUNDS: Choices<number> = { once: [3, 1], twice: [1, 2] }
+const INCIDENTS: Choices<typeof loseMetadata> = { lostMetadata: [3, loseMetadata], absentDisk: [1, absentDisk] }
+
+export const METADATA_ROWS = {
+  ...{ metadata: null, ...DISKS, ...ROUNDS, ...INCIDENTS, ...CHANGES, ...STATES },
+  ...{ ...ETCD_LOSSES, ...CONTROLLER_LOSSES, ...COMPLICATIONS_WITH_BACKUP, ...OPERATORS },
+}
+
+export function runMetadataLoss(
+  seed: number,
+  etcdMembers: number,
+  only: readonly string[],
+  onLog?: (line: string) => void,
+) {
+  const random = new SeededRandom(-seed).fork()
+  const counts: Record<string, number> = {}
+  const count = (name: string): void => {
+    counts[name] = (counts[name] ?? 0) + 1
+  }
+  const drawCounted = <T>(choices: Choices<T>): T => {
+    const [name, value] = draw(narrowed(choices, only) ?? choices, random)
+    count(name)
+    return value
+  }
+  const directories = SEVERAL_DISKS.slice(0, drawCounted(DISKS))
+  const properties = {
+    ...brokerProperties(random),
+    'log.dirs': directories.join(),
+    'log.cleaner.backoff.ms': '1000',
+    'milena.scrub.period.ms': '60000',
+    'milena.replica.recovery.wait.ms': random.pick(['-1', '300000']),
+  }
+  const cluster = new AuditedCluster(properties, seed, { etcdMembers })
+  return withCluster(cluster, onLog, async () => {
+    const { simulation } = cluster
+    simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
+    await cluster.startAll(random.chance(0.15) ? [1, 2, 3, 4] : [1, 2, 3])
+    for (const id of cluster.nodeIds) cluster.expectErrors(id, EXPLAINED)
+    const pace = new BurstPace(simulation)
+    const workload = new Workload(cluster, random, pace)
+    const run = { cluster, random, pace, workload, directories, draw: drawCounted, count }
+    await cluster.judge(workload.writers, () => play(run))
+    const records = cluster.audits.reduce((sum, { topic }) => sum + topic.committed.size, 0)
+    return { ...counts, records, events: simulation.eventCount }
+  })
+}
+
+async function play(run: Run): Promise<void> {
+  const { workload } = run
+  const snapshots: Snapshot[] = []
+  await workload.start()
+  for (let left = run.draw(ROUNDS); left > 0; left--) {
+    await commitMore(run, workload.lasting)
+    await run.draw(INCIDENTS)(run, snapshots)
+  }
+  const logs = await converge(run, workload.lasting, workload.writers)
+  workload.checkOffsets()
+  if (logs === null) return
+  for (const audit of await knownAudits(run)) {
+    audit.checkServed(logs.get(audit.topic.partition)!)
+  }
+}
