@@ -203,6 +203,8 @@ export class ReplicaManager {
     this.placement.finishStart(
       (topic, index) => this.partition(topic, index),
       (topic, index) => this.isOffline(topic, index),
+      (topicId, index) =>
+        image.topics.byId(topicId)?.partitions[index]?.replicas.includes(this.#options.nodeId) ?? false,
     )
     this.#applyPostponed()
   }

@@ -272,6 +272,11 @@ export class LogDirectory {
     this.#directories.markStray(topic, partition, mayReturn && !this.isDistrusted(topic, partition))
   }
 
+  /** After `markStray`: makes stray logs of the journal's entries that belong to no replica and no stray log. */
+  keepJournaledLogs(isReplica: (topicId: string, partition: number) => boolean): void {
+    this.#directories.keepJournaledLogs(isReplica)
+  }
+
   /** Before opening a partition that has no log: uses its stray log, if that may return. Throws DiskError. */
   takingBack(topic: string, topicId: string, partition: number): Coroutine {
     return this.#directories.takingBack(topic, topicId, partition)

@@ -9,13 +9,14 @@ import {
   join,
   LOG_SUFFIX,
   METADATA_LOG,
+  PARTITION_METADATA,
   type PartitionDirectoryName,
   parsePartitionDirectory,
   partitionDirectoryName,
   withoutNumber,
 } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
-import { readTopicId, removeUnreadableTopicId } from '../log/partition-metadata.ts'
+import { readTopicId, removeUnreadableTopicId, topicIdText } from '../log/partition-metadata.ts'
 import { JOURNALED_BATCHES, STRAY_NOTE, writeStrayNote } from '../set-aside/stray-log.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
@@ -174,6 +175,37 @@ export class PartitionDirectories {
     const topicId = readTopicId(disk, directory)
     const batches = topicId === null ? [] : [...batchesOf(journal.entriesOf(topicId, partition))]
     if (batches.length > 0) replaceFile(disk, directory, JOURNALED_BATCHES, bytesOf(batches))
+  }
+
+  /**
+   * A power loss may take the folder of a young log, or the topic id in it, so that only the journal has its records.
+   * The journal knows no names, so the stray log is named by the topic's id.
+   */
+  keepJournaledLogs(isReplica: (topicId: string, partition: number) => boolean): void {
+    const state = this.#state
+    for (const { topicId, partition } of state.journal.formerLogs) {
+      if (isReplica(topicId, partition) || state.setAside.returnable(topicId, partition) !== undefined) continue
+      const error = state.attempt("copy of the journal's entries", () => this.#keepJournaled(topicId, partition))
+      // The journal then keeps the entries for the next start.
+      if (error !== null) state.journal.opening(topicId, partition)
+    }
+  }
+
+  #keepJournaled(topicId: string, partition: number): void {
+    const state = this.#state
+    const { environment, journal, setAside } = state
+    const { disk, clock, logger } = environment.host
+    const batches = [...batchesOf(journal.entriesOf(topicId, partition))]
+    if (batches.length === 0) return
+    const path = state.uniquePath(topicId, partition, 'stray')
+    disk.makeDirectory(path)
+    replaceFile(disk, path, PARTITION_METADATA, topicIdText(topicId))
+    replaceFile(disk, path, JOURNALED_BATCHES, bytesOf(batches))
+    disk.syncDirectory(state.path)
+    const note = { topic: topicId, createdAtMs: clock.now(), checkpoints: {}, mayReturn: true }
+    writeStrayNote(environment.host, path, note)
+    setAside.found(path)
+    logger.warn('a partition that no topic has is set aside', { topicId, partition, in: state.path })
   }
 
   #rename(topic: string, partition: number, kind: 'delete' | 'stray'): string {

@@ -183,6 +183,7 @@ export class LogPlacement {
   finishStart(
     find: (topic: string, index: number) => MovableReplica | undefined,
     isUnavailable: (topic: string, index: number) => boolean,
+    isReplica: (topicId: string, index: number) => boolean,
   ): void {
     this.#hasStarted = true
     this.moves.resume(find)
@@ -198,6 +199,8 @@ export class LogPlacement {
         directory.markStray(topic, partition, { mayReturn: served === undefined })
       }
       if (strays.length > 0) directory.dropStrayEndOffsets()
+      // Unless the metadata was set back, such entries are those of deleted logs.
+      if (this.#options.isRestored()) directory.keepJournaledLogs(isReplica)
     }
   }
 

@@ -25,6 +25,11 @@ export interface JournalEntry {
   endOffset: number
 }
 
+export interface FormerLog {
+  readonly topicId: string
+  readonly partition: number
+}
+
 const decoder = new TextDecoder('latin1')
 
 export class JournalContents {
@@ -52,6 +57,12 @@ export class JournalContents {
 
   get isEmpty(): boolean {
     return this.#entries.size === 0
+  }
+
+  get logs(): FormerLog[] {
+    return Array.from(this.#entries.keys(), (key) => {
+      return { topicId: key.slice(0, TOPIC_ID_SIZE), partition: Number(key.slice(TOPIC_ID_SIZE + 1)) }
+    })
   }
 
   entriesOf(topicId: string, partition: number): readonly JournalEntry[] {

@@ -3,7 +3,7 @@
 // acknowledged record. journal-replay.ts decides which entries go back into a log.
 
 import type { Logger } from '../../../host/host.ts'
-import { headOfRecords, JournalContents, type JournalEntry } from './journal-contents.ts'
+import { type FormerLog, headOfRecords, JournalContents, type JournalEntry } from './journal-contents.ts'
 import type { JournalFile } from './journal-file.ts'
 import type { JournalFiles } from './journal-files.ts'
 import { SECTOR_SIZE } from './journal-layout.ts'
@@ -32,6 +32,10 @@ export class JournalRecovery {
     if (damaged.length === 0) return
     const fields = { path, count: damaged.length, at: damaged[0]! }
     logger.warn('journal records are torn or damaged, and are skipped', fields)
+  }
+
+  get logs(): FormerLog[] {
+    return this.#contents.logs
   }
 
   entriesOf(topicId: string, partition: number): readonly JournalEntry[] {

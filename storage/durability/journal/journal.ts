@@ -26,7 +26,7 @@
 import { DiskError } from '../../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
-import type { JournalEntry } from './journal-contents.ts'
+import type { FormerLog, JournalEntry } from './journal-contents.ts'
 import { JournalErasure } from './journal-erasure.ts'
 import { JournalFiles } from './journal-files.ts'
 import { ENTRY_HEADER_SIZE, RECORD_HEADER_SIZE } from './journal-layout.ts'
@@ -97,6 +97,11 @@ export class Journal implements PreallocationOwner {
   /** The entries that an unclean stop has left for a log, in offset order. */
   entriesOf(topicId: string, partition: number): readonly JournalEntry[] {
     return this.#recovery.entriesOf(topicId, partition)
+  }
+
+  /** The logs that have entries of the previous run. */
+  get formerLogs(): FormerLog[] {
+    return this.#recovery.logs
   }
 
   has(topicId: string, partition: number): boolean {
