@@ -101,11 +101,20 @@ function survivorOf(image: MetadataImage, ref: PartitionRef, ends: ReadonlyMap<n
   const former = formerIsrOf(image, ref)
   // The disks of the last in-sync replicas may return.
   if (all.filter(isLive).every(({ brokerId }) => former.outOfSyncIds.includes(brokerId))) return null
-  const candidates = withoutMisleading(all, former)
+  const candidates = withoutMisleading(withoutForked(all), former)
   const survivor = candidates.find(isLive)
   // A log that was found in another directory than the recorded one can be elected once that has been reported.
   if (survivor === undefined || compareEnds(candidates[0]!, survivor) > 0) return null
   return survivor.endOffset === 0 && all.some((end) => isLive(end) && end.hasLoss) ? null : survivor.brokerId
+}
+
+/**
+ * A log of a fork leads only if no other has records. Even a replica that was out of sync may have committed records
+ * from after the fork, and as a follower it could not tell them from the fork's records of the same leader epochs.
+ */
+function withoutForked(ends: readonly ReplicaEnd[]): readonly ReplicaEnd[] {
+  const trusted = ends.filter(({ isDistrusted }) => !isDistrusted)
+  return trusted.some(({ endOffset }) => endOffset > 0) ? trusted : ends
 }
 
 /** Leaves out the logs that only seem to be later than one which was in sync. The latest of `ends` comes first. */
@@ -117,7 +126,7 @@ function withoutMisleading(ends: readonly ReplicaEnd[], { leaderEpoch, outOfSync
     witness.lastEpoch < lastEpoch &&
     lastEpoch < leaderEpoch &&
     highWatermark <= Math.min(witness.endOffset, endOffset - 1)
-  return ends.filter((end) => !end.isDistrusted && (wasInSync(end) || !endsUncommitted(end)))
+  return ends.filter((end) => wasInSync(end) || !endsUncommitted(end))
 }
 
 /** The number of intact logs of which one has every committed record. Infinity unless a restore has emptied the ISR. */

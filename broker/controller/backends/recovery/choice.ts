@@ -11,7 +11,6 @@ import {
   type RestoreDecision,
   successorsOf,
   supersedingRestore,
-  termsOf,
 } from '../../../metadata/history.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import type { Candidate, Source } from './sources.ts'
@@ -24,6 +23,7 @@ interface Branch {
   /** Where it leaves the last common term, and when. */
   readonly leftAtOffset: number
   readonly leftAtMs: number
+  readonly beginsWithRestore: boolean
   /** The brokers that have run on it. */
   readonly brokerIds: readonly number[]
   /** Those of them whose disks the other branch knows too. */
@@ -97,17 +97,22 @@ function branchOf({ image }: Candidate, { image: other }: Candidate, sources: re
   return { ...departureOf(image, other), brokerIds, intactIds, hasServed }
 }
 
-function departureOf(image: MetadataImage, other: MetadataImage): Pick<Branch, 'leftAtOffset' | 'leftAtMs'> {
+function departureOf(image: MetadataImage, other: MetadataImage) {
   const othersTerms = successorsOf(other)
   const [, next] = [...successorsOf(image)].findLast(([id]) => othersTerms.has(id))!
-  return { leftAtOffset: next?.priorEndOffset ?? image.offset + 1, leftAtMs: next?.timeMs ?? 0 }
+  return {
+    leftAtOffset: next?.priorEndOffset ?? image.offset + 1,
+    leftAtMs: next?.timeMs ?? 0,
+    beginsWithRestore: next?.restore !== undefined,
+  }
 }
 
 /** Whether `own` is a fork of the history of `other`, for a node whose copy no recovery has looked at. */
 export function isForkOf(own: MetadataImage, other: MetadataImage): boolean {
   const [ours, theirs] = [departureOf(own, other), departureOf(other, own)]
-  const isAtRestore = termsOf(other).some((term) => term.restore && term.priorEndOffset === theirs.leftAtOffset)
-  return (theirs.leftAtOffset - ours.leftAtOffset || (isAtRestore ? 0 : ours.leftAtMs - theirs.leftAtMs)) > 0
+  return (
+    (theirs.leftAtOffset - ours.leftAtOffset || (theirs.beginsWithRestore ? 0 : ours.leftAtMs - theirs.leftAtMs)) > 0
+  )
 }
 
 /** The end of the common history. */
@@ -133,9 +138,11 @@ export function decisionFor(taken: Candidate, sources: readonly Source[], withou
     superseded.set(end.termId, Math.max(end.endOffset, superseded.get(end.termId) ?? 0))
   }
   const forkedIds = left.flatMap((one) => {
-    const { brokerIds, hasServed } = branchOf(one, taken, sources)
-    // A restore that most nodes have served has compared their logs, and its leader epochs are its own.
-    const isLater = hasServed && generationOf(positionOf(one.image)) > generationOf(positionOf(taken.image))
+    const { brokerIds, hasServed, beginsWithRestore } = branchOf(one, taken, sources)
+    // A restore that most nodes have served has compared their logs, and its leader epochs are its own. That does
+    // not hold for what a fork has written before it was restored.
+    const isLater =
+      hasServed && beginsWithRestore && generationOf(positionOf(one.image)) > generationOf(positionOf(taken.image))
     return isLater || includes(one.image, taken.image) ? [] : brokerIds
   })
   const decision = { superseded: Object.fromEntries(superseded), withoutIds, forkedIds: [...new Set(forkedIds)] }

@@ -5,6 +5,7 @@ import { type RecoveryOptions, recoverMetadata } from '../../../../broker/assemb
 import { readFile, writeFile } from '../../../../storage/checkpoint.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { createReplicated } from '../../../harness/nodes.ts'
+import { StoppedDisk } from '../../../sim/stopped-disk.ts'
 import { EtcdCluster, NODES } from './etcd/etcd-cluster.ts'
 
 t.setTimeout(600_000)
@@ -200,6 +201,38 @@ for (const fork of ['on the snapshot', 'unknown to the command', 'on its own res
     for (const id of [2, 3]) await cluster.stop(id)
     t.strictSame(await cluster.read(1), ['first', 'true'])
     t.match(names(cluster, 1).join(), /t-0\.\w+-stray/)
+  })
+}
+
+for (const isRestored of [false, true]) {
+  const fork = isRestored ? 'also if it was restored later' : 'also if the sound replica was out of sync'
+  t.test(`the logs of a fork on most nodes lose the election: ${fork}`, async (t) => {
+    const cluster = await withReplicas([1, 2, 3], { 'unclean.leader.election.enable': 'true' })
+    await killAll(cluster)
+    const backup = cluster.etcd.store.backup()
+    const disks = [1, 2].map((id) => {
+      const disk = new StoppedDisk(cluster.node(id))
+      return new Map(disk.files('/data').map((path) => [path, disk.read(path)]))
+    })
+    await cluster.startAll()
+    await cluster.simulation.run(10_000)
+    await cluster.write('true')
+    if (!isRestored) await cluster.stop(3)
+    await killAll(cluster)
+    cluster.etcd.store.restore(backup)
+    for (const [index, files] of disks.entries()) new StoppedDisk(cluster.node(index + 1)).restore(files)
+    for (let count = 0; count < 3; count++) {
+      await cluster.startAll([1, 2])
+      await cluster.simulation.run(10_000)
+      const leader = await cluster.connect((await cluster.describe()).partition!.leaderId)
+      t.equal((await leader.produce('t', batchOf(['forked']))).errorCode, 0)
+      await killAll(cluster)
+    }
+    if (isRestored) await recover(cluster, 1, { from: 'log' })
+    await recover(cluster, 3, { from: '3' })
+    await cluster.startAll()
+    await cluster.simulation.run(10_000)
+    t.strictSame(await cluster.read(), ['first', 'true'])
   })
 }
 
