@@ -1,9 +1,48 @@
-// The broken rules of recovery after a crash. mutations.ts lists them with the others.
+// The broken rules of recovery after a crash or a loss of the metadata. mutations.ts lists them with the others.
 
-const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: [], campaign: 'recovery' } as const
+const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: ['replicas'], campaign: 'recovery' } as const
 const AFTER_ROLLBACK = { ...IN_RECOVERY_CAMPAIGN, faults: ['rollback', 'oneEtcd'] } as const
+const afterLoss = (...rows: string[]) => ({ ...IN_RECOVERY_CAMPAIGN, faults: ['lostMetadata', 'once', ...rows] })
+const WITHOUT_COPIES = ['oneEtcd', 'oldEtcd', 'lostCopies']
 
 export const RECOVERY_MUTATIONS = {
+  'recovered metadata is chosen by its history, not by its offset': {
+    file: 'broker/controller/backends/recovery/choice.ts',
+    original: 'other === one || isOriginal(one, other, sources)',
+    broken: 'one.image.offset >= other.image.offset',
+    ...afterLoss('oneEtcd', 'oldEtcd', 'emptyNode', 'raisedRetention'),
+  },
+  'recovered metadata deletes nothing before the confirmation': {
+    file: 'broker/controller/backends/recovery/restored-image.ts',
+    original: '...holdDeletions(image),',
+    broken: '',
+    ...afterLoss(...WITHOUT_COPIES, 'raisedRetention'),
+  },
+  'recovered metadata skips producer ids': {
+    file: 'broker/controller/backends/recovery/restored-image.ts',
+    original: 'BigInt(gaps) * PRODUCER_ID_GAP',
+    broken: '0n',
+    ...afterLoss(...WITHOUT_COPIES, 'newLeaders'),
+  },
+  'recovered metadata keeps an unknown log that only the journal has': {
+    file: 'broker/replication/log-dirs/log-placement.ts',
+    original: 'directory.keepJournaledLogs(isReplica)',
+    broken: 'continue',
+    ...afterLoss(...WITHOUT_COPIES, 'newTopic', 'crashedNodes'),
+  },
+  'recovered metadata elects no log of a fork': {
+    file: 'broker/controller/survivor-elections.ts',
+    original: 'withoutForked(all)',
+    broken: 'all',
+    ...afterLoss('oneController', 'oldController', 'staleNode', 'newTopic'),
+  },
+  'a partition on an absent disk does not begin again': {
+    file: 'broker/replication/log-dirs/missing-logs.ts',
+    original: 'if (this.#hasOtherLeader(topic, index)) return',
+    broken: 'return',
+    ...IN_RECOVERY_CAMPAIGN,
+    faults: ['absentDisk', 'once'],
+  },
   'a restarted replica copies what it lacks before it leads': {
     file: 'broker/replication/log-comparison.ts',
     original: 'return source === undefined ?',
