@@ -278,8 +278,8 @@ export class LogDirectory {
   }
 
   /** Before opening a partition that has no log: uses its stray log, if that may return. Throws DiskError. */
-  takingBack(topic: string, topicId: string, partition: number): Coroutine {
-    return this.#directories.takingBack(topic, topicId, partition)
+  takingBack(topic: string, topicId: string, partition: number, config: LogConfig): Coroutine {
+    return this.#directories.takingBack(topic, topicId, partition, config)
   }
 
   /** The partition has left this broker while its log was missing. A later log of its name must inherit nothing. */

@@ -15,7 +15,8 @@ import {
   partitionDirectoryName,
   withoutNumber,
 } from '../file-names.ts'
-import type { Log } from '../log/log.ts'
+import { Log } from '../log/log.ts'
+import type { LogConfig } from '../log/log-config.ts'
 import { readTopicId, removeUnreadableTopicId, topicIdText } from '../log/partition-metadata.ts'
 import { JOURNALED_BATCHES, STRAY_NOTE, writeStrayNote } from '../set-aside/stray-log.ts'
 import { isForeign } from './claimed-directory.ts'
@@ -136,7 +137,7 @@ export class PartitionDirectories {
   }
 
   /** Throws DiskError. */
-  *takingBack(topic: string, topicId: string, partition: number): Coroutine {
+  *takingBack(topic: string, topicId: string, partition: number, config: LogConfig): Coroutine {
     const state = this.#state
     const { environment, setAside, checkpoints, partitions, names } = state
     const { disk, logger } = environment.host
@@ -146,16 +147,23 @@ export class PartitionDirectories {
     if (this.holdsOtherTopic(topic, topicId, partition)) this.markStray(topic, partition, true)
     if (partitions.has(name)) return
     yield* stray.log.measuring()
-    if (stray.log.needsJournal) {
-      // Serving the segments alone would reuse acknowledged offsets, so the log counts as missing.
-      checkpoints.lost.raise(name, stray.log.description.endOffset)
-      return
-    }
     // Without its lines, a recovery would take the gaps of compaction for damage, and bring deleted records back.
     for (const checkpoint of checkpoints.all) {
       const offset = stray.note.checkpoints[checkpoint.name]
       if (offset !== undefined) checkpoint.set(topic, partition, offset)
       checkpoint.write(state.logs())
+    }
+    if (stray.log.needsJournal) {
+      // The log is completed while it is still stray, so that the next start can repeat that after a crash.
+      const known = { ...checkpoints.of(topic, partition), journaled: stray.log.journalEntries() }
+      const options = { ...known, environment, directory: stray.path, topic, topicId, partition, config, setAside }
+      const log = yield* Log.opening(options)
+      try {
+        log.close()
+      } catch (error) {
+        log.abandon()
+        throw error
+      }
     }
     const directory = names.pathOf(name)
     disk.rename(stray.path, directory)

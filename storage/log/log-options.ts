@@ -3,6 +3,7 @@
 import type { DiskError } from '../../host/disk.ts'
 import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
+import type { JournalEntry } from '../durability/journal/journal-contents.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { ReserveUse } from '../limits/disk-reserve.ts'
 import type { SetAside } from '../set-aside/set-aside.ts'
@@ -47,6 +48,8 @@ export interface LogOptions {
   readonly removeOnceRecovered?: (path: string) => void
   /** The log directory's journal. A log without a topic id does not use it. */
   readonly journal?: Journal
+  /** For a log without a journal: the entries of a former one that recovery replays. */
+  readonly journaled?: readonly JournalEntry[]
   /** Keeps what recovery cuts from the log. */
   readonly setAside?: SetAside
   readonly directoryListener?: DirectoryListener

@@ -125,7 +125,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const snapshots = new ProducerSnapshots(environment, directory)
   const { recoveryPoint = 0, logStartOffset = 0, cleanShutdown = false, journal, topicId, partition } = given
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
-  const journaled = isInJournal ? journal.entriesOf(topicId, partition) : []
+  const journaled = isInJournal ? journal.entriesOf(topicId, partition) : (given.journaled ?? [])
   const gapsAllowedBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
   const knownEndOffset = Math.max(recoveryPoint, given.highWatermark ?? 0, given.lostEndOffset ?? 0)
   const syncedOffset = cleanShutdown ? Number.POSITIVE_INFINITY : recoveryPoint

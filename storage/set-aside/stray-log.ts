@@ -124,6 +124,15 @@ export class StrayLog {
     return this.#journaled.length > 0
   }
 
+  /** One entry for each sound batch, so that a replay stops at any gap. */
+  journalEntries() {
+    const bytes = this.#journalBytes()
+    return batchesIn(bytes).flatMap(({ position, size, baseOffset, lastOffset }) => {
+      const batches = bytes.subarray(position, position + size)
+      return isSound(batches) ? { baseOffset, batches, endOffset: lastOffset + 1 } : []
+    })
+  }
+
   /** Finds the log's sizes and offsets. It reads only the end of the log, back to the first journaled batch. */
   *measuring(): Coroutine {
     if (this.isMeasured) return

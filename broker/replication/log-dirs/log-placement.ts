@@ -125,7 +125,7 @@ export class LogPlacement {
         if (directory.directoryId === this.#assignedDirectory(topic, index))
           directory.staged.promoteLeftover(topic.name, index)
         const isFromStart = !this.#hasStarted || this.#unopened.has(key)
-        if (isFromStart) yield* directory.takingBack(topic.name, topic.id, index)
+        if (isFromStart) yield* directory.takingBack(topic.name, topic.id, index, config)
         if (!this.#hasStarted) this.missing.examine(topic, index, directory)
         if (!this.missing.admits(topic, index)) return undefined
         for (const { setAside } of this.directories) setAside.supersede(topic.id, index)

@@ -51,7 +51,7 @@ t.test('a stray log takes the place of a topic with its name and another id', as
   append(between.openLog('topic', OTHER_ID, 0, CONFIG), '99')
   await simulation.complete(between.close(2))
   const directory = open()
-  runBlocking(directory.takingBack('topic', TOPIC_ID, 0))
+  runBlocking(directory.takingBack('topic', TOPIC_ID, 0, CONFIG))
   const { logStartOffset, logEndOffset } = directory.openLog('topic', TOPIC_ID, 0, CONFIG)
   t.same([logStartOffset, logEndOffset, await kept(directory)], [3, 35, [[99]]])
 })
@@ -64,7 +64,7 @@ t.test('a stray log returns only if it was meant to, and its replica has had no 
     if (mayReturn) between.setAside.supersede(TOPIC_ID, 0)
     await simulation.complete(between.close(2))
     const directory = open()
-    runBlocking(directory.takingBack('topic', TOPIC_ID, 0))
+    runBlocking(directory.takingBack('topic', TOPIC_ID, 0, CONFIG))
     t.notOk(directory.hasLog('topic', 0))
   }
 })
