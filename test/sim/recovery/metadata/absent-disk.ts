@@ -15,7 +15,7 @@ export async function absentDisk(run: Run): Promise<void> {
   cluster.note(`${directory} of node ${id} is not mounted`)
   cluster.destroy(id, audits, (disk) => disk.restore(new Map(), directory))
   cluster.refusals = new Map()
-  workload.mayBeForked = hasMetadata
+  workload.mayBeReplaced = hasMetadata
   if (random.chance(0.5)) await tryStart(run, [id], 3000)
   // A second start finds a mount point that the first one may have formatted.
   for (let left = random.pick([1, 1, 2]); left > 0; left--) {
@@ -28,7 +28,7 @@ export async function absentDisk(run: Run): Promise<void> {
   cluster.destroy(id, audits, (disk) => disk.restore(contents, directory))
   for (const audit of audits) if (audit.topic.replicas.length === 1) audit.afterReturn(id)
   cluster.refusals = null
-  workload.mayBeForked = false
+  workload.mayBeReplaced = false
   await cluster.startAll()
   await awaitPartitions(run, (audit) => audit.hasErasedRecords)
 }

@@ -20,6 +20,8 @@ export class Workload {
   readonly givenUp = new Set<string>()
   /** Nodes may be serving metadata that they cannot know to be old, and so give out its producer ids again. */
   mayBeForked = false
+  /** The controller may have founded another cluster, whose producer ids are its own. */
+  mayBeReplaced = false
   readonly #cluster: AuditedCluster
   readonly #random: SeededRandom
   readonly #pace: Pace
@@ -76,6 +78,7 @@ export class Workload {
   }
 
   #mayUse(producerId: bigint): boolean {
+    if (this.mayBeReplaced) return false
     if (this.#producerIds.has(producerId)) {
       if (this.mayBeForked) return false
       this.#cluster.report('E', `the producer id ${producerId} is given twice`)
