@@ -58,3 +58,18 @@ export function portableCrc32c(bytes: Uint8Array): number {
 export function crc32(bytes: Uint8Array, start = 0, end = bytes.length): number {
   return zlibCrc32(bytes.subarray(start, end))
 }
+
+const CRC32_POLYNOMIAL = 0xedb88320
+
+/**
+ * Whether `expected` is the CRC-32 of `bytes` with exactly one byte changed. A CRC is linear, so the difference of two
+ * checksums is the checksum of the change, and running it backwards arrives at the changed bits.
+ */
+export function differsInOneByte(bytes: Uint8Array, expected: number): boolean {
+  let difference = crc32(bytes) ^ expected
+  for (let bits = 1; bits <= 8 * bytes.length && difference !== 0; bits++) {
+    difference = difference < 0 ? ((difference ^ CRC32_POLYNOMIAL) << 1) | 1 : difference << 1
+    if (bits % 8 === 0 && difference >>> 8 === 0) return true
+  }
+  return false
+}

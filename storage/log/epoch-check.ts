@@ -42,7 +42,8 @@ export interface CheckedLog {
 export function* checkEpochs(log: CheckedLog): Coroutine<StoredRun | null> {
   const { environment, directory, epochs, logStartOffset, logEndOffset, leaderEpoch } = log
   if (logEndOffset === logStartOffset) return null
-  const hints = log.compactedEpochs ?? epochs.entries
+  // No batch would contradict a changed digit within a gap that compaction has left.
+  const hints = log.compactedEpochs && epochs.isDamaged ? [] : (log.compactedEpochs ?? epochs.entries)
   if (!log.hasMetMismatch && epochs.isIntact && (yield* coversStart(log, hints))) return null
   const { runs, nextOffset } = yield* readRuns(log)
   const corrected = correctRuns(runs, epochs.entries, leaderEpoch)

@@ -15,12 +15,14 @@ import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { lastPassing } from '../../protocol/binary-search.ts'
+import { differsInOneByte } from '../../protocol/records/crc32c.ts'
 import { NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import {
   checkpointText,
   checksumOf,
   EMPTY_CHECKPOINT,
   readCheckpoint,
+  readFile,
   readTextFile,
   TMP_SUFFIX,
   writeFile,
@@ -61,6 +63,7 @@ export class LeaderEpochCache {
   #next: NextCheckpoint | null = null
   readonly #keepsChecksum: boolean
   #isIntact = true
+  #isDamaged = false
 
   constructor(host: Pick<Host, 'disk' | 'logger'>, directory: string, keepsChecksum = false) {
     this.#keepsChecksum = keepsChecksum
@@ -77,6 +80,12 @@ export class LeaderEpochCache {
   get isIntact(): boolean {
     this.#load()
     return this.#isIntact
+  }
+
+  /** The file missed its checksum by one byte. A checksum that is merely stale seldom comes so close. */
+  get isDamaged(): boolean {
+    this.#load()
+    return this.#isDamaged
   }
 
   get latestEpoch(): number {
@@ -244,7 +253,11 @@ export class LeaderEpochCache {
       this.#isIntact = false
     }
     this.#writtenText = textOf(this.#entries)
-    if (checksum !== null && checksum !== checksumText(this.#writtenText)) this.#isIntact = false
+    if (checksum !== null && checksum !== checksumText(this.#writtenText)) {
+      this.#isIntact = false
+      const bytes = readFile(this.#disk, path)
+      this.#isDamaged = bytes !== null && differsInOneByte(bytes, Number.parseInt(checksum.split(' ')[1] ?? '0', 16))
+    }
     addEpoch(this.#entries, this.#nextEpoch, this.#nextStartOffset)
     return this.#entries
   }

@@ -10,7 +10,7 @@ import { simulate } from '../../../host/simulated/simulation.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { LEADER_EPOCH } from '../../../protocol/records/layout.ts'
-import { writeFile } from '../../../storage/checkpoint.ts'
+import { checksumOf, writeFile } from '../../../storage/checkpoint.ts'
 import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
 import { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
@@ -99,6 +99,19 @@ t.test('in a log that is not compacted, an epoch does not reach into a missing s
 t.test('an entry that a batch contradicts moves to the start of its gap', async (t) => {
   const { epochs } = await reopenedAfter((disk) => writeFile(disk, CHECKPOINT, '0\n4\n0 0\n1 2\n2 5\n3 19\n'))
   t.strictSame(epochs, ['0@0', '1@2', '3@4'])
+})
+
+t.test('a checkpoint with one changed digit is not trusted, although no batch contradicts it', async (t) => {
+  for (const lines of ['0 0\n1 3\n2 5\n3 7', '0 0\n1 2\n2 7\n3 7', '0 0\n1 2\n0 5\n3 7', '0 0\n1 2\n2 5\n3 8']) {
+    const { epochs } = await reopenedAfter((disk) => writeFile(disk, CHECKPOINT, `0\n4\n${lines}\n`))
+    t.strictSame(epochs, ['1@0', '3@4'])
+  }
+})
+
+t.test('the checksum of an earlier checkpoint, as Kafka leaves it, changes no epoch', async (t) => {
+  const stale = `0 ${checksumOf('0\n2\n0 0\n1 2\n')}\n`
+  const { epochs } = await reopenedAfter((disk) => writeFile(disk, `${CHECKPOINT}.crc`, stale))
+  t.strictSame(epochs, ['0@0', '1@2', '2@5', '3@7'])
 })
 
 t.test('a lost checkpoint is noticed although compaction has emptied the first segment', async (t) => {
