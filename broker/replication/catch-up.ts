@@ -1,11 +1,12 @@
 // How an elected replica that does not lead yet follows another replica, until it has that one's records.
 
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { BEFORE_EPOCHS } from '../network/peers/log-ends.ts'
+import { endsBeforeEpochs, epochOnWire } from '../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import { fetchEpochHistory } from './epoch-history.ts'
+import type { Follower, Step } from './follower.ts'
 import type { OtherLog } from './log-comparison.ts'
-import { ReadLogEnd } from './log-ends.ts'
+import { type LogEndRead, ReadLogEnd } from './log-ends.ts'
 import type { Partition } from './partition.ts'
 
 const READ_TIMEOUT_MS = 10_000
@@ -32,42 +33,54 @@ export async function catchUp(calls: PrivateCalls, partition: Partition, source:
   const read = (lastEpoch: number, endOffset: number) =>
     calls.toBroker(source.brokerId, ReadLogEnd, { topicId, index, lastEpoch, endOffset }, READ_TIMEOUT_MS)
   let purgedOffset = Number.POSITIVE_INFINITY
-  const follower = partition.beginCatchUp(source.brokerId, async () => {
-    const epochs = await fetchEpochHistory(source.lastEpoch, async (epoch) => {
-      const response = await read(epoch, Number.MAX_SAFE_INTEGER)
+  const follower = partition.beginCatchUp(source.brokerId, async (_, oldestEpoch) => {
+    const endOf = async (epoch: number) => {
+      const response = await read(epochOnWire(epoch), Number.MAX_SAFE_INTEGER)
       if (response?.errorCode !== ErrorCode.NONE) return null
       return { epoch: response.divergingEpoch, endOffset: response.divergingEndOffset }
-    })
+    }
+    const epochs = await fetchEpochHistory(source.lastEpoch, endOf, oldestEpoch)
     return epochs && { epochs, endOffset: source.endOffset, purgedOffset }
   })
-  // Messages of the old formats are cut only where the source's first epoch begins. Unlike a follower's cut to its high
-  // watermark, that loses nothing if the source then turns out to be damaged.
-  for (let isOld = follower.hasUnverifiableEnd && source.lastEpoch >= 0; ; isOld = false) {
+  for (;;) {
     const isSettled = await new Promise<boolean>((resolve) => follower.whenSettled(resolve))
-    if (isSettled && follower.isCopyComplete) await follower.finishCopy()
     if (follower.hasEnded) return null
     if (!isSettled) return UNWRITABLE
-    const { fetchOffset, isCopying } = follower
-    const lastEpoch = fetchOffset > follower.logStartOffset ? follower.lastFetchedEpoch : NONE
-    const response = await read(isOld ? BEFORE_EPOCHS : lastEpoch, fetchOffset)
-    if (follower.hasEnded) return null
-    if (response === null) return failureOf(ErrorCode.REQUEST_TIMED_OUT)
-    const { errorCode, logStartOffset, highWatermark, divergingEpoch, divergingEndOffset, batches } = response
-    purgedOffset = response.purgedOffset
-    if (errorCode !== ErrorCode.NONE) return failureOf(errorCode)
-    if (divergingEndOffset !== NONE) await follower.cutAt(follower.commonEnd(divergingEpoch, divergingEndOffset))
-    else if (fetchOffset < logStartOffset) await follower.restartAt(logStartOffset)
-    else if (fetchOffset >= source.endOffset) {
-      follower.followOffsets(highWatermark, logStartOffset)
+    const { fetchOffset, progress, comparedEndOffset } = follower
+    if (comparedEndOffset !== null && keepsOwnEnd(partition, source, comparedEndOffset)) {
+      follower.followOffsets(Math.min(source.highWatermark, comparedEndOffset), 0)
       return null
-    } else if (follower.needsCopy(batches)) await follower.beginCopy('as needed')
-    else if (batches.length > 0) {
-      // The log keeps the bytes, and those of a response are reused.
-      const { errorCode, errorMessage } = follower.append(new Uint8Array(batches))
-      if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) return UNWRITABLE
-      if (errorCode !== ErrorCode.NONE) return failureOf(errorCode, errorMessage ?? undefined)
     }
-    const hasAdvanced = follower.fetchOffset !== fetchOffset || follower.isCopying !== isCopying
-    if (!hasAdvanced) return failureOf(ErrorCode.UNKNOWN_SERVER_ERROR, 'the copy does not advance')
+    let step = follower.prepare()
+    if (step === null) {
+      const response = await read(fetchOffset > follower.logStartOffset ? follower.lastFetchedEpoch : NONE, fetchOffset)
+      if (follower.hasEnded) return null
+      if (response === null) return failureOf(ErrorCode.REQUEST_TIMED_OUT)
+      purgedOffset = response.purgedOffset
+      step = take(follower, response)
+      if (step === null && fetchOffset >= source.endOffset && follower.progress === progress) return null
+    }
+    if (step !== null && 'run' in step) await step.run()
+    else if (step?.kind === 'refusal' && step.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) return UNWRITABLE
+    else if (step !== null) return failureOf(step.errorCode, step.reason)
+    if (follower.progress === progress) return failureOf(ErrorCode.UNKNOWN_SERVER_ERROR, 'the copy does not advance')
   }
+}
+
+function take(follower: Follower, response: LogEndRead): Step | null {
+  const { errorCode, logStartOffset, divergingEpoch: epoch, divergingEndOffset: endOffset } = response
+  const divergence = endOffset === NONE ? null : { epoch, endOffset }
+  if (errorCode === ErrorCode.NONE && divergence === null && follower.fetchOffset < logStartOffset) {
+    return follower.takeRange(logStartOffset, Number.POSITIVE_INFINITY)
+  }
+  // The log keeps the bytes, and those of a response are reused.
+  const batches = new Uint8Array(response.batches)
+  // The source may have restarted with a high watermark below what it has compacted.
+  return follower.take({ ...response, divergence, batches, uncompactedOffset: Number.POSITIVE_INFINITY })
+}
+
+/** No epoch says which of two ends in the old formats is later, so the own one yields only to committed records. */
+function keepsOwnEnd({ log }: Partition, source: OtherLog, sharedEndOffset: number): boolean {
+  const hasCommittedOthers = source.highWatermark > Math.max(sharedEndOffset, log.highWatermark)
+  return endsBeforeEpochs(source) && sharedEndOffset < log.logEndOffset && !hasCommittedOthers
 }

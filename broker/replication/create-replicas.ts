@@ -82,7 +82,7 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     recovery,
     copies,
     isUploaded: connectUploadCheck(calls, find),
-    describeLeader: (leadership) => describeLeader({ ...options, replicas }, leadership),
+    describeLeader: (...asked) => describeLeader({ ...options, replicas }, ...asked),
     earlierProducersAt: connectEarlierProducers(calls, metadata, find),
     nodeId,
     host,

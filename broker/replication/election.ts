@@ -187,7 +187,7 @@ export class Election {
   #inquiry(): Inquiry {
     return {
       ...this.#doubted,
-      own: endOf(this.partition.log),
+      own: { ...endOf(this.partition.log), highWatermark: this.partition.log.highWatermark },
       responses: this.#others.flatMap((id) => (this.#failures.has(id) ? [] : (this.#logOf(id) ?? []))),
       silent: this.#silent,
       sources: this.#sources,

@@ -9,18 +9,23 @@ export interface EpochEnd {
   readonly endOffset: number
 }
 
-/** Asks for one epoch after the other, from the log's latest back. Resolves to null if `endOf` does. */
+/**
+ * Asks for one epoch after the other, from the log's latest back to the first that is not above `oldestEpoch`. The end
+ * of NO_LEADER_EPOCH is where the first epoch begins. Resolves to null if `endOf` does.
+ */
 export async function fetchEpochHistory(
   latestEpoch: number,
   endOf: (epoch: number) => Promise<EpochEnd | null>,
+  oldestEpoch = 0,
 ): Promise<EpochEntry[] | null> {
   const entries: EpochEntry[] = []
   for (let epoch = latestEpoch; epoch >= 0 && entries[0]?.startOffset !== 0; ) {
-    const before = epoch === 0 ? { epoch: -1, endOffset: 0 } : await endOf(epoch - 1)
+    const before = await endOf(epoch - 1)
     if (before === null) return null
     // Every epoch before the first one of a log ends where that log starts.
     if (before.endOffset < 0 || before.endOffset >= (entries[0]?.startOffset ?? Number.POSITIVE_INFINITY)) break
     entries.unshift({ epoch, startOffset: before.endOffset })
+    if (epoch <= oldestEpoch) break
     epoch = Math.min(before.epoch, epoch - 1)
   }
   return entries

@@ -1,30 +1,31 @@
 // A partition while this broker follows one leader in one leader epoch: appends the leader's batches as they are, and
-// cuts the log where the two diverge. A change of leader or epoch ends the Follower, and with it every response that is
-// still under way (KAFKA-13207).
+// truncates the log where the two diverge. A change of leader or epoch ends the Follower, and with it every response
+// that is still under way (KAFKA-13207). An elected replica follows its source in the same way (catch-up.ts).
 //
 // The fetch offset acknowledges everything below it, so a follower fetches only while it `isSettled`: all that it has
 // appended is fsynced, or written if the topic has milena.flush.on.acks.all=false.
 //
 // Two rules keep a follower from destroying what it cannot replace:
 //
-// 1. Records that may have been committed are set aside before they are cut.
-// 2. Compacted records are neither appended to the log nor cut from it, because compaction removes a record in favour
+// 1. Records that may have been committed are set aside before they are truncated.
+// 2. Compacted records are neither appended to the log nor truncated, because compaction removes a record in favour
 //    of a later one, and a tombstone together with its record. The follower fills a copy instead (log-copy.ts), and
 //    its leader keeps all tombstones meanwhile (Leader.mayPurge).
 
 import { DiskError } from '../../host/disk.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { batchBaseOffset, batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
+import { NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
-import { sharedEndOffset } from './epoch-history.ts'
+import { EndComparison } from './end-comparison.ts'
+import { type EpochEnd, sharedEndOffset } from './epoch-history.ts'
 import { firstOffsetOf, type LogFiller } from './log-filler.ts'
-import type { DescribeLeader, FollowedLog, Replica } from './role.ts'
+import type { DescribeLeader, FollowedLog, Replica, SourceResponse } from './role.ts'
 
-const NO_EPOCH = -1
 /** One append goes into one segment, whose index holds offsets of 32 bits. */
 const MAX_SEGMENT_SPAN = 2 ** 31 - 1
 const cursor = new BatchCursor()
@@ -35,6 +36,11 @@ interface Copy extends FollowedLog {
   readonly sharedEndOffset: number
 }
 
+/** What keeps a follower from fetching again at once. An `exchange` waits for the source, or for a swap. */
+export type Step =
+  | { readonly kind: 'truncation' | 'exchange'; readonly run: () => Promise<void> }
+  | { readonly kind: 'source error' | 'refusal'; readonly errorCode: number; readonly reason: string }
+
 /** The asynchronous methods reject with DiskError. Nothing may be fetched or appended until they have ended. */
 export class Follower implements LogListener {
   readonly leaderId: number
@@ -42,6 +48,9 @@ export class Follower implements LogListener {
   readonly #replica: Replica
   readonly #describeLeader: DescribeLeader
   #copy: Copy | null = null
+  #comparison: EndComparison | null = null
+  /** Leader epochs will show any divergence that the log still has. */
+  #isComparable = false
   #hasEnded = false
   /** As the leader last reported it for the records that are appended; -1 before. */
   #leaderHighWatermark = -1
@@ -78,7 +87,7 @@ export class Follower implements LogListener {
   }
 
   get fetchOffset(): number {
-    return this.#log.logEndOffset
+    return this.#comparison?.offset ?? this.#log.logEndOffset
   }
 
   get logStartOffset(): number {
@@ -88,24 +97,19 @@ export class Follower implements LogListener {
   /** The leader epoch of the last record, by which the leader detects divergence. Throws DiskError. */
   get lastFetchedEpoch(): number {
     const log = this.#log
-    return log.logEndOffset === 0 ? NO_EPOCH : log.epochForOffset(log.logEndOffset - 1)
+    return log.logEndOffset === 0 || this.#comparison !== null
+      ? NO_LEADER_EPOCH
+      : log.epochForOffset(log.logEndOffset - 1)
   }
 
-  /**
-   * The last record has no leader epoch, as in the old message formats, so the leader cannot tell whether the log
-   * diverges. Throws DiskError.
-   */
-  get hasUnverifiableEnd(): boolean {
-    return !this.isCopying && this.fetchOffset > this.logStartOffset && this.lastFetchedEpoch === NO_EPOCH
+  /** Stays the same if a step achieves nothing, as when the log is offline or the source does not respond. */
+  get progress(): string {
+    return `${this.fetchOffset} ${this.isCopying} ${this.#comparison?.endOffset} ${this.#isComparable}`
   }
 
   /** Committed offsets that this replica lacks, as of the last response. */
   get lag(): number {
     return Math.max(0, this.#leaderHighWatermark - this.fetchOffset)
-  }
-
-  get highWatermark(): number {
-    return this.#replica.log.highWatermark
   }
 
   get isSettled(): boolean {
@@ -130,14 +134,78 @@ export class Follower implements LogListener {
     }
   }
 
+  // Responses
+
+  /** To be called before each fetch, once the follower is settled. Throws DiskError. */
+  prepare(): Step | null {
+    // A further fetch could bring the replica into the ISR while only the copy has the records.
+    if (this.isCopying) return this.#isCopyComplete ? { kind: 'exchange', run: () => this.#finishCopy() } : null
+    const comparison = this.#comparison
+    if (comparison) return comparison.isDone ? { kind: 'truncation', run: () => this.#endComparison(comparison) } : null
+    this.#isComparable ||= !this.#mayDivergeUnseen
+    return this.#isComparable ? null : { kind: 'exchange', run: () => this.#beginComparison() }
+  }
+
+  /** Throws DiskError. */
+  take(response: SourceResponse): Step | null {
+    const { errorCode, divergence, logStartOffset, highWatermark, batches } = response
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE && this.#comparison !== null) this.#comparison.skipDamage()
+    else if (errorCode !== ErrorCode.NONE) return { kind: 'source error', errorCode, reason: errorName(errorCode) }
+    else if (divergence !== null) return this.#takeDivergence(divergence)
+    else if (this.#comparison !== null) this.#comparison.take(this.#log, response)
+    else if (batches.length > 0) return this.#takeBatches(response)
+    else this.followOffsets(highWatermark, logStartOffset)
+    return null
+  }
+
+  /** The fetch offset was outside the source's log: below its start, or (after an unclean election) above its end. */
+  takeRange(startOffset: number, endOffset: number): Step | null {
+    const { fetchOffset } = this
+    if (startOffset <= fetchOffset) return endOffset < fetchOffset ? this.#truncation(endOffset) : null
+    if (this.#comparison !== null) {
+      this.#comparison.offset = startOffset
+      return null
+    }
+    const fields = { ...this.#fields, from: fetchOffset, to: startOffset }
+    this.#replica.broker.logger.info("log restarts at the leader's log start offset", fields)
+    return { kind: 'exchange', run: () => this.restartAt(startOffset) }
+  }
+
+  #takeDivergence({ epoch, endOffset }: EpochEnd): Step {
+    // A leader's own epoch ends at 0 only when it asks for a new copy (Leader.mustCopyAnew).
+    if (endOffset === 0 && epoch === this.leaderEpoch)
+      return { kind: 'exchange', run: () => this.#beginCopy('from the start') }
+    return this.#truncation(this.commonEnd(epoch, endOffset))
+  }
+
+  #truncation(offset: number): Step {
+    if (offset < this.fetchOffset) return { kind: 'truncation', run: () => this.truncateAt(offset) }
+    const reason = 'the source reports a divergence that truncation does not remove'
+    return { kind: 'refusal', errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, reason }
+  }
+
+  #takeBatches(response: SourceResponse): Step | null {
+    const { logStartOffset, highWatermark, batches } = response
+    const result = this.#needsCopy(response) ? null : this.append(batches)
+    if (result !== null && result.errorCode !== ErrorCode.NONE) {
+      this.followLogStart(logStartOffset)
+      return {
+        kind: 'refusal',
+        errorCode: result.errorCode,
+        reason: result.errorMessage ?? errorName(result.errorCode),
+      }
+    }
+    this.followOffsets(highWatermark, logStartOffset)
+    return result === null ? { kind: 'exchange', run: () => this.#beginCopy('as needed') } : null
+  }
+
   // Appending
 
-  /** Whether `beginCopy` has to come before these batches can be appended. */
-  needsCopy(records: Uint8Array, leaderHighWatermark = Number.POSITIVE_INFINITY): boolean {
+  #needsCopy({ batches, uncompactedOffset }: SourceResponse): boolean {
     const { log, isPartialCopy, isInSync } = this.#replica
-    // A mirror appends batches that its source has compacted. The leader itself compacts only below its high watermark.
-    const isAsAppended = log.config.mirror !== null && log.logEndOffset >= leaderHighWatermark
-    const isCompacted = endOfGaps(records, log.logEndOffset, isAsAppended ? 'between batches' : 'anywhere') !== NO_GAP
+    // A mirror appends batches that its source has compacted.
+    const isAsAppended = log.config.mirror !== null && log.logEndOffset >= uncompactedOffset
+    const isCompacted = endOfGaps(batches, log.logEndOffset, isAsAppended ? 'between batches' : 'anywhere') !== NO_GAP
     return !this.isCopying && ((isPartialCopy && !isInSync) || isCompacted)
   }
 
@@ -150,7 +218,7 @@ export class Follower implements LogListener {
     const firstOffset = log.logStartOffset === log.logEndOffset ? firstOffsetOf(records) : null
     // The leader's log start offset may lie inside its first batch, which can only be copied whole.
     if (firstOffset !== null && firstOffset < log.logEndOffset) {
-      this.#beforeCut()
+      this.#beforeTruncation()
       log.truncateFullyAndStartAt(firstOffset, this.#earlierProducers)
     }
     this.#earlierProducers = undefined
@@ -195,7 +263,7 @@ export class Follower implements LogListener {
     const producers = await broker.earlierProducersAt(this.leaderId, { topicId, index, offset })
     if (producers === null || this.#hasEnded || log.isEnding) return
     this.#earlierProducers = producers
-    await log.restartLater(offset, () => this.#beforeCut(), producers)
+    await log.restartLater(offset, () => this.#beforeTruncation(), producers)
   }
 
   // Divergence
@@ -210,39 +278,57 @@ export class Follower implements LogListener {
   }
 
   /**
-   * Cuts the records without an epoch that may not be the leader's: those above the high watermark, and those where
-   * the leader's have an epoch. Resolves to false, and cuts nothing, if the leader does not respond.
+   * The log has old messages, so the source may have more of them where this log has other records. Only a committed
+   * record with a leader epoch rules that out, and only in the ISR.
    */
-  async cutUnverifiable(): Promise<boolean> {
-    const followed = await this.#describeLeader(this)
-    if (followed === null || this.#hasEnded) return false
-    // A leader cannot be asked where epoch 0 starts.
-    const firstOffset = followed.epochs.find(({ epoch }) => epoch > 0)?.startOffset ?? this.fetchOffset
-    const offset = Math.min(this.highWatermark, firstOffset)
-    if (offset < this.fetchOffset) await this.cutAt(offset)
-    return this.isCopying || this.fetchOffset <= offset
+  get #mayDivergeUnseen(): boolean {
+    const { log, isInSync } = this.#replica
+    const offset = isInSync ? Math.max(log.logStartOffset, log.highWatermark - 1) : log.logStartOffset
+    return offset < log.logEndOffset && log.epochForOffset(offset) === NO_LEADER_EPOCH
+  }
+
+  /** Where the next step will truncate the log, once a comparison of records has ended. Otherwise null. */
+  get comparedEndOffset(): number | null {
+    return this.#comparison?.isDone ? this.#comparison.endOffset : null
+  }
+
+  async #beginComparison(): Promise<void> {
+    const { lastFetchedEpoch } = this
+    const followed = await this.#describeLeader(this, lastFetchedEpoch)
+    if (followed === null || this.#hasEnded) return
+    if ((followed.epochs[0]?.epoch ?? 0) <= lastFetchedEpoch) this.#isComparable = true
+    else this.#comparison = new EndComparison(this.#log, followed)
+  }
+
+  async #endComparison({ endOffset, reported }: EndComparison): Promise<void> {
+    if (endOffset < this.#log.logEndOffset) await this.truncateAt(endOffset)
+    // A copy may yet be discarded, and says nothing about the log.
+    if (this.#hasEnded || this.isCopying || this.#log.logEndOffset > endOffset) return
+    this.#comparison = null
+    this.#isComparable = true
+    this.followOffsets(reported.highWatermark, reported.logStartOffset)
   }
 
   /** The leader lacks the records from `offset` on. Truncates the log, or begins a copy that will replace it. */
-  async cutAt(offset: number): Promise<void> {
+  async truncateAt(offset: number): Promise<void> {
     this.#checkCurrent()
     if (this.isCopying) return this.#discardCopy()
     const { log, broker, isInSync } = this.#replica
     // A leader that was elected from an ISR with this replica has every committed record.
-    const mayBeCommitted = !isInSync || offset < log.highWatermark || this.hasUnverifiableEnd
+    const mayBeCommitted = !isInSync || offset < log.highWatermark || this.lastFetchedEpoch === NO_LEADER_EPOCH
     // Compaction reads only closed segments, and all segments of a copy are closed.
     const mayBeCompacted = log.integrity.mayHaveGaps && offset < log.segments.at(-1)!.baseOffset
     if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset) {
-      return await this.beginCopy('from the start', offset)
+      return await this.#beginCopy('from the start', offset)
     }
     if (mayBeCommitted) await broker.setAside(log, offset)
     if (this.#hasEnded || log.isEnding) return
     const { logEndOffset, highWatermark } = log
-    await log.truncateLater(offset, () => this.#beforeCut())
-    this.#reportCut(offset, logEndOffset, highWatermark)
+    await log.truncateLater(offset, () => this.#beforeTruncation())
+    this.#reportTruncation(offset, logEndOffset, highWatermark)
   }
 
-  #reportCut(offset: number, formerEndOffset: number, highWatermark: number): void {
+  #reportTruncation(offset: number, formerEndOffset: number, highWatermark: number): void {
     if (offset >= formerEndOffset) return
     const { logger } = this.#replica.broker
     const fields = { ...this.#fields, offset, removed: formerEndOffset - offset }
@@ -250,10 +336,12 @@ export class Follower implements LogListener {
     else logger.warn('log truncated below its high watermark: the leader lacks records', { ...fields, highWatermark })
   }
 
-  #beforeCut(): void {
+  #beforeTruncation(): void {
     if (this.isCopying) return
     this.#replica.broker.beforeTruncation(this.#replica)
     this.#leaderHighWatermark = -1
+    this.#comparison = null
+    this.#isComparable = false
   }
 
   // Copying
@@ -266,7 +354,7 @@ export class Follower implements LogListener {
    * Goes on in a copy beside the log. A replica in the ISR does not, because its fetches would acknowledge records that
    * only the copy has. Its leader drops it, since it no longer advances.
    */
-  async beginCopy(extent: 'from the start' | 'as needed', divergingOffset = Number.POSITIVE_INFINITY): Promise<void> {
+  async #beginCopy(extent: 'from the start' | 'as needed', divergingOffset = Number.POSITIVE_INFINITY): Promise<void> {
     this.#discardCopy()
     const followed = this.#replica.isInSync ? null : await this.#describeLeader(this)
     if (followed === null || this.#hasEnded) return
@@ -280,6 +368,7 @@ export class Follower implements LogListener {
       await broker.copies.syncClosedSegments(log)
     }
     if (this.#hasEnded || this.#replica.isInSync) return
+    this.#comparison = null
     this.#copy = { ...followed, sharedEndOffset: shared, filler: broker.copies.begin(log, keepsSegments) }
     if (log.size > 0 && !keepsSegments) {
       broker.logger.warn('a replica may have missed tombstones, and copies the log anew', this.#fields)
@@ -287,15 +376,14 @@ export class Follower implements LogListener {
     this.#earlierProducers = undefined
   }
 
-  /** `finishCopy` has to come before the next fetch, which could bring the replica into the ISR. */
-  get isCopyComplete(): boolean {
+  get #isCopyComplete(): boolean {
     const copy = this.#copy
     return (
       copy !== null && this.fetchOffset >= Math.max(copy.endOffset, copy.sharedEndOffset, this.#leaderHighWatermark)
     )
   }
 
-  async finishCopy(): Promise<void> {
+  async #finishCopy(): Promise<void> {
     const { filler, epochs, sharedEndOffset } = this.#copy!
     const { original } = filler
     const { broker } = this.#replica
@@ -304,8 +392,9 @@ export class Follower implements LogListener {
     try {
       await broker.copies.swap(filler, () => ({ highWatermark, epochs }))
       this.#replica.isPartialCopy = false
+      this.#isComparable = true
       broker.logger.info('a complete copy has replaced its log', this.#fields)
-      this.#reportCut(sharedEndOffset, original.logEndOffset, original.highWatermark)
+      this.#reportTruncation(sharedEndOffset, original.logEndOffset, original.highWatermark)
     } finally {
       this.#discardCopy()
     }
@@ -377,7 +466,7 @@ export class Follower implements LogListener {
   }
 }
 
-/** Kafka cuts the last batch of a response short, and may send batches of a later leadership (KAFKA-18723). */
+/** Kafka may end a response within a batch, and may send batches of a later leadership (KAFKA-18723). */
 function usableSize(records: Uint8Array, leaderEpoch: number): number {
   const view = viewOf(records)
   cursor.reset(records, view, 0, records.length)

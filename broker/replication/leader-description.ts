@@ -6,6 +6,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { int16, int32, int64, uuid, versions } from '../../protocol/schema.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { epochOnWire } from '../network/peers/log-ends.ts'
 import { directCall, type PrivateCalls, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
 import { askEpochEnd, type Peers } from './epoch-end.ts'
 import { fetchEpochHistory } from './epoch-history.ts'
@@ -38,6 +39,7 @@ export function servePurgedOffsets(
 export async function describeLeader(
   peers: Peers & { readonly calls: PrivateCalls; readonly metadata: { readonly image: MetadataImage } },
   leadership: Leadership,
+  oldestEpoch?: number,
 ): Promise<FollowedLog | null> {
   const { topicId, index, leaderId, leaderEpoch } = leadership
   const leader = peers.metadata.image.brokers.get(leaderId)
@@ -46,7 +48,8 @@ export async function describeLeader(
     leader && isMilena(leader) ? await peers.calls.attempt(leaderId, GetPurgedOffset, request) : UNKNOWN_CALL
   if (purged !== UNKNOWN_CALL && purged?.errorCode !== ErrorCode.NONE) return null
   const purgedOffset = purged === UNKNOWN_CALL ? Number.POSITIVE_INFINITY : Number(purged.purgedOffset)
-  const epochs = await fetchEpochHistory(leaderEpoch, (epoch) => askEpochEnd(peers, leadership, epoch))
+  const endOf = (epoch: number) => askEpochEnd(peers, leadership, epochOnWire(epoch))
+  const epochs = await fetchEpochHistory(leaderEpoch, endOf, oldestEpoch)
   // Earlier leaders may have committed records up to the start of this leader's epoch, beyond its high watermark.
   return epochs && { epochs, endOffset: epochs.at(-1)?.startOffset ?? 0, purgedOffset }
 }

@@ -11,7 +11,7 @@
 
 import { isEligible } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
-import { compareEnds, type LogEnd } from '../network/peers/log-ends.ts'
+import { compareEnds, endsBeforeEpochs, type LogEnd } from '../network/peers/log-ends.ts'
 
 export interface OtherLog extends LogEnd {
   readonly brokerId: number
@@ -33,7 +33,7 @@ export type Doubt = 'crashed' | 'damaged' | 'lost'
 
 export interface Inquiry {
   readonly state: PartitionImage
-  readonly own: LogEnd
+  readonly own: LogEnd & { readonly highWatermark: number }
   readonly doubt: Doubt
   /** The logs that can be copied. */
   readonly responses: readonly OtherLog[]
@@ -78,6 +78,8 @@ function riskOf(inquiry: Inquiry, ahead: readonly OtherLog[]): Risk | null {
 function logsAhead({ state, own, doubt, responses }: Inquiry): OtherLog[] {
   const isAnyComplete = doubt !== 'lost' || responses.some((other) => isWitness(state, other))
   const isAhead = (other: OtherLog): boolean => {
+    // Only their records show whether two ends in the old formats differ, and the shorter may be the committed one.
+    if (endsBeforeEpochs(own) && endsBeforeEpochs(other) && other.highWatermark > own.highWatermark) return true
     if (compareEnds(other, own) <= 0) return false
     const hasCommittedMore = other.highWatermark > Math.min(own.endOffset, other.endOffset - 1)
     return other.isSuperset || hasCommittedMore || isWitness(state, other) || !isAnyComplete

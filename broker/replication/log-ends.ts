@@ -6,7 +6,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { bytes, float64, int16, int32, versions } from '../../protocol/schema.ts'
 import type { ReadDone } from '../../storage/log/log-reader.ts'
 import { readOnce } from '../../storage/log/read-once.ts'
-import { BEFORE_EPOCHS, DescribeLogEnds, LOG_POSITION, type LogEnd } from '../network/peers/log-ends.ts'
+import { DescribeLogEnds, endsBeforeEpochs, epochOnWire, LOG_POSITION, type LogEnd } from '../network/peers/log-ends.ts'
 import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 import type { Partition, ReadableLog } from './partition.ts'
 
@@ -38,14 +38,15 @@ const read = {
   batches: bytes(),
 }
 
+export type LogEndRead = Body<typeof read>
+
 export const ReadLogEnd = privateCall('ReadLogEnd', versions(0, 0, { flexible: 0 }), LOG_POSITION, read)
 
 /** Throws DiskError. */
 export function endOf(log: ReadableLog): LogEnd {
   const endOffset = log.writtenEndOffset
   if (endOffset <= log.logStartOffset) return { lastEpoch: NONE, endOffset }
-  const epoch = log.epochForOffset(endOffset - 1)
-  return { lastEpoch: epoch === NONE ? BEFORE_EPOCHS : epoch, endOffset }
+  return { lastEpoch: epochOnWire(log.epochForOffset(endOffset - 1)), endOffset }
 }
 
 export function serveLogEnds(
@@ -87,11 +88,11 @@ function divergence(log: ReadableLog, other: LogEnd): { epoch: number; endOffset
   if (other.lastEpoch === NONE || other.endOffset <= log.logStartOffset) return null
   const shared = log.endOffsetForEpoch(other.lastEpoch)
   // If neither log has a leader epoch, no divergence can be detected.
-  if (other.lastEpoch === BEFORE_EPOCHS && shared.endOffset === NONE) return null
+  if (endsBeforeEpochs(other) && shared.endOffset === NONE) return null
   return shared.epoch < other.lastEpoch || shared.endOffset < other.endOffset ? shared : null
 }
 
-async function readFrom(log: ReadableLog | undefined, asked: Position): Promise<Body<typeof read>> {
+async function readFrom(log: ReadableLog | undefined, asked: Position): Promise<LogEndRead> {
   const blank = {
     errorCode: ErrorCode.NONE,
     logStartOffset: log?.logStartOffset ?? NONE,

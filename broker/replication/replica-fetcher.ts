@@ -2,7 +2,7 @@
 //
 //   fetch ──▶ append, or truncate ──▶ fsync ──▶ fetch from the new end, which acknowledges what was appended
 //
-// A partition is left out of the rounds while its log is cut or replaced, and for a short, growing time after a
+// A partition is left out of the rounds while its log is truncated or replaced, and for a short, growing time after a
 // failure. Source: ReplicaFetcherThread.
 
 import type { PeerClient } from '../../client/connection/peer-client.ts'
@@ -16,7 +16,7 @@ import { sleep } from '../../host/scheduling/sleep.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
-import type { Follower } from './follower.ts'
+import type { Follower, Step } from './follower.ts'
 import { FollowerSession, type Position } from './follower-session.ts'
 import { nameOf } from './role.ts'
 
@@ -32,6 +32,7 @@ const MAX_INTERRUPT_DELAY_MS = 100
 /** A throttled partition is looked at again after this long at most, because the throttle may have been lifted. */
 const MAX_THROTTLE_DELAY_MS = 500
 const WHILE_LEFT_OUT = Number.POSITIVE_INFINITY
+const NO_BATCHES = new Uint8Array(0)
 const EARLIEST = -2n
 const LATEST = -1n
 
@@ -74,8 +75,6 @@ interface Fetched {
   /** It takes no part in rounds before then. */
   retryAtMs: number
   backoffMs: number
-  /** The log is known to be a prefix of the leader's. */
-  isMatched: boolean
 }
 
 export class ReplicaFetcher {
@@ -102,7 +101,7 @@ export class ReplicaFetcher {
 
   /** A new leader's high watermark waits for this replica's first fetch, so the long poll under way is given up. */
   add(follower: Follower): void {
-    this.#partitions.set(keyOf(follower), { follower, position: null, retryAtMs: 0, backoffMs: 0, isMatched: false })
+    this.#partitions.set(keyOf(follower), { follower, position: null, retryAtMs: 0, backoffMs: 0 })
     this.#interrupt?.()
   }
 
@@ -234,83 +233,58 @@ export class ReplicaFetcher {
 
   #updatePosition(fetched: Fetched): void {
     const { follower, position } = fetched
-    if (!fetched.isMatched && follower.hasUnverifiableEnd) {
-      this.#whileLeftOut(fetched, async () => {
-        fetched.isMatched = (await follower.cutUnverifiable()) && !follower.isCopying
-      })
-      return
-    }
-    const { fetchOffset, logStartOffset } = follower
     if (!follower.isSettled) {
       // It has records from its time as the leader that are not fsynced yet, or its disk has failed.
       follower.whenSettled(() => {})
       this.#delay(fetched)
-    } else if (follower.isCopyComplete) {
-      this.#whileLeftOut(fetched, async () => {
-        await follower.finishCopy()
-        fetched.isMatched = true
-      })
-    } else if (position?.fetchOffset !== fetchOffset || position.logStartOffset !== logStartOffset) {
+      return
+    }
+    const step = follower.prepare()
+    const { fetchOffset, logStartOffset } = follower
+    if (step !== null) this.#perform(fetched, step)
+    else if (position?.fetchOffset !== fetchOffset || position.logStartOffset !== logStartOffset) {
       fetched.position = { follower, fetchOffset, logStartOffset, lastFetchedEpoch: follower.lastFetchedEpoch }
     }
   }
 
   #take(fetched: Fetched, data: FetchedPartition): void {
     const { follower } = fetched
-    const { errorCode, divergingEpoch, records } = data
-    if (errorCode !== ErrorCode.NONE) {
-      this.#delay(fetched, EXPECTED.has(errorCode) ? null : `the leader responds with ${errorName(errorCode)}`)
-      return
-    }
-    // A leader's own epoch ends at 0 only when it asks for a new copy (Leader.mustCopyAnew).
-    if (divergingEpoch.endOffset === 0n && divergingEpoch.epoch === follower.leaderEpoch) {
-      this.#whileLeftOut(fetched, () => follower.beginCopy('from the start'))
-      return
-    }
-    if (divergingEpoch.endOffset >= 0n) {
-      this.#truncate(fetched, follower.commonEnd(divergingEpoch.epoch, Number(divergingEpoch.endOffset)))
-      return
-    }
-    // A copy may yet be discarded, and says nothing about the log.
-    fetched.isMatched ||= !follower.isCopying
-    if (records !== null && records.length > 0) {
-      if (follower.needsCopy(records, Number(data.highWatermark))) {
-        follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))
-        this.#whileLeftOut(fetched, () => follower.beginCopy('as needed'))
-        return
-      }
-      const result = follower.append(records)
-      if (result.errorCode !== ErrorCode.NONE) {
-        follower.followLogStart(Number(data.logStartOffset))
-        this.#delay(fetched, result.errorMessage ?? errorName(result.errorCode))
-        return
-      }
-      const { throttle, onFetched } = this.#options
-      if (throttle.isActive) throttle.record(follower, records.length)
-      onFetched(records.length)
-    }
-    follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))
-    fetched.backoffMs = 0
+    const { epoch, endOffset } = data.divergingEpoch
+    const batches = data.records ?? NO_BATCHES
+    const highWatermark = Number(data.highWatermark)
+    const step = follower.take({
+      errorCode: data.errorCode,
+      divergence: endOffset < 0n ? null : { epoch, endOffset: Number(endOffset) },
+      logStartOffset: Number(data.logStartOffset),
+      highWatermark,
+      uncompactedOffset: highWatermark,
+      batches,
+    })
+    if (step !== null) this.#perform(fetched, step)
+    else fetched.backoffMs = 0
+    if (step !== null || batches.length === 0) return
+    const { throttle, onFetched } = this.#options
+    if (throttle.isActive) throttle.record(follower, batches.length)
+    onFetched(batches.length)
   }
 
-  #truncate(fetched: Fetched, toOffset: number): void {
-    const { follower } = fetched
-    if (toOffset < follower.fetchOffset)
-      this.#whileLeftOut(fetched, () => follower.cutAt(toOffset), this.#options.truncations)
-    else this.#delay(fetched, 'the leader reports a divergence that truncation does not remove')
+  #perform(fetched: Fetched, step: Step): void {
+    const { truncations, replacements } = this.#options
+    if ('run' in step) this.#whileLeftOut(fetched, step.run, step.kind === 'truncation' ? truncations : replacements)
+    else if (step.kind === 'refusal') this.#delay(fetched, step.reason)
+    else this.#delay(fetched, EXPECTED.has(step.errorCode) ? null : `the leader responds with ${step.reason}`)
   }
 
   /** Changes a log while the other partitions go on being fetched. */
-  #whileLeftOut(fetched: Fetched, change: () => Promise<void>, queue = this.#options.replacements): void {
+  #whileLeftOut(fetched: Fetched, change: () => Promise<void>, queue: Semaphore): void {
     fetched.position = null
     fetched.retryAtMs = WHILE_LEFT_OUT
     const run = async (): Promise<void> => {
       const { follower } = fetched
-      const { fetchOffset, isCopying } = follower
+      const { progress } = follower
       try {
         if (!follower.hasEnded && !this.#isStopped) await change()
-        // Nothing changes if the log is offline, or the leader does not respond.
-        if (follower.fetchOffset === fetchOffset && follower.isCopying === isCopying) this.#delay(fetched)
+        if (follower.progress === progress) this.#delay(fetched)
         else fetched.retryAtMs = 0
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
@@ -321,7 +295,7 @@ export class ReplicaFetcher {
     void queue.run(run)
   }
 
-  /** The fetch offset lies outside the leader's log: below its start, or (after an unclean election) above its end. */
+  /** A response with OFFSET_OUT_OF_RANGE does not say where the leader's log starts and ends. */
   async #resetOffsets(client: PeerClient, partitions: readonly Fetched[]): Promise<void> {
     const starts = await this.#leaderOffsets(client, partitions, EARLIEST)
     const ends = await this.#leaderOffsets(client, partitions, LATEST)
@@ -329,16 +303,9 @@ export class ReplicaFetcher {
       const { follower } = fetched
       if (follower.hasEnded || this.#isStopped) continue
       const [start, end] = [starts.get(nameOf(follower)), ends.get(nameOf(follower))]
-      this.#guarded(fetched, () => {
-        if (start === undefined || end === undefined) this.#delay(fetched)
-        else if (end < follower.fetchOffset) this.#truncate(fetched, end)
-        else if (start <= follower.fetchOffset) this.#delay(fetched)
-        else {
-          const fields = { partition: nameOf(follower), from: follower.fetchOffset, to: start }
-          this.#options.host.logger.info("log restarts at the leader's log start offset", fields)
-          this.#whileLeftOut(fetched, () => follower.restartAt(start))
-        }
-      })
+      const step = start === undefined || end === undefined ? null : follower.takeRange(start, end)
+      if (step === null) this.#delay(fetched)
+      else this.#perform(fetched, step)
     }
   }
 

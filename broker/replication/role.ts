@@ -4,6 +4,7 @@ import type { Clock, Logger } from '../../host/host.ts'
 import type { EpochEntry } from '../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { EarlierProducersAt } from './earlier-producers.ts'
+import type { EpochEnd } from './epoch-history.ts'
 import type { IsrProposal } from './isr.ts'
 import type { LogCopies } from './log-copy.ts'
 import type { IsUploaded } from './uploaded-records.ts'
@@ -55,8 +56,19 @@ export interface FollowedLog {
   readonly purgedOffset: number
 }
 
-/** Resolves to null if the leader does not respond. */
-export type DescribeLeader = (leadership: Leadership) => Promise<FollowedLog | null>
+/** What the leader, or the source of an elected replica, responds to a follower's read. */
+export interface SourceResponse {
+  readonly errorCode: number
+  readonly divergence: EpochEnd | null
+  readonly logStartOffset: number
+  readonly highWatermark: number
+  /** The source has compacted nothing from this offset on. */
+  readonly uncompactedOffset: number
+  readonly batches: Uint8Array
+}
+
+/** Resolves to null if the leader does not respond. `oldestEpoch` is as in fetchEpochHistory. */
+export type DescribeLeader = (leadership: Leadership, oldestEpoch?: number) => Promise<FollowedLog | null>
 
 /** Shared by all partitions of a broker. */
 export interface ReplicaContext {

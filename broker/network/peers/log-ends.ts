@@ -2,11 +2,15 @@
 // replication/log-ends.ts serves it.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { NO_LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import { array, bool, float64, int16, int32, uuid, versions } from '../../../protocol/schema.ts'
 import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from './private-calls.ts'
 
-/** Stands for the epoch of messages in the old formats. They have none, and precede all records that have one. */
-export const BEFORE_EPOCHS = -2
+/** Old messages have NO_LEADER_EPOCH, and precede all epochs. In calls -1 means "none", so this stands for it. */
+const BEFORE_EPOCHS = -2
+
+export const epochOnWire = (epoch: number): number => (epoch === NO_LEADER_EPOCH ? BEFORE_EPOCHS : epoch)
+export const endsBeforeEpochs = ({ lastEpoch }: LogEnd): boolean => lastEpoch === BEFORE_EPOCHS
 
 /** Where a log ends. `lastEpoch` is the leader epoch of its last record, BEFORE_EPOCHS, or -1 if the log is empty. */
 export interface LogEnd {

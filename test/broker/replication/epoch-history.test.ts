@@ -1,4 +1,5 @@
 import t from 'tap'
+import { epochOnWire } from '../../../broker/network/peers/log-ends.ts'
 import { fetchEpochHistory, sharedEndOffset } from '../../../broker/replication/epoch-history.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
@@ -7,10 +8,12 @@ import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
 const entriesOf = (starts) => Object.entries(starts).map(([epoch, startOffset]) => ({ epoch: +epoch, startOffset }))
 
 await t.test('the epochs of a log follow from where each of them ends', async (t) => {
-  for (const starts of [{ 0: 0 }, { 0: 0, 1: 5, 7: 6 }, { 3: 0, 4: 9 }, { 5: 20, 9: 30 }]) {
+  for (const starts of [{ 0: 0 }, { 0: 0, 1: 5, 7: 6 }, { 3: 0, 4: 9 }, { 0: 18, 10000: 20 }, { 5: 20, 9: 30 }]) {
     const cache = new LeaderEpochCache(simulate(1).node('a').host, '/data/t-0')
     for (const { epoch, startOffset } of entriesOf(starts)) cache.assign(epoch, startOffset)
-    const history = await fetchEpochHistory(cache.latestEpoch, async (epoch) => cache.endOffsetFor(epoch, 100))
+    const history = await fetchEpochHistory(cache.latestEpoch, async (epoch) =>
+      cache.endOffsetFor(epochOnWire(epoch), 100),
+    )
     t.strictSame(history, entriesOf(starts))
   }
   t.equal(await fetchEpochHistory(3, async () => null), null, 'unless a response is missing')

@@ -63,7 +63,7 @@ await t.test('KIP-279: a follower truncates again until both logs know its last 
   const ends = [follower.fetchOffset]
   for (let round = 0; round < 3; round++) {
     const { epoch, endOffset } = leader.log.endOffsetForEpoch(follower.lastFetchedEpoch)
-    await forked.simulation.complete(follower.cutAt(follower.commonEnd(epoch, endOffset)))
+    await forked.simulation.complete(follower.truncateAt(follower.commonEnd(epoch, endOffset)))
     ends.push(follower.fetchOffset)
   }
   t.strictSame(ends, [4, 3, 1, 1])
@@ -97,7 +97,7 @@ await t.test("KAFKA-14704, KAFKA-9491: a follower's high watermark stays within 
   const follower = await follow(1, [0, 0, 0])
   follower.followOffsets(100, 0)
   t.equal(log.highWatermark, 3)
-  await simulation.complete(follower.cutAt(1))
+  await simulation.complete(follower.truncateAt(1))
   await follow(1, [1])
   t.equal(log.highWatermark, 1, 'the value from before the truncation does not cover the new record')
   await simulation.complete(follower.restartAt(50))
