@@ -187,6 +187,8 @@ export class Follower implements LogListener {
   #takeBatches(response: SourceResponse): Step | null {
     const { logStartOffset, highWatermark, batches } = response
     const result = this.#needsCopy(response) ? null : this.append(batches)
+    // A failed write may have taken the log's directory offline.
+    if (this.#hasEnded) return null
     if (result !== null && result.errorCode !== ErrorCode.NONE) {
       this.followLogStart(logStartOffset)
       return {
