@@ -11,15 +11,12 @@ import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import { type CopyFailure, catchUp } from './catch-up.ts'
-import { type Doubt, decide, type Inquiry, type OtherLog, type Risk } from './log-comparison.ts'
+import { type Doubt, decide, FOR_EVER, type Inquiry, type OtherLog } from './log-comparison.ts'
 import type { LogPlacement } from './log-dirs/log-placement.ts'
 import { endOf } from './log-ends.ts'
 import type { Partition } from './partition.ts'
 import { nameOf } from './role.ts'
 
-const FOR_EVER = Number.POSITIVE_INFINITY
-/** The short waits let brokers that were started together finish their start. */
-const SHORT_WAITS_MS = { unlikely: 2000, possible: 12_000 }
 const COPY_RETRY_MS = 500
 /** A wait is logged once it has lasted this long. */
 const QUIET_MS = 3000
@@ -76,7 +73,6 @@ export class Election {
   readonly #sources = new Set<number>()
   /** The sources that count as silent until the next attempt. */
   readonly #failures = new Map<number, CopyFailure>()
-  /** No log is copied twice, so that the election ends even if the logs have no order. */
   readonly #copied = new Set<number>()
   #retryAtMs = 0
   /** Who has accepted a loss, if anybody has. */
@@ -131,39 +127,24 @@ export class Election {
   advance(): Outcome | null {
     if (this.#sourceId !== null || this.unheard.some((id) => !this.responses.has(id))) return null
     const inquiry = this.#inquiry()
-    const first = decide(inquiry)
-    if (first.action === 'wait' && !this.#isWaitOver(first.risk, inquiry)) {
-      if (this.#context.host.clock.monotonic() >= this.#retryAtMs) this.#failures.clear()
-      return null
+    const verdict = decide(inquiry)
+    this.#limitMs = verdict.limitMs ?? this.#limitMs
+    if (verdict.action === 'lead') {
+      const unclean = this.#acceptedBy ?? (verdict.mayLose ? 'the other replicas are absent or cannot be read' : null)
+      return { unclean, without: inquiry.silent }
     }
-    const verdict = first.action === 'wait' ? decide({ ...inquiry, silent: [] }) : first
-    if (verdict.action === 'copy' && !this.#copied.has(verdict.source.brokerId)) {
-      void this.#copy(verdict.source)
-      return null
-    }
-    const mayLose = first.action === 'wait' || inquiry.own.endOffset < inquiry.knownEndOffset
-    const unclean = this.#acceptedBy ?? (mayLose ? 'the other replicas are absent or cannot be read' : null)
-    return { unclean, without: inquiry.silent }
+    if (verdict.action === 'copy') void this.#copy(verdict.source)
+    else this.#keepWaiting(inquiry)
+    return null
   }
 
-  /** The only place in which an elected replica stops waiting without a response. */
-  #isWaitOver(risk: Risk, { silent, sources }: Inquiry): boolean {
-    const { host, config, warnings } = this.#context
-    const maxMs = recoveryWaitMs(config)
-    // Every replica has responded, and no wait repairs the damage.
-    if (silent.every((id) => this.#failures.get(id)?.cause === 'damage')) return true
-    if (this.#acceptedBy !== null || this.partition.log.config.uncleanLeaderElectionEnable) {
-      // One failed read must not cost the records of a replica that still runs.
-      this.#limitMs = silent.some((id) => sources.has(id)) ? Math.min(SHORT_WAITS_MS.possible, maxMs) : 0
-    } else if (risk === 'certain' || maxMs === FOR_EVER) this.#limitMs = FOR_EVER
-    else this.#limitMs = risk === 'likely' ? maxMs : Math.min(SHORT_WAITS_MS[risk], maxMs)
-    const waitedMs = host.clock.monotonic() - this.#sinceMs
-    if (waitedMs >= this.#limitMs) return true
+  #keepWaiting({ silent, waitedMs }: Inquiry): void {
+    const { host, warnings } = this.#context
+    if (host.clock.monotonic() >= this.#retryAtMs) this.#failures.clear()
     if (waitedMs >= QUIET_MS && warnings.take()) {
       const fields = { partition: nameOf(this.partition), replicas: silent.join(',') }
       host.logger.warn('a restarted replica does not lead before it has compared its log with others', fields)
     }
-    return false
   }
 
   /** Kafka's brokers and the first releases cannot be asked. A broker that is not registered is gone for good. */
@@ -191,7 +172,12 @@ export class Election {
       responses: this.#others.flatMap((id) => (this.#failures.has(id) ? [] : (this.#logOf(id) ?? []))),
       silent: this.#silent,
       sources: this.#sources,
+      damaged: this.#others.filter((id) => this.#failures.get(id)?.cause === 'damage'),
+      copied: this.#copied,
       isControllerKafka: this.#context.isControllerKafka(),
+      isLossAccepted: this.#acceptedBy !== null || this.partition.log.config.uncleanLeaderElectionEnable,
+      waitedMs: this.#context.host.clock.monotonic() - this.#sinceMs,
+      maxWaitMs: recoveryWaitMs(this.#context.config),
     }
   }
 

@@ -1,5 +1,5 @@
-// Decides whether an elected replica whose log may lack records leads, copies or waits. The decision is pure and has no
-// clock: election.ts applies it, and only an unclean election ends a wait without a response.
+// Decides whether an elected replica whose log may lack records leads, copies or waits. The decision is pure, and has
+// every limit on the wait. election.ts collects the facts, and applies the verdict.
 //
 // A replica is *eligible* if the metadata lists it in the ISR, the ELR or the last known ELR: it had every committed
 // record when it was listed. A *witness* is an eligible replica that knows of no loss of its own. The log with the
@@ -12,6 +12,10 @@
 import { isEligible } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { compareEnds, endsBeforeEpochs, type LogEnd } from '../network/peers/log-ends.ts'
+
+export const FOR_EVER = Number.POSITIVE_INFINITY
+/** The short waits let brokers that were started together finish their start. */
+const WAITS_MS = { unlikely: 2000, possible: 12_000, likely: FOR_EVER }
 
 export interface OtherLog extends LogEnd {
   readonly brokerId: number
@@ -41,27 +45,48 @@ export interface Inquiry {
   readonly silent: readonly number[]
   /** The replicas from which a copy has begun and not ended. */
   readonly sources: ReadonlySet<number>
+  /** The silent replicas from which a copy has failed at damage in their logs. */
+  readonly damaged: readonly number[]
+  /** No log is copied twice, so that the election ends even if the logs have no order. */
+  readonly copied: ReadonlySet<number>
   /** The highest high watermark that a source has had. */
   readonly knownEndOffset: number
   /** Kafka's controllers do not record which replicas were eligible until they crashed. */
   readonly isControllerKafka: boolean
+  /** An operator, the controller or the topic's settings allow an unclean election. */
+  readonly isLossAccepted: boolean
+  readonly waitedMs: number
+  /** milena.replica.recovery.wait.ms, which may be Infinity. */
+  readonly maxWaitMs: number
 }
 
 /** How likely it is that only the silent replicas have some committed records. */
-export type Risk = 'unlikely' | 'possible' | 'likely' | 'certain'
+type Risk = 'unlikely' | 'possible' | 'likely' | 'certain'
 
-export type Verdict =
-  | { readonly action: 'lead' }
+/** `limitMs` is that of the wait, which may be over. It is null if no replica has to be awaited. */
+export type Verdict = { readonly limitMs: number | null } & (
+  | { readonly action: 'lead'; readonly mayLose: boolean }
   | { readonly action: 'copy'; readonly source: OtherLog }
-  | { readonly action: 'wait'; readonly risk: Risk }
+  | { readonly action: 'wait' }
+)
 
 /** Never waits once every replica has responded. */
 export function decide(inquiry: Inquiry): Verdict {
   const ahead = logsAhead(inquiry)
   const [source] = ahead
   const risk = inquiry.silent.length === 0 ? null : riskOf(inquiry, ahead)
-  if (risk !== null) return { action: 'wait', risk }
-  return source === undefined ? { action: 'lead' } : { action: 'copy', source }
+  const limitMs = risk === null ? null : limitOf(inquiry, risk)
+  if (limitMs !== null && inquiry.waitedMs < limitMs) return { action: 'wait', limitMs }
+  if (source !== undefined && !inquiry.copied.has(source.brokerId)) return { action: 'copy', source, limitMs }
+  return { action: 'lead', mayLose: risk !== null || inquiry.own.endOffset < inquiry.knownEndOffset, limitMs }
+}
+
+function limitOf({ silent, sources, damaged, isLossAccepted, maxWaitMs }: Inquiry, risk: Risk): number {
+  // Every replica has responded, and no wait repairs the damage.
+  if (silent.every((id) => damaged.includes(id))) return 0
+  // One failed read must not cost the records of a replica that still runs.
+  if (isLossAccepted) return silent.some((id) => sources.has(id)) ? Math.min(WAITS_MS.possible, maxWaitMs) : 0
+  return risk === 'certain' || maxWaitMs === FOR_EVER ? FOR_EVER : Math.min(WAITS_MS[risk], maxWaitMs)
 }
 
 function riskOf(inquiry: Inquiry, ahead: readonly OtherLog[]): Risk | null {

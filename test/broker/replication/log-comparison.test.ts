@@ -10,11 +10,19 @@ const log = (brokerId, lastEpoch, endOffset, more = {}) => {
   return { brokerId, lastEpoch, endOffset, highWatermark: 0, isSuperset: false, hasLoss: false, ...more }
 }
 
+const NEVER = Number.POSITIVE_INFINITY
+const RISKS_BY_LIMIT = { 2000: 'unlikely', 12000: 'possible', 300000: 'likely', [NEVER]: 'certain' }
+
+function decideOn(facts) {
+  const known = { doubt: 'crashed', knownEndOffset: 0, isControllerKafka: false }
+  const others = { responses: [], silent: [], sources: new Set(), damaged: [], copied: new Set() }
+  return decide({ state, own, ...known, ...others, isLossAccepted: false, waitedMs: 0, maxWaitMs: 300_000, ...facts })
+}
+
 /** `lead`, the id of the source, or the risk of the wait. */
 function verdictOn(responses, silent = [], more = {}) {
-  const known = { doubt: 'crashed', sources: new Set(), knownEndOffset: 0, isControllerKafka: false }
-  const verdict = decide({ state, own, responses, silent, ...known, ...more })
-  return verdict.source?.brokerId ?? verdict.risk ?? verdict.action
+  const { action, source, limitMs } = decideOn({ responses, silent, ...more })
+  return action === 'wait' ? RISKS_BY_LIMIT[limitMs] : (source?.brokerId ?? action)
 }
 
 await t.test('the log to copy', async (t) => {
@@ -49,4 +57,42 @@ await t.test('the wait for replicas that do not respond', async (t) => {
 
 await t.test('nobody waits once every replica has responded', async (t) => {
   t.equal(verdictOn([log(2, 1, 5), log(3, 1, 5)], [], { doubt: 'lost', knownEndOffset: 20 }), 'lead')
+})
+
+const MAX_WAITS_MS = [0, 1000, 5000, 300_000, NEVER]
+const lost = { silent: [2, 3], doubt: 'lost' }
+const accepted = { ...lost, isLossAccepted: true }
+/** Each row has a limit for each of MAX_WAITS_MS. */
+const LIMITS = [
+  ['a loss is unlikely', { silent: [3] }, [0, 1000, 2000, 2000, NEVER]],
+  ['a loss is possible', { silent: [3], doubt: 'damaged' }, [0, 1000, 5000, 12_000, NEVER]],
+  ['a loss is likely', { silent: [2] }, [0, 1000, 5000, 300_000, NEVER]],
+  ['a loss is certain', lost, [NEVER, NEVER, NEVER, NEVER, NEVER]],
+  ['a loss is accepted', accepted, [0, 0, 0, 0, 0]],
+  ['a loss is accepted after a failed read', { ...accepted, sources: new Set([3]) }, [0, 1000, 5000, 12_000, 12_000]],
+  ['one silent replica is damaged', { ...lost, damaged: [2] }, [NEVER, NEVER, NEVER, NEVER, NEVER]],
+  ['all silent replicas are damaged', { ...lost, damaged: [2, 3] }, [0, 0, 0, 0, 0]],
+  ['damage is accepted', { ...accepted, sources: new Set([2, 3]), damaged: [2, 3] }, [0, 0, 0, 0, 0]],
+]
+
+for (const [name, facts, limits] of LIMITS) {
+  await t.test(`a wait lasts exactly until its limit if ${name}`, async (t) => {
+    for (const [index, limitMs] of limits.entries()) {
+      const after = (waitedMs) => decideOn({ ...facts, waitedMs, maxWaitMs: MAX_WAITS_MS[index] })
+      if (limitMs > 0) t.strictSame(after(Math.min(limitMs - 1, Number.MAX_VALUE)), { action: 'wait', limitMs })
+      if (limitMs < NEVER) t.strictSame(after(limitMs), { action: 'lead', mayLose: true, limitMs })
+    }
+  })
+}
+
+await t.test('after a wait, the best log that has responded is copied once', async (t) => {
+  const source = log(3, 1, 12, { isSuperset: true })
+  const facts = { responses: [source], silent: [2], waitedMs: 300_000 }
+  t.strictSame(decideOn(facts), { action: 'copy', source, limitMs: 300_000 })
+  t.strictSame(decideOn({ ...facts, copied: new Set([3]) }), { action: 'lead', mayLose: true, limitMs: 300_000 })
+})
+
+await t.test('without a wait, an election is unclean only if the log lacks committed records', async (t) => {
+  t.strictSame(decideOn({ knownEndOffset: 10 }), { action: 'lead', mayLose: false, limitMs: null })
+  t.strictSame(decideOn({ knownEndOffset: 11 }), { action: 'lead', mayLose: true, limitMs: null })
 })

@@ -45,8 +45,8 @@ export const RECOVERY_MUTATIONS = {
   },
   'a restarted replica copies what it lacks before it leads': {
     file: 'broker/replication/log-comparison.ts',
-    original: 'return source === undefined ?',
-    broken: 'return true ?',
+    original: 'if (source !== undefined &&',
+    broken: 'if (false &&',
     workloads: ['records'],
     faults: ['damagedTail', 'restoredBackup'],
   },
@@ -82,9 +82,9 @@ export const RECOVERY_MUTATIONS = {
     ...AFTER_ROLLBACK,
   },
   'the end of a wait is reported as an unclean election': {
-    file: 'broker/replication/election.ts',
-    original: "const mayLose = first.action === 'wait' ||",
-    broken: 'const mayLose =',
+    file: 'broker/replication/log-comparison.ts',
+    original: 'mayLose: risk !== null ||',
+    broken: 'mayLose:',
     ...AFTER_ROLLBACK,
   },
   'nobody waits once every replica has responded': {
