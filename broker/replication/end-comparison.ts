@@ -25,7 +25,8 @@ interface Item {
   readonly offset: number
   readonly lastOffset: number
   readonly batch: { readonly baseOffset: number; readonly lastOffset: number }
-  readonly identity: number | LogRecord
+  /** null stands for the offsets at the end of a batch whose records compaction has removed. */
+  readonly identity: number | LogRecord | null
 }
 
 export class EndComparison {
@@ -96,6 +97,7 @@ export class EndComparison {
     if (Math.max(own.batch.lastOffset, other.batch.lastOffset) >= this.endOffset) return false
     const [left, right] = [own.identity, other.identity]
     if (typeof left === 'number' || typeof right === 'number') return left === right
+    if (left === null || right === null) return left === null || own.offset < this.#trustedEndOffset
     return left.timestamp === right.timestamp && areEqual(left.key, right.key) && areEqual(left.value, right.value)
   }
 }
@@ -112,9 +114,14 @@ function* itemsOf(bytes: Uint8Array): Generator<Item, undefined> {
     const { view, position, baseOffset, lastOffset } = cursor
     const batch = { baseOffset, lastOffset }
     const epoch = batchLeaderEpoch(view, position)
-    const records = epoch === NO_LEADER_EPOCH ? readBatch(bytes, view, position) : []
-    if (records.length === 0) yield { offset: baseOffset, lastOffset, batch, identity: epoch }
+    if (epoch !== NO_LEADER_EPOCH) {
+      yield { offset: baseOffset, lastOffset, batch, identity: epoch }
+      continue
+    }
+    const records = readBatch(bytes, view, position)
     for (const record of records) yield { offset: record.offset, lastOffset: record.offset, batch, identity: record }
+    const offset = (records.at(-1)?.offset ?? baseOffset - 1) + 1
+    if (offset <= lastOffset) yield { offset, lastOffset, batch, identity: null }
   }
 }
 
