@@ -14,6 +14,7 @@ const PATIENCE_MS = 20_000
 /** A partition that has lost fewer copies than its min ISR gets no help, and neither does any other kind of wait. */
 export async function giveUpLostLogs(run: Run): Promise<void> {
   const { cluster } = run
+  await cluster.startAll()
   const exposed = cluster.audits.filter(
     ({ destroyedCopyCount, topic }) => destroyedCopyCount >= topic.minInsyncReplicas,
   )
@@ -22,7 +23,6 @@ export async function giveUpLostLogs(run: Run): Promise<void> {
     cluster.countLogged('the log of a partition is missing, and no other replica leads') === 0
   )
     return
-  await cluster.startAll()
   await cluster.simulation.run(PATIENCE_MS)
   const client = new WireClient(cluster.clientHost, { bootstrap: cluster.bootstrap })
   const names = exposed.map(({ topic }) => topic.name)

@@ -3,6 +3,7 @@
 
 import { imageOf, readBrokerFiles } from '../../../../broker/controller/backends/metadata-copy.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
+import { retry } from '../../cluster/campaign.ts'
 import { configure } from '../../tiered/topics.ts'
 import type { Run } from './run.ts'
 
@@ -11,7 +12,9 @@ const STAMP = 'min.compaction.lag.ms'
 
 export async function stamp({ cluster }: Run): Promise<number> {
   const timeMs = Math.floor(cluster.simulation.nowMs)
-  await configure(cluster, RESOURCE.topic, TOPIC, { [STAMP]: String(timeMs) })
+  const write = () => configure(cluster, RESOURCE.topic, TOPIC, { [STAMP]: String(timeMs) })
+  // The first request after a restart of the controller may meet a broken connection.
+  await retry(cluster, () => write().catch(String))
   return timeMs
 }
 
