@@ -6,7 +6,7 @@ import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { replaceFile } from '../../../storage/checkpoint.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { METADATA_COPY } from '../../../storage/file-names.ts'
-import { continues, objectionTo, positionOf, type Seen, supersedingRestore } from '../../metadata/history.ts'
+import { continues, objectionTo, positionOf, type Seen, supersedingRestore, termsOf } from '../../metadata/history.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { LogMark } from '../../metadata/observer.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
@@ -110,6 +110,9 @@ export class SeenMetadata implements Seen {
     const { copied, applied } = this
     const isContinued = applied === null || continues(image, applied)
     this.isContinuous = copied !== null && isContinued
+    const restores = termsOf(image).filter(({ offset }) => applied !== null && offset >= applied.endOffset)
+    const isForked = restores.some(({ restore }) => restore?.forkedIds.includes(this.#brokerId))
+    if (isForked) this.#distrustReplicas(image)
     if (isContinued) return
     const { disk, logger } = this.#host
     const copy = copied === null || continues(image, copied) ? null : this.#readFiles().copy
@@ -118,8 +121,7 @@ export class SeenMetadata implements Seen {
     logger.warn('the metadata was restored without some changes that this node has seen', { keptAs })
     const restore = supersedingRestore(image, applied, this.nodeId)
     const isUnheard = copy !== null && restore?.withoutIds.includes(this.nodeId) === true
-    const isForked = restore?.forkedIds.includes(this.#brokerId) || (isUnheard && isForkOf(imageOf(copy), image))
-    if (isForked) this.#distrustReplicas(image)
+    if (!isForked && isUnheard && isForkOf(imageOf(copy), image)) this.#distrustReplicas(image)
   }
 
   /** Replicas compare their logs by leader epochs, and would not notice that two histories have used the same ones. */

@@ -7,10 +7,12 @@ import {
   continues,
   generationOf,
   type HistoryPosition,
+  objectionTo,
   positionOf,
   type RestoreDecision,
   successorsOf,
   supersedingRestore,
+  termsOf,
 } from '../../../metadata/history.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import type { Candidate, Source } from './sources.ts'
@@ -120,6 +122,21 @@ export function forkOffsetOf(one: MetadataImage, other: MetadataImage): number {
   return Math.min(departureOf(one, other).leftAtOffset, departureOf(other, one).leftAtOffset)
 }
 
+/**
+ * If only positions are left of the original history, the image may itself be a fork. No history has two terms of one
+ * epoch, so a term from a lost position's epoch on lies on the other branch. Returns the brokers that have run there,
+ * if they are fewer than those of the lost history.
+ */
+function forkedFromLost(image: MetadataImage, sources: readonly Source[]): number[] {
+  const lost = sources.filter((one) => one.image === null && objectionTo(image, one) !== null)
+  const first = termsOf(image).find(({ id, epoch }) =>
+    lost.some(({ applied }) => id !== applied!.termId && epoch >= applied!.epoch),
+  )
+  if (first === undefined) return []
+  const brokerIds = [...image.brokers.values()].flatMap(({ id, epoch }) => (epoch >= first.offset ? id : []))
+  return countNodes(brokerIds) < new Set(lost.map(({ nodeId }) => nodeId)).size ? brokerIds : []
+}
+
 /** What the restore of `taken` leaves behind of the other sources. */
 export function decisionFor(taken: Candidate, sources: readonly Source[], withoutIds: readonly number[]) {
   const left = candidatesOf(sources).filter((one) => !settles(taken.image, one))
@@ -145,6 +162,7 @@ export function decisionFor(taken: Candidate, sources: readonly Source[], withou
       hasServed && beginsWithRestore && generationOf(positionOf(one.image)) > generationOf(positionOf(taken.image))
     return isLater || includes(one.image, taken.image) ? [] : brokerIds
   })
+  forkedIds.push(...forkedFromLost(taken.image, sources))
   const decision = { superseded: Object.fromEntries(superseded), withoutIds, forkedIds: [...new Set(forkedIds)] }
   return decision satisfies RestoreDecision
 }

@@ -236,6 +236,28 @@ for (const isRestored of [false, true]) {
   })
 }
 
+t.test('the log of a fork loses the election although its metadata is all that is left', async (t) => {
+  const cluster = await withReplicas([1, 2, 3], { 'unclean.leader.election.enable': 'true' })
+  await killAll(cluster)
+  const backup = cluster.etcd.store.backup()
+  await cluster.startAll([2, 3])
+  await cluster.simulation.run(10_000)
+  await cluster.write('true', 2)
+  await killAll(cluster)
+  cluster.etcd.store.restore(backup)
+  await cluster.start(1)
+  await cluster.simulation.run(10_000)
+  t.equal((await (await cluster.connect(1)).produce('t', batchOf(['forked', 'too']), { acks: 1 })).errorCode, 0)
+  await killAll(cluster)
+  await cluster.simulation.run(10_000)
+  for (const id of [2, 3]) cluster.node(id).restart().disk.remove(COPY)
+  await t.rejects(recover(cluster, 3), /no copy was found/)
+  t.strictSame((await recover(cluster, 2, { withoutIds: [1] })).forkedIds, [1])
+  await cluster.startAll()
+  await cluster.simulation.run(10_000)
+  t.strictSame(await cluster.read(), ['first', 'true'])
+})
+
 /** Node 1 has stopped before the snapshot to which etcd returns. */
 async function withStaleNode(minIsr = '2'): Promise<EtcdCluster> {
   const cluster = await withReplicas([1, 3], { 'min.insync.replicas': minIsr })
