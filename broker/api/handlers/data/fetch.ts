@@ -31,6 +31,16 @@ const DEBUGGING_CONSUMER = -2
 const NOTHING: readonly never[] = []
 
 export const fetch = deferredHandler('Fetch', (services, request, call) => {
+  const follower = followerOf(request)
+  if (follower !== null && isOfOtherHistory(services, follower)) {
+    call.respond({
+      throttleTimeMs: NOT_THROTTLED,
+      errorCode: ErrorCode.STALE_BROKER_EPOCH,
+      sessionId: 0,
+      responses: [],
+    })
+    return
+  }
   const context = services.fetchSessions.resolve(request, call.apiVersion >= TOPIC_IDS_SINCE)
   if (context.errorCode !== ErrorCode.NONE) {
     call.respond({ throttleTimeMs: NOT_THROTTLED, errorCode: context.errorCode, sessionId: 0, responses: [] })
@@ -38,7 +48,6 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   }
   const { targets } = context
   const { quotas } = services
-  const follower = followerOf(request)
   const isRepair = hasReplicaId(request, REPAIRING_REPLICA)
   const isBroker = follower !== null || isRepair
   const mayRead = fetchAccess(services, call, isBroker)
@@ -122,6 +131,14 @@ function respondIfThrottled(services: Services, context: FetchContext, call: Cal
 function followerOf({ replicaId, replicaState }: FetchRequest): FollowerIdentity | null {
   if (replicaState.replicaId >= 0) return replicaState
   return replicaId >= 0 ? { replicaId, replicaEpoch: -1n } : null
+}
+
+/**
+ * A broker that has registered since the metadata was lost runs on other metadata. It would apply old settings to the
+ * records that it copies, so it must neither get nor acknowledge any.
+ */
+function isOfOtherHistory({ metadata }: Services, { replicaId, replicaEpoch }: FollowerIdentity): boolean {
+  return metadata.isLogLost && replicaEpoch >= 0n && metadata.image.brokers.get(replicaId)?.epoch !== replicaEpoch
 }
 
 /** A consumer without a rack is never sent to a follower, so one that asks there has stale metadata. */
