@@ -17,6 +17,9 @@ import { operatorCall } from './operator-call.ts'
 import { electLeaders } from './reassignments.ts'
 import { findTopics, type PartitionDescription } from './topics.ts'
 
+/** Once all replicas have a log, Milena's controller elects the latest one within this time. */
+const COMPARISON_MS = 2000
+
 export interface ReplicaEnd {
   readonly brokerId: number
   /** `unknown`: the broker runs, but has not said where its log ends. `missing`: its disk or folder is gone. */
@@ -118,6 +121,13 @@ export async function endWaits(client: KafkaClient, accepted: readonly Wait[], l
   const elected: EndedWait[] = []
   const errors = new Map<string, ClientError>()
   const retries = new Retries(client.host, limitMs)
+  const comparedAtMs = client.host.clock.monotonic() + Math.min(COMPARISON_MS, limitMs / 2)
+  // ElectLeaders may choose the empty log that has replaced a missing one, which copies nothing from a fork's log.
+  const isBeingCompared = (wait: Wait): boolean =>
+    wait.without.length === 0 &&
+    (wait.keptEndOffset ?? 0) > 0 &&
+    missingOf(open.get(partitionKey(wait))!).length > 0 &&
+    client.host.clock.monotonic() < comparedAtMs
   do {
     const topics = await findTopics(client, [...new Set(Array.from(open.values(), ({ topic }) => topic))])
     const partitions = topics.flatMap((topic) => topic.partitions).filter((one) => open.has(partitionKey(one)))
@@ -139,7 +149,7 @@ export async function endWaits(client: KafkaClient, accepted: readonly Wait[], l
     const { failures } = await electLeaders(
       client,
       'unclean',
-      due.filter((wait) => wait.leader === null && missingOf(wait).length === 0),
+      due.filter((wait) => wait.leader === null && missingOf(wait).length === 0 && !isBeingCompared(wait)),
     )
     for (const failure of failures) errors.set(partitionKey(failure), failure.error)
     const calls = due.flatMap((wait) =>

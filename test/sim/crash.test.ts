@@ -35,6 +35,10 @@ await holds('a tiered topic keeps its records through faults of the brokers and 
 await holds('a restore after the loss of all nodes brings a consistent point', 3, runBackup)
 await holds('a committed record stays on some disk while replicas recover', 5, runRecovery)
 
+await t.test('a node on old metadata copies no records, and its log is elected if it is the last', async (t) => {
+  for (const known of [748, 796]) await t.resolves(runRecovery(known), `seed ${known}`)
+})
+
 await t.test('the same seed gives the same run, event for event', async (t) => {
   t.same(await runBrokerCrash(seed), await runBrokerCrash(seed))
 })

@@ -127,12 +127,14 @@ export class RecordAudit {
     // With min.insync.replicas=1, one copy may be all that a committed record has.
     const mayBeErased = this.destroyedCopyCount >= minInsyncReplicas
     const contents = contentsOf([batches])
-    for (const { id, key, offset } of committed.values()) {
+    for (const { id, key, offset, isTombstone } of committed.values()) {
       if (served.has(id) || this.forked.has(id) || (mayBeErased && this.#erased.has(id))) continue
       const last = contents.get(key)
       if (isCompacted && (last === undefined ? this.#deletedKeys.has(key) : last.offset > offset)) continue
       if (mayBeErased && this.#mayBeReplaced(key, offset)) continue
       const holders = this.holdersOf(id)
+      // If every disk is lost after compaction has purged a tombstone, a snapshot brings its key back.
+      if (isTombstone && holders.length === 0 && this.destroyedCopyCount >= this.topic.replicas.length) continue
       const facts = `destroyed copies: ${this.destroyedCopyCount}, nodes that store it: ${holders.join() || 'none'}`
       this.#report('C', `${id} is not served (${facts})`)
     }
