@@ -5,7 +5,6 @@ import type { Host } from '../../../host/host.ts'
 import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { retry } from '../../../host/scheduling/retry.ts'
-import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
@@ -106,17 +105,17 @@ function* batchesFrom(bytes: Uint8Array, offset: number): Generator<Uint8Array> 
     if (cursor.lastOffset >= offset) yield bytes.subarray(cursor.position, cursor.position + cursor.size)
 }
 
-function endTransactions({ clock }: Host, { log }: LogFiller, { commits }: SavedPartition, leaderEpoch: number): void {
+function endTransactions({ clock }: Host, filler: LogFiller, { commits }: SavedPartition, leaderEpoch: number): void {
+  const { log } = filler
   for (const producer of log.producers.state.activeProducers()) {
     if (producer.currentTransactionStartOffset < 0) continue
     const type = commits?.includes(String(producer.producerId)) ? 'commit' : 'abort'
     const marker = buildEndTransactionBatch(
-      { ...producer, timestamp: clock.now() },
+      { ...producer, timestamp: clock.now(), baseOffset: log.logEndOffset, leaderEpoch },
       type,
       Math.max(0, producer.coordinatorEpoch),
     )
-    const { errorCode, errorMessage } = log.append(marker, leaderEpoch, 'coordinator')
-    if (errorCode !== ErrorCode.NONE) throw new Error(errorMessage ?? errorName(errorCode))
+    filler.append(marker)
   }
 }
 

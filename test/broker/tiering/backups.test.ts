@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
 import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
 import { type TieredCluster, TOPIC } from './harness.ts'
 
@@ -21,6 +22,19 @@ t.test('the records come back from an encrypted copy, which the restored cluster
   await cluster.run(2000)
   t.equal(cluster.keys.length, 2)
   t.strictSame(await (await restored(cluster, RESTORE)).consume(1), cluster.written.slice(1))
+})
+
+t.test('the leader epoch of a restored log begins at the marker that ends its open transaction', async (t) => {
+  const lost = await backedUp()
+  const producer = { producerId: 7n, producerEpoch: 0, baseSequence: 0, transactional: true }
+  const timestamp = lost.nodes.node(1).host.clock.now()
+  const batch = buildBatch({ ...producer, timestamp, records: [{ key: null, value: Buffer.from('open') }] })
+  t.equal(lost.partition!.appendAsLeader(batch, 'coordinator').errorCode, 0)
+  const markerOffset = lost.partition!.log.logEndOffset
+  await lost.run(3000)
+  const { log } = (await restored(lost, RESTORE)).partition!
+  t.equal(log.lastStableOffset, markerOffset + 1)
+  t.ok(log.epochForOffset(markerOffset) > log.epochForOffset(markerOffset - 1))
 })
 
 t.test('a rehearsal serves a deleted topic, until the last point with it has expired', async (t) => {
