@@ -53,11 +53,13 @@ for (const [platform, disk] of Object.entries({ macOS: MACOS, Windows: WINDOWS }
     client = await world.connect()
     await checkFilled(t, client, [...TWINS, ...AWKWARD], 'after a crash')
 
+    // Folders that the journal has made again may have other numbers.
+    const freed = directories().find((name) => name.endsWith('Orders-0'))
     for (const topic of ['Orders', ...AWKWARD]) await deleteTopic(client, topic)
     await fill(client, ['oRDERS', 'Orders'])
     await world.simulation.run(2000)
     t.equal(directories().length, 4)
-    t.ok(directories().includes('oRDERS-0'), 'the name of a deleted partition is free again')
+    t.ok(directories().includes(freed.replace('Orders', 'oRDERS')), 'the name of a deleted partition is free again')
     await world.stop()
     await world.restart()
     await checkFilled(t, await world.connect(), [...TWINS, 'oRDERS'], 'after deletions and a stop')
