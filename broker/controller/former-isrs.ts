@@ -5,6 +5,7 @@
 import { FORMER_ISRS } from '../metadata/history.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
+import { EPOCH_GAP } from '../metadata/restore-progress.ts'
 import { recordMaker } from './decision.ts'
 import { isEligible, type PartitionRef } from './partition-change.ts'
 
@@ -29,7 +30,9 @@ export const forgetFormerIsr = (image: MetadataImage, ref: PartitionRef): Metada
 
 export function formerIsrOf(image: MetadataImage, ref: PartitionRef): FormerIsr {
   const [format, leaderEpoch = 0, ...outOfSyncIds] = (noteOf(image, ref) ?? '').split(',').map(Number)
-  return { leaderEpoch, outOfSyncIds: format === FORMAT ? outOfSyncIds : [] }
+  // A note outlives an operator's election, after which the epoch has grown by more than restores.
+  const isCurrent = (ref.partition.leaderEpoch - leaderEpoch) % EPOCH_GAP === 0
+  return { leaderEpoch, outOfSyncIds: format === FORMAT && isCurrent ? outOfSyncIds : [] }
 }
 
 const noteOf = ({ configs }: MetadataImage, ref: PartitionRef): string | null =>

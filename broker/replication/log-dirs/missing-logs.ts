@@ -45,7 +45,7 @@ export class MissingLogs {
 
   constructor(options: MissingLogsOptions) {
     this.#options = options
-    this.reassigned = new ReassignedLogs(options.host, options.directories[0]!.path)
+    this.reassigned = new ReassignedLogs(options.host, options.directories)
     this.#warnings = new LogRateLimiter(options.host.clock)
   }
 

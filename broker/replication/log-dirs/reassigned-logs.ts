@@ -6,31 +6,31 @@ import { LogList } from '../../../storage/directory/log-list.ts'
 
 export class ReassignedLogs {
   readonly #host: Host
-  /** By `topicId/index`, with the end offset that each log had. */
-  readonly #list: LogList
+  /** By `topicId/index`, with the end offset that each log had. Every log directory has the whole list. */
+  readonly #lists: readonly LogList[]
 
-  constructor(host: Host, directory: string) {
+  constructor(host: Host, directories: readonly { readonly path: string }[]) {
     this.#host = host
-    this.#list = new LogList(host, directory, '.milena-reassigned-logs')
+    this.#lists = directories.map(({ path }) => new LogList(host, path, '.milena-reassigned-logs'))
   }
 
   has(topicId: string, index: number): boolean {
-    return this.#list.get(`${topicId}/${index}`) !== undefined
+    return this.#lists.some((list) => list.get(`${topicId}/${index}`) !== undefined)
   }
 
   add(topicId: string, index: number, endOffset: number): void {
-    this.#list.raise(`${topicId}/${index}`, endOffset)
+    for (const list of this.#lists) list.raise(`${topicId}/${index}`, endOffset)
     this.#writeAfterTurn()
   }
 
   /** The log has been opened again, or its topic has been deleted. */
   delete(topicId: string, index: number): void {
     if (!this.has(topicId, index)) return
-    this.#list.delete(`${topicId}/${index}`)
+    for (const list of this.#lists) list.delete(`${topicId}/${index}`)
     this.#writeAfterTurn()
   }
 
   #writeAfterTurn(): void {
-    this.#host.timers.endOfTurn(() => this.#list.write())
+    for (const list of this.#lists) this.#host.timers.endOfTurn(() => list.write())
   }
 }
