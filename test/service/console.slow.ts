@@ -8,6 +8,7 @@ import type { HttpRequest } from '../../host/http.ts'
 import { consoleFileOf, isCrossSiteChange } from '../../service/api/console/browsers.ts'
 import { loadConsoleFiles } from '../../service/api/console/files.ts'
 import type { Problem } from '../../service/api/milena/overview/schemas.ts'
+import { writeFile } from '../../storage/checkpoint.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
 import { ADMIN_PASSWORD, loginBody } from './rest-client.ts'
 
@@ -121,6 +122,8 @@ t.test('the overview of a cluster', async (t) => {
   await t.test('a stopped broker and a full disk are problems, the most severe first', async (t) => {
     await nodes.stop(3)
     const { disk } = nodes.node(2)
+    // Whichever partitions the node has, the free space is then below a tenth.
+    writeFile(nodes.node(2).host.disk, '/filler', new Uint8Array(1_000_000).fill(1))
     disk.options.capacity = disk.usedSize + 50_000
     await wait(15_000)
     t.strictSame(

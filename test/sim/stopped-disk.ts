@@ -44,7 +44,8 @@ export class StoppedDisk {
     this.#unhindered((disk) => {
       disk.makeDirectory(parentOf(path))
       writeFile(disk, path, content, true)
-      for (let at = path; at.lastIndexOf('/') > 0; at = parentOf(at)) disk.syncDirectory(parentOf(at))
+      disk.syncDirectory(parentOf(path))
+      for (let at = parentOf(path); at.lastIndexOf('/') > 0; at = parentOf(at)) disk.syncDirectory(parentOf(at))
     })
   }
 
