@@ -111,10 +111,12 @@ function scan(disk: Disk, { path, baseOffset: start }: SegmentFile): number | Fa
   try {
     let offset = start
     while (scanner.next()) {
-      const { position, baseOffset } = scanner
+      const { position } = scanner
       if (!scanner.verifyCrc()) {
         return { reason: 'has a batch whose checksum does not match', position, offset, kind: 'other' }
       }
+      // A damaged magic byte can make a batch look like a compressed message, whose first offset cannot be read.
+      const { baseOffset } = scanner
       if (baseOffset !== offset) {
         // The checksum does not cover the offset. Unwritten bytes are zeros, so a lower offset may be a torn write.
         const reason = `has offset ${baseOffset} where ${offset} belongs`
