@@ -75,7 +75,7 @@ export async function recordDirectories(): Promise<Map<number, Files>> {
   const directories = new Map([1, 2, 3, 4].map((id) => [id, filesOf(diskOf(id))]))
   const state = JSON.stringify({ leaderEpoch: 2, currentVoters: [1, 2, 3].map((voterId) => ({ voterId })) })
   for (const [id, files] of directories) {
-    for (const path of files.keys()) if (/milena-metadata-copy|\.milena-reserve/.test(path)) files.delete(path)
+    for (const path of files.keys()) if (/milena-(metadata|controller)-|\.milena-reserve/.test(path)) files.delete(path)
     files.set(SEGMENT, id < 3 ? directories.get(1)!.get(SEGMENT)! : diverged)
     files.set(`${LOG}/quorum-state`, Buffer.from(state))
     if (id < 4) files.delete('/data/milena-broker-only')

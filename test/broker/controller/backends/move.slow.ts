@@ -290,6 +290,7 @@ t.test('a node that has not served since the move can join an etcd that was rest
   await cluster.assertServes([1, 2])
   await cluster.stopAll()
   cluster.etcd.store.restore(empty)
+  await t.rejects(cluster.start(2), /etcd has no cluster/)
   const offset = /ends at offset (\d+)/.exec(await cluster.start(1).then(String, String))![1]!
   await cluster.start(1, { 'milena.etcd.restore.offset': offset })
   for (const id of [3, 4]) {
@@ -297,7 +298,8 @@ t.test('a node that has not served since the move can join an etcd that was rest
     await t.rejects(cluster.move(id))
     for (const path of [SEAL, `${LOG}/milena-started`]) writeFiles(cluster.diskOf(id), [[path, '']])
   }
-  await cluster.assertServes([3, 4])
+  // After a restore, a partition waits until its replicas have compared their logs.
+  await cluster.assertServes([3, 4, 2])
 })
 
 t.test('a stored log may have a snapshot and a torn tail, but no damage', async (t) => {

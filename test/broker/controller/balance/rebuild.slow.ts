@@ -115,7 +115,8 @@ for (const [failed, kept] of [
     await cluster.reaches(async () => (await cluster.describe(failed))[0]!.isr, [1], 120_000)
     await cluster.simulation.run(5000)
     t.equal(cluster.startedCount, 0)
-    await cluster.reaches(async () => (await cluster.replicas(failed))[0]!.toSorted(), [1, 2])
+    // Nodes 2 and 3 are equally good targets.
+    await cluster.reaches(async () => /^1,[23]$/.test((await cluster.replicas(failed))[0]!.toSorted().join()), true)
     const inSyncCounts = async () =>
       [await cluster.describe(failed), await cluster.describe(kept)].flat().map(({ isr }) => isr.length)
     await cluster.simulation.run(30_000)
