@@ -93,6 +93,9 @@ t.test('restarted partitions share their reads of the catalog, and lead although
   const configs = [{ name: 'remote.storage.enable', value: 'true' }]
   const topics = [{ name: 'wide', numPartitions: -1, replicationFactor: -1, assignments, configs }]
   await (await cluster.client(1)).request('CreateTopics', 7, { topics, timeoutMs: 10_000 })
+  // Node 1 leads the catalog from here on. A take-over during the stops would leave an uncommitted write in it.
+  for (const id of [3, 2]) await cluster.nodes.stop(id)
+  for (const id of [2, 3]) await cluster.restart(id)
   await cluster.run(5000)
   for (const id of [3, 2, 1]) await cluster.nodes.stop(id)
   const syncs = t.capture(Catalog.prototype, 'sync', Catalog.prototype.sync)
