@@ -77,8 +77,8 @@ export function lossIn(
   return `the metadata log in etcd ends at offset ${head.endOffset} of epoch ${head.epoch}, so etcd was set back`
 }
 
-export const restoreAdvice = ({ description }: SeenMetadata): string =>
-  `${description}; ${RECOVER}, and then restart this node`
+export const restoreAdvice = ({ description, copied }: SeenMetadata): string =>
+  `${description}; ${copied === null ? '' : 'to write it back, '}${RECOVER}, and then restart this node`
 
 function unfinished(move: MoveRecord): EtcdError {
   const { log, missingIds } = chooseLog(move, [])
