@@ -94,7 +94,10 @@ async function describe(s: Session, version: number, user: string): Promise<void
       strict,
     })
   const request = { components: [], strict: false }
-  await s.settled('all', 'DescribeClientQuotas', version, request, (body) => (body.entries?.length ?? 0) >= 9)
+  // A broker applies the changes in order, and the user "good" got the last quota.
+  await s.settled('all', 'DescribeClientQuotas', version, request, ({ entries }) =>
+    (entries ?? []).some(({ entity }) => entity[0]?.entityName === 'good'),
+  )
   await ask('all, strictly', [], true)
   for (const strict of [false, true]) {
     const how = strict ? ', strictly' : ''
