@@ -11,7 +11,7 @@
 //       leader-epoch-checkpoint  partition.metadata
 //     <number>+<topic>-<partition>/                      the same, if a disk that ignores case has the name in use
 //     <topic>-<partition>.<32 hex digits>-delete/        a partition that waits for its removal
-//     <topic>-<partition>.<32 hex digits>-stray/         one that the cluster says is not ours, or cut records
+//     <topic>-<partition>.<32 hex digits>-stray/         one that the cluster says is not ours, or truncated records
 //     <topic>-<partition>.<32 hex digits>-future/        a copy that will replace the partition (KIP-113)
 
 export const LOG_SUFFIX = '.log'
@@ -28,7 +28,7 @@ export const SWAP_SUFFIX = '.swap'
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
 /** A folder in a log directory while its journal is in use. Apache Kafka's refusal to start quotes the name. */
 export const JOURNAL_MARKER = 'milena-must-start-first'
-/** The subfolder of a -stray folder that holds records which were cut (set-aside/description.ts). */
+/** The subfolder of a -stray folder that holds records which were truncated (set-aside/description.ts). */
 export const RECORDS_FOLDER = 'records'
 export const PARTITION_METADATA = 'partition.metadata'
 export const META_PROPERTIES = 'meta.properties'

@@ -30,7 +30,7 @@ export interface OtherLog extends LogEnd {
  * Why a log may lack records:
  *
  *   crashed    the broker did not stop cleanly, or its directory is from an earlier time
- *   damaged    the log is empty after a crash, recovery has cut it, or its files have changed since a clean stop
+ *   damaged    the log is empty after a crash, recovery has truncated it, or its files have changed since a clean stop
  *   lost       the checkpoints prove a loss, or the replica was not eligible when it was elected
  */
 export type Doubt = 'crashed' | 'damaged' | 'lost'

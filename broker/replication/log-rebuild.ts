@@ -26,14 +26,14 @@ export interface Rebuild {
 /** Resolves to whether the log is replaced. Rejects with DiskError, CleaningAborted, or the error of the source. */
 export async function rebuildLog(copies: LogCopies, rebuild: Rebuild): Promise<boolean> {
   const { partition, log, pace, source, ranges, isUnpurged = async () => true, purgedOffset = 0 } = rebuild
-  const { cutCount } = log
+  const { truncationCount } = log
   const copy = copies.begin(log)
   const copyOwn = async (endOffset: number): Promise<void> => {
     for (let size = 1; size > 0; await pace.throttle(size)) size = await copy.appendPiece(endOffset)
   }
   const finish = () => {
     pace.check()
-    if (log.cutCount !== cutCount) copy.fail('the log has been truncated')
+    if (log.truncationCount !== truncationCount) copy.fail('the log has been truncated')
     if (!copy.appendRest()) return null
     if (log.integrity.mayHaveGaps) partition.leader?.onReplaced(ranges.at(-1)!.nextOffset)
     copy.log.deleteRecordsBefore(Math.min(log.logStartOffset, copy.log.highWatermark))

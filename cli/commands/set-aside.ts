@@ -11,8 +11,8 @@ import {
 } from '../../client/admin/set-aside.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import { partitionKey } from '../../client/partitions.ts'
-import { readCutLog } from '../../client/records/cut-log.ts'
 import { encodeRecords } from '../../client/records/json-lines.ts'
+import { readSetAsideLog } from '../../client/records/set-aside-log.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { ExitCode } from '../failure.ts'
@@ -95,7 +95,7 @@ async function exportEntry(context: Context, entry: SetAsideEntry, keepsUncommit
   const client = await context.kafka()
   const counts = { records: 0, unconfirmed: 0, aborted: 0, undecided: 0 }
   const log = { ...entry, mayLackSegments: entry.reason === 'damaged', read: () => readSetAside(client, entry) }
-  for await (const event of readCutLog(log, keepsUncommitted, () => client.sleep(0))) {
+  for await (const event of readSetAsideLog(log, keepsUncommitted, () => client.sleep(0))) {
     if (event.kind === 'records') {
       const lines = encodeRecords(event.records)
       if (!(await output.write(output.isTerminal ? escapeControlsInLines(Buffer.from(lines).toString()) : lines)))

@@ -6,7 +6,7 @@ import { DeleteSetAside, ListSetAside, ReadSetAside } from '../../protocol/messa
 import { ClientError, invalidArgument } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions } from '../partitions.ts'
-import type { LogPiece } from '../records/cut-log.ts'
+import type { LogPiece } from '../records/set-aside-log.ts'
 import { fromBrokers } from './cluster.ts'
 import { operatorCall } from './operator-call.ts'
 

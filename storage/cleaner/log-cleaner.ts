@@ -144,9 +144,9 @@ export class LogCleaner {
     const { log } = target
     const { host } = this.#environment
     // After a truncation the map may hold keys of records that are gone, and would drop their older values.
-    const { cutCount } = log
+    const { truncationCount } = log
     const isAborted = (): boolean =>
-      log.cutCount !== cutCount ||
+      log.truncationCount !== truncationCount ||
       this.#task.isStopped ||
       !log.isCleanable ||
       !isCompacted(log) ||
@@ -160,7 +160,7 @@ export class LogCleaner {
       // Retention may have deleted meanwhile what was to be cleaned.
       if (log.segments[0]!.baseOffset > target.firstDirtyOffset) throw new CleaningAborted()
       const result = await cleanChecked(this.#environment, target, this.#settings(), pace)
-      if (log.cutCount !== cutCount) throw new CleaningAborted()
+      if (log.truncationCount !== truncationCount) throw new CleaningAborted()
       log.cleanedOffset = Math.max(result.endOffset, target.firstDirtyOffset)
       log.wantsPurging = false
       this.#noteHeldBack(log, result.isHeldBack)

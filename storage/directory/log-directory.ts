@@ -119,7 +119,7 @@ export class LogDirectory {
     return this.#state.journal
   }
 
-  /** The records that were cut from the directory's logs. */
+  /** The records that were truncated from the directory's logs. */
   get setAside(): SetAside {
     return this.#state.setAside
   }

@@ -1,6 +1,6 @@
 // A file in each log directory that reserves space for a full disk. It is released piece by piece for the writes that
 // startup and cleanup need: the metadata log, checkpoints, the new segment that lets retention delete the last one,
-// and the copy of a small end that has to be cut from a log.
+// and the copy of a small end that has to be truncated from a log.
 //
 //   whole ── such a write finds no room: the file is shortened ──► spent: the directory's logs refuse appends
 //     ▲                                                              │ deletions, the operator
@@ -38,7 +38,7 @@ const FREE_SIZE_VALID_MS = 50
 /** A failed write marks the disk as full for at least this long: an exceeded quota does not show in the free space. */
 const FULL_AFTER_FAILURE_MS = 3000
 
-/** The part of the reserve that the copies of cut records may take. */
+/** The part of the reserve that the copies of truncated records may take. */
 export const SET_ASIDE_SIZE = (SIZE * 3) / 8
 /** How much of the reserve each use has to leave for the more important ones. */
 const KEPT_SIZES = {

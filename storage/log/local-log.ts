@@ -24,7 +24,6 @@ import type { ReserveUse } from '../limits/disk-reserve.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import { Tail } from '../read/tail-cache.ts'
 import { Segment } from '../segment/segment.ts'
-import { findCut } from '../segment/segment-cut.ts'
 import {
   deleteSegment,
   markLogFileDeleted,
@@ -33,6 +32,7 @@ import {
   removeSegments,
   sideFiles,
 } from '../segment/segment-files.ts'
+import { findTruncationPoint } from '../segment/truncation-point.ts'
 import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
@@ -453,11 +453,11 @@ export class LocalLog implements SyncedLog {
   }
 
   /** Removes whole batches from `offset` on. */
-  cutActive(offset: number): void {
+  truncateActive(offset: number): void {
     this.#beginTruncation()
-    const cut = runBlocking(findCut(this.active, offset, this.logEndOffset))
-    this.active.truncateAt(cut.position, cut.offset)
-    this.#truncated(cut.offset)
+    const point = runBlocking(findTruncationPoint(this.active, offset, this.logEndOffset))
+    this.active.truncateAt(point.position, point.offset)
+    this.#truncated(point.offset)
   }
 
   startAnewAt(offset: number): void {
@@ -509,7 +509,7 @@ export class LocalLog implements SyncedLog {
   deleteOldestNow(delayMs: number): boolean {
     const oldest = this.segments[0]!
     if (!oldest.closeFile()) return false
-    oldest.notifyCut(0)
+    oldest.notifyTruncation(0)
     markLogFileDeleted(this.#environment, oldest, delayMs)
     this.deleteOldest(delayMs)
     return true

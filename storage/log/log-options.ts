@@ -31,7 +31,7 @@ export interface LogOptions {
   readonly lostEndOffset?: number
   /** partition.metadata has been read, and holds `topicId`. */
   readonly isTopicIdSound?: boolean
-  /** The partition's leader epoch, if it has other replicas. What is in doubt may then be cut, and copied again. */
+  /** The partition's leader epoch, if it has other replicas. What is in doubt may then be truncated and refetched. */
   readonly replicatedEpoch?: number
   readonly logStartOffset?: number
   /** The checkpoint has a line for `logStartOffset`. */
@@ -50,7 +50,7 @@ export interface LogOptions {
   readonly journal?: Journal
   /** For a log without a journal: the entries of a former one that recovery replays. */
   readonly journaled?: readonly JournalEntry[]
-  /** Keeps what recovery cuts from the log. */
+  /** Keeps what recovery truncates from the log. */
   readonly setAside?: SetAside
   readonly directoryListener?: DirectoryListener
 }

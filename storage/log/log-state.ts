@@ -47,7 +47,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   /** The truncation that is under way in the thread pool. */
   truncation: TruncationRun | null = null
   /** Counts the truncations. The rollback of a failed write is none. */
-  cutCount = 0
+  truncationCount = 0
   /** The segment that compaction or a repair is writing, which is not yet a part of the log. */
   replacement: Segment | null = null
   /** null if the directory has no reserve, or the log may spend it. */

@@ -1,7 +1,7 @@
 // Removing records from a log on request: from its end (a follower that has diverged), or from its start
 // (DeleteRecords). Source: UnifiedLog.truncateTo, truncateFullyAndStartAt, maybeIncrementLogStartOffset.
 //
-//   lower the recovery point ──▶ cancel journal entries ──▶ remove later segments ──▶ cut the last ──▶ write the epochs
+//   lower recovery point ──▶ cancel journal entries ──▶ remove later segments ──▶ shorten the last ──▶ write the epochs
 //
 // Each step is durable before the next begins, and nothing is appended until the last has ended. Between two steps the
 // log is consistent and can be read. The steps throw DiskError; truncation-run.ts runs them without blocking.
@@ -11,27 +11,27 @@ import { syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
 
-/** `beforeCut` is called whenever records are about to be removed. */
-export function* truncatingTo(log: LogState, wantedOffset: number, beforeCut: () => void = () => {}): Coroutine {
+/** `beforeRemoval` is called whenever records are about to be removed. */
+export function* truncatingTo(log: LogState, wantedOffset: number, beforeRemoval: () => void = () => {}): Coroutine {
   const { local } = log
   const offset = Math.max(wantedOffset, 0)
   if (offset >= local.logEndOffset || log.isOffline) return
   log.gate.finishRollback()
   log.writeNow()
-  // An fsync between the steps must not start a direct write of bytes that are about to be cut.
+  // An fsync between the steps must not start a direct write of bytes that are about to be truncated.
   local.active.output.cancelDirect()
   local.checkNotWriting()
-  yield* truncating(log, offset, cutting(log, offset, beforeCut))
+  yield* truncating(log, offset, shortening(log, offset, beforeRemoval))
 }
 
 /** `producers`: a snapshot of the producers that wrote below `offset`. */
 export function* restartingAt(
   log: LogState,
   offset: number,
-  beforeCut = (): void => {},
+  beforeRemoval = (): void => {},
   producers?: Uint8Array,
 ): Coroutine {
-  yield* truncating(log, 0, restarting(log, offset, beforeCut, producers))
+  yield* truncating(log, 0, restarting(log, offset, beforeRemoval, producers))
 }
 
 function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
@@ -58,23 +58,23 @@ function* lowerRecoveryPoint({ directoryListener, topic, local }: LogState): Cor
   if (write) yield write
 }
 
-function* cutting(log: LogState, offset: number, beforeCut: () => void): Coroutine {
+function* shortening(log: LogState, offset: number, beforeRemoval: () => void): Coroutine {
   const { local, environment } = log
-  if (local.segments[0]!.baseOffset > offset) return yield* restarting(log, offset, beforeCut)
+  if (local.segments[0]!.baseOffset > offset) return yield* restarting(log, offset, beforeRemoval)
   if (local.active.baseOffset > offset) {
-    removeRecords(log, beforeCut, () => local.removeSegmentsAbove(offset))
+    removeRecords(log, beforeRemoval, () => local.removeSegmentsAbove(offset))
     yield syncOfDirectory(environment.host.disk, local.directory)
   }
   const { active } = local
   if (log.setAside) yield* log.setAside.unlinking(log.topicId, log.partition, active)
-  removeRecords(log, beforeCut, () => local.cutActive(offset))
+  removeRecords(log, beforeRemoval, () => local.truncateActive(offset))
   yield* active.syncFile()
 }
 
-function* restarting(log: LogState, offset: number, beforeCut: () => void, producers?: Uint8Array): Coroutine {
+function* restarting(log: LogState, offset: number, beforeRemoval: () => void, producers?: Uint8Array): Coroutine {
   const { local, environment } = log
   const isNew = !local.hasDirectory
-  removeRecords(log, beforeCut, () => {
+  removeRecords(log, beforeRemoval, () => {
     local.startAnewAt(offset)
     log.range.restartAt(offset)
   })
@@ -85,9 +85,9 @@ function* restarting(log: LogState, offset: number, beforeCut: () => void, produ
 }
 
 /** Brings what is derived from the records into line with them, even if `remove` fails halfway. */
-function removeRecords(log: LogState, beforeCut: () => void, remove: () => void): void {
-  beforeCut()
-  log.cutCount++
+function removeRecords(log: LogState, beforeRemoval: () => void, remove: () => void): void {
+  beforeRemoval()
+  log.truncationCount++
   try {
     remove()
   } finally {

@@ -403,14 +403,14 @@ export class Log {
     this.#truncateBlocking(restartingAt(this.#state, offset, undefined, producers))
   }
 
-  /** As `truncateTo`, without blocking the event loop. `beforeCut` is called when records are about to be removed. */
-  truncateLater(offset: number, beforeCut: () => void): Promise<void> {
-    return this.#truncateInPool(truncatingTo(this.#state, offset, beforeCut))
+  /** As `truncateTo`, without blocking the event loop. `beforeRemoval` runs when records are about to be removed. */
+  truncateLater(offset: number, beforeRemoval: () => void): Promise<void> {
+    return this.#truncateInPool(truncatingTo(this.#state, offset, beforeRemoval))
   }
 
   /** As `truncateFullyAndStartAt`, in the manner of `truncateLater`. */
-  restartLater(offset: number, beforeCut: () => void, producers?: Uint8Array): Promise<void> {
-    return this.#truncateInPool(restartingAt(this.#state, offset, beforeCut, producers))
+  restartLater(offset: number, beforeRemoval: () => void, producers?: Uint8Array): Promise<void> {
+    return this.#truncateInPool(restartingAt(this.#state, offset, beforeRemoval, producers))
   }
 
   /** Completes a truncation that is under way, on the event loop. The log must not be appended to before. */
@@ -419,8 +419,8 @@ export class Log {
   }
 
   /** Changes with every truncation. */
-  get cutCount(): number {
-    return this.#state.cutCount
+  get truncationCount(): number {
+    return this.#state.truncationCount
   }
 
   #truncateBlocking(steps: Coroutine): void {

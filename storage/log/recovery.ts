@@ -1,13 +1,14 @@
 // Opening a partition's directory. After a clean stop only the tail of the last segment is verified, from its last
 // index entry on. If that is damaged or ends before the checkpoints say, or if the stop was unclean, every batch from
-// the recovery point's segment on is read and its checksum verified; the log is cut at the first that is not sound, its
-// indexes, epochs and producer state are rebuilt, and what was done is reported. Source: LogLoader, LogSegment.recover.
+// the recovery point's segment on is read and its checksum verified; the log is truncated at the first that is not
+// sound, its indexes, epochs and producer state are rebuilt, and what was done is reported. Source: LogLoader,
+// LogSegment.recover.
 //
 //   segments   [ ………… ][ ………│………… ][ …… ✗ ………][ …………… ]
-//                       │   recovery point  │   └ removed: nothing after a cut can be trusted to follow it
-//                       └ scanned from here └ cut
+//                       │   recovery point  │   └ removed: nothing after a truncation can be trusted to follow it
+//                       └ scanned from here └ truncated
 //
-// Whatever is cut or removed is set aside first (recovery-cut.ts).
+// Whatever is truncated or removed is set aside first (recovery-set-aside.ts).
 //
 // Damage below the recovery point is not a torn write. If fsynced batches follow it, it is reported and left in place:
 // a truncation would delete acknowledged records and reuse their offsets.
@@ -48,7 +49,7 @@ import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
 import { keepMissingStart } from './missing-start.ts'
 import { readTopicId } from './partition-metadata.ts'
-import { keepEnd, keepUnreplayed, type RecoveredLog } from './recovery-cut.ts'
+import { keepEnd, keepUnreplayed, type RecoveredLog } from './recovery-set-aside.ts'
 import { completeSwaps } from './swap-files.ts'
 
 const INTERNAL_PREFIX = '__'
@@ -180,7 +181,7 @@ function* settleEpochs(
     const later = segments.slice(segments.indexOf(damaged.segment) + 1)
     yield* keepEnd(options, damaged.segment, { position: damaged.position, offset: damaged.startOffset }, later)
     yield* removeSegments(environment, later)
-    yield* damaged.segment.cutFile(damaged.position)
+    yield* damaged.segment.truncateFile(damaged.position)
     const reason = `the batch at offset ${damaged.startOffset} has the damaged leader epoch ${damaged.epoch}`
     environment.host.logger.warn('log recovered', { log: directory, reason })
     return reason
@@ -425,7 +426,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   yield* keepUnreplayed(options, journaled.left)
   if (reason !== null) {
     yield* keepEnd(options, last, { position, offset: next }, removed, journaled.batches)
-    yield* last.cutFile(position)
+    yield* last.truncateFile(position)
     yield* removeSegments(environment, removed)
     snapshots.truncateTo(next)
   }

@@ -24,7 +24,7 @@ export class SegmentCheck {
   isDone = false
   readonly #log: LogState
   readonly #segment: Segment
-  readonly #cutCount: number
+  readonly #truncationCount: number
   readonly #repairCount: number
   /** What is appended during the check is left to the next one. */
   readonly #endPosition: number
@@ -37,7 +37,7 @@ export class SegmentCheck {
   constructor(log: LogState, segment: Segment) {
     this.#log = log
     this.#segment = segment
-    this.#cutCount = log.cutCount
+    this.#truncationCount = log.truncationCount
     this.#repairCount = segment.repairCount
     this.#endPosition = segment.writtenSize
     this.#isClosed = segment.baseOffset < log.local.writing.baseOffset
@@ -56,10 +56,10 @@ export class SegmentCheck {
   }
 
   get #isCurrent(): boolean {
-    const { cutCount, truncation, isOffline } = this.#log
+    const { truncationCount, truncation, isOffline } = this.#log
     const { isReleased, repairCount } = this.#segment
-    const isCut = cutCount !== this.#cutCount || truncation !== null
-    return !isCut && !isOffline && !isReleased && repairCount === this.#repairCount
+    const isTruncated = truncationCount !== this.#truncationCount || truncation !== null
+    return !isTruncated && !isOffline && !isReleased && repairCount === this.#repairCount
   }
 
   *#read(): Coroutine<string | null> {

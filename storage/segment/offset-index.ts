@@ -75,8 +75,8 @@ export class OffsetIndex extends SparseIndex {
   /** Removes entries for `offset` and higher. */
   truncateTo(offset: number): void {
     const index = this.floor(offset)
-    if (index < 0) this.cut(0)
-    else this.cut(this.offsetAt(index) === offset ? index : index + 1)
+    if (index < 0) this.keepFirst(0)
+    else this.keepFirst(this.offsetAt(index) === offset ? index : index + 1)
   }
 
   /** Whether the entries are consistent with a segment of `size` bytes. If not, the index must be rebuilt. */

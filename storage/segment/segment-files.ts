@@ -54,7 +54,7 @@ export function* removeSegments(environment: StorageEnvironment, segments: reado
 export function removeSegmentFiles(environment: StorageEnvironment, segments: readonly Segment[]): void {
   const { disk } = environment.host
   for (const segment of segments) {
-    segment.notifyCut(0)
+    segment.notifyTruncation(0)
     segment.abandon()
     for (const suffix of SEGMENT_SUFFIXES) disk.remove(segment.path(suffix))
   }

@@ -181,7 +181,7 @@ class SegmentPart implements FilePart, SegmentObserver {
   }
 
   /** The segment's bytes from `size` on are gone. */
-  onCut(size: number): void {
+  onTruncation(size: number): void {
     if (size < this.#end) this.#error ??= this.#lost()
   }
 

@@ -17,7 +17,7 @@ export function* visit<Result>(segment: Segment, steps: Coroutine<Result>): Coro
       isGone = true
     },
     // The rollback of a failed write does not cancel: on a full disk no search would ever finish.
-    onCut(size) {
+    onTruncation(size) {
       isGone ||= size < seenSize
     },
   }

@@ -29,7 +29,7 @@ const NO_DAMAGE: readonly Damage[] = []
 export interface SegmentObserver {
   onRelease(): void
   /** The bytes from `size` on are gone. */
-  onCut(size: number): void
+  onTruncation(size: number): void
 }
 
 type SegmentOutput = Pick<
@@ -223,7 +223,7 @@ export class Segment {
     this.#size = this.writtenSize
     this.#buffer.discard()
     // If the truncation fails, the buffer stays torn and the next call tries again.
-    if (this.#buffer.isTorn) runBlocking(this.#cut())
+    if (this.#buffer.isTorn) runBlocking(this.#shortenDurably())
     this.#buffer.isTorn = false
   }
 
@@ -318,8 +318,8 @@ export class Segment {
   }
 
   /** Stops the readers of the bytes from `size` on. */
-  notifyCut(size: number): void {
-    if (this.#observers !== null) for (const observer of this.#observers) observer.onCut(size)
+  notifyTruncation(size: number): void {
+    if (this.#observers !== null) for (const observer of this.#observers) observer.onTruncation(size)
   }
 
   #notifyRelease(): void {
@@ -328,27 +328,27 @@ export class Segment {
 
   // Truncation and recovery
 
-  /** Removes the batches from a boundary on that `findCut` has found. `syncFile` must follow. */
+  /** Removes the batches from a boundary on that `findTruncationPoint` has found. `syncFile` must follow. */
   truncateAt(position: number, offset: number): void {
     this.#size = position
     this.#shortenFile()
     this.forgetFrom(offset)
   }
 
-  *cutFile(size: number): Coroutine {
+  *truncateFile(size: number): Coroutine {
     this.#size = size
-    yield* this.#cut()
+    yield* this.#shortenDurably()
   }
 
   /** Fsyncs at once: otherwise a crash could mix batches of the old end, with valid checksums, into later appends. */
-  *#cut(): Coroutine {
+  *#shortenDurably(): Coroutine {
     if (this.#shortenFile()) yield* this.syncFile()
   }
 
   /** Returns false if the file was not too long. */
   #shortenFile(): boolean {
     if (Math.max(this.file().size(), this.#file.deferred?.end ?? 0) <= this.#size) return false
-    this.notifyCut(this.#size)
+    this.notifyTruncation(this.#size)
     this.#file.truncate(this.#size)
     return true
   }

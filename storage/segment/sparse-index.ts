@@ -107,7 +107,7 @@ export abstract class SparseIndex {
     this.#leaveStaleEnd()
   }
 
-  protected cut(count: number): void {
+  protected keepFirst(count: number): void {
     if (count >= this.count) return
     if (count < this.#bufferStart) runBlocking(this.#load(0))
     this.#count = count

@@ -73,7 +73,7 @@ export class TimeIndex extends SparseIndex {
 
   /** Removes entries for `offset` and higher. */
   truncateTo(offset: number): void {
-    this.cut(this.#countBelow(offset))
+    this.keepFirst(this.#countBelow(offset))
   }
 
   /** The last entry below `offset`. If there is none, the result has no timestamp. */

@@ -17,14 +17,14 @@ export const DESCRIPTION = 'milena-set-aside'
 
 /**
  * - `diverged`: the leader's log has other records at these offsets, or none.
- * - `damaged`: the log was cut at damage, at a torn write or at a gap.
+ * - `damaged`: the log was truncated at damage, at a torn write or at a gap.
  * - `replaced`: the log was replaced by a copy, or restarted at another offset.
  * - `unreplayed`: the journal held the records, and they did not fit the log.
  * - `stray`: a whole log that belongs to no replica of this broker (stray-log.ts).
  */
 export type SetAsideReason = 'diverged' | 'damaged' | 'replaced' | 'unreplayed' | 'stray'
 
-export interface Cut {
+export interface Truncation {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
@@ -38,11 +38,11 @@ export interface Cut {
 
 export interface KeptFile {
   readonly baseOffset: number
-  /** A hard link to the active segment grows beyond this if the cut does not take place. */
+  /** A hard link to the active segment grows beyond this if the truncation does not take place. */
   readonly size: number
 }
 
-export interface Description extends Cut {
+export interface Description extends Truncation {
   readonly createdAtMs: number
   readonly files: readonly KeptFile[]
   /** Metadata that may have been restored from a backup has lacked the topic, so its absence proves no deletion. */

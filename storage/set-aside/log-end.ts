@@ -3,11 +3,11 @@
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { Boundary } from '../segment/batch-checks.ts'
 import type { Segment } from '../segment/segment.ts'
-import { findCut } from '../segment/segment-cut.ts'
 import { isUnreadable } from '../segment/segment-damage.ts'
+import { findTruncationPoint } from '../segment/truncation-point.ts'
 import { type Piece, partOf, whileInLog, wholeOf } from './pieces.ts'
 
-export interface CutLog {
+export interface TruncatedLog {
   readonly topic: string
   readonly topicId: string | null
   readonly partition: number
@@ -16,12 +16,12 @@ export interface CutLog {
   readonly highWatermark: number
   readonly writtenEndOffset: number
   readonly logEndOffset: number
-  readonly cutCount: number
+  readonly truncationCount: number
   readonly isEnding: boolean
 }
 
 /** Leaves out the deleted records below the log start offset. The log must be written. Throws DiskError. */
-export function* piecesFrom(log: CutLog, wantedOffset: number, endOffset = log.logEndOffset): Coroutine<Piece[]> {
+export function* piecesFrom(log: TruncatedLog, wantedOffset: number, endOffset = log.logEndOffset): Coroutine<Piece[]> {
   const { segments, logEndOffset } = log
   const offset = Math.max(wantedOffset, log.logStartOffset, segments[0]!.baseOffset)
   if (offset >= endOffset) return []
@@ -44,7 +44,7 @@ function* pieceOf(segment: Segment, nextOffset: number, offset: number, endOffse
 
 function* boundaryOf(segment: Segment, offset: number, endOffset: number): Coroutine<Boundary> {
   try {
-    return yield* findCut(segment, offset, endOffset)
+    return yield* findTruncationPoint(segment, offset, endOffset)
   } catch (error) {
     if (!isUnreadable(error)) throw error
     return { position: 0, offset: segment.baseOffset }

@@ -1,10 +1,10 @@
-// The bytes that a cut removes, in one piece for each segment, and how they get into a file of their own.
+// The bytes that a truncation removes, in one piece for each segment, and how they get into a file of their own.
 //
 //   segments   [ ………│████ ][ ████████ ][ ███ ]
 //                     copied   linked      linked
 //
-// A truncation shortens the first of these files in place and only unlinks the others. So a cut of any size needs at
-// most one segment of free space, unless the file system has no hard links. Everything here throws DiskError.
+// A truncation shortens the first of these files in place and only unlinks the others. So a truncation of any size
+// needs at most one segment of free space, unless the file system has no hard links. Everything here throws DiskError.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -28,7 +28,7 @@ export interface Bytes {
   readonly size: number
   /** Reads up to CHUNK_SIZE bytes. */
   chunkAt(position: number): Coroutine<Uint8Array>
-  /** A segment of just these bytes, whose file the cut leaves unchanged. */
+  /** A segment of just these bytes, whose file the truncation leaves unchanged. */
   readonly linkable?: Segment
 }
 
@@ -71,7 +71,7 @@ export function* whileInLog<Result>(segment: Segment, steps: Coroutine<Result>):
   throw new DiskError('exhausted', segment.path(LOG_SUFFIX), 'has left its log while it was being set aside')
 }
 
-/** Leaves zeros for the sectors that the medium refuses, which would otherwise prevent the cut for ever. */
+/** Leaves zeros for the sectors that the medium refuses, which would otherwise prevent the truncation for ever. */
 function* readSectors(segment: Segment, target: Uint8Array, position: number): Coroutine {
   if (yield* tryRead(segment, target, position)) return
   if (target.length > SECTOR_SIZE) {

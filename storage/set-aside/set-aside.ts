@@ -1,9 +1,9 @@
-// The records that were cut from the logs of one log directory, with a folder for each cut (description.ts).
+// The records truncated from the logs of one log directory, with a folder for each truncation (description.ts).
 //
 //   …-delete ── written and fsynced ──▶ …-stray ── retention, deletion of the topic, the operator ──▶ …-delete
 //
-// A start removes every -delete folder, so a crash leaves a folder either complete or not at all. The log is cut only
-// once the folder is durable. A folder stays when its replica moves to another directory or broker.
+// A start removes every -delete folder, so a crash leaves a folder either complete or not at all. The log is truncated
+// only once the folder is durable. A folder stays when its replica moves to another directory or broker.
 //
 // Whole stray logs (stray-log.ts) are listed, read and removed here too. They never expire.
 
@@ -20,26 +20,26 @@ import { join, parentOf, parsePartitionDirectory, RECORDS_FOLDER, uniqueIdOf } f
 import type { Segment } from '../segment/segment.ts'
 import { StorageFault } from '../storage-fault.ts'
 import {
-  type Cut,
   DESCRIPTION,
   type Description,
   encodeDescription,
   keptPath,
   readDescription,
   type SetAsideReason,
+  type Truncation,
 } from './description.ts'
 import { type KeptBatches, readKept, withSegment } from './kept-batches.ts'
-import { type CutLog, piecesFrom } from './log-end.ts'
+import { piecesFrom, type TruncatedLog } from './log-end.ts'
 import { areEqual, type Bytes, inMemory, type Piece, partOf, store } from './pieces.ts'
 import { StrayLog, type StrayNote, writeStrayNote } from './stray-log.ts'
 
-/** Each cut in progress takes up to 2 MiB, and a thread of the pool for each file that it fsyncs. */
-const MAX_CONCURRENT_CUTS = 16
+/** Each truncation in progress takes up to 2 MiB, and a thread of the pool for each file that it fsyncs. */
+const MAX_CONCURRENT_COPIES = 16
 const POLL_MS = 5
 /** A -delete folder with the name of the real topic would tell the next start that the log was deleted. */
 const UNLISTED_TOPIC = '__milena_set_aside'
 
-export interface SetAsideRecords extends Cut {
+export interface SetAsideRecords extends Truncation {
   /** The 32 hex digits in the folder's name. */
   readonly id: string
   readonly createdAtMs: number
@@ -62,7 +62,7 @@ interface Folder {
   readonly id: string
   readonly path: string
   description: Description
-  /** null for a cut. */
+  /** null for a truncation. */
   readonly log: StrayLog | null
   /** One job at a time uses the folder, because it cannot be renamed while one of its files is open. */
   readonly jobs: Semaphore
@@ -78,10 +78,10 @@ export class SetAside {
   readonly #directory: SetAsideDirectory
   readonly #environment: StorageEnvironment
   readonly #folders = new Map<string, Folder>()
-  readonly #cuts = new Semaphore(MAX_CONCURRENT_CUTS)
-  /** A repeated cut waits for the first, whose folder it can then use. */
-  readonly #cutsByLog = new WeakMap<CutLog, Semaphore>()
-  /** The folders that a cut is reading or changing. Their removal waits. */
+  readonly #copies = new Semaphore(MAX_CONCURRENT_COPIES)
+  /** A repeated truncation waits for the first, whose folder it can then use. */
+  readonly #copiesByLog = new WeakMap<TruncatedLog, Semaphore>()
+  /** The folders that a truncation is reading or changing. Their removal waits. */
   readonly #busy = new Set<Folder>()
   /** The stray logs that may return, by `topicId-partition`. */
   readonly #returnable = new Map<string, ReturnableLog>()
@@ -134,15 +134,15 @@ export class SetAside {
     return all.sort((a, b) => a.createdAtMs - b.createdAtMs)
   }
 
-  #recordsOf({ id, log, description: ofCut }: Folder): SetAsideRecords {
-    const description = log?.description ?? ofCut
+  #recordsOf({ id, log, description: ofTruncation }: Folder): SetAsideRecords {
+    const description = log?.description ?? ofTruncation
     const { topic, topicId, partition, fromOffset, endOffset, highWatermark, reason, createdAtMs, files } = description
     const retentionMs = log === null ? this.#environment.options.setAsideRetentionMs : -1
     const expiresAtMs =
       retentionMs >= 0 && Number.isSafeInteger(createdAtMs + retentionMs) ? createdAtMs + retentionMs : -1
     const size = files.reduce((sum, file) => sum + file.size, 0)
-    const cut = { topic, topicId, partition, fromOffset, endOffset, highWatermark, reason }
-    return { id, ...cut, createdAtMs, expiresAtMs, size }
+    const truncation = { topic, topicId, partition, fromOffset, endOffset, highWatermark, reason }
+    return { id, ...truncation, createdAtMs, expiresAtMs, size }
   }
 
   /** `position` is 0 or an earlier `nextPosition`. Rejects with DiskError, whose reason is 'missing' for a wrong id. */
@@ -160,33 +160,41 @@ export class SetAside {
 
   /**
    * Durably keeps the batches that hold [fromOffset, endOffset), and leaves the log unchanged. Rejects
-   * with DiskError, whose reason is 'exhausted' if the log was closed or cut meanwhile, or appended to without
+   * with DiskError, whose reason is 'exhausted' if the log was closed or truncated meanwhile, or appended to without
    * `mayGrow`, which is for a range in closed segments.
    */
   async keep(
-    log: CutLog,
+    log: TruncatedLog,
     fromOffset: number,
     reason: SetAsideReason,
     endOffset = log.logEndOffset,
     { mayGrow = false } = {},
   ): Promise<void> {
-    const { topic, partition, highWatermark, logEndOffset, cutCount } = log
+    const { topic, partition, highWatermark, logEndOffset, truncationCount } = log
     if (fromOffset >= endOffset) return
-    const cut = { topic, topicId: log.topicId ?? ZERO_UUID, partition, fromOffset, endOffset, highWatermark, reason }
+    const truncation = {
+      topic,
+      topicId: log.topicId ?? ZERO_UUID,
+      partition,
+      fromOffset,
+      endOffset,
+      highWatermark,
+      reason,
+    }
     const isUnchanged = (): boolean =>
-      !log.isEnding && log.cutCount === cutCount && (mayGrow || log.logEndOffset === logEndOffset)
-    const ofLog = this.#cutsByLog.get(log) ?? new Semaphore(1)
-    this.#cutsByLog.set(log, ofLog)
+      !log.isEnding && log.truncationCount === truncationCount && (mayGrow || log.logEndOffset === logEndOffset)
+    const ofLog = this.#copiesByLog.get(log) ?? new Semaphore(1)
+    this.#copiesByLog.set(log, ofLog)
     while (isUnchanged() && log.writtenEndOffset < logEndOffset) await sleep(this.#environment.host.timers, POLL_MS)
-    await ofLog.run(() => this.#cuts.run(() => this.#run(this.#keepingEnd(log, cut), isUnchanged)))
+    await ofLog.run(() => this.#copies.run(() => this.#run(this.#keepingEnd(log, truncation), isUnchanged)))
   }
 
-  *#keepingEnd(log: CutLog, cut: Cut): Coroutine {
+  *#keepingEnd(log: TruncatedLog, truncation: Truncation): Coroutine {
     for (;;) {
       const { segments } = log
       try {
-        const pieces = yield* piecesFrom(log, cut.fromOffset, cut.endOffset)
-        if (pieces.length > 0) yield* this.keeping({ ...cut, fromOffset: pieces[0]!.baseOffset }, pieces)
+        const pieces = yield* piecesFrom(log, truncation.fromOffset, truncation.endOffset)
+        if (pieces.length > 0) yield* this.keeping({ ...truncation, fromOffset: pieces[0]!.baseOffset }, pieces)
         return
       } catch (error) {
         // Compaction or retention may have taken a segment away. They come to an end, since nothing is appended.
@@ -196,11 +204,11 @@ export class SetAside {
   }
 
   /** Makes the pieces durable, from the disk's reserve if need be. Throws DiskError. */
-  *keeping(cut: Cut, pieces: readonly Piece[]): Coroutine {
+  *keeping(truncation: Truncation, pieces: readonly Piece[]): Coroutine {
     const { host, space } = this.#environment
     const freeSpaceFor = space.spender(this.#directory.path, 'setAside')
     const files = pieces.map(({ baseOffset, size }) => ({ baseOffset, size }))
-    const description = { ...cut, createdAtMs: host.clock.now(), files }
+    const description = { ...truncation, createdAtMs: host.clock.now(), files }
     for (;;) {
       try {
         if (!(yield* this.#renewing(description, pieces))) yield* this.#creating(description, pieces)
@@ -211,7 +219,7 @@ export class SetAside {
     }
   }
 
-  /** If an interrupted attempt at this cut has left a folder with the same bytes, restarts that folder's retention. */
+  /** If an interrupted truncation has left a folder with the same bytes, restarts that folder's retention. */
   *#renewing({ topicId, partition, createdAtMs }: Description, pieces: readonly Piece[]): Coroutine<boolean> {
     for (const folder of this.#foldersOf(topicId, partition)) {
       if (!(yield* this.#holds(folder, pieces))) continue
@@ -258,8 +266,8 @@ export class SetAside {
   }
 
   /**
-   * To be run before a segment's file is shortened. A cut that never took place may have left a hard link to it, which
-   * becomes a copy. Throws DiskError.
+   * To be run before a segment's file is shortened. A truncation that never took place may have left a hard link to it,
+   * which becomes a copy. Throws DiskError.
    */
   *unlinking(topicId: string | null, partition: number, { baseOffset }: Segment): Coroutine {
     const environment = this.#environment
@@ -391,7 +399,7 @@ export class SetAside {
     const settle = (folder: Folder): Promise<unknown> => {
       if (isContinuous) return this.remove(folder.id, 'topic deleted')
       const steps = this.#describing(folder, { ...folder.description, isOrphan: true })
-      return folder.jobs.run(() => this.#cuts.run(() => this.#run(steps)))
+      return folder.jobs.run(() => this.#copies.run(() => this.#run(steps)))
     }
     const isUnsettled = ({ description }: Folder): boolean => !description.isOrphan && !hasTopic(description.topicId)
     await Promise.all([...this.#folders.values()].filter(isUnsettled).map((one) => this.#logFailure(settle(one))))
@@ -407,7 +415,7 @@ export class SetAside {
     }
   }
 
-  /** Thousands of cuts after a failover share the fsyncs of the log directory. */
+  /** Thousands of truncations after a failover share the fsyncs of the log directory. */
   #syncOfRenames(): IoWait {
     const { host, directorySyncs } = this.#environment
     const { path } = this.#directory

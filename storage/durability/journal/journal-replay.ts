@@ -1,6 +1,6 @@
 // Selects the journaled batches that recovery must append to a log after a crash, before the log is served.
 //
-//   segments   [ … a b c ✗                cut at the first damaged batch
+//   segments   [ … a b c ✗                truncated at the first damaged batch
 //   journal        b c │ d e │ f          d, e, f are appended; b and c are there
 //
 // Replay continues at the log's end, without a gap. The log's last batch must match the journal's copy, and the log

@@ -1,5 +1,5 @@
-// Sets aside what recovery cannot use: the end that it cuts from a log, and the journaled batches that do not fit. A
-// torn write cannot be told from a damaged batch that was acknowledged, so it is kept too. If there is no space for
+// Sets aside what recovery cannot use: the end that it truncates from a log, and the journaled batches that do not fit.
+// A torn write cannot be told from a damaged batch that was acknowledged, so it is kept too. If there is no space for
 // the copy, the log stays as it is, and opening it fails. Everything here throws DiskError.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -8,7 +8,7 @@ import { bytesOf, type ReplayedBatch } from '../durability/journal/journal-repla
 import { isNoSpace } from '../limits/disk-space.ts'
 import type { Boundary } from '../segment/batch-checks.ts'
 import type { Segment } from '../segment/segment.ts'
-import type { Cut } from '../set-aside/description.ts'
+import type { Truncation } from '../set-aside/description.ts'
 import { eachSound } from '../set-aside/kept-batches.ts'
 import { CopyTooLarge, everyChunk, inMemory, type Piece, partOf, wholeOf } from '../set-aside/pieces.ts'
 import type { LogOptions } from './log-options.ts'
@@ -22,7 +22,7 @@ export interface RecoveredLog
   readonly knownEndOffset: number
 }
 
-/** To be run before `last` is cut at `from` and `later` are removed. `replayed` will be appended in their place. */
+/** Runs before `last` is truncated at `from` and `later` are removed. `replayed` will be appended in their place. */
 export function* keepEnd(
   log: RecoveredLog,
   last: Segment,
@@ -63,7 +63,7 @@ export function* keepUnreplayed(log: RecoveredLog, batches: readonly ReplayedBat
   yield* log.setAside.keeping({ ...placeOf(log), ...offsets, reason: 'unreplayed' }, [piece])
 }
 
-function placeOf(log: RecoveredLog): Pick<Cut, 'topic' | 'topicId' | 'partition' | 'highWatermark'> {
+function placeOf(log: RecoveredLog): Pick<Truncation, 'topic' | 'topicId' | 'partition' | 'highWatermark'> {
   const { topic, topicId = ZERO_UUID, partition, highWatermark = 0 } = log
   return { topic, topicId, partition, highWatermark }
 }

@@ -1,7 +1,7 @@
 // Which records of a cut log are exported, when it has transactions and damage.
 
 import t from 'tap'
-import { type LogPiece, readCutLog } from '../../client/records/cut-log.ts'
+import { type LogPiece, readSetAsideLog } from '../../client/records/set-aside-log.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { buildEndTransactionBatch } from '../../protocol/records/control.ts'
 
@@ -19,7 +19,7 @@ async function exported(words: string, { keepsUncommitted = false, mayLackSegmen
         yield { batches: buildBatch({ ...options, transactional: producer !== '', records }), damagedSize: 0 }
     }
   }
-  const events = readCutLog(
+  const events = readSetAsideLog(
     { topic: 't', partition: 0, fromOffset: 0, mayLackSegments, read },
     keepsUncommitted,
     async () => {},

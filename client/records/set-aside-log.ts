@@ -1,4 +1,4 @@
-// Turns a stretch that was cut from a log into records. It has no transaction index, so a transaction counts as
+// Turns a stretch that was truncated from a log into records. It has no transaction index, so a transaction counts as
 // committed only if its commit marker follows with no damage in between, because damage may hide an abort marker.
 // A stretch with transactions is read twice, which avoids holding their records in memory.
 
@@ -27,7 +27,7 @@ export interface LogPiece {
   readonly damagedSize: number
 }
 
-export interface CutLog extends TopicPartition {
+export interface SetAsideLog extends TopicPartition {
   readonly fromOffset: number
   /** A gap in the offsets may then hide a marker too. Otherwise it comes from compaction, which keeps those needed. */
   readonly mayLackSegments: boolean
@@ -35,7 +35,7 @@ export interface CutLog extends TopicPartition {
   readonly read: () => AsyncIterable<LogPiece>
 }
 
-export type CutLogEvent =
+export type SetAsideLogEvent =
   | { readonly kind: 'records'; readonly records: readonly ConsumedRecord[] }
   /** Records that are left out. `undecided`: the stretch does not show how their transaction ended. */
   | { readonly kind: Outcome; readonly count: number }
@@ -48,11 +48,11 @@ type Outcome = 'aborted' | 'undecided'
 const MAX_UNCOMMITTED_TRANSACTIONS = 1_000_000
 const LOWEST_OFFSET = -(2n ** 63n)
 
-export async function* readCutLog(
-  log: CutLog,
+export async function* readSetAsideLog(
+  log: SetAsideLog,
   keepsUncommitted: boolean,
   nextTurn: NextTurn,
-): AsyncGenerator<CutLogEvent> {
+): AsyncGenerator<SetAsideLogEvent> {
   const place = { topic: log.topic, partition: log.partition }
   let uncommitted: ReadonlyMap<number, Outcome> | undefined
   let offset = BigInt(log.fromOffset)
@@ -90,7 +90,7 @@ export async function* readCutLog(
   }
 }
 
-async function findUncommitted(log: CutLog): Promise<Map<number, Outcome>> {
+async function findUncommitted(log: SetAsideLog): Promise<Map<number, Outcome>> {
   const found = new Map<number, Outcome>()
   for await (const step of stepsOf(log)) {
     if (typeof step === 'number' || step.transaction === null) continue
@@ -115,7 +115,7 @@ interface Step {
 }
 
 /** Each batch, and as a number the size of each damaged stretch. */
-async function* stepsOf(log: CutLog): AsyncGenerator<Step | number> {
+async function* stepsOf(log: SetAsideLog): AsyncGenerator<Step | number> {
   const open = new Map<bigint, number>()
   const cursor = new BatchCursor()
   let start = 0

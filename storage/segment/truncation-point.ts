@@ -1,4 +1,4 @@
-// Finds where a truncation cuts a segment's file. Damage must not end the search: the batches behind it are either
+// Finds where a truncation ends a segment's file. Damage must not end the search: the batches behind it are either
 // committed, and stay, or have diverged, and go.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -9,7 +9,7 @@ import type { Segment } from './segment.ts'
  * The size and end offset of the segment without the batches from `offset` on. The end is lower than `offset` if that
  * is inside a batch or a damaged stretch. `endOffset` is the present end. Throws DiskError.
  */
-export function* findCut(segment: Segment, offset: number, endOffset: number): Coroutine<Boundary> {
+export function* findTruncationPoint(segment: Segment, offset: number, endOffset: number): Coroutine<Boundary> {
   const { baseOffset, size } = segment
   if (offset <= baseOffset) return { position: 0, offset }
   const scanFrom = (from: Boundary) => scanTo(segment, { from, endPosition: size, endOffset }, offset)
@@ -29,7 +29,7 @@ export function* findCut(segment: Segment, offset: number, endOffset: number): C
 /** Scans up to the batch that reaches `offset`, or to damage. */
 function* scanTo(segment: Segment, range: ScanRange, offset: number): Coroutine<ScanEnd> {
   let next = range.from.offset
-  let cut = null as ScanEnd | null
+  let point = null as ScanEnd | null
   const end = yield* scanSound(segment, range, (batch) => {
     if (batch.lastOffset < offset) {
       next = batch.lastOffset + 1
@@ -37,8 +37,8 @@ function* scanTo(segment: Segment, range: ScanRange, offset: number): Coroutine<
     }
     // Between batches `offset` itself is the end, even if compaction has left a gap before it.
     const isInside = firstOffsetOf(batch) < offset
-    cut = { position: batch.position, offset: isInside ? next : offset, reason: null }
+    point = { position: batch.position, offset: isInside ? next : offset, reason: null }
     return false
   })
-  return cut ?? (end.reason === null ? { ...end, offset } : end)
+  return point ?? (end.reason === null ? { ...end, offset } : end)
 }
