@@ -21,6 +21,8 @@ export const startQueue: StartWorkload = Object.assign(start, {
   properties: {
     ...replicationDefaults(3),
     ...Object.fromEntries(serviceProperties(`0.0.0.0:${PORT}`).map((setting) => setting.split('='))),
+    // At the default cost, the logins take more CPU time than the rest of a run.
+    'milena.service.password.cost': '1',
   },
 })
 
