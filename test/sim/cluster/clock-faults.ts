@@ -23,6 +23,17 @@ const wrongClocks = new WeakMap<FaultyCluster, { readonly id: number; errorMs: n
 
 export const hasHadWrongClock = (cluster: FaultyCluster): boolean => wrongClocks.has(cluster)
 
+export function correctClock(cluster: FaultyCluster): void {
+  if (hasHadWrongClock(cluster)) setError(cluster, 0)
+}
+
+function setError(cluster: FaultyCluster, errorMs: number): void {
+  const wrong = wrongClocks.get(cluster)!
+  cluster.note(`the clock of node ${wrong.id} is off by ${errorMs} ms`)
+  cluster.node(wrong.id).clockSkewMs += errorMs - wrong.errorMs
+  wrong.errorMs = errorMs
+}
+
 /**
  * The clock jumps under the running process, or while its node is down, or while all are down and its node is the first
  * to return. Half of the time nobody corrects it.
@@ -30,19 +41,14 @@ export const hasHadWrongClock = (cluster: FaultyCluster): boolean => wrongClocks
 export const clockJump: Fault = async ({ cluster, random, pace }) => {
   const wrong = wrongClocks.get(cluster) ?? { id: random.pick(cluster.nodeIds), errorMs: 0 }
   wrongClocks.set(cluster, wrong)
-  const setError = (errorMs: number): void => {
-    cluster.note(`the clock of node ${wrong.id} is off by ${errorMs} ms`)
-    cluster.node(wrong.id).clockSkewMs += errorMs - wrong.errorMs
-    wrong.errorMs = errorMs
-  }
   const course = random.pick(['running', 'running', 'restarted', 'first'])
   if (course === 'restarted') cluster.takeDown(wrong.id, random.pick(['crash', 'kill', 'stop'] as const))
   if (course === 'first') for (const id of cluster.nodeIds) cluster.takeDown(id, 'crash')
-  setError(random.pick([-1, 1]) * random.pick(ERRORS_MS))
+  setError(cluster, random.pick([-1, 1]) * random.pick(ERRORS_MS))
   if (course === 'first') {
     cluster.beginStart(wrong.id)
     await cluster.simulation.run(ALONE_MS)
     await pace.burst(EVENTS_ALONE)
   }
-  return random.chance(0.5) ? () => setError(0) : undefined
+  return random.chance(0.5) ? () => correctClock(cluster) : undefined
 }

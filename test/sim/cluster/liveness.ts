@@ -5,6 +5,7 @@ import { strict as assert } from 'node:assert'
 import { NetworkError } from '../../../host/network.ts'
 import type { ApiName, RequestInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { WireClient } from '../../harness/wire-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
@@ -29,15 +30,17 @@ export class Liveness {
   writeCount = 0
   readonly #cluster: FaultyCluster
   readonly #firstProcesses: ReadonlySet<unknown>
+  readonly #isEncrypted: boolean
 
-  private constructor(cluster: FaultyCluster) {
+  private constructor(cluster: FaultyCluster, isEncrypted: boolean) {
+    this.#isEncrypted = isEncrypted
     this.#cluster = cluster
     this.#firstProcesses = new Set(cluster.brokers.values())
   }
 
-  static async start(stage: Stage): Promise<Liveness> {
+  static async start(stage: Stage, isEncrypted = false): Promise<Liveness> {
     await createTopics(stage, { [TOPIC]: PARTITION_COUNT })
-    return new Liveness(stage.cluster)
+    return new Liveness(stage.cluster, isEncrypted)
   }
 
   /** Runs the simulation, with the present faults in force, until each partition that could commit has done so. */
@@ -48,7 +51,7 @@ export class Liveness {
     const written = new Set<number>()
     cluster.note('the liveness check begins')
     for (;;) {
-      const due = (await cluster.runUntilSettled(this.#writable())).filter(({ index }) => !written.has(index))
+      const due = (await cluster.runUntilSettled(this.#due())).filter(({ index }) => !written.has(index))
       if (due.length === 0) break
       assert.ok(simulation.nowMs < endMs, `no write succeeds in ${WRITE_BOUND_MS} ms: ${JSON.stringify(due)}`)
       for (const partition of due) cluster.watch(this.#write(partition, () => written.add(partition.index)))
@@ -82,13 +85,19 @@ export class Liveness {
     }
   }
 
+  /** The key of an encrypted topic is in the catalog, so a write may have to wait for that partition too. */
+  async #due(): Promise<Writable[]> {
+    if (this.#isEncrypted && (await this.#writable(CATALOG_TOPIC)).length === 0) return []
+    return await this.#writable(TOPIC)
+  }
+
   /**
    * The partitions with enough well replicas that reach each other and the controller, of which one is known to have
    * all committed records. Each is described as one of those replicas sees it.
    */
-  async #writable(): Promise<Writable[]> {
+  async #writable(name: string): Promise<Writable[]> {
     const well = this.#cluster.nodeIds.filter((id) => this.#isWell(id) && this.#haveController([id]))
-    const request = { topics: [{ name: TOPIC }], responsePartitionLimit: PARTITION_COUNT, cursor: null }
+    const request = { topics: [{ name }], responsePartitionLimit: PARTITION_COUNT, cursor: null }
     const views = await Promise.all(well.map((id) => this.#send(id, 'DescribeTopicPartitions', 0, request)))
     const found = new Map<number, Writable>()
     for (const [place, view] of views.entries()) {

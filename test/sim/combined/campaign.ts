@@ -8,6 +8,7 @@ import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResu
 import { Rehearsals } from '../backup/rehearsals.ts'
 import { slowCuts } from '../backup/slow-cuts.ts'
 import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
+import { correctClock } from '../cluster/clock-faults.ts'
 import { Liveness } from '../cluster/liveness.ts'
 import type { ReplicaAudit } from '../cluster/replica-audit.ts'
 import type { Workload } from '../cluster/workload.ts'
@@ -40,7 +41,7 @@ type Run = CombinedStage &
     /** The partitions to which only `finishing` writes. */
     readonly finished: readonly PartitionState[]
     readonly mirror: Mirror | null
-    readonly liveness: Liveness | null
+    readonly liveness: Liveness
     readonly replicas: ReplicaAudit
   }
 
@@ -97,8 +98,7 @@ async function start(stage: CombinedStage, only: readonly string[]): Promise<Run
   const workloads = await startLasting(stage)
   if (has.tiering) await tierTopics(stage)
   const mirror = has.mirror ? await Mirror.start(stage, only) : null
-  // A write to an encrypted topic also needs the catalog, of which the liveness checker knows nothing.
-  const liveness = has.encryption ? null : await Liveness.start(stage)
+  const liveness = await Liveness.start(stage, has.encryption)
   const partitions = await cluster.partitions()
   return {
     ...stage,
@@ -129,13 +129,15 @@ async function survive(run: Run): Promise<Counts> {
   }
   const verified = finishing.verify(await readLogs(cluster, replicas, has.restore ? run.finished : run.partitions))
   const faults = Object.values(injected).reduce((a, b) => a + b)
-  return { faults, liveWrites: liveness?.writeCount ?? 0, ...verified, ...moved }
+  return { faults, liveWrites: liveness.writeCount, ...verified, ...moved }
 }
 
 async function loseAndRestore(run: Run): Promise<Counts> {
   const { cluster, random, finishing, mirror, audit } = run
   const finishedMs = audit.points.at(-1)!.completeMs!
   await loseAllNodes(run)
+  // The node that restores is alone, and a single node has to trust its clock.
+  correctClock(cluster)
   await restoreAndResume(run, random.pick([0, cluster.simulation.bucket.maxLatenessMs + 1000]))
   const { point } = run.rehearsals.momentOf(String(cluster.lastLogged('restore: the cluster is restored')!['point']))!
   // An older point lacks some of the finished work, so only the lasting workloads can judge it.

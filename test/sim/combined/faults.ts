@@ -41,8 +41,6 @@ export function drawFaults(stage: CombinedStage, ofMirror: Choices<Fault>, only:
     ...(has.severalDisks && { failedDisk: [6, failedDisk] }),
     ...ofMirror,
   }
-  // The checkers of restore points compare a point's time with the clients' clock.
-  if (has.backups) delete all['clockJump']
   const isNamed = only.some((name) => name in COMMANDS)
   const commands = Object.entries(COMMANDS).filter(
     ([name, [needs]]) =>
