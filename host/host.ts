@@ -8,6 +8,7 @@ import type { Http } from './http.ts'
 import type { SlabPool } from './memory/slab.ts'
 import type { Network } from './network.ts'
 import type { ObjectStore } from './object-store.ts'
+import type { Scheduler } from './scheduling/scheduler.ts'
 import type { StartThread } from './thread.ts'
 
 export interface Host {
@@ -114,6 +115,8 @@ export interface Timers {
   after(delayMs: number, run: () => void): Timer
   /** Runs after the I/O callbacks of this event-loop iteration, to coalesce their work into one write or one fsync. */
   endOfTurn(run: () => void): void
+  /** Divides the time of each iteration among the work of this thread. */
+  readonly scheduler: Scheduler
 }
 
 export interface Random {

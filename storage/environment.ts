@@ -2,7 +2,7 @@
 
 import type { DirectIo } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
-import { CoroutineQueue } from '../host/scheduling/coroutines.ts'
+import { CoroutineQueue, TimeBudget } from '../host/scheduling/coroutines.ts'
 import { DamageCounts } from './damage-counts.ts'
 import { DirectorySyncs } from './durability/commit/directory-syncs.ts'
 import { GroupCommit } from './durability/commit/group-commit.ts'
@@ -114,8 +114,8 @@ export function createStorageEnvironment(
     direct,
     deferralBuffers: new DeferralBuffers(direct),
     reads: new ReadPolicy(host),
-    indexLoads: new CoroutineQueue(host),
-    timeSearches: new CoroutineQueue(host),
+    indexLoads: new CoroutineQueue(new TimeBudget(host, 'bulk', 'loading an index')),
+    timeSearches: new CoroutineQueue(new TimeBudget(host, 'bulk', 'search by time')),
     writer: new WriteCoalescer(commits, host.clock, options, unwritten),
     commits,
     directorySyncs: new DirectorySyncs(host.disk),

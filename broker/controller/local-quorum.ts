@@ -297,7 +297,9 @@ export class LocalQuorum implements Quorum {
   // Repairing
 
   async findDamage(): Promise<string | null> {
-    const found = await new TimeBudget(this.#environment.host).run(cancellable(() => !this.#isClosed, this.#verify()))
+    const found = await new TimeBudget(this.#environment.host, 'background', 'metadata log check').run(
+      cancellable(() => !this.#isClosed, this.#verify()),
+    )
     return found === CANCELLED ? null : found
   }
 

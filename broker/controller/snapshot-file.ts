@@ -92,7 +92,7 @@ export async function encodeSnapshot(
   image: MetadataImage,
   voters: QuorumVoters | null,
 ): Promise<Uint8Array[]> {
-  const budget = new TimeBudget(host)
+  const budget = new TimeBudget(host, 'background', 'metadata snapshot')
   const batches: Uint8Array[] = []
   for (const batch of snapshotBatches(recordsOf(image), image.epoch, image.timestamp, host.clock.now(), voters)) {
     batches.push(batch)

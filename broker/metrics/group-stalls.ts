@@ -77,7 +77,7 @@ export class GroupStalls {
     const nowMs = clock.now()
     const current = new Map<string, Standstill>()
     const due: Standstill[] = []
-    const slices = new TimeBudget(this.#host)
+    const slices = new TimeBudget(this.#host, 'background', 'search for stalled groups')
     for (const position of positions) {
       if (slices.isOver) await slices.next()
       if (lag(position) === 0) continue

@@ -193,7 +193,7 @@ export class ReplicaManager {
   /** Opens every replica that the image gives this broker, and takes its role. */
   async start(image: MetadataImage): Promise<void> {
     this.#image = image
-    await this.#inBackground(this.#applyAll(image), new TimeBudget(this.#options.host))
+    await this.#inBackground(this.#applyAll(image), new TimeBudget(this.#options.host, 'cluster', 'applying metadata'))
     await this.placement.whenLossesReported()
     if (this.#isStopped) return
     this.#isStarted = true
@@ -367,7 +367,7 @@ export class ReplicaManager {
   }
 
   async #reopen(): Promise<void> {
-    const slices = new TimeBudget(this.#options.host)
+    const slices = new TimeBudget(this.#options.host, 'cluster', 'applying metadata')
     for (const { topicId, index } of this.placement.unopened) {
       const topic = this.#image?.topics.byId(topicId)
       if (topic === undefined) this.placement.forget(topicId, index)

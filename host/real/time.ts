@@ -2,6 +2,8 @@
 
 import { performance } from 'node:perf_hooks'
 import type { Clock, Timer, Timers } from '../host.ts'
+import { afterMicrotasks } from '../scheduling/microtask.ts'
+import { Scheduler } from '../scheduling/scheduler.ts'
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from './globals.ts'
 
 /** setTimeout takes a 32-bit delay and fires at once if given more, so a longer wait is split. */
@@ -50,13 +52,16 @@ function runEndOfTurn(): void {
   for (const run of callbacks) run()
 }
 
+function endOfTurn(run: () => void): void {
+  if (turnCallbacks.length === 0) setImmediate(runEndOfTurn)
+  turnCallbacks.push(run)
+}
+
 export const realTimers: Timers = {
   after(delayMs, run) {
     if (Number.isNaN(delayMs)) throw new Error('timer with a delay of NaN ms')
     return new RealTimer(Math.max(0, Math.ceil(delayMs)), run)
   },
-  endOfTurn(run) {
-    if (turnCallbacks.length === 0) setImmediate(runEndOfTurn)
-    turnCallbacks.push(run)
-  },
+  endOfTurn,
+  scheduler: new Scheduler({ monotonic: realClock.monotonic, endOfTurn, afterMicrotasks }),
 }

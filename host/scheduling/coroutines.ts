@@ -1,6 +1,6 @@
-// Cooperative scheduling. A long loop yields every few milliseconds, so that requests and fsync callbacks can run:
+// Cooperative scheduling. A long loop yields when the turn has no more time for it (scheduler.ts):
 //
-//   const budget = new TimeBudget(host)
+//   const budget = new TimeBudget(host, 'background', 'retention')
 //   for (const each of many) {
 //     if (budget.isOver) await budget.next()
 //     …
@@ -13,8 +13,8 @@
 //   runBlocking(loading())         nothing else runs, and I/O blocks the event loop
 
 import type { Host } from '../host.ts'
+import type { Priority, Scheduler, Work } from './scheduler.ts'
 import { Semaphore } from './semaphore.ts'
-import { sleep } from './sleep.ts'
 
 /** An I/O operation that can run inline or in the thread pool. Its error is thrown at the `yield`. */
 export interface IoWait {
@@ -66,22 +66,24 @@ export function* cancellable<Result>(
   }
 }
 
-const SLICE_MS = 5
+/** One kind of work's view of the turn's budget. It has no state, so it may be kept and shared. */
+export class TimeBudget implements Work {
+  readonly priority: Priority
+  readonly name: string
+  readonly #scheduler: Scheduler
 
-export class TimeBudget {
-  readonly #host: Pick<Host, 'clock' | 'timers'>
-  readonly #sliceMs: number
-  #endMs: number
-
-  constructor(host: Pick<Host, 'clock' | 'timers'>, sliceMs = SLICE_MS) {
-    this.#host = host
-    this.#sliceMs = sliceMs
-    this.#endMs = host.clock.monotonic() + sliceMs
+  constructor(host: Pick<Host, 'timers'>, priority: Priority, name: string) {
+    this.priority = priority
+    this.name = name
+    this.#scheduler = host.timers.scheduler
   }
 
   get isOver(): boolean {
-    return this.#host.clock.monotonic() >= this.#endMs
+    return this.#scheduler.isOver(this)
   }
+
+  /** Resolves when the work may go on. The caller then takes at least one step before it asks again. */
+  readonly next = (): Promise<void> => new Promise((resolve) => this.#scheduler.post(this, resolve))
 
   async run<Result>(steps: Coroutine<Result>): Promise<Result> {
     let step = steps.next()
@@ -95,27 +97,20 @@ export class TimeBudget {
 
   async #waitFor(wait: IoWait): Promise<unknown> {
     // A synchronous throw is passed to the coroutine too, so that it can clean up.
-    const error = await new Promise((resolve) => wait.inPool(resolve)).catch((thrown: unknown) => thrown)
-    this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
-    return error
-  }
-
-  async next(): Promise<void> {
-    await sleep(this.#host.timers, 0)
-    this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
+    return await new Promise((resolve) => wait.inPool(resolve)).catch((thrown: unknown) => thrown)
   }
 }
 
 /** Runs coroutines one at a time, for work that takes memory and that any number of clients may request. */
 export class CoroutineQueue {
-  readonly #host: Pick<Host, 'clock' | 'timers'>
+  readonly #budget: TimeBudget
   readonly #jobs = new Semaphore(1)
 
-  constructor(host: Pick<Host, 'clock' | 'timers'>) {
-    this.#host = host
+  constructor(budget: TimeBudget) {
+    this.#budget = budget
   }
 
   run<Result>(steps: Coroutine<Result>): Promise<Result> {
-    return this.#jobs.run(() => new TimeBudget(this.#host).run(steps))
+    return this.#jobs.run(() => this.#budget.run(steps))
   }
 }

@@ -3,6 +3,8 @@
 
 import type { Host, Timer } from '../host.ts'
 import type { Connection, Network } from '../network.ts'
+import { afterMicrotasks } from '../scheduling/microtask.ts'
+import { Scheduler } from '../scheduling/scheduler.ts'
 import { sleep } from '../scheduling/sleep.ts'
 import type { StartThread, Thread, ThreadOptions } from '../thread.ts'
 import type { SimulatedDisk } from './disk.ts'
@@ -64,6 +66,11 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
     ...shared,
     timers: {
       endOfTurn,
+      scheduler: new Scheduler({
+        monotonic: () => real.clock.monotonic(),
+        endOfTurn,
+        afterMicrotasks: (run) => afterMicrotasks(whileAlive(run)),
+      }),
       after: (delayMs, run) =>
         timer((forget) =>
           real.timers.after(delayMs, () => {

@@ -3,6 +3,8 @@
 import type { Boot, Clock, Host, Random, Timers } from '../host.ts'
 import { SlabPool } from '../memory/slab.ts'
 import type { ObjectStore } from '../object-store.ts'
+import { afterMicrotasks } from '../scheduling/microtask.ts'
+import { Scheduler } from '../scheduling/scheduler.ts'
 import { windowsDisk } from '../windows-disk.ts'
 import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
@@ -166,6 +168,11 @@ export class SimulatedHost implements Host, Process {
         }
       },
       endOfTurn: (run) => time.endOfTurn(whileAlive(run)),
+      scheduler: new Scheduler({
+        monotonic: () => this.clock.monotonic(),
+        endOfTurn: (run) => this.timers.endOfTurn(run),
+        afterMicrotasks: (run) => afterMicrotasks(whileAlive(run)),
+      }),
     }
     const disk = node.disk.session((delayMs, run) => time.schedule(delayMs, whileAlive(run)))
     this.disk = node.disk.options.hasWindowsRules ? windowsDisk(disk, this.timers, () => {}) : disk

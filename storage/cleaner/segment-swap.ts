@@ -41,7 +41,9 @@ export async function swapIn(
   await sync(disk, cleaned)
   if (!isCurrent(log, old)) throw new CleaningAborted()
   const purgedEndOffset = Math.max(log.purgedOffset, purgedOffset)
-  await new TimeBudget(environment.host).run(log.integrity.segmentList.add(cleaned, old, purgedEndOffset))
+  await new TimeBudget(environment.host, 'background', 'segment swap').run(
+    log.integrity.segmentList.add(cleaned, old, purgedEndOffset),
+  )
   await syncDirectory(disk, directory)
   if (!isCurrent(log, old)) throw new CleaningAborted()
   rename(disk, cleaned, CLEANED_SUFFIX, SWAP_SUFFIX)

@@ -13,8 +13,6 @@ import { type Coroutine, cancellable, TimeBudget } from '../../host/scheduling/c
 import type { Log } from '../log/log.ts'
 import type { RetentionLimit } from '../log/retention.ts'
 
-/** Retention yields the event loop after this long: it is not urgent. */
-const SLICE_MS = 2
 /** Logs per checkpoint write. The checkpoint lists all logs, but a full disk must not wait for the last of them. */
 const LOGS_AT_ONCE = 200
 /** Urgent passes after a full disk has room again: a log that could not roll needs one to roll and one to delete. */
@@ -49,7 +47,7 @@ export class DirectoryRetention {
     if (this.#isRunning) return
     this.#isRunning = true
     try {
-      const budget = new TimeBudget(this.#host, SLICE_MS)
+      const budget = new TimeBudget(this.#host, 'background', 'retention')
       const logs = [...this.#directory.logs()]
       for (let from = 0; from < logs.length; from += LOGS_AT_ONCE) {
         const starts = await this.#expire(budget, logs.slice(from, from + LOGS_AT_ONCE))
@@ -74,7 +72,7 @@ export class DirectoryRetention {
   }
 
   async #syncNewLogs(): Promise<DiskError | null> {
-    const budget = new TimeBudget(this.#host, SLICE_MS)
+    const budget = new TimeBudget(this.#host, 'background', 'retention')
     const logs = [...this.#directory.logs()].filter(
       (log) => log.logStartOffset > 0 && log.directoryEntries.needsDirectorySync,
     )

@@ -133,6 +133,6 @@ export class LogIntegrity {
   }
 
   #run<Result>(steps: Coroutine<Result>): Promise<Result> {
-    return new TimeBudget(this.#state.environment.host).run(steps)
+    return new TimeBudget(this.#state.environment.host, 'bulk', 'log check').run(steps)
   }
 }

@@ -431,7 +431,8 @@ export class Log {
 
   async #truncateInPool(steps: Coroutine): Promise<void> {
     await this.#state.runTruncation(steps)
-    if (!this.isEnding) await new TimeBudget(this.#state.environment.host).run(this.producers.loading())
+    if (!this.isEnding)
+      await new TimeBudget(this.#state.environment.host, 'bulk', 'loading producers').run(this.producers.loading())
   }
 
   /**

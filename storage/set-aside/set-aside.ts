@@ -425,7 +425,7 @@ export class SetAside {
 
   async #run<Result>(steps: Coroutine<Result>, isUnchanged = (): boolean => true): Promise<Result> {
     const isWanted = (): boolean => !this.#directory.isClosed && isUnchanged()
-    const budget = new TimeBudget(this.#environment.host)
+    const budget = new TimeBudget(this.#environment.host, 'bulk', 'setting records aside')
     const result = isWanted() ? await budget.run(cancellable(isWanted, steps)) : CANCELLED
     if (result !== CANCELLED) return result
     throw new DiskError('exhausted', this.#directory.path, 'the log has changed or been closed meanwhile')

@@ -42,25 +42,25 @@ t.test('at once the loop waits, and an error comes where it was waited for', asy
 
 t.test('in slices the pool does', async (t) => {
   const seen: string[] = []
-  await t.rejects(new TimeBudget(host).run(work(seen)), /the disk has failed/)
+  await t.rejects(new TimeBudget(host, 'bulk', 'test').run(work(seen)), /the disk has failed/)
   t.same(seen, ['pool', 'pool', 'tidied'])
 })
 
 t.test('what is not wanted any more tidies up and does no more', async (t) => {
   const seen: string[] = []
-  t.equal(await new TimeBudget(host).run(cancellable(() => false, work(seen))), CANCELLED)
+  t.equal(await new TimeBudget(host, 'bulk', 'test').run(cancellable(() => false, work(seen))), CANCELLED)
   t.same(seen, ['pool', 'tidied'])
 })
 
 t.test('what is wanted is told of its errors', async (t) => {
   const seen: string[] = []
-  await t.rejects(new TimeBudget(host).run(cancellable(() => true, work(seen))), /the disk has failed/)
+  await t.rejects(new TimeBudget(host, 'bulk', 'test').run(cancellable(() => true, work(seen))), /the disk has failed/)
   t.same(seen, ['pool', 'pool', 'tidied'])
 })
 
 t.test('in a queue each begins when the one before has ended, also with an error', async (t) => {
   const seen: string[] = []
-  const queue = new CoroutineQueue(host)
+  const queue = new CoroutineQueue(new TimeBudget(host, 'bulk', 'test'))
   await Promise.all([1, 2].map(() => t.rejects(queue.run(work(seen)), /the disk has failed/)))
   t.same(seen, ['pool', 'pool', 'tidied', 'pool', 'pool', 'tidied'])
 })
@@ -76,5 +76,5 @@ t.test('a wait that cannot even begin is an error where it was yielded', async (
       return error
     }
   }
-  t.type(await new TimeBudget(host).run(catching()), RangeError)
+  t.type(await new TimeBudget(host, 'bulk', 'test').run(catching()), RangeError)
 })

@@ -55,7 +55,7 @@ function recover(node: SimulatedNode, directory: LogDirectory): Promise<void> {
   function* opening() {
     yield* directory.openingLog('topic', id, 0, defaultLogConfig)
   }
-  return new TimeBudget(node.host).run(opening())
+  return new TimeBudget(node.host, 'bulk', 'test').run(opening())
 }
 
 /** Three new logs; until they roll, what is durable of them is in the journal alone. */
@@ -228,7 +228,7 @@ t.test('searches by time in cold segments', async (t) => {
 
 t.test('retention of cold segments', async (t) => {
   const { simulation, node, log, read } = await coldLog({ retentionMs: 100 })
-  await simulation.complete(new TimeBudget(node.host).run(log.expire(1210)))
+  await simulation.complete(new TimeBudget(node.host, 'bulk', 'test').run(log.expire(1210)))
   t.equal(log.logStartOffset, 100)
   t.same(read, [])
 })

@@ -31,7 +31,7 @@ export function serveSpace(
 ) {
   calls.serve(DescribeSpace, async () => {
     const online = directories.filter(({ isOffline }) => !isOffline)
-    const slices = new TimeBudget(host)
+    const slices = new TimeBudget(host, 'background', 'disk space report')
     const logs = []
     for (const directory of online) {
       // The size of a log that has not been used yet costs a stat of each of its files.

@@ -33,7 +33,7 @@ export class Converter {
 
   constructor(parts: ConverterParts) {
     this.#parts = parts
-    this.#slices = new TimeBudget(parts.host)
+    this.#slices = new TimeBudget(parts.host, 'bulk', 'format conversion')
   }
 
   /** The batch has yet to be validated against the topic's rules. */

@@ -38,7 +38,7 @@ export class ValidationQueue {
   constructor(host: Host, memory: UnwrittenMemory) {
     this.#host = host
     this.#memory = memory
-    this.#slices = new TimeBudget(host)
+    this.#slices = new TimeBudget(host, 'bulk', 'batch validation')
   }
 
   /** False if an uncompressed batch can go straight to the log: it stays as it is, and nothing is ahead of it. */

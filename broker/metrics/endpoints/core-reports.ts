@@ -44,7 +44,7 @@ export function serveCoreReports(
   calls.serve(ProbeCore, ({ probe }) => ({ reasons: reasons(probe as Probe).map((text) => ({ text })) }))
   calls.serve(ScrapeCore, async ({ excluded }) => {
     const names = new Set(excluded.map(({ name }) => name))
-    const slices = new TimeBudget(host)
+    const slices = new TimeBudget(host, 'background', 'metrics')
     const parts: { isOfClients: boolean; json: Uint8Array }[] = []
     for (const isOfClients of [false, true]) {
       for (const one of isOfClients ? source.clientFamilies() : await source.brokerFamilies(names)) {
@@ -118,7 +118,7 @@ export class CoreReports {
     const found = { ofBroker: [] as Family[], ofClients: [] as Family[] }
     if (response === null)
       found.ofBroker.push(family('milena_ready', 'gauge', '', () => [{ labels: { core }, value: 0 }]))
-    const slices = new TimeBudget(host)
+    const slices = new TimeBudget(host, 'background', 'metrics')
     // The bytes are views of a buffer that is reused after the first await.
     for (const { isOfClients, text } of (response?.parts ?? []).map((one) => ({ ...one, text: decode(one.json) }))) {
       const part: Part = JSON.parse(text)

@@ -69,7 +69,7 @@ export class Scrapes {
     if (this.#isStopped) return textResponse(503, 'stopping\n')
     if (this.#unsentSize > this.#maxSize) return this.#fail(503, 'earlier scrapes have not been read yet')
     const isWanted = ({ name }: Family) => !excluded.has(name)
-    const slices = new TimeBudget(this.#host)
+    const slices = new TimeBudget(this.#host, 'background', 'metrics')
     const body: Uint8Array[] = []
     const parts = [
       { families: await this.#source.brokerFamilies(excluded), maxSize: this.#maxSize },

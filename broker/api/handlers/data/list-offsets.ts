@@ -89,7 +89,7 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
   type Row = Awaited<ReturnType<typeof response>>
   const rows = new Map<string, Map<number, Row>>()
   // A request can name thousands of partitions.
-  const slices = new TimeBudget(services.host)
+  const slices = new TimeBudget(services.host, 'bulk', 'ListOffsets')
   for (const { name, partitions } of request.topics) {
     const ofTopic = rows.get(name) ?? new Map<number, Row>()
     rows.set(name, ofTopic)

@@ -17,7 +17,7 @@ export const describeLogDirs = handler('DescribeLogDirs', async (services, reque
       : partitionsByTopic(request.topics.map(({ topic, partitions }) => [topic, partitions]))
   const { replicas, config } = services
   const online = replicas.directories.filter(({ isOffline }) => !isOffline)
-  const slices = new TimeBudget(services.host)
+  const slices = new TimeBudget(services.host, 'bulk', 'DescribeLogDirs')
   const results = []
   for (const directory of online) {
     results.push({

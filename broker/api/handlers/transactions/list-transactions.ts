@@ -24,7 +24,7 @@ export const listTransactions = handler('ListTransactions', async ({ transaction
   if (pattern === null || pattern === '') return { errorCode, unknownStateFilters, transactionStates: [...listed] }
   const matches = regexMatcher(pattern)
   const transactionStates: (typeof listed)[number][] = []
-  const slices = new TimeBudget(host)
+  const slices = new TimeBudget(host, 'bulk', 'ListTransactions')
   for (const transaction of listed) {
     // A pattern that is built to be slow takes 0.1 s for a single id.
     if (slices.isOver) await slices.next()
