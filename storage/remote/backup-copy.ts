@@ -24,10 +24,13 @@ export interface BackupCopy extends Manifest {
 export const copyPrefixOf = (partitionKey: string, { id }: BackupCopy): string =>
   `${COPIES_PREFIX}${partitionKey}/${id}/`
 
-const contextOf = ({ baseOffset, endOffset }: Span): string => `${baseOffset}-${endOffset}`
+type Keyed = Pick<BackupCopy, 'key'>
+type Offsets = Pick<Span, 'baseOffset' | 'endOffset'>
+
+const contextOf = ({ baseOffset, endOffset }: Offsets): string => `${baseOffset}-${endOffset}`
 
 /** An encrypted segment has one block. It takes the place of the given blocks, which are released. */
-export function sealSegment({ key }: BackupCopy, segment: BuiltSegment, random: Random): BuiltSegment {
+export function sealSegment({ key }: Keyed, segment: BuiltSegment, random: Random): BuiltSegment {
   if (key === null) return segment
   const { baseOffset, endOffset, maxTimestamp } = segment
   const bytes = encryptBytes(Buffer.from(key, 'base64'), segment.blocks, contextOf(segment), random)
@@ -37,7 +40,7 @@ export function sealSegment({ key }: BackupCopy, segment: BuiltSegment, random: 
 }
 
 /** The batches of a segment. Throws StoreError. */
-export function openSegment({ key }: BackupCopy, span: Span, bytes: Uint8Array): Uint8Array {
+export function openSegment({ key }: Keyed, span: Offsets, bytes: Uint8Array): Uint8Array {
   const batches = key === null ? bytes : decryptBytes(Buffer.from(key, 'base64'), bytes, contextOf(span))
   if (batches === null) throw new StoreError('damaged', `the segment at offset ${span.baseOffset} has been changed`)
   return batches

@@ -5,6 +5,7 @@ import { NOTES } from '../../../protocol/controller-notes.ts'
 import type { GroupType } from '../../../protocol/group-types.ts'
 import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import { type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
+import { packKey, type Tail, tailSize } from '../../../storage/remote/packs.ts'
 import { brokerConfigRow } from '../../config/broker-configs.ts'
 import { finalReplicas } from '../../controller/balance/assignments.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
@@ -53,8 +54,9 @@ export interface SavedPartition {
   readonly endOffset: number
   /** The records before that log. */
   readonly tier?: Manifest
-  /** The records of that log; absent if it is empty. */
+  /** The records of that log: those in objects of their own, and then those in packs. Either may be absent. */
   readonly copy?: BackupCopy
+  readonly tail?: Tail
   readonly hasOpenTransaction?: true
   /** The producers whose open transaction a restore commits, in decimal. It aborts all others. */
   readonly commits?: readonly string[]
@@ -113,6 +115,17 @@ export function treesOf({ partitions }: Snapshot): Map<string, Manifest> {
   return trees
 }
 
+/** The keys of the packs that hold the snapshot's tails, each with the size that it must at least have. */
+export function packsOf({ partitions }: Pick<Snapshot, 'partitions'>): Map<string, number> {
+  const sizes = new Map<string, number>()
+  for (const { pack, position, size } of Object.values(partitions).flatMap(({ tail }) => tail?.pieces ?? [])) {
+    sizes.set(pack, Math.max(position + size, sizes.get(pack) ?? 0))
+  }
+  return new Map(Array.from(sizes, ([pack, size]) => [packKey(pack), size]))
+}
+
+export const downloadSizeOf = ({ copy, tail }: SavedPartition): number => (copy?.size ?? 0) + tailSize(tail)
+
 export interface Figures {
   readonly topicCount: number
   /** The bytes that a restore leaves in the bucket, and those that it downloads. */
@@ -121,9 +134,12 @@ export interface Figures {
 }
 
 export function figuresOf({ topics, partitions }: Snapshot): Figures {
-  const sizeOf = (kind: 'tier' | 'copy') =>
-    Object.values(partitions).reduce((all, one) => all + (one[kind]?.size ?? 0), 0)
-  return { topicCount: topics.length, tieredSize: sizeOf('tier'), downloadSize: sizeOf('copy') }
+  const saved = Object.values(partitions)
+  return {
+    topicCount: topics.length,
+    tieredSize: saved.reduce((all, { tier }) => all + (tier?.size ?? 0), 0),
+    downloadSize: saved.reduce((all, one) => all + downloadSizeOf(one), 0),
+  }
 }
 
 /** `isSealed`: the snapshot will be encrypted, so it may hold secrets. */
