@@ -55,7 +55,14 @@ interface Tickets {
   readonly idleProducers: Pick<Ticket, 'producerId' | 'sequence'>[]
 }
 
-const searched = (errorCode: number, isStored = false, next = SEARCH_ENDED) => ({ errorCode, isStored, next })
+type Sought = Pick<Ticket, 'producerId' | 'sequence' | 'offset'>
+
+export const searched = (errorCode: number, isStored = false, next = SEARCH_ENDED) => ({ errorCode, isStored, next })
+
+export function failedSearch(error: unknown) {
+  if (error instanceof DiskError) return searched(ErrorCode.KAFKA_STORAGE_ERROR)
+  throw error
+}
 
 export class CopyTarget {
   readonly #parts: CopyParts
@@ -134,12 +141,7 @@ export class CopyTarget {
     // A follower that has not fetched in this epoch may have the batch beyond this log's end, and may be elected.
     const isAgreed = (partition.leader?.isr.replicatedOffset(end, partition.log.config.minInsyncReplicas) ?? -1) >= end
     if (!isAgreed || partition.leaderEpoch !== leaderEpoch) return searched(NOT_LEADER)
-    try {
-      return await search(partition, ticket, from, end)
-    } catch (error) {
-      if (error instanceof DiskError) return searched(ErrorCode.KAFKA_STORAGE_ERROR)
-      throw error
-    }
+    return await search(partition, ticket, from, end).catch(failedSearch)
   }
 
   #ticketsOf(partition: Partition): Tickets {
@@ -152,7 +154,7 @@ export class CopyTarget {
 }
 
 /** Makes at most one read. */
-async function search({ log }: Partition, ticket: Ticket, from: number, end: number) {
+export async function search({ log }: Partition, ticket: Sought, from: number, end: number) {
   const producer = log.producers.state.find(ticket.producerId)
   if (producer !== undefined) return searched(ErrorCode.NONE, lastSequence(producer) >= ticket.sequence)
   const start = Math.max(from, log.earliestOffset)
@@ -164,7 +166,7 @@ async function search({ log }: Partition, ticket: Ticket, from: number, end: num
   })
 }
 
-function hasBatch(bytes: Uint8Array, { producerId, sequence }: Ticket): boolean {
+function hasBatch(bytes: Uint8Array, { producerId, sequence }: Sought): boolean {
   const [cursor, view] = [new BatchCursor(), viewOf(bytes)]
   cursor.reset(bytes, view, 0, bytes.length)
   while (cursor.next()) {

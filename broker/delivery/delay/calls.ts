@@ -23,6 +23,22 @@ export const AppendMoved = privateCall(
   { errorCode: int16() },
 )
 
+/** No later batch comes to lie below the returned offset. */
+export const ReadTargetEnd = privateCall(
+  'ReadTargetEnd',
+  V0,
+  { topicId: uuid(), index: int32() },
+  { errorCode: int16(), offset: float64() },
+)
+
+/** Looks for a batch whose producer the log has forgotten. The caller repeats it from `next`, as for a ticket. */
+export const FindMoved = privateCall(
+  'FindMoved',
+  V0,
+  { topicId: uuid(), index: int32(), producerId: int64(), sequence: int32(), offset: float64() },
+  { errorCode: int16(), isStored: bool(), next: float64() },
+)
+
 /** Drops an inlet's records below `endOffset`. The caller repeats it until it succeeds, which means that is durable. */
 export const DiscardWaiting = privateCall(
   'DiscardWaiting',

@@ -3,6 +3,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
+import { serveSearches } from './append-moved.ts'
 import { CountWaiting, DiscardWaiting, ReadInletEpoch, ReadWaitingKeys, waitingKeysResult } from './calls.ts'
 import type { Movers } from './movers.ts'
 import type { DelayParts } from './parts.ts'
@@ -39,7 +40,8 @@ export class Delay {
     const { metadata, calls } = parts
     this.#parts = parts
     this.order = new SendOrder(parts)
-    // Both are served before the movers are loaded, because an unknown call stands for an earlier release.
+    // These are served before the movers are loaded, because an unknown call stands for an earlier release.
+    serveSearches(parts)
     calls.serve(
       ReadWaitingKeys,
       ({ inletId, keyHashes, wantsLease }) =>

@@ -18,9 +18,20 @@ import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { buildBatchWithin } from '../../../protocol/records/builder.ts'
 import { RECORDS } from '../../../protocol/records/layout.ts'
 import type { InternalTopic } from '../../coordinator/runtime/internal-topic.ts'
+import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { PartitionWatcher } from '../../replication/watchers.ts'
-import { AppendMoved, ClaimMove, type WaitingKeysResult, WriteMove, waitingKeysResult } from './calls.ts'
+import { SEARCH_ENDED } from '../copy/calls.ts'
+import { searched } from '../copy/target.ts'
+import {
+  AppendMoved,
+  ClaimMove,
+  FindMoved,
+  ReadTargetEnd,
+  type WaitingKeysResult,
+  WriteMove,
+  waitingKeysResult,
+} from './calls.ts'
 import type { DelayParts } from './parts.ts'
 import { decodeProgress, encodeProgress, type Intent, moveKey, NO_PROGRESS, type Progress } from './progress.ts'
 import { type Selector, Step } from './selector.ts'
@@ -145,9 +156,37 @@ export class Mover implements PartitionWatcher {
     this.#progress = withinLog(decodeProgress(progress!), this.move.source)
     this.#committed = this.#progress
     const { cursor, intent } = this.#progress
-    if (intent !== null) await this.#append(await this.#batchOf(intent))
+    if (intent !== null) await this.#repeat(intent)
     this.#checkRunning()
     await this.selector.open(cursor, () => this.#isStopped)
+  }
+
+  async #repeat(intent: Intent): Promise<void> {
+    const { id: topicId, index } = this.move.target
+    const sought = { topicId, index, producerId: BigInt(intent.producerId), sequence: intent.sequence }
+    for (let offset = intent.targetOffset ?? SEARCH_ENDED; offset !== SEARCH_ENDED; await this.#sleep(0)) {
+      const { isStored, next } = await this.#untilDone('searching the target', async () => {
+        const response = await this.#parts.calls.attempt(this.#targetLeader, FindMoved, { ...sought, offset })
+        return response === UNKNOWN_CALL ? searched(ErrorCode.NONE) : response
+      })
+      if (isStored) return
+      offset = next
+    }
+    await this.#append(await this.#batchOf(intent))
+  }
+
+  async #targetEnd(): Promise<Pick<Intent, 'targetOffset'>> {
+    const { id: topicId, index } = this.move.target
+    const { offset } = await this.#untilDone('appending', async () => {
+      const response = await this.#parts.calls.attempt(this.#targetLeader, ReadTargetEnd, { topicId, index })
+      return response === UNKNOWN_CALL ? { errorCode: ErrorCode.NONE, offset: -1 } : response
+    })
+    return offset < 0 ? {} : { targetOffset: offset }
+  }
+
+  get #targetLeader(): number {
+    const { id, index } = this.move.target
+    return this.#parts.metadata.image.topics.byId(id)?.partitions[index]?.leader ?? -1
   }
 
   async #moveRecords(): Promise<void> {
@@ -167,7 +206,7 @@ export class Mover implements PartitionWatcher {
       await this.selector.select(step)
       this.isRetrying = false
       if (step.offsets.length > 0) {
-        const intent = { ...producer, offsets: step.offsets }
+        const intent = { ...producer, offsets: step.offsets, ...(await this.#targetEnd()) }
         const [batch] = await Promise.all([this.#batchOf(intent), this.#store(intent)])
         await this.#append(batch)
         producer.sequence += step.offsets.length

@@ -20,6 +20,8 @@ export interface Intent {
   readonly sequence: number
   /** The source offsets, in the order of the batch. */
   readonly offsets: readonly number[]
+  /** The batch lies at or after this offset of the target. Absent if a node of release 0.4 has taken part. */
+  readonly targetOffset?: number
 }
 
 export interface Progress {

@@ -30,7 +30,7 @@ interface Consumed {
   readonly handler: string
 }
 
-export async function startJobs(stage: BackupStage, hasDelays = true): Promise<BackupWorkload> {
+export async function startJobs(stage: BackupStage): Promise<BackupWorkload> {
   const { cluster } = stage
   const random = cluster.simulation.random.fork()
   await createTopics(stage, { [RESULTS]: 1 })
@@ -39,7 +39,7 @@ export async function startJobs(stage: BackupStage, hasDelays = true): Promise<B
   const create = (definition: object) => cluster.runUntilSettled(createQueue(call, { ...mode, ...definition }))
   const letters = random.chance(0.4) ? await create({ name: 'letters' }) : null
   const redrive = { redrive_policy: 'enable', max_consume_count: 1, dead_letter_queue_id: letters?.id }
-  return new Jobs(stage, call, await create({ name: 'jobs', ...redrive }), letters, hasDelays)
+  return new Jobs(stage, call, await create({ name: 'jobs', ...redrive }), letters)
 }
 
 async function createQueue(call: Call, definition: object): Promise<Paths> {
@@ -68,14 +68,14 @@ class Jobs implements BackupWorkload {
   #count = 0
   #isStopped = false
 
-  constructor(stage: BackupStage, call: Call, jobs: Paths, letters: Paths | null, hasDelays: boolean) {
+  constructor(stage: BackupStage, call: Call, jobs: Paths, letters: Paths | null) {
     this.#stage = stage
     this.#jobs = jobs
     this.#letters = letters
     const repeat = async (operation: () => Promise<void>): Promise<void> => {
       for (; !this.#isStopped; await new Promise<void>((resolve) => stage.pace.later(resolve))) await operation()
     }
-    stage.cluster.watch(Promise.all([repeat(() => this.#send(call, hasDelays)), repeat(() => this.#work(call))]))
+    stage.cluster.watch(Promise.all([repeat(() => this.#send(call)), repeat(() => this.#work(call))]))
   }
 
   check(): void {
@@ -105,11 +105,11 @@ class Jobs implements BackupWorkload {
     assert.ok(completeMs !== timeMs || repeated.length === 0, `the jobs ${repeated} are delivered twice`)
   }
 
-  async #send(call: Call, hasDelays: boolean): Promise<void> {
+  async #send(call: Call): Promise<void> {
     const { simulation, clientHost } = this.#stage.cluster
     const { random } = simulation
     const messages = Array.from({ length: random.between(1, 3) }, () => {
-      const delayTime = hasDelays ? random.pick([0, 0, 20, random.between(1, MAX_DELAY_MS)]) : 0
+      const delayTime = random.pick([0, 0, 20, random.between(1, MAX_DELAY_MS)])
       return { body: this.#count++, delayTime }
     })
     const results = (await call('POST', `${this.#jobs.queue}/messages`, { messages }))?.body.messages ?? []

@@ -68,8 +68,7 @@ export async function startLasting(stage: CombinedStage): Promise<BackupWorkload
   return [
     await startArchive(stage),
     ...(has.transactions ? [await startPipeline(stage, true)] : []),
-    // A restore may repeat a delayed message of a tiered queue (docs/guides/backups.md).
-    ...(has.queues ? [await startJobs(stage, !has.tiering)] : []),
+    ...(has.queues ? [await startJobs(stage)] : []),
   ]
 }
 

@@ -1,0 +1,33 @@
+// A restore point can have a mover's intent together with the batch that it has led to.
+
+import t from 'tap'
+import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
+import { inletName } from '../../../broker/metadata/derived-topics.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { DELAY_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { BACKUP, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { EAGER, TieredCluster, TOPIC } from './harness.ts'
+
+await loadMovers()
+
+async function sendDelayed(cluster: TieredCluster, value: string) {
+  const records = [{ key: null, value: Buffer.from(value), headers: [{ key: DELAY_HEADER, value: Buffer.from('20') }] }]
+  const timestamp = cluster.nodes.node(1).wallClockMs()
+  return await (await cluster.client()).produce(inletName(TOPIC), buildBatch({ records, timestamp }))
+}
+
+t.test('a delayed record that is in the tier is not released again after a restore', async (t) => {
+  const lost = await TieredCluster.start({ ...EAGER, 'milena.delay.enable': 'true' }, [1], BACKUP)
+  await lost.run(2000)
+  const values = ['first', 'second']
+  // The intent of the second record stays stored until the mover's next checkpoint.
+  for (const [offset, value] of values.entries()) {
+    t.match(await sendDelayed(lost, value), { errorCode: 0 })
+    await lost.until(() => lost.partition!.highWatermark > offset, 2000)
+  }
+  await lost.nodes.simulation.complete(keeperOf(lost).takePoint())
+  const cluster = await restored(lost, RESTORE)
+  await sendDelayed(cluster, 'third')
+  await cluster.run(1000)
+  t.strictSame(await cluster.consume(), [...values, 'third'])
+})
