@@ -58,6 +58,17 @@ const PROFILE_SOURCES = new Map([
   ['ec2instancemetadata', 'instance'],
 ])
 
+/**
+ * Settings by which a profile names an identity. If it yields no keys, a later source must not stand in with another
+ * identity. No command is ever run, because whoever creates a mirror can choose the profile.
+ */
+const UNUSABLE_SETTINGS: readonly (readonly [name: RegExp, reason: string])[] = [
+  [/^credential_process$/, 'but Milena runs no commands; let the helper write its keys to the credentials file'],
+  [/^(sso_(session|start_url|account_id|role_name)|login_session)$/, 'which is not supported; export its keys instead'],
+  [/^aws_(access_key_id|secret_access_key)$/, 'but not the other half of the key in the same file'],
+  [/^(source_profile|credential_source|web_identity_token_file)$/, 'but no role_arn'],
+]
+
 export const CREDENTIAL_SOURCES = Object.keys(SOURCES)
 
 /** For messages: what the credentials are for, and how else they can be given. */
@@ -148,6 +159,11 @@ async function fromProfile(
   const own = sections.map(staticKeys).find(Boolean) ?? null
   const [arn, parent, source] = [get('role_arn'), get('source_profile'), get('credential_source')]
   const tokenFile = get('web_identity_token_file')
+  if (sections.length === 0 && name !== 'default') throw fault('does not exist')
+  for (const [pattern, reason] of own === null && !arn ? UNUSABLE_SETTINGS : []) {
+    const setting = sections.flatMap((values) => [...values.keys()]).find((key) => pattern.test(key) && get(key))
+    if (setting !== undefined) throw fault(`has ${setting}, ${reason}`)
+  }
   // A source profile's own keys come before its role, so a profile can be its own source.
   if (!arn || (own !== null && (referrers.length > 0 || !(parent || source || tokenFile)))) return own
   if (referrers.includes(name)) throw fault('is in a cycle of source_profile')
@@ -175,25 +191,22 @@ function staticKeys(values: ReadonlyMap<string, string>): Credentials | null {
 function sectionsOf(host: CredentialsHost, profile: string): Map<string, string>[] {
   const { environment = {}, disk, configDisk = disk } = host
   const home = environment.HOME ?? environment.USERPROFILE
-  const files = [
-    [environment.AWS_SHARED_CREDENTIALS_FILE || (home && `${home}/.aws/credentials`), profile],
-    [
-      environment.AWS_CONFIG_FILE || (home && `${home}/.aws/config`),
-      profile === 'default' ? profile : `profile ${profile}`,
-    ],
-  ] as const
-  return files.flatMap(([path, name]) => (path && configDisk.exists(path) ? sectionOf(readText(host, path), name) : []))
+  const read = (path?: string) => (path && configDisk.exists(path) ? readText(host, path) : '')
+  const keys = read(environment.AWS_SHARED_CREDENTIALS_FILE || (home && `${home}/.aws/credentials`))
+  const config = read(environment.AWS_CONFIG_FILE || (home && `${home}/.aws/config`))
+  const plain = profile === 'default' ? sectionOf(config, profile) : null
+  return [sectionOf(keys, profile), plain, sectionOf(config, `profile ${profile}`)].filter((one) => one !== null)
 }
 
-function sectionOf(text: string, wanted: string): Map<string, string> {
-  const values = new Map<string, string>()
+function sectionOf(text: string, wanted: string): Map<string, string> | null {
+  let values: Map<string, string> | null = null
   let section = ''
   for (const line of text.split('\n').map((each) => each.replace(/(^|\s)[#;].*/s, '').trim())) {
     const equals = line.indexOf('=')
     if (/^\[.*\]$/.test(line)) section = line.slice(1, -1).trim().replace(/\s+/, ' ')
-    else if (section === wanted && equals > 0) {
-      values.set(line.slice(0, equals).trim().toLowerCase(), line.slice(equals + 1).trim())
-    }
+    if (section !== wanted) continue
+    values ??= new Map()
+    if (equals > 0) values.set(line.slice(0, equals).trim().toLowerCase(), line.slice(equals + 1).trim())
   }
   return values
 }
