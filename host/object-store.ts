@@ -39,6 +39,13 @@ export class StoreError extends Error {
   }
 }
 
+/** The store throttles, has an internal error or cannot be reached, so the same request may succeed later. */
+export class StoreUnavailable extends StoreError {
+  constructor(message: string) {
+    super('failed', message)
+  }
+}
+
 export async function* listAll(store: ObjectStore, prefix: string, after = ''): AsyncGenerator<StoredObject> {
   for (let last = after; ; ) {
     const { objects, isLast } = await store.list(prefix, last)

@@ -8,8 +8,8 @@ export interface PointSummary {
   readonly timeMs: number
   /** Everything up to this time is in the point. It is before `timeMs` for a partial point, and null if unknown. */
   readonly completeMs: number | null
-  /** Why it is not thinned out: an operator has taken it, or it is the last that has a deleted topic. */
-  readonly pin: 'manual' | 'deletion' | null
+  /** Why it is not thinned out: an operator has taken it, or it is the last before a topic's deletion or purge. */
+  readonly pin: 'manual' | 'deletion' | 'purge' | null
   /** The bytes that a restore leaves in the bucket, and those that it downloads; null for a point of format 1. */
   readonly tieredSize: number | null
   readonly downloadSize: number | null

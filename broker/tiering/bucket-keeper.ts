@@ -12,14 +12,15 @@ import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
+import { Deletions } from './deletions.ts'
 import { holdForAdoption, limitInherited } from './holds.ts'
-import { CLAIM_KEY, CLAIMS, NotOwner, renewalMs } from './ownership.ts'
+import { CLAIM_KEY, CLAIMS, isOutdatedMarker, NotOwner, OWNER_PREFIX, renewalMs } from './ownership.ts'
 import { announce, takeCut } from './points/cluster-cut.ts'
 import { compose } from './points/compose.ts'
 import { PointWriter } from './points/point-writer.ts'
 import { References } from './points/references.ts'
 import { scopeOf } from './points/scope.ts'
-import type { RestorePoint, SnapshotStore } from './points/snapshot-store.ts'
+import { keyOf, type RestorePoint, type SnapshotStore } from './points/snapshot-store.ts'
 import { topicDefaultsOf } from './points/topic-defaults.ts'
 
 /** Within these bounds, the uploads of a cut may take twice as long as the last ones did. */
@@ -35,6 +36,7 @@ export class BucketKeeper {
   problem: string | null = null
   /** The partitions that the last cut has missed, each with the reason. `problem` names none. */
   lacking: readonly string[] = []
+  readonly deletions: Deletions
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
   readonly #client: KafkaClient
@@ -67,7 +69,8 @@ export class BucketKeeper {
     this.#context = context
     this.#snapshots = snapshots
     this.#client = client
-    this.#collector = new Collector(context)
+    this.deletions = new Deletions(context, (error) => this.#task.report(error))
+    this.#collector = new Collector(context, this.deletions)
     // A restore takes a cluster whose marker is not renewed for dead.
     const retry = { firstMs: config.get('remote.log.manager.task.retry.backoff.ms'), maxMs: renewalMs(config) }
     const step = () => this.#step()
@@ -159,6 +162,8 @@ export class BucketKeeper {
       await this.#save(writer, isBackup, requests !== null)
       requests?.resolve(writer.points.at(-1)!)
       this.#hasDeletionsLeft = true
+      await this.deletions.sweep(OWNER_PREFIX, (key) => isOutdatedMarker(key, this.#marker!))
+      await this.deletions.sweep(keyOf(''), (key) => writer.isDropped(key))
     }
     if (unconfirmedRestore(metadata.image.configs) !== null) this.#hasDeletionsLeft = false
     this.#hasDeletionsLeft &&= await this.#collector.collect(census, references)
@@ -167,6 +172,7 @@ export class BucketKeeper {
 
   async #beginTerm() {
     const writer = await PointWriter.open(this.#context, this.#snapshots)
+    this.deletions.sweepAgain()
     if (writer.isAdopted) await this.#collector.abandonCopies()
     this.#term = { writer, references: new References(writer, this.#snapshots, () => this.#keepAlive()) }
     return this.#term
@@ -215,7 +221,7 @@ export class BucketKeeper {
     this.#areUploadsLeftOut = [...tiers].some(
       ([key, { size, endOffset }]) => size > 0 && endOffset > (snapshot.partitions[key]?.endOffset ?? 0),
     )
-    if (isWritten) await writer.prune()
+    if (isWritten) await this.deletions.delete(writer.takeDropped())
   }
 
   /** A change of leader makes a cut miss a partition, so only a second miss in a row is a problem. */
@@ -240,7 +246,8 @@ export class BucketKeeper {
 
   async #renew(): Promise<void> {
     const hold = (adopted: string) => holdForAdoption(this.#context, this.#client, adopted)
-    const { previous, marker } = await this.#context.ownership.renew(hold)
+    const { previous, marker, outdatedKeys } = await this.#context.ownership.renew(hold)
+    void this.deletions.delete(outdatedKeys)
     if (previous !== this.#marker) this.#term = null
     this.#marker = marker
     this.#renewedAtMs = this.#context.host.clock.monotonic()

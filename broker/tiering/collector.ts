@@ -6,7 +6,6 @@
 // deletion that arrives late, delete only what is dead.
 
 import { listAll, StoreError } from '../../host/object-store.ts'
-import { mapInWindows } from '../../host/scheduling/in-windows.ts'
 import { COPIES_PREFIX, copyPrefixOf } from '../../storage/remote/backup-copy.ts'
 import {
   FORMAT,
@@ -18,11 +17,11 @@ import {
 } from '../../storage/remote/manifest.ts'
 import { ANY_REVISION, remove } from '../coordinator/catalog/entries.ts'
 import { COPIES, MANIFESTS, type TieringContext } from './context.ts'
+import type { Deletions } from './deletions.ts'
 import { renewalMs } from './ownership.ts'
 import type { References, Trees } from './points/references.ts'
 import { scopeOf } from './points/scope.ts'
 
-const PARALLEL_DELETIONS = 16
 /** A round ends after so many requests, so that the claim to the bucket is renewed in between. */
 const MAX_STEPS_PER_ROUND = 2000
 /** A round also ends after half the period of that renewal, but has at least this long. */
@@ -45,6 +44,7 @@ export function censusOf({ catalog }: Pick<TieringContext, 'catalog'>): Trees {
 
 export class Collector {
   readonly #context: TieringContext
+  readonly #deletions: Deletions
   /** Every prefix that may have objects, with the state up to which its expired ones are deleted. */
   readonly #collected = new Map<string, string>()
   /** The key after which the search for orphans goes on; null between two searches. */
@@ -54,8 +54,9 @@ export class Collector {
   /** On the monotonic clock. */
   #roundEndMs = 0
 
-  constructor(context: TieringContext) {
+  constructor(context: TieringContext, deletions: Deletions) {
     this.#context = context
+    this.#deletions = deletions
   }
 
   /** Resolves to whether work is left. Rejects with StoreError, KeyUnavailable or CatalogUnavailable. */
@@ -150,8 +151,8 @@ export class Collector {
       if (!goesOn(name) || this.#steps + dead.length >= MAX_STEPS_PER_ROUND) break
       if (isDead(name)) dead.push(object.key)
     }
-    await this.#delete(dead)
-    return this.#steps < MAX_STEPS_PER_ROUND
+    // The next search finds what the store has refused to delete.
+    return !(await this.#delete(dead)) || this.#steps < MAX_STEPS_PER_ROUND
   }
 
   /** Goes on with the search for one round. Resolves to the keys of objects that are dead by the census. */
@@ -205,9 +206,9 @@ export class Collector {
     }
   }
 
-  async #delete(keys: readonly string[]): Promise<void> {
+  #delete(keys: readonly string[]): Promise<boolean> {
     this.#steps += keys.length
-    await mapInWindows(keys, (key) => this.#context.store.delete(key), PARALLEL_DELETIONS)
+    return this.#deletions.delete(keys)
   }
 }
 

@@ -9,18 +9,19 @@
 // Of two clusters that take this step at once, at least one sees the other's marker, and stops.
 
 import type { Host } from '../../host/host.ts'
-import { listAll, type ObjectStore, type StoredObject, StoreError } from '../../host/object-store.ts'
+import { type ObjectStore, type StoredObject, StoreError } from '../../host/object-store.ts'
 import { COPIES_PREFIX } from '../../storage/remote/backup-copy.ts'
 import { FORMAT, TOPICS_PREFIX } from '../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import { ABSENT, catalogKind, put } from '../coordinator/catalog/entries.ts'
+import { newestObjects, padded } from './newest-objects.ts'
+import { putOnce } from './patient-store.ts'
 import { keyOf } from './points/snapshot-store.ts'
 
 export const OWNER_PREFIX = 'v1/owner/'
-const SEQUENCE_DIGITS = 16
-/** A listing begins so many markers before the cluster's own, to find those whose deletion has failed. */
-const LOOK_BACK = 100
+/** A listing begins so many markers before the cluster's own, to find those that are outdated. */
+const LOOK_BACK = 2
 const NONCE_BYTES = 8
 const MAX_MARKER_SIZE = 4096
 /** A running cluster writes a marker at least this often, by which a restore sees that it runs. */
@@ -91,7 +92,7 @@ export class Ownership {
    */
   async renew(
     beforeAdoption?: (marker: string) => Promise<void>,
-  ): Promise<{ previous: string | null; marker: string }> {
+  ): Promise<{ previous: string | null; marker: string; outdatedKeys: string[] }> {
     const { host, config, catalog, store, clusterId, adopted } = this.#options
     await catalog.sync()
     const entry = catalog.get(CLAIMS, CLAIM_KEY)
@@ -108,14 +109,12 @@ export class Ownership {
     const next = claim.next ?? `${padded(sequenceOf(claim.confirmed) + 1)}-${nonce}`
     const revision = await this.#record({ ...claim, next }, entry?.revision ?? ABSENT)
     const contents: Marker = { format: FORMAT, clusterId, timeMs: host.clock.now(), renewalMs: renewalMs(config) }
-    await store.put(OWNER_PREFIX + next, [Buffer.from(JSON.stringify(contents))])
+    await putOnce(store, OWNER_PREFIX + next, [Buffer.from(JSON.stringify(contents))])
     const after = await this.#markers(claim.confirmed)
     check({ ...claim, next }, after)
     await this.#record({ ...claim, confirmed: next, next: null }, revision)
-    // The marker before stays, for nodes that have yet to learn of the new one.
-    const outdated = after.filter((name) => sequenceOf(name) < sequenceOf(claim.confirmed))
-    for (const name of outdated) await store.delete(OWNER_PREFIX + name)
-    return { previous: claim.confirmed, marker: next }
+    const outdatedKeys = after.map((name) => OWNER_PREFIX + name).filter((key) => isOutdatedMarker(key, next))
+    return { previous: claim.confirmed, marker: next, outdatedKeys }
   }
 
   /** The last marker of any cluster. One that cannot be read counts as fresh. Rejects with StoreError. */
@@ -150,8 +149,7 @@ export class Ownership {
   }
 
   async #objects(after = ''): Promise<StoredObject[]> {
-    const objects: StoredObject[] = []
-    for await (const object of listAll(this.#options.store, OWNER_PREFIX, after)) objects.push(object)
+    const objects = await newestObjects(this.#options.store, OWNER_PREFIX, after)
     return objects.filter(({ key }) => /^\d+-[0-9a-f]+$/.test(key.slice(OWNER_PREFIX.length)))
   }
 
@@ -176,7 +174,10 @@ export class Ownership {
   }
 }
 
-const padded = (sequence: number): string => String(sequence).padStart(SEQUENCE_DIGITS, '0')
+/** The marker before the newest stays, for nodes that have yet to learn of that one. */
+export const isOutdatedMarker = (key: string, newest: string): boolean =>
+  sequenceOf(key.slice(OWNER_PREFIX.length)) < sequenceOf(newest) - 1
+
 const sequenceOf = (marker: string | null): number => (marker === null ? 0 : Number.parseInt(marker, 10))
 
 function problemOf({ confirmed, next }: Claim, markers: readonly string[]): string | null {

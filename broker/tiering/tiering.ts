@@ -128,7 +128,7 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   get bucketProblem(): string | null {
-    return this.#keeper?.problem ?? null
+    return this.#keeper?.problem ?? this.#keeper?.deletions.problem ?? null
   }
 
   get snapshotAgeMs(): number | null {

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import type { Host } from '../../host/host.ts'
 import type { HttpReply, OutgoingRequest } from '../../host/http.ts'
 import { NetworkError } from '../../host/network.ts'
-import { type ObjectPage, type ObjectStore, StoreError } from '../../host/object-store.ts'
+import { type ObjectPage, type ObjectStore, StoreError, StoreUnavailable } from '../../host/object-store.ts'
 import { backoffMs } from '../../host/scheduling/backoff.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
@@ -16,7 +16,9 @@ import { authorizationOf, formatTime, percentEncode, sha256Hex } from './signatu
 import { childrenOf, rootOf, textAt } from './xml.ts'
 
 const MAX_ATTEMPTS = 3
-const RETRY = { firstMs: 100, maxMs: 1000 }
+/** A store that throttles gets about 15 s, in which it usually scales up. */
+const THROTTLED = { statuses: [429, 503], maxAttempts: 20 }
+const RETRY = { firstMs: 100, maxMs: 2000 }
 const RETRIED_STATUSES: readonly number[] = [408, 409, 429, 500, 502, 503, 504]
 /** A request fails when no byte has moved for this long, or when it is slower than MIN_BYTES_PER_MS as a whole. */
 const IDLE_TIMEOUT_MS = 10_000
@@ -150,18 +152,20 @@ export class S3Store implements ObjectStore {
     // S3 forbids using the target of a redirect for later requests.
     let url = this.#urlOf(request)
     let { region } = this.#options
+    let throttled: HttpReply | null = null
     for (let attempt = 1; ; attempt++) {
-      const isLast = attempt === MAX_ATTEMPTS
+      const isLast = attempt >= MAX_ATTEMPTS
       try {
         const reply = await this.#sendOnce(request, url, region)
         const target = reply.status === 307 ? redirectTarget(url, reply.location) : null
         const isRetried = target !== null || this.#correctClock(reply) || RETRIED_STATUSES.includes(reply.status)
-        if (isLast || !isRetried) return reply
+        throttled = THROTTLED.statuses.includes(reply.status) && attempt < THROTTLED.maxAttempts ? reply : null
+        if ((isLast && throttled === null) || !isRetried) return reply
         if (target !== null) [url, region] = [target, parseS3Host(target.hostname).region ?? region]
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error
-        if (isLast || this.#options.signal?.aborted)
-          throw new StoreError('failed', `${nameOf(request)}: ${error.message}`)
+        if (throttled !== null && this.#options.signal?.aborted) return throttled
+        if (isLast || this.#options.signal?.aborted) throw new StoreUnavailable(`${nameOf(request)}: ${error.message}`)
       }
       await sleep(timers, 1 + random.below(backoffMs(RETRY, attempt - 1)))
     }
@@ -220,6 +224,7 @@ function failure(request: S3Request, { status, body }: HttpReply): StoreError {
   const region = textAt(root, 'Region')
   const said = [code, textAt(root, 'Message'), region && `(milena.remote.region is ${region})`].filter(Boolean)
   const message = `${nameOf(request)}: the store responds with ${status} ${said.join(': ').slice(0, MAX_QUOTED_LENGTH)}`
+  if (RETRIED_STATUSES.includes(status)) return new StoreUnavailable(message.trim())
   // A missing bucket, or a proxy's 404, says nothing about the object.
   return new StoreError(code === 'NoSuchKey' ? 'missing' : 'failed', message.trim())
 }

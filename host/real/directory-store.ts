@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
-import { type ObjectPage, type ObjectStore, type StoredObject, StoreError } from '../object-store.ts'
+import { type ObjectPage, type ObjectStore, type StoredObject, StoreError, StoreUnavailable } from '../object-store.ts'
 import { Semaphore } from '../scheduling/semaphore.ts'
 import { abortable } from '../scheduling/sleep.ts'
 
@@ -117,7 +117,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   async #attempt<Result>(run: () => Promise<Result>): Promise<Result> {
-    const silence = () => new StoreError('failed', `no response from ${this.#root} within ${this.#timeoutMs} ms`)
+    const silence = () => new StoreUnavailable(`no response from ${this.#root} within ${this.#timeoutMs} ms`)
     // Calls that queued behind hung ones would pile up, with the bytes of their uploads.
     if (this.#hungCount === MAX_CALLS) throw silence()
     const deadline = new AbortController()

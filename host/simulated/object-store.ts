@@ -2,7 +2,7 @@
 // have given up. One bucket serves all machines; each process reaches it through a session of its own.
 
 import type { Timers } from '../host.ts'
-import { type ObjectPage, type ObjectStore, StoreError } from '../object-store.ts'
+import { type ObjectPage, type ObjectStore, StoreError, StoreUnavailable } from '../object-store.ts'
 import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
 
@@ -31,6 +31,8 @@ export class SimulatedBucket {
   /** The requests that were sent. */
   readonly counts: Record<StoreOperation, number> = { put: 0, get: 0, list: 0, delete: 0 }
   refusesPut: (key: string) => boolean = () => false
+  /** As under a retention lock, such an object can be neither deleted nor replaced. */
+  isLocked: (key: string) => boolean = () => false
   pageSize = 1000
   /** How long after its timeout a late request may take effect, and a repeated one after it was sent. */
   maxLatenessMs = 60_000
@@ -44,14 +46,20 @@ export class SimulatedBucket {
 
   /** Responses come by the timers of the process, so one that is paused or dead gets none. */
   session(timers: Timers): ObjectStore {
+    const refusal = (key: string) =>
+      this.objects.has(key) && this.isLocked(key)
+        ? Promise.reject(new StoreError('failed', 'the store responds with 403'))
+        : null
     return {
       put: (key, parts) => {
         const copy = new Uint8Array(Buffer.concat(parts))
-        return this.#request(timers, 'put', () => void this.objects.set(key, copy), this.refusesPut(key))
+        return (
+          refusal(key) ?? this.#request(timers, 'put', () => void this.objects.set(key, copy), this.refusesPut(key))
+        )
       },
       get: (key, position, size) => this.#request(timers, 'get', () => this.#get(key, position, size)),
       list: (prefix, after) => this.#request(timers, 'list', () => this.#list(prefix, after)),
-      delete: (key) => this.#request(timers, 'delete', () => void this.objects.delete(key)),
+      delete: (key) => refusal(key) ?? this.#request(timers, 'delete', () => void this.objects.delete(key)),
     }
   }
 
@@ -75,7 +83,7 @@ export class SimulatedBucket {
     const latency = () => latencyMs[0] + (latencyMs[1] - latencyMs[0]) * random.fraction()
     const happens = (probability: number) => random.fraction() < probability
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
-    const fail = (delayMs: number, why: string) => timers.after(delayMs, () => reject(new StoreError('failed', why)))
+    const fail = (delayMs: number, why: string) => timers.after(delayMs, () => reject(new StoreUnavailable(why)))
     const applyLater = (afterMs: number): void => {
       const isChange = operation === 'put' || operation === 'delete'
       if (isChange) this.#time.schedule(afterMs + this.maxLatenessMs * random.fraction(), apply)

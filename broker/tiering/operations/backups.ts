@@ -1,6 +1,8 @@
 // The operations of protocol/backups.ts, on any broker. What only the keeper of the bucket knows is asked of it.
 
 import { Retries } from '../../../client/retries.ts'
+import { StoreUnavailable } from '../../../host/object-store.ts'
+import { retry } from '../../../host/scheduling/retry.ts'
 import { BackupError, type BackupResults, type BackupStatus } from '../../../protocol/backups.ts'
 import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
@@ -26,6 +28,8 @@ const STATUS_TIMEOUT_MS = 3000
 const TAKE_TIMEOUT_MS = 1_260_000
 /** A new leader of the catalog has to load it before it takes points. */
 const NEW_KEEPER_MS = 20_000
+/** A point that an operator has asked for waits for a store that throttles. */
+const TAKE_RETRY = { firstMs: 1000, maxMs: 8000, maxAttempts: 6 }
 /** For the uploads of a cut, and for a cut that a change of leader leaves partial. */
 const AGE_MARGIN = { intervals: 3, ms: 60_000 }
 const MAX_NAMES = 100
@@ -99,7 +103,8 @@ export class Backups {
   }
 
   async #takeHere(): Promise<BackupResults['take']> {
-    const point = await this.#keeper!.takePoint()
+    const isRetried = (error: unknown) => error instanceof StoreUnavailable
+    const point = await retry(this.#context.host, { ...TAKE_RETRY, isRetried }, () => this.#keeper!.takePoint())
     return { ...summaryOf(point), lacking: this.#keeper!.lacking.slice(0, MAX_NAMES) }
   }
 

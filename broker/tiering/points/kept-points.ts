@@ -15,7 +15,7 @@ const PERIODS: readonly (readonly [ageMs: number, periodMs: number])[] = [
 ]
 /** So many of the newest points may stay regardless of the periods, and so many for each reason to pin one. */
 const MAX_RECENT = 20
-const MAX_PINNED = 100
+export const MAX_PINNED = 100
 
 export interface Keeping {
   readonly nowMs: number

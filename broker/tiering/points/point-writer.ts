@@ -7,6 +7,7 @@ import { inheritedMarker } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import { assertRestorable } from './invariants.ts'
 import { type Keeping, keptPoints } from './kept-points.ts'
+import { withPurges } from './purges.ts'
 import { figuresOf, type Snapshot } from './snapshot.ts'
 import { idOf, keyOf, type RestorePoint, type SnapshotStore } from './snapshot-store.ts'
 
@@ -28,7 +29,7 @@ export class PointWriter {
   completeMs: number | null = null
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
-  /** The keys of all snapshots that the bucket may have, oldest first. */
+  /** The keys of the kept and of the recent snapshots, oldest first. */
   #keys: string[] = []
   /** null unless the newest object is known to be this keeper's. */
   #written: { readonly json: string; readonly keyVersion: string } | null = null
@@ -41,8 +42,9 @@ export class PointWriter {
   /** Rejects with StoreError or KeyUnavailable. */
   static async open(context: TieringContext, snapshots: SnapshotStore): Promise<PointWriter> {
     const writer = new PointWriter(context, snapshots)
-    writer.#keys = (await snapshots.list()).map(({ key }) => key)
+    const recent = await snapshots.list()
     writer.points = await snapshots.points()
+    writer.#keys = [...new Set([...writer.points, ...recent].map(({ key }) => key))].sort()
     writer.completeMs = writer.points.at(-1)?.completeMs ?? null
     return writer
   }
@@ -98,14 +100,17 @@ export class PointWriter {
     return isNeeded
   }
 
-  /** Deletes the snapshots that are not kept. The last but one stays in case the newest is damaged. */
-  async prune(): Promise<void> {
-    const { inheritedKey } = keepingOf(this.#context)
-    const kept = new Set(this.points.map(({ key }) => key))
-    for (const key of this.#keys.slice(0, -2).filter((one) => !kept.has(one) && one > inheritedKey)) {
-      await this.#context.store.delete(key)
-      this.#keys = this.#keys.filter((one) => one !== key)
-    }
+  /** Whether a snapshot may be deleted. The last but one stays in case the newest is damaged. */
+  isDropped(key: string): boolean {
+    const isOld = key < (this.#keys.at(-2) ?? '') && key > keepingOf(this.#context).inheritedKey
+    return isOld && !this.points.some((point) => point.key === key)
+  }
+
+  /** Returns the keys of the snapshots that have been dropped since the last call. */
+  takeDropped(): string[] {
+    const dropped = new Set(this.#keys.filter((key) => this.isDropped(key)))
+    this.#keys = this.#keys.filter((key) => !dropped.has(key))
+    return [...dropped]
   }
 
   #followedBy(marker: string, { snapshot, timeMs, isBackup, isComplete, isManual }: NewPoint): RestorePoint[] {
@@ -116,7 +121,8 @@ export class PointWriter {
     )
     const times = { timeMs, completeMs: isComplete ? timeMs : this.completeMs, replacedMs: null }
     const place = { id: idOf(marker), key: keyOf(marker), size: 0 }
-    return [...replaced, { ...place, ...times, isBackup, pin: isManual ? 'manual' : null, ...figuresOf(snapshot) }]
+    const earlier = withPurges(replaced, this.newest, snapshot)
+    return [...earlier, { ...place, ...times, isBackup, pin: isManual ? 'manual' : null, ...figuresOf(snapshot) }]
   }
 }
 

@@ -5,8 +5,9 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { decrypt, decryptBytes, encryptBytes, KEY_SIZE } from '../../../host/aes-gcm.ts'
 import type { Host } from '../../../host/host.ts'
-import { listAll, type ObjectStore, type StoredObject, StoreError } from '../../../host/object-store.ts'
+import { type ObjectStore, type StoredObject, StoreError } from '../../../host/object-store.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
+import { newestObjects } from '../newest-objects.ts'
 import { type Figures, fromFormat1, type Snapshot } from './snapshot.ts'
 
 const PREFIX = 'v1/snapshots/'
@@ -24,6 +25,9 @@ export interface KeyWrapper {
   currentVersion(): Promise<string>
 }
 
+/** A topic, and the offsets that it had in a point. */
+export type Purge = readonly [topicId: string, offsetCount: number]
+
 /** Times are on the wall clock. A point of format 1 has no figures. */
 export interface RestorePoint extends StoredObject, Partial<Figures> {
   /** It stays when the same state is written again under another key. */
@@ -34,8 +38,9 @@ export interface RestorePoint extends StoredObject, Partial<Figures> {
   /** When the next point was taken; null for the newest. */
   readonly replacedMs: number | null
   readonly isBackup: boolean
-  /** Why it is not thinned out: an operator has taken it, or it is the last that has a deleted topic. */
-  readonly pin: 'manual' | 'deletion' | null
+  /** Why it is not thinned out: an operator has taken it, or it is the last before a topic's deletion or purge. */
+  readonly pin: 'manual' | 'deletion' | 'purge' | null
+  readonly purges?: readonly Purge[]
 }
 
 interface Header {
@@ -78,11 +83,9 @@ export class SnapshotStore {
     return this.isSealed ? await this.#master.currentVersion() : ''
   }
 
-  /** Oldest first. They include objects that are no kept point. */
-  async list(after = ''): Promise<StoredObject[]> {
-    const objects: StoredObject[] = []
-    for await (const object of listAll(this.#store, PREFIX, after)) objects.push(object)
-    return objects
+  /** The newest objects, oldest first. They include objects that are no kept point. */
+  list(after = ''): Promise<StoredObject[]> {
+    return newestObjects(this.#store, PREFIX, after)
   }
 
   /** The kept points, oldest first, as the newest undamaged object lists them. It needs no key. */

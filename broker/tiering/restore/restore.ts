@@ -25,6 +25,7 @@ import type { MetadataRecord } from '../../metadata/records.ts'
 import { REHEARSAL, RESTORING, RestoreError, restoreProgress, UNCONFIRMED } from '../../metadata/restore-progress.ts'
 import { openStore } from '../open-store.ts'
 import { CLAIM_KEY, CLAIMS, OWNER_PREFIX, Ownership, RENEWAL_MS } from '../ownership.ts'
+import { patientStore } from '../patient-store.ts'
 import { figuresOf, type Snapshot } from '../points/snapshot.ts'
 import { idOf, type KeyWrapper, markerOf, type RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
 import { type DownloadOptions, downloadLogs } from './download.ts'
@@ -66,7 +67,7 @@ export class Restore {
 
   constructor(options: RestoreOptions) {
     this.#options = options
-    this.#store = openStore(options.host, options.config, options.signal)
+    this.#store = patientStore(options.host, openStore(options.host, options.config, options.signal), options.signal)
     this.#snapshots = new SnapshotStore(options.host, this.#store, options.master)
   }
 

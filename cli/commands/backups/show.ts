@@ -5,7 +5,7 @@ import type { Output } from '../../output/output.ts'
 import { sizeText } from '../../output/units.ts'
 
 const BAR_WIDTH = 30
-const PINS = { manual: 'taken by hand', deletion: 'last with a deleted topic' }
+const PINS = { manual: 'taken by hand', deletion: 'last with a deleted topic', purge: 'last before a purge' }
 
 /** A time names the last point that is not later, so one without its milliseconds would name the point before. */
 const timeText = (ms: number) => new Date(ms).toISOString()

@@ -291,5 +291,33 @@ t.test("a profile's role is assumed with the keys of its source", async (t) => {
   t.equal(await keyOf('credential_source=Environment', 'profile,environment'), 'ENV_a')
   await t.rejects(keyOf('credential_source=Environment'), /needs environment among the credential sources/)
   await t.rejects(keyOf(`${chained}p`), /the profile p is in a cycle/)
-  await t.rejects(keyOf('source_profile=absent'), /no source_profile or credential_source that has keys/)
+  await t.rejects(keyOf('source_profile=absent'), /the profile absent does not exist/)
+  await t.rejects(keyOf('source_profile=p\n[profile p]'), /no source_profile or credential_source that has keys/)
+})
+
+t.test('a profile that cannot be used is an error, and no later source stands in for it', async (t) => {
+  const keyOf = async (text: string, AWS_PROFILE = '') => {
+    const variables = { AWS_CONFIG_FILE: '/config', AWS_PROFILE, AWS_ACCESS_KEY_ID: 'ENV', AWS_SECRET_ACCESS_KEY: 's' }
+    const { node, signer } = scripted(
+      { 'milena.remote.credential.sources': 'profile,environment' },
+      undefined,
+      variables,
+    )
+    writeFile(node, '/config', text)
+    return (await signer())[0]
+  }
+  for (const name of ['credential_process', 'sso_session', 'sso_start_url', 'aws_access_key_id', 'source_profile']) {
+    for (const head of ['[default]', '[profile default]', '[default]\nrole_arn=a\nsource_profile=p\n[profile p]']) {
+      await t.rejects(keyOf(`${head}\n${name}=hush`), new RegExp(`the profile \\w+ has ${name}, (?!.*hush)`))
+    }
+  }
+  await t.rejects(keyOf('[default]', 'p'), /the profile p does not exist/)
+  t.equal(await keyOf('[profile p]\nregion=eu-west-1', 'p'), 'ENV')
+})
+
+t.test('a request waits for a store that throttles, but not for ever', async (t) => {
+  const { signer, requests } = scripted(KEYS, () => (requests.length === 10 ? reply(204) : error(503, 'SlowDown')))
+  await signer()
+  await t.rejects(signer(), /503 SlowDown/)
+  t.equal(requests.length, 30)
 })
