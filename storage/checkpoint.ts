@@ -89,8 +89,8 @@ export function readCheckpoint(disk: Disk, path: string): string[] | null {
   return lines.slice(2)
 }
 
-export function checkpointText(lines: readonly string[]): string {
-  return lines.length === 0 ? `${VERSION}\n0\n` : `${VERSION}\n${lines.length}\n${lines.join('\n')}\n`
+export function checkpointText(lines: readonly string[], lineCount = lines.length): string {
+  return lines.length === 0 ? `${VERSION}\n0\n` : `${VERSION}\n${lineCount}\n${lines.join('\n')}\n`
 }
 
 export function checksumOf(text: string): string {
@@ -101,8 +101,9 @@ function checksumLine(lines: readonly string[]): string {
   return `${CHECKSUM_PREFIX}${checksumOf(lines.join('\n'))} 0 0`
 }
 
-export function offsetCheckpointText(lines: readonly string[]): string {
-  return checkpointText(lines.length === 0 ? lines : [...lines, checksumLine(lines)])
+/** With `lineCount`, an element of `lines` may hold several. */
+export function offsetCheckpointText(lines: readonly string[], lineCount = lines.length): string {
+  return checkpointText(lines.length === 0 ? lines : [...lines, checksumLine(lines)], lineCount + 1)
 }
 
 /** Offsets by topic, then partition. */

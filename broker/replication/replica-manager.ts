@@ -337,6 +337,9 @@ export class ReplicaManager {
     const { leader, follower } = partition
     if (formerLeader !== null) this.#replicatingLeaders.delete(formerLeader)
     if (leader !== null && state.replicas.length > 1) this.#watchLag(leader)
+    if (leader !== null && leader !== formerLeader) {
+      this.placement.directoryHolding(partition.log)?.onElected(partition.topic, partition.index)
+    }
     if (follower !== formerFollower && this.#isStarted && !this.#isStopped) {
       if (formerFollower !== null) this.fetchers.remove(formerFollower)
       if (follower !== null) this.fetchers.add(follower)

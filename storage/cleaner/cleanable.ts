@@ -50,6 +50,12 @@ export function isDirtyEnough({ log, ratio, cleanableSize, isOverdue }: LogToCle
   return cleanableSize > 0 && (isOverdue || ratio > log.config.minCleanableDirtyRatio)
 }
 
+/** The result of `cleanable` stays as it is until the log changes: it waits neither for a hold nor for a time. */
+export function isSettled({ log, upperOffset, cleanableSize }: LogToClean): boolean {
+  const mayBecomeOverdue = cleanableSize > 0 && log.config.maxCompactionLagMs < UNLIMITED
+  return upperOffset === log.segments.at(-1)!.baseOffset && !mayBecomeOverdue
+}
+
 /** Where the last round ended, unless the log has been truncated since or starts later. */
 function firstDirty({ cleanedOffset, logStartOffset, logEndOffset }: Log): number {
   if (cleanedOffset === null || cleanedOffset < logStartOffset || cleanedOffset > logEndOffset) return logStartOffset

@@ -1,7 +1,7 @@
 // Background compaction: one worker for all log directories. It cleans the dirtiest log, then the next, and sleeps for
 // log.cleaner.backoff.ms when there is none.
 //
-//   look at all logs ──► the dirtiest ──► recovery points on disk ──► cleanLog ──► cleaner-offset-checkpoint ──┐
+//   look at due logs ──► the dirtiest ──► recovery points on disk ──► cleanLog ──► cleaner-offset-checkpoint ──┐
 //       ▲                └ none: backoff                              └ damaged: uncleanable, and logged       │
 //       └──────────────────────────────────────────────────────────────────────────────────────────────────────┘
 //
@@ -16,16 +16,18 @@ import { Task } from '../../host/scheduling/task.ts'
 import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { Log } from '../log/log.ts'
+import type { LogVisits, Visits } from '../log/log-visits.ts'
 import { KeyUnavailable } from '../log-cipher.ts'
 import { StorageFault } from '../storage-fault.ts'
 import { AwaitsRepair, cleanChecked } from './checked-cleaning.ts'
 import type { CleanedLog, CleaningBounds } from './clean-log.ts'
-import { cleanable, isDirtyEnough, type LogToClean } from './cleanable.ts'
+import { cleanable, isDirtyEnough, isSettled, type LogToClean } from './cleanable.ts'
 import { CleaningAborted, Pace } from './pace.ts'
 
 export interface CleanedDirectory {
   readonly isOffline: boolean
   readonly isClosed: boolean
+  readonly visits: LogVisits
   logs(): Iterable<Log>
   /** Resolves to null once the recovery points are durable, or to the error. */
   persistRecoveryPoints(): Promise<DiskError | null>
@@ -41,7 +43,7 @@ export interface CleanerSettings extends CleaningBounds {
 
 export class LogCleaner {
   readonly #environment: StorageEnvironment
-  readonly #directories: readonly CleanedDirectory[]
+  readonly #directories: ReadonlyMap<CleanedDirectory, Visits>
   readonly #settings: () => CleanerSettings
   readonly #uncleanable = new Set<Log>()
   /** Logs whose last round ran out of disk space. All others come first, since they may be on another disk. */
@@ -51,8 +53,8 @@ export class LogCleaner {
   readonly #awaitingRepair = new Set<Log>()
   readonly #task: Task
   #round: Promise<number> | null = null
-  /** Kafka's max-dirty-percent, as a fraction. */
-  dirtiestRatio = 0
+  /** As of each log's last visit. */
+  readonly #ratios = new WeakMap<Log, number>()
   /** Totals since the broker started. */
   readonly totals = { logs: 0, bytesRead: 0, bytesWritten: 0, recordsRead: 0, recordsKept: 0 }
 
@@ -62,12 +64,22 @@ export class LogCleaner {
     settings: () => CleanerSettings,
   ) {
     this.#environment = environment
-    this.#directories = directories
+    this.#directories = new Map(directories.map((directory) => [directory, directory.visits.forJob()]))
     this.#settings = settings
     this.#task = new Task(environment.host, async () => {
       this.#round = this.clean()
       return (await this.#round) > 0 ? 0 : settings().backoffMs
     })
+  }
+
+  /** Kafka's max-dirty-percent, as a fraction. */
+  get dirtiestRatio(): number {
+    let highest = 0
+    for (const directory of this.#directories.keys()) {
+      for (const log of directory.isOffline ? [] : directory.logs())
+        highest = Math.max(highest, this.#ratios.get(log) ?? 0)
+    }
+    return highest
   }
 
   get uncleanable(): ReadonlySet<Log> {
@@ -111,14 +123,14 @@ export class LogCleaner {
     )
     let best: { target: LogToClean; directory: CleanedDirectory } | null = null
     let bestRank = Number.NEGATIVE_INFINITY
-    this.dirtiestRatio = 0
-    for (const directory of this.#directories) {
+    for (const [directory, visits] of this.#directories) {
       if (directory.isOffline || directory.isClosed) continue
-      for (const log of [...directory.logs()]) {
+      for (const log of visits.due()) {
         if (pace.isOver) await pace.pause()
         const target = this.#cleanable(log)
+        this.#ratios.set(log, target?.ratio ?? 0)
+        if (this.#mayRest(log, target)) visits.rest(log)
         if (target === null) continue
-        this.dirtiestRatio = Math.max(this.dirtiestRatio, target.ratio)
         const rank = target.ratio - (this.#postponed.has(log) ? 1 : 0)
         const isReleased = (this.#heldBack.has(log) || log.wantsPurging) && log.mayPurge
         if (!(isDirtyEnough(target) || isReleased) || rank <= bestRank) continue
@@ -128,6 +140,11 @@ export class LogCleaner {
     }
     this.#forgetGone()
     return best
+  }
+
+  #mayRest(log: Log, target: LogToClean | null): boolean {
+    if (target === null) return !isCompacted(log) || log.segments.length < 2
+    return isSettled(target) && !isDirtyEnough(target) && !this.#heldBack.has(log) && !log.wantsPurging
   }
 
   #cleanable(log: Log): LogToClean | null {

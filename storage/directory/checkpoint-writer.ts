@@ -2,6 +2,7 @@
 
 import type { DiskError } from '../../host/disk.ts'
 import type { IoWait } from '../../host/scheduling/coroutines.ts'
+import type { Log } from '../log/log.ts'
 import type { DirectoryCheckpoint } from './directory-checkpoint.ts'
 import type { DirectoryState } from './directory-state.ts'
 
@@ -28,10 +29,10 @@ export class CheckpointWriter {
     for (const checkpoint of all) if (areLogsSynced || checkpoint !== recoveryPoints) this.write(checkpoint)
   }
 
-  /** Writes a checkpoint in the thread pool. Nobody waits for it. */
-  writeLater(checkpoint: DirectoryCheckpoint): void {
+  /** Writes a checkpoint in the thread pool. Nobody waits for it. Only the lines of `logs` are updated. */
+  writeLater(checkpoint: DirectoryCheckpoint, logs: Iterable<Log> = this.#state.logs()): void {
     const state = this.#state
-    if (state.fault === null) checkpoint.writeLater(state.logs(), (error) => state.reportFailure('checkpoint', error))
+    if (state.fault === null) checkpoint.writeLater(logs, (error) => state.reportFailure('checkpoint', error))
   }
 
   /** One write covers all log start offsets that move in the same event-loop turn. */

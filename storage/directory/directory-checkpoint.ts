@@ -44,6 +44,8 @@ export class DirectoryCheckpoint {
   /** Returns null for a log that needs no line. */
   readonly #offsetOf: (log: Log) => number | null
   readonly #offsets: OffsetCheckpoint
+  /** The lines of the topics that have not changed since the last write. */
+  readonly #texts = new Map<string, string>()
   /** False if the file was damaged at startup. */
   isSound = true
   #version = 1
@@ -119,7 +121,7 @@ export class DirectoryCheckpoint {
   /** For a log that is not open. */
   set(topic: string, partition: number, offset: number): void {
     this.#offsets.set(topic, (this.#offsets.get(topic) ?? new Map()).set(partition, offset))
-    this.#version++
+    this.#changed(topic)
   }
 
   /** The log is gone. */
@@ -128,7 +130,7 @@ export class DirectoryCheckpoint {
     // Even if the map has no line, the file may have one until it is up to date.
     if (partitions?.delete(partition) !== true && this.#version === this.#writtenVersion) return
     if (partitions?.size === 0) this.#offsets.delete(topic)
-    this.#version++
+    this.#changed(topic)
     this.#deleted.set(partitionDirectoryName(topic, partition), this.#version)
   }
 
@@ -159,11 +161,10 @@ export class DirectoryCheckpoint {
     return null
   }
 
-  /** Does nothing while another write is in flight: the next interval catches up. */
+  /** Writes nothing while another write is in flight: the next interval catches up. */
   writeLater(logs: Iterable<Log>, onFailed: (error: DiskError) => void): void {
-    if (this.#later !== null) return
     this.#collect(logs)
-    if (this.#version === this.#writtenVersion) return
+    if (this.#later !== null || this.#version === this.#writtenVersion) return
     this.#startLater().ended.then((error) => {
       if (error !== null) onFailed(error)
     })
@@ -192,19 +193,34 @@ export class DirectoryCheckpoint {
     await this.#later.ended
   }
 
+  /** Takes the log's current offset into the map. */
+  update(log: Log): void {
+    if (setOffset(this.#offsets, log.topic, log.partition, this.#offsetOf(log))) this.#changed(log.topic)
+  }
+
   #collect(logs: Iterable<Log>): void {
-    for (const log of logs) {
-      if (setOffset(this.#offsets, log.topic, log.partition, this.#offsetOf(log))) this.#version++
-    }
+    for (const log of logs) this.update(log)
+  }
+
+  #changed(topic: string): void {
+    this.#texts.delete(topic)
+    this.#version++
   }
 
   #text(): string {
-    const lines: string[] = []
+    const texts: string[] = []
+    let lineCount = 0
     for (const [topic, partitions] of this.#offsets) {
-      if (topic === METADATA_TOPIC) continue
-      for (const [partition, offset] of partitions) lines.push(`${topic} ${partition} ${offset}`)
+      if (topic === METADATA_TOPIC || partitions.size === 0) continue
+      let text = this.#texts.get(topic)
+      if (text === undefined) {
+        text = Array.from(partitions, ([partition, offset]) => `${topic} ${partition} ${offset}`).join('\n')
+        this.#texts.set(topic, text)
+      }
+      texts.push(text)
+      lineCount += partitions.size
     }
-    return offsetCheckpointText(lines)
+    return offsetCheckpointText(texts, lineCount)
   }
 
   #written(version: number): void {

@@ -10,8 +10,10 @@ import { earliestTime } from '../../host/earliest-time.ts'
 import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { type Coroutine, cancellable, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import type { StorageEnvironment } from '../environment.ts'
 import type { Log } from '../log/log.ts'
-import type { RetentionLimit } from '../log/retention.ts'
+import type { LogVisits, Visits } from '../log/log-visits.ts'
+import { keptMs, lastTime, type RetentionLimit } from '../log/retention.ts'
 
 /** Logs per checkpoint write. The checkpoint lists all logs, but a full disk must not wait for the last of them. */
 const LOGS_AT_ONCE = 200
@@ -21,6 +23,7 @@ const PASSES_AFTER_FULL = 3
 export interface RetainingDirectory {
   readonly isOffline: boolean
   readonly isClosed: boolean
+  readonly visits: LogVisits
   logs(): Iterable<Log>
   persistLogStartOffsets(): Promise<DiskError | null>
 }
@@ -28,6 +31,10 @@ export interface RetainingDirectory {
 export class DirectoryRetention {
   readonly #host: Host
   readonly #directory: RetainingDirectory
+  readonly #options: StorageEnvironment['options']
+  readonly #visits: Visits
+  /** The value for which the resting logs were examined. */
+  #producerIdExpirationMs = 0
   /** The limit that advanced the start of a log with segments still to delete. No entry means DeleteRecords. */
   readonly #limits = new WeakMap<Log, RetentionLimit>()
   #isRunning = false
@@ -36,19 +43,28 @@ export class DirectoryRetention {
   /** The latest run of directory fsyncs. Runs are chained, so that none repeats the work of the previous one. */
   #directorySyncs: Promise<DiskError | null> = Promise.resolve(null)
 
-  constructor(host: Host, directory: RetainingDirectory) {
+  constructor({ host, options }: StorageEnvironment, directory: RetainingDirectory) {
     this.#host = host
     this.#directory = directory
+    this.#options = options
+    this.#visits = directory.visits.forJob()
     this.#urgentFailures = new LogRateLimiter(host.clock)
   }
 
-  /** Runs a pass over all logs, starting in this turn. Does nothing while another pass is running. */
+  applyToAll(): void {
+    this.#visits.wakeAll()
+    void this.apply()
+  }
+
+  /** Runs a pass over the logs that are due, starting in this turn. Does nothing while another pass is running. */
   async apply(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
     try {
       const budget = new TimeBudget(this.#host, 'background', 'retention')
-      const logs = [...this.#directory.logs()]
+      if (this.#producerIdExpirationMs !== this.#options.producerIdExpirationMs) this.#visits.wakeAll()
+      this.#producerIdExpirationMs = this.#options.producerIdExpirationMs
+      const logs = this.#visits.due(earliestTime(this.#host.clock))
       for (let from = 0; from < logs.length; from += LOGS_AT_ONCE) {
         const starts = await this.#expire(budget, logs.slice(from, from + LOGS_AT_ONCE))
         if (starts.size > 0) await this.#delete(budget, starts)
@@ -62,7 +78,7 @@ export class DirectoryRetention {
   applyIfUrgent(isDiskFull: boolean): void {
     if (this.#isRunning) return
     this.#urgentPassesLeft = isDiskFull ? PASSES_AFTER_FULL + 1 : Math.max(0, this.#urgentPassesLeft - 1)
-    if (this.#urgentPassesLeft > 0) void this.apply()
+    if (this.#urgentPassesLeft > 0) this.applyToAll()
   }
 
   /** Makes the directories of new logs durable, because the checkpoint refers to them. Resolves to null on success. */
@@ -109,6 +125,8 @@ export class DirectoryRetention {
   *#expiring(log: Log, now: number): Coroutine {
     const limit = yield* log.expire(now)
     if (limit !== null) this.#limits.set(log, limit)
+    const dueMs = Math.min(nextExpiryMs(log), log.producers.oldestUseMs + this.#producerIdExpirationMs)
+    if (dueMs > now) this.#visits.rest(log, dueMs)
   }
 
   /** Writes one log line for all the segments that it deletes, even when it ends early. */
@@ -120,6 +138,7 @@ export class DirectoryRetention {
       const { baseOffset } = log.segments[0]!
       const segments = baseOffsets.filter((offset) => offset < baseOffset).length
       if (segments > 0) {
+        this.#directory.visits.onChanged(log)
         const fields = { log: log.directory, reason: this.#reason(log), segments }
         this.#host.logger.info('segments deleted', {
           ...fields,
@@ -160,6 +179,23 @@ export class DirectoryRetention {
     if (error === null || (this.#urgentPassesLeft > 0 && !this.#urgentFailures.take())) return
     this.#host.logger.warn('retention failed', { log: log.directory, error: error.message })
   }
+}
+
+/** A time before which retention deletes nothing from the log, unless that changes or is elected. Throws DiskError. */
+function nextExpiryMs(log: Log): number {
+  const { config, segments, logStartOffset, logEndOffset } = log
+  const first = segments[0]!
+  if (segments.length === 1 && first.baseOffset === logEndOffset) return Number.POSITIVE_INFINITY
+  if (hasDeletableSegment(log) || logStartOffset === logEndOffset) return 0
+  if (log.listener.isLeader === false) return Number.POSITIVE_INFINITY
+  // Uploads decide what a tiered log may delete.
+  if (config.isTiered || log.remote !== null) return 0
+  if (!config.cleanupPolicy.includes('delete')) return Number.POSITIVE_INFINITY
+  if (config.retentionBytes >= 0 && log.size - first.size >= config.retentionBytes) return 0
+  if (keptMs(config) < 0) return Number.POSITIVE_INFINITY
+  const isChecked = segments.length === 1 || first.inheritedSize === 0 || first.isMaxTimestampChecked
+  const isAgeKnown = first.size > 0 && first.damage.length === 0 && isChecked
+  return isAgeKnown ? lastTime(first) + keptMs(config) : 0
 }
 
 function hasDeletableSegment({ segments, logStartOffset }: Log): boolean {

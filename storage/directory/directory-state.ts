@@ -6,6 +6,7 @@ import { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
+import { LogVisits } from '../log/log-visits.ts'
 import { readTopicId } from '../log/partition-metadata.ts'
 import { SetAside } from '../set-aside/set-aside.ts'
 import type { DirectoryNames } from './directory-names.ts'
@@ -19,6 +20,7 @@ export class DirectoryState {
   readonly names: DirectoryNames
   /** Logs by `<topic>-<partition>`; null for a directory that has not been opened. */
   readonly partitions = new Map<string, Log | null>()
+  readonly visits: LogVisits
   readonly checkpoints: LogCheckpoints
   readonly journal: Journal
   readonly setAside: SetAside
@@ -38,6 +40,7 @@ export class DirectoryState {
     this.names = names
     this.wasCleanShutdown = wasCleanShutdown
     this.#onOffline = onOffline
+    this.visits = new LogVisits(environment.host.clock)
     this.checkpoints = new LogCheckpoints(environment.host, path, wasCleanShutdown)
     this.setAside = new SetAside(this)
     this.journal = new Journal(environment, path, wasCleanShutdown, (error) => this.goOffline(error))
@@ -66,6 +69,8 @@ export class DirectoryState {
 
   /** Removes a partition from the registry and the checkpoints. */
   forget(topic: string, partition: number): void {
+    const log = this.log(topic, partition)
+    if (log !== null) this.visits.remove(log)
     this.partitions.delete(partitionDirectoryName(topic, partition))
     this.checkpoints.forget(topic, partition)
   }

@@ -22,6 +22,7 @@ import { type PartitionDirectoryName, partitionDirectoryName } from '../file-nam
 import type { DiskSpace } from '../limits/disk-space.ts'
 import type { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
+import type { LogVisits } from '../log/log-visits.ts'
 import type { SetAside } from '../set-aside/set-aside.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
 import { claimDirectory } from './claimed-directory.ts'
@@ -89,7 +90,7 @@ export class LogDirectory {
       lock.release()
       throw error
     }
-    const retention = new DirectoryRetention(host, this)
+    const retention = new DirectoryRetention(environment, this)
     const checkpointWriter = new CheckpointWriter(this.#state, () => retention.syncNewLogs())
     const opener = new LogOpener(this.#state, this.#directories, checkpointWriter)
     this.#retention = retention
@@ -169,6 +170,10 @@ export class LogDirectory {
 
   logs(): IterableIterator<Log> {
     return this.#state.logs()
+  }
+
+  get visits(): LogVisits {
+    return this.#state.visits
   }
 
   /** Partitions found at startup that have not been opened since. Folders that hold other files do not count. */
@@ -317,9 +322,15 @@ export class LogDirectory {
     this.#checkpointWriter.writeAll(true)
   }
 
-  /** Starts a retention pass over all logs, as the timer does. */
+  /** Starts a retention pass over all logs. */
   applyRetention(): void {
-    void this.#retention.apply()
+    this.#retention.applyToAll()
+  }
+
+  /** Retention now applies to this log, although the log itself has not changed. */
+  onElected(topic: string, partition: number): void {
+    const log = this.log(topic, partition)
+    if (log !== null) this.visits.onChanged(log)
   }
 
   /**

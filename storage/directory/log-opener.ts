@@ -45,6 +45,7 @@ export class LogOpener {
     this.#directories = directories
     this.#checkpointWriter = checkpointWriter
     this.#listener = {
+      onChanged: (log) => state.visits.onChanged(log),
       onRecordsDeleted: () => checkpointWriter.scheduleLogStartOffsets(),
       lowerRecoveryPoint: (topic, partition, offset) => checkpointWriter.lowerRecoveryPoint(topic, partition, offset),
       lowerHighWatermark: () => checkpointWriter.lowerHighWatermark(),
@@ -91,6 +92,7 @@ export class LogOpener {
       throw state.fault
     }
     partitions.set(name, log)
+    state.visits.add(log)
     journal.opened(topicId, partition)
     // Another replica has fsynced everything below such a high watermark, and can lead in place of this one.
     const replicated = config.flushOnAcksAll && config.minInsyncReplicas > 1 ? (checkpointed.highWatermark ?? 0) : 0

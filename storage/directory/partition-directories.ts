@@ -108,6 +108,7 @@ export class PartitionDirectories {
     const name = partitionDirectoryName(log.topic, log.partition)
     if (state.partitions.get(name) !== log) throw new Error(`assertion: ${name} is not open in ${state.path}`)
     log.abandon()
+    state.visits.remove(log)
     // Before the rename: recovery would take journal entries without a directory for the whole of a new log.
     if (mayReturn) state.cancelJournalEntries(log)
     if (!log.hasDirectory) {

@@ -57,6 +57,8 @@ export interface LogOptions {
 
 /** Events for the log directory, which keeps the checkpoints of its logs. */
 export interface DirectoryListener {
+  /** The log's records, offsets, segments or configuration have changed, or are changing in this turn. */
+  onChanged(log: object): void
   /** DeleteRecords is about to move the log start offset, in this event-loop turn. */
   onRecordsDeleted(): void
   /** The write that brings the log's checkpointed recovery point down to `offset`; null if it is not above. */
@@ -73,6 +75,8 @@ export interface DirectoryListener {
 export interface LogListener {
   /** The log's older records, while this replica leads a tiered partition. */
   readonly remote?: RemoteTier | null
+  /** While this is false, retention need not watch the log's age and size. */
+  readonly isLeader?: boolean
   readonly holds?: readonly Hold[]
   /** writtenEndOffset or undeferredEndOffset has moved. */
   onWritten(): void

@@ -52,8 +52,7 @@ export class Log {
   readonly recoveryReport: RecoveryReport | null
   /** The log is being copied to another directory. Compaction would remove tombstones and markers the copy needs. */
   isCopied = false
-  /** The cleaner is to visit the log even if nothing in it is new, to remove the tombstones that are due. */
-  wantsPurging = false
+  #wantsPurging = false
   readonly #openedEndOffset: number
   #purgedOffset: number | null = null
   readonly #state: LogState
@@ -99,6 +98,7 @@ export class Log {
   }
 
   set config(config: LogConfig) {
+    this.#changed()
     this.#state.config = config
   }
 
@@ -111,7 +111,12 @@ export class Log {
   }
 
   set listener(listener: LogListener) {
+    this.#changed()
     this.#state.listener = listener
+  }
+
+  #changed(): void {
+    this.#state.directoryListener?.onChanged(this)
   }
 
   // Offsets and size
@@ -151,6 +156,7 @@ export class Log {
   }
 
   updateHighWatermark(offset: number): void {
+    if (offset !== this.highWatermark) this.#changed()
     this.#state.range.updateHighWatermark(offset)
     this.producers.onHighWatermark(this.highWatermark)
   }
@@ -210,6 +216,7 @@ export class Log {
 
   /** Takes ownership of `records`: offsets and the epoch are written into them, and they are retained. */
   append(records: Uint8Array, leaderEpoch: number, origin: AppendOrigin): AppendResult {
+    this.#changed()
     return appendAsLeader(this.#state, records, leaderEpoch, origin)
   }
 
@@ -219,11 +226,13 @@ export class Log {
 
   /** Appends the leader's batches, which keep their offsets and epochs. */
   appendAsFollower(records: Uint8Array): AppendResult {
+    this.#changed()
     return appendAsFollower(this.#state, records)
   }
 
   /** Starts a new segment at the log end, unless the active one is empty. Throws DiskError. */
   roll(): void {
+    this.#changed()
     roll(this.#state)
   }
 
@@ -424,6 +433,7 @@ export class Log {
   }
 
   #truncateBlocking(steps: Coroutine): void {
+    this.#changed()
     this.finishTruncation()
     runBlocking(steps)
     runBlocking(this.producers.loading())
@@ -431,6 +441,7 @@ export class Log {
 
   async #truncateInPool(steps: Coroutine): Promise<void> {
     await this.#state.runTruncation(steps)
+    this.#changed()
     if (!this.isEnding)
       await new TimeBudget(this.#state.environment.host, 'bulk', 'loading producers').run(this.producers.loading())
   }
@@ -440,6 +451,7 @@ export class Log {
    * a restart once it is checkpointed. The next retention pass deletes the segments.
    */
   deleteRecordsBefore(offset: number): number {
+    this.#changed()
     deleteRecordsBefore(this.#state, offset)
     return this.logStartOffset
   }
@@ -480,6 +492,7 @@ export class Log {
   }
 
   set cleanedOffset(offset: number | null) {
+    this.#changed()
     this.#state.cleanedOffset = offset
   }
 
@@ -496,6 +509,16 @@ export class Log {
     this.#purgedOffset = offset
   }
 
+  /** The cleaner is to visit the log even if nothing in it is new, to remove the tombstones that are due. */
+  get wantsPurging(): boolean {
+    return this.#wantsPurging
+  }
+
+  set wantsPurging(isWanted: boolean) {
+    this.#changed()
+    this.#wantsPurging = isWanted
+  }
+
   /** The cleaner may change the log's files. */
   get isCleanable(): boolean {
     return !this.isEnding && !this.isCopied && this.#state.truncation === null
@@ -509,6 +532,7 @@ export class Log {
   /** Swaps the segments in memory only. Returns false if `old` are no longer segments of this log. */
   replaceSegments(cleaned: Segment, old: readonly Segment[]): boolean {
     if (!this.isCleanable || !this.#local.replaceSegments(cleaned, old)) return false
+    this.#changed()
     this.producers.merged(old)
     return true
   }

@@ -199,6 +199,15 @@ export class PartitionProducers {
     return this.#state?.removeExpired(now, this.#environment.options.producerIdExpirationMs) ?? 0
   }
 
+  /** The time from which the first producer to expire ages. Infinity if no producer is loaded. */
+  get oldestUseMs(): number {
+    let oldestMs = Number.POSITIVE_INFINITY
+    for (const { lastTimestamp, seenMs } of this.#state?.entries() ?? []) {
+      oldestMs = Math.min(oldestMs, Math.max(lastTimestamp, seenMs))
+    }
+    return oldestMs
+  }
+
   /** Captures the state at a roll, where recovery will start. The returned function writes it, without an fsync. */
   snapshotLater(): () => void {
     const bytes = encodeSnapshot(this.state.entries())
