@@ -4,9 +4,10 @@
 // milena.replica.recovery.wait.ms. Nothing shows whether its disk has lost any, so that election is unclean.
 
 import { isMilena } from '../metadata/features.ts'
+import { leaderlessPartitions } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import type { Decision } from './decision.ts'
-import { type ClusterState, changePartition, NO_LEADER, partitionsOf } from './partition-change.ts'
+import { type ClusterState, changePartition } from './partition-change.ts'
 
 const MAX_CHECK_INTERVAL_MS = 5000
 
@@ -29,9 +30,9 @@ export class AbsentReplicas {
     const { image, config } = state
     const waiting = new Map<string, number>()
     const records: MetadataRecord[] = []
-    for (const ref of partitionsOf(image)) {
-      const { leader, leaderEpoch, lastKnownElr } = ref.partition
-      if (leader !== NO_LEADER || !config.logConfigFor(ref.topic.name).flushOnAcksAll) continue
+    for (const ref of leaderlessPartitions(image)) {
+      const { leaderEpoch, lastKnownElr } = ref.partition
+      if (!config.logConfigFor(ref.topic.name).flushOnAcksAll) continue
       // Kafka's brokers acknowledge records before they have fsynced them.
       const standIns = lastKnownElr.filter((id) => isMilena(image.brokers.get(id) ?? { features: [] }))
       if (standIns.length === 0) continue

@@ -5,9 +5,10 @@
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { hasFault, isHealthy } from '../metadata/broker-health.ts'
+import { partitionsWhere } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, isActive } from './decision.ts'
-import { changePartition, type PartitionRef, partitionsOf } from './partition-change.ts'
+import { changePartition, type PartitionRef } from './partition-change.ts'
 
 /** The nodes at both ends of each broken link that has an unhealthy broker which still leads a partition. */
 export function brokenLinkEnds({ image, sessions }: ControllerState): Set<number> {
@@ -15,8 +16,9 @@ export function brokenLinkEnds({ image, sessions }: ControllerState): Set<number
     .filter(isActive)
     .flatMap(({ id }) => sessions.lostPeersOf(id).map((lostId) => [id, lostId]))
   if (links.length === 0) return new Set()
-  const leaders = new Set(Array.from(partitionsOf(image), ({ partition }) => partition.leader))
-  const keepsPartitions = (id: number) => leaders.has(id) && hasFault(image.brokers.get(id))
+  const leads = (id: number) => partitionsWhere(image.topics.values(), ({ leader }) => leader === id).length > 0
+  const keepers = [...new Set(links.flat())].filter((id) => hasFault(image.brokers.get(id)) && leads(id))
+  const keepsPartitions = (id: number) => keepers.includes(id)
   return new Set(links.filter((ends) => ends.some(keepsPartitions)).flatMap((ends) => ends.map(nodeOf)))
 }
 
@@ -31,7 +33,8 @@ export function moveCoordinators(
 ): MetadataRecord[] {
   const ends = brokenLinkEnds(state)
   const records: MetadataRecord[] = []
-  for (const ref of ends.size === 0 ? [] : partitionsOf(state.image)) {
+  const topics = ends.size === 0 ? [] : [...state.image.topics.values()].filter(({ name }) => isInternalTopic(name))
+  for (const ref of partitionsWhere(topics, () => true)) {
     const { isr, leader } = ref.partition
     if (!avoidsBroker(ref, leader, ends)) continue
     const successor = candidatesOf(ref).find(

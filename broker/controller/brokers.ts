@@ -14,6 +14,7 @@ import { reportedBits, reportedLostPeers } from '../metadata/broker-health.ts'
 import { supports } from '../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import { mirrorLinks } from '../metadata/mirrored-topics.ts'
+import { partitionsWhere } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { firstTieredTopic } from '../metadata/unsupported-features.ts'
 import { voidKeyNotes } from './data-key-note.ts'
@@ -28,7 +29,7 @@ import {
   recordMaker,
   URGENT_HAND_OVER_LIMIT_MS,
 } from './decision.ts'
-import { changePartition, type Loss, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
+import { changePartition, type Loss, NO_LEADER, nextState, recordsFor } from './partition-change.ts'
 import { recordFaults } from './unhealthy-brokers.ts'
 
 /** Values of a BrokerRegistrationChangeRecord. */
@@ -206,7 +207,9 @@ function shutDown(state: ControllerState, broker: BrokerImage, isCaughtUp: boole
     })
   const hasSuccessor = (partition: PartitionImage) =>
     partition.isr.some((other) => other !== id && canLead(image.brokers.get(other), partition))
-  if ([...partitionsOf(image)].some(({ partition }) => partition.leader === id && hasSuccessor(partition))) {
+  if (
+    partitionsWhere(image.topics.values(), (partition) => partition.leader === id && hasSuccessor(partition)).length > 0
+  ) {
     const stopping = { ...broker, inControlledShutdown: true }
     const moves = leavePartitions(state, stopping, (partition) => (hasSuccessor(partition) ? 'nothing' : null))
     const records = inControlledShutdown ? moves : [change(0), ...moves]
@@ -255,11 +258,11 @@ function unfence(state: ControllerState, broker: BrokerImage): MetadataRecord[] 
   const records = [
     recordMaker(image)('BrokerRegistrationChangeRecord', { brokerId: id, brokerEpoch: epoch, fenced: NO }),
   ]
-  for (const ref of partitionsOf(image)) {
+  for (const ref of partitionsWhere(image.topics.values(), ({ leader }) => leader === id || leader === NO_LEADER)) {
     const { leader, leaderEpoch, replicas } = ref.partition
     if (leader === id) {
       records.push(...recordsFor(image, ref, { ...nextState(state, ref, change), leaderEpoch: leaderEpoch + 1 }))
-    } else if (leader === NO_LEADER && replicas.includes(id)) records.push(...changePartition(state, ref, change))
+    } else if (replicas.includes(id)) records.push(...changePartition(state, ref, change))
   }
   return records
 }
@@ -291,8 +294,8 @@ function leavePartitions(
   lossOf: (partition: PartitionImage, topic: string) => Loss | null,
 ): MetadataRecord[] {
   const records: MetadataRecord[] = []
-  for (const ref of partitionsOf(state.image)) {
-    const lost = ref.partition.replicas.includes(broker.id) ? lossOf(ref.partition, ref.topic.name) : null
+  for (const ref of partitionsWhere(state.image.topics.values(), ({ replicas }) => replicas.includes(broker.id))) {
+    const lost = lossOf(ref.partition, ref.topic.name)
     if (lost !== null) records.push(...changePartition(state, ref, { broker, leaving: { brokerId: broker.id, lost } }))
   }
   return records

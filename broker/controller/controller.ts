@@ -59,12 +59,11 @@ import { Sessions } from './sessions.ts'
 import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
 import { SURVIVOR_INTERVAL_MS, SurvivorElections } from './survivor-elections.ts'
 import { createPartitions, deleteTopics } from './topics.ts'
-import { relieveUnhealthy } from './unhealthy-brokers.ts'
+import { Relief } from './unhealthy-brokers.ts'
 
 /** How often the controller looks for expired sessions and for scheduled elections that are due. */
 const TICK_MS = 100
 const SINGLE_NODE_TICK_MS = 500
-/** While a broker is unhealthy, each check for work to take from it looks at all partitions. */
 const RELIEF_INTERVAL_MS = 400
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
@@ -144,6 +143,7 @@ export class Controller {
   readonly observers = new Observers()
   readonly #absentReplicas = new AbsentReplicas()
   readonly #survivors = new SurvivorElections()
+  readonly #relief = new Relief()
   readonly #host: Host
   readonly #clusterId: string
   readonly #config: BrokerConfig
@@ -445,7 +445,7 @@ export class Controller {
       if (this.#stopped !== null) return
       const config = this.#config
       this.#runIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
-      this.#runIfDue('relief', RELIEF_INTERVAL_MS, relieveUnhealthy)
+      this.#runIfDue('relief', RELIEF_INTERVAL_MS, (state) => this.#relief.decide(state))
       this.#runIfDue('absent', absenceCheckIntervalMs(config), (state) =>
         this.#absentReplicas.elect(state, this.#host.clock.monotonic()),
       )

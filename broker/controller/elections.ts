@@ -4,6 +4,7 @@ import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { TopicImage } from '../metadata/image.ts'
+import { leaderlessPartitions, partitionIndex } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { avoidsBroker, brokenLinkEnds } from './broken-links.ts'
 import { type ControllerState, type Decision, NO_ERROR } from './decision.ts'
@@ -13,7 +14,6 @@ import {
   NO_LEADER,
   nextState,
   type PartitionRef,
-  partitionsOf,
   recordsFor,
 } from './partition-change.ts'
 
@@ -103,25 +103,28 @@ function elect(
   return NO_ERROR
 }
 
+const awayFromPreferred = partitionIndex(
+  ({ leader, replicas, isr }) => leader !== replicas[0] && isr.includes(replicas[0]!),
+)
+
 /** Gives partitions back to their preferred replicas where those are in sync. The response: whether more may remain. */
 export function electPreferredLeaders(state: ControllerState): Decision<boolean> {
   const ends = brokenLinkEnds(state)
-  return electWhere(state, (ref) => {
-    const { leader, replicas, isr } = ref.partition
-    return leader !== replicas[0] && isr.includes(replicas[0]!) && !avoidsBroker(ref, replicas[0]!, ends)
-  })
+  return electIn(
+    state,
+    awayFromPreferred(state.image).filter((ref) => !avoidsBroker(ref, ref.partition.replicas[0]!, ends)),
+  )
 }
 
 /** Elects a leader for partitions without one, uncleanly where enabled. The response: whether more may remain. */
 export function electMissingLeaders(state: ClusterState): Decision<boolean> {
-  return electWhere(state, ({ partition }) => partition.leader === NO_LEADER)
+  return electIn(state, leaderlessPartitions(state.image))
 }
 
-function electWhere(state: ClusterState, isDue: (ref: PartitionRef) => boolean): Decision<boolean> {
+function electIn(state: ClusterState, due: readonly PartitionRef[]): Decision<boolean> {
   const records: MetadataRecord[] = []
-  for (const ref of partitionsOf(state.image)) {
+  for (const ref of due) {
     if (records.length === MAX_SCHEDULED_ELECTIONS) return { records, response: true }
-    if (!isDue(ref)) continue
     const next = nextState(state, ref, { election: 'preferred' })
     if (next.leader === ref.partition.leader || losesRecords(state, ref, next.leader)) continue
     records.push(...recordsFor(state.image, ref, next))

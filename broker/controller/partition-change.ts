@@ -17,7 +17,8 @@
 
 import { hasFault } from '../metadata/broker-health.ts'
 import { DIRECTORIES_METADATA_VERSION, isMilena } from '../metadata/features.ts'
-import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
+import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image.ts'
+import type { PartitionRef } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { type ControllerState, canLead, isInOnlineDirectory, recordMaker } from './decision.ts'
@@ -30,11 +31,7 @@ export const RECOVERING = 1
 
 export type ClusterState = Pick<ControllerState, 'image' | 'config' | 'isBehind'>
 
-export interface PartitionRef {
-  readonly topic: TopicImage
-  readonly index: number
-  readonly partition: PartitionImage
-}
+export type { PartitionRef }
 
 export interface Change {
   readonly set?: Partial<

@@ -11,6 +11,7 @@
 
 import { isMilena } from '../metadata/features.ts'
 import { DIRECTORY, type MetadataImage } from '../metadata/image.ts'
+import { leaderlessPartitions } from '../metadata/partition-search.ts'
 import { isSetBack } from '../metadata/restore-progress.ts'
 import { compareEnds, type Described, describeLogEnds } from '../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
@@ -24,7 +25,6 @@ import {
   isEligible,
   NO_LEADER,
   type PartitionRef,
-  partitionsOf,
 } from './partition-change.ts'
 
 export const SURVIVOR_INTERVAL_MS = 500
@@ -73,7 +73,7 @@ export class SurvivorElections {
 
   async #ask(state: ClusterState, calls: PrivateCalls): Promise<void> {
     const { image } = state
-    const due = [...partitionsOf(image)].filter((ref) => isDue(state, ref))
+    const due = leaderlessPartitions(image).filter((ref) => isDue(state, ref))
     this.#idleImage = due.length === 0 ? image : null
     if (due.length === 0) {
       this.#dueSinceMs = null

@@ -13,10 +13,11 @@ import {
 } from '../metadata/broker-health.ts'
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
 import { brokerRecord } from '../metadata/image-records.ts'
+import { partitionsWhere } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { moveCoordinators } from './broken-links.ts'
 import { type ControllerState, canLead, type Decision, isActive, URGENT_HAND_OVER_LIMIT_MS } from './decision.ts'
-import { type Change, changePartition, type PartitionRef, partitionsOf } from './partition-change.ts'
+import { type Change, changePartition, type PartitionRef } from './partition-change.ts'
 
 /** A successor that has been silent for longer may be frozen, and not fenced yet. Kafka's brokers beat every 2 s. */
 const MAX_SUCCESSOR_SILENCE_MS = 3000
@@ -29,26 +30,44 @@ export function recordFaults(image: MetadataImage, broker: BrokerImage, bits: nu
   return [brokerRecord(image.metadataVersion, { ...broker, features })]
 }
 
-/** To be called periodically, because a successor may catch up or recover at any time. The response is always false. */
-export function relieveUnhealthy(state: ControllerState): Decision<boolean> {
-  const unhealthy = [...state.image.brokers.values()].filter((broker) => isActive(broker) && hasFault(broker))
-  const records: MetadataRecord[] = []
-  for (const ref of unhealthy.length === 0 ? [] : partitionsOf(state.image)) {
-    const change = unhealthy.some(({ id }) => ref.partition.isr.includes(id)) ? reliefOf(state, ref) : null
-    if (change !== null) records.push(...changePartition(state, ref, change))
+export class Relief {
+  /** Everything that the last decision without records depended on. */
+  #settled: { readonly image: MetadataImage; readonly contacts: string } | null = null
+
+  /** To be called periodically, because a successor may catch up or recover at any time. The response is false. */
+  decide(state: ControllerState): Decision<boolean> {
+    const { image, sessions } = state
+    const contacts = Array.from(image.brokers.values(), ({ id }) => [
+      isHeard(state, id),
+      sessions.lostPeersOf(id),
+    ]).join(' ')
+    const isSettled = this.#settled?.image === image && this.#settled.contacts === contacts
+    const records = isSettled ? [] : relieveUnhealthy(state)
+    const isRoutine = records.length === 0
+    this.#settled = isRoutine ? { image, contacts } : null
+    return { records, response: false, divisible: true, isRoutine, handOverLimitMs: URGENT_HAND_OVER_LIMIT_MS }
   }
-  // Only now is it known which leaderships the unhealthy brokers keep.
-  if (unhealthy.length > 0 && records.length === 0) {
-    records.push(...moveCoordinators(state, (ref) => candidatesOf(state, ref)))
-  }
-  const isRoutine = records.length === 0
-  return { records, response: false, divisible: true, isRoutine, handOverLimitMs: URGENT_HAND_OVER_LIMIT_MS }
 }
 
-function candidatesOf({ image, sessions }: ControllerState, { partition }: PartitionRef): number[] {
-  return partition.replicas.filter(
-    (id) => canLead(image.brokers.get(id), partition) && sessions.silenceMs(id) <= MAX_SUCCESSOR_SILENCE_MS,
+function relieveUnhealthy(state: ControllerState): MetadataRecord[] {
+  const unhealthy = [...state.image.brokers.values()].filter((broker) => isActive(broker) && hasFault(broker))
+  if (unhealthy.length === 0) return []
+  const affected = partitionsWhere(state.image.topics.values(), ({ isr }) =>
+    unhealthy.some(({ id }) => isr.includes(id)),
   )
+  const records = affected.flatMap((ref) => {
+    const change = reliefOf(state, ref)
+    return change === null ? [] : changePartition(state, ref, change)
+  })
+  // Only now is it known which leaderships the unhealthy brokers keep.
+  return records.length > 0 ? records : moveCoordinators(state, (ref) => candidatesOf(state, ref))
+}
+
+const isHeard = ({ sessions }: ControllerState, id: number): boolean =>
+  sessions.silenceMs(id) <= MAX_SUCCESSOR_SILENCE_MS
+
+function candidatesOf(state: ControllerState, { partition }: PartitionRef): number[] {
+  return partition.replicas.filter((id) => canLead(state.image.brokers.get(id), partition) && isHeard(state, id))
 }
 
 function reliefOf(state: ControllerState, ref: PartitionRef): Change | null {

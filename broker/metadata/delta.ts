@@ -125,14 +125,17 @@ export class MetadataDelta {
       this.changedConfigs.push({ type: draft.type, name: draft.name })
     }
     const topics = this.#topics
+    const areTopicsSame = this.#drafts.size === 0 && this.deletedTopics.length === 0
     return new MetadataImage({
       offset,
       epoch,
       timestamp,
       features: this.featuresChanged ? new FeaturesImage(this.#features) : this.from.features,
       brokers: this.changedBrokers.size > 0 ? new BrokersImage(this.#brokers) : this.from.brokers,
-      topics: new TopicsImage(topics.byId.finish(), topics.idByName.finish(), topics.dottedNames.finish()),
-      configs: new ConfigsImage(this.#configs.finish()),
+      topics: areTopicsSame
+        ? this.from.topics
+        : new TopicsImage(topics.byId.finish(), topics.idByName.finish(), topics.dottedNames.finish()),
+      configs: this.#configDrafts.size === 0 ? this.from.configs : new ConfigsImage(this.#configs.finish()),
       producerIds: this.#producerIds,
       keyedRecords: this.#keyedRecords.finish(),
       acls: this.#acls?.finish() ?? this.from.acls,

@@ -17,6 +17,10 @@ export const finalReplicas = ({ replicas, removingReplicas }: PartitionImage): r
 export const sameMembers = (left: readonly number[], right: readonly number[]): boolean =>
   left.length === right.length && left.every((id) => right.includes(id))
 
+/** Nothing has changed that growing or balancing depends on. */
+export const isSameCluster = (image: MetadataImage, before: MetadataImage | null): boolean =>
+  image.topics === before?.topics && image.configs === before.configs && image.brokers === before.brokers
+
 /** As `BROKER/DIRECTORY`, the log directory of a broker's replica; null unless that directory is offline. */
 export function failedDirectoryOf(image: MetadataImage, partition: PartitionImage, brokerId: number): string | null {
   const broker = image.brokers.get(brokerId)

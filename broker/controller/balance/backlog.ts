@@ -3,6 +3,7 @@
 
 import type { Clock } from '../../../host/host.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { isSameCluster } from './assignments.ts'
 import type { PlannedMove, Planning } from './plans.ts'
 
 /** How long planning may occupy the controller in one round. */
@@ -28,7 +29,7 @@ export class Backlog {
     if (nodes !== this.#nodes) this.clear()
     const startMs = clock.monotonic()
     if (this.#planning === null) {
-      const isSame = image.topics === this.#image?.topics && image.configs === this.#image.configs
+      const isSame = isSameCluster(image, this.#image)
       if (this.moves.size > 0 || isSame || startMs < this.#notBeforeMs) return false
       this.#planning = { steps: plan(), sinceMs: startMs }
       this.#nodes = nodes

@@ -3,8 +3,8 @@
 // no effect.
 
 import { countNodes } from '../../../protocol/broker-ids.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
-import { partitionsOf } from '../partition-change.ts'
+import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
+import { underReplicatedPartitions } from '../../metadata/partition-search.ts'
 import { eligibleBrokers, failedDirectoryOf } from './assignments.ts'
 
 /** Since when each member of a set has been in it without a break. */
@@ -31,6 +31,7 @@ export class NodeWatch {
   readonly #unfit = new Membership()
   readonly #failedDirectories = new Membership<string>()
   readonly #shunnedUntilMs = new Map<number, number>()
+  readonly #holdersOf = new WeakMap<TopicImage, readonly number[]>()
   #topics: MetadataImage['topics'] | null = null
   #brokers: MetadataImage['brokers'] | null = null
   #holders: readonly number[] = []
@@ -56,9 +57,13 @@ export class NodeWatch {
   #observeReplicas(image: MetadataImage): void {
     const holders = new Set<number>()
     const failed = new Set<string>()
-    for (const { partition } of partitionsOf(image)) {
+    for (const topic of image.topics.values()) {
+      const ofTopic = this.#holdersOf.get(topic) ?? [...new Set(topic.partitions.flatMap(({ replicas }) => replicas))]
+      this.#holdersOf.set(topic, ofTopic)
+      for (const id of ofTopic) holders.add(id)
+    }
+    for (const { partition } of underReplicatedPartitions(image)) {
       for (const id of partition.replicas) {
-        holders.add(id)
         const directory = partition.isr.includes(id) ? null : failedDirectoryOf(image, partition, id)
         if (directory !== null) failed.add(directory)
       }

@@ -9,7 +9,7 @@ import { automaticMoves } from '../../metadata/controller-notes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { ControllerState, Decision } from '../decision.ts'
 import type { ClusterState } from '../partition-change.ts'
-import { eligibleBrokers } from './assignments.ts'
+import { eligibleBrokers, isSameCluster } from './assignments.ts'
 import type { Balancer } from './balancer.ts'
 import { raiseMinIsr, shortTopics } from './growth.ts'
 import type { Peers } from './space.ts'
@@ -69,7 +69,7 @@ export class Upkeep {
   }
 
   async #round(state: ClusterState): Promise<void> {
-    if (state.image !== this.#checked) {
+    if (!isSameCluster(state.image, this.#checked)) {
       this.#checked = state.image
       if (this.#balancer === null && needsBalancer(state))
         this.#balancer = new (await loadBalancer()).Balancer(this.#host, this.#peers)

@@ -1,7 +1,9 @@
 import t from 'tap'
+import { partitionsOf } from '../../../broker/controller/partition-change.ts'
 import { MetadataDelta } from '../../../broker/metadata/delta.ts'
 import { MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
 import { recordsOf } from '../../../broker/metadata/image-records.ts'
+import { partitionIndex } from '../../../broker/metadata/partition-search.ts'
 import { decodeRecord, type MetadataRecord, newRecord } from '../../../broker/metadata/records.ts'
 import { MetadataReplay } from '../../../broker/metadata/replay.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
@@ -195,5 +197,31 @@ t.test('eligible leader replicas are cleared of topics that the same delta has m
     newRecord('ClearElrRecord', VERSION, { topicName: '' }),
   ])
   t.match(image.topics.partition('a', 0), { eligibleLeaderReplicas: { length: 0 } })
+  t.end()
+})
+
+t.test('an index of partitions finds what a full scan does, and looks only at the topics that have changed', (t) => {
+  const random = new SeededRandom(1)
+  const topicIds = ['B', 'C', 'D'].map((letter) => letter.padEnd(22, 'A'))
+  const state = { replicas: [1], isr: [1], leader: 1, removingReplicas: [], addingReplicas: [] }
+  let image = imageOf(
+    topicIds.flatMap((topicId) => [
+      newRecord('TopicRecord', VERSION, { name: topicId, topicId }),
+      ...[0, 1].map((partitionId) => newRecord('PartitionRecord', VERSION, { ...state, topicId, partitionId })),
+    ]),
+  )
+  let visits = 0
+  const leaderless = partitionIndex(({ leader }) => ++visits > 0 && leader < 0)
+  t.same(leaderless(image), [])
+  for (let step = 0; step < 20; step++) {
+    const change = { topicId: topicIds[random.below(3)]!, partitionId: random.below(2), leader: random.below(2) || -1 }
+    image = imageOf([newRecord('PartitionChangeRecord', VERSION, change)], image)
+    t.same(
+      leaderless(image),
+      [...partitionsOf(image)].filter(({ partition }) => partition.leader < 0),
+    )
+  }
+  t.equal(visits, 6 + 20 * 2)
+  t.equal(imageOf([], image).topics, image.topics)
   t.end()
 })
