@@ -1,11 +1,10 @@
 // Fair scheduling of busy sockets. libuv reads a socket until it is empty: for a producer with five 1 MB requests in
-// flight that takes 8 ms, in which no other client is served. So sockets with more than one read's worth of input share
-// a time budget per event-loop iteration, and so do sockets that are sent file parts. Interrupted sockets are queued
-// for the next iterations, because the kernel would always report the same one first.
+// flight that takes 8 ms, in which no other client is served. So reading more than one buffer from a socket is bulk
+// work, and so is sending file parts. Interrupted sockets are queued, because the kernel would always report the same
+// one first.
 
-import type { Host } from '../host.ts'
-
-const TIME_BUDGET_MS = 2
+import type { Timers } from '../host.ts'
+import type { Work } from '../scheduling/scheduler.ts'
 
 export interface ScheduledTask {
   proceed(): void
@@ -18,27 +17,27 @@ export interface ScheduledTask {
 type Mode = 'resume' | 'work'
 
 export class FairScheduler {
-  readonly #host: Pick<Host, 'clock' | 'timers'>
+  readonly #timers: Timers
   readonly #mode: Mode
-  /** When the first task of this iteration called `mayProceed`, monotonic; 0 if none has. */
-  #startMs = 0
-  #endIsDue = false
+  readonly #work: Work
   readonly #interrupted = new Set<ScheduledTask>()
+  /** The task whose job is running, and whether it has taken the one step that it may take however late it is. */
+  #running: ScheduledTask | null = null
+  #hasStepped = false
 
-  constructor(host: Pick<Host, 'clock' | 'timers'>, mode: Mode) {
-    this.#host = host
+  constructor(timers: Timers, mode: Mode) {
+    this.#timers = timers
     this.#mode = mode
+    this.#work = { priority: 'bulk', name: mode === 'resume' ? 'receiving' : 'sending' }
   }
 
   /** Call after a full read, or before a piece of a file. False: the task must stop until its `proceed` is called. */
   mayProceed(task: ScheduledTask): boolean {
-    if (this.#startMs === 0) {
-      this.#startMs = this.#host.clock.monotonic()
-      this.#endLater()
-      return true
-    }
-    if (!this.#isOver) return true
+    if (this.#hasTimeFor(task)) return true
+    if (this.#interrupted.has(task)) return false
     this.#interrupted.add(task)
+    if (this.#mode === 'work') this.#timers.scheduler.post(this.#work, this.#proceedWithNext)
+    else if (this.#interrupted.size === 1) this.#timers.endOfTurn(this.#proceedWithNext)
     return false
   }
 
@@ -47,25 +46,21 @@ export class FairScheduler {
     return this.#interrupted.has(task)
   }
 
-  #endLater(): void {
-    if (this.#endIsDue) return
-    this.#endIsDue = true
-    this.#host.timers.endOfTurn(this.#end)
+  #hasTimeFor(task: ScheduledTask): boolean {
+    const { scheduler } = this.#timers
+    if (task !== this.#running) return scheduler.mayStart(this.#work)
+    if (this.#hasStepped) return !scheduler.isOver(this.#work)
+    this.#hasStepped = true
+    return true
   }
 
-  readonly #end = (): void => {
-    this.#startMs = 0
-    this.#endIsDue = false
-    // A task that is interrupted again goes to the end of the set, and the time budget is spent by then.
-    for (const next of this.#interrupted) {
-      this.#interrupted.delete(next)
-      next.proceed()
-      if (this.#mode === 'resume' || this.#isOver) break
-    }
-    if (this.#interrupted.size > 0) this.#endLater()
-  }
-
-  get #isOver(): boolean {
-    return this.#startMs !== 0 && this.#host.clock.monotonic() - this.#startMs >= TIME_BUDGET_MS
+  readonly #proceedWithNext = (): void => {
+    const task = this.#interrupted.values().next().value!
+    this.#interrupted.delete(task)
+    if (this.#mode === 'resume' && this.#interrupted.size > 0) this.#timers.endOfTurn(this.#proceedWithNext)
+    this.#running = task
+    this.#hasStepped = false
+    task.proceed()
+    this.#running = null
   }
 }

@@ -3,6 +3,7 @@
 import { type Host, type LogFields, type Logger, type LogLevel, logLevels, type Usage } from '../host.ts'
 import { jsonLogLine, type LogFormat, logLine } from '../logging/log-line.ts'
 import { SlabPool } from '../memory/slab.ts'
+import { TimeBudget } from '../scheduling/coroutines.ts'
 import { readBoot } from './boot.ts'
 import { watchDescriptors } from './descriptors.ts'
 import { realDisk } from './disk.ts'
@@ -11,10 +12,12 @@ import { realHeap } from './heap.ts'
 import { realHttp } from './http.ts'
 import { RealNetwork } from './network.ts'
 import { realRandom } from './random.ts'
-import { holdProcess, nextTurn, realClock, realTimers } from './time.ts'
+import { holdProcess, realClock, realTimers } from './time.ts'
 
 /** Pooled memory that was unused for this long is freed. */
 const TRIM_INTERVAL_MS = 10_000
+
+const offloaded = new TimeBudget({ timers: realTimers }, 'bulk', 'compression or checksum')
 
 export interface RealHostOptions {
   /** Events below this level are dropped; `info` when not given. */
@@ -45,7 +48,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     openDirectoryStore: async (path) => new (await import('./directory-store.ts')).DirectoryStore(path),
     environment: process.env,
     slabs,
-    offload: (inPool) => inPool(nextTurn),
+    offload: (inPool) => inPool(offloaded.next),
     startThread: async (options) => (await import('./thread.ts')).startThread(options),
     logger,
     descriptors: watchDescriptors(),

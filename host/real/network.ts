@@ -263,8 +263,8 @@ class OwnedSocket extends Socket {
 /** The buffer for the next read of the socket that was just read; undefined keeps its current buffer. */
 let nextBuffer: Uint8Array | undefined = receiveBuffer
 
-const reads = new FairScheduler({ clock: realClock, timers: realTimers }, 'resume')
-const sends = new FairScheduler({ clock: realClock, timers: realTimers }, 'work')
+const reads = new FairScheduler(realTimers, 'resume')
+const sends = new FairScheduler(realTimers, 'work')
 
 const onread = {
   /** Called once when a socket is created, and right after each `callback`. */

@@ -39,9 +39,6 @@ export function holdProcess(): Timer {
   return { cancel: () => clearInterval(handle) }
 }
 
-/** Resolves once the event loop has polled for I/O, or is about to. */
-export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
-
 let turnCallbacks: (() => void)[] = []
 
 // The check phase follows the poll phase, in which the callbacks of all ready sockets and files have run. One

@@ -1,41 +1,33 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { test } from 'tap'
 import { FairScheduler, type ScheduledTask } from '../../host/real/fair-scheduler.ts'
-import { realTimers } from '../../host/real/time.ts'
+import { ManualLoop } from '../harness/manual-loop.ts'
 
-test('a reader that has used up the time budget resumes in a later iteration, after those that wait', async (t) => {
-  let now = 1
-  const scheduler = new FairScheduler({ clock: { now: () => now, monotonic: () => now }, timers: realTimers }, 'resume')
-  const heard: string[] = []
-  const reader = (name: string, reads: number): ScheduledTask => {
-    let left = reads
-    const own: ScheduledTask = {
-      proceed() {
-        while (left-- > 0) {
-          heard.push(name)
-          now++ // a read takes a millisecond
-          if (!scheduler.mayProceed(own)) return
-        }
-      },
-    }
-    return own
-  }
+test('readers that have used up the time resume one per iteration, after those that wait', async (t) => {
+  const loop = new ManualLoop()
+  const scheduler = new FairScheduler(loop.timers, 'resume')
+  const readable = Object.entries({ a: 8, b: 5, c: 1 }).map(([name, left]) => {
+    const reader = { name, left, proceed: () => void readable.push(reader) }
+    return reader
+  })
   const turns: string[] = []
-  const waiting: string[] = []
-  const readers = [reader('a', 8), reader('b', 5), reader('c', 1)]
-  for (const each of readers) each.proceed()
-  for (let count = 0; count < 6; count++) {
-    turns.push(heard.splice(0).join(''))
-    waiting.push(readers.flatMap((each, index) => (scheduler.isInterrupted(each) ? ['abc'[index]] : [])).join(''))
-    await nextTurn()
+  while (readable.length > 0) {
+    let heard = ''
+    for (const reader of readable.splice(0)) {
+      while (!scheduler.isInterrupted(reader) && reader.left-- > 0) {
+        heard += reader.name
+        loop.nowMs += 0.5
+        scheduler.mayProceed(reader)
+      }
+    }
+    turns.push(heard)
+    await loop.turn()
   }
   t.strictSame(turns, ['aaabc', 'aaa', 'bbb', '', 'aa', 'b'])
-  t.strictSame(waiting, ['abc', 'abc', 'abc', 'ab', 'b', ''], 'until then nobody else makes them read')
 })
 
 test('interrupted workers resume in the next iteration, as many as fit in the time budget', async (t) => {
-  let now = 1
-  const scheduler = new FairScheduler({ clock: { now: () => now, monotonic: () => now }, timers: realTimers }, 'work')
+  const loop = new ManualLoop()
+  const scheduler = new FairScheduler(loop.timers, 'work')
   const heard: string[] = []
   const worker = (name: string, pieces: number): ScheduledTask => {
     let left = pieces
@@ -43,19 +35,19 @@ test('interrupted workers resume in the next iteration, as many as fit in the ti
       proceed() {
         for (; left > 0 && scheduler.mayProceed(own); left--) {
           heard.push(name)
-          now += 0.5
+          loop.nowMs += 0.25
         }
       },
     }
     return own
   }
   scheduler.mayProceed({ proceed: () => t.fail('it was not interrupted') })
-  now += 5 // others were busy
+  loop.nowMs += 2 // others were busy
   for (const each of [worker('a', 6), worker('b', 1), worker('c', 2), worker('d', 1)]) each.proceed()
   const turns: string[] = []
   for (let count = 0; count < 5; count++) {
+    await loop.turn()
     turns.push(heard.splice(0).join(''))
-    await nextTurn()
   }
   t.strictSame(turns, ['', 'aaaa', 'bccd', 'aa', ''])
 })

@@ -18,6 +18,7 @@ import { StreamConnection } from '../stream-connection.ts'
 import { realTimers } from '../time.ts'
 import { contextOptions, nameOptions } from './context.ts'
 import { destroySockets } from './destroy.ts'
+import { HelloQueue, MAX_WAITING_HELLOS, readHello } from './hello-queue.ts'
 import { tlsInternals, transportOf, trustClientsDirectly } from './internals.ts'
 
 /** Per listener. One more closes the oldest, so that peers which never finish cannot keep others out. */
@@ -53,7 +54,8 @@ export class TlsAcceptor {
   readonly #currentOptions: () => TlsServerOptions
   readonly #sends: FairScheduler
   readonly #connections = new WeakMap<Socket, StreamConnection>()
-  /** The oldest first. */
+  #hellos: HelloQueue | null = null
+  /** Those that wait for their peers, the oldest first. The time in the queue is not the peer's fault. */
   readonly #handshakes = new Map<Socket, Timer>()
   /** It never listens: it is given sockets, and verifies their clients' certificates. */
   #server: { readonly options: TlsServerOptions; readonly server: Server } | null = null
@@ -71,7 +73,9 @@ export class TlsAcceptor {
 
   /** The handshake begins when the connection is started, so a connection that is refused costs none. */
   accept(transport: Socket): Connection {
-    const connection = new StreamConnection(transport, this.#sends, () => this.#begin(transport))
+    const connection: StreamConnection = new StreamConnection(transport, this.#sends, () =>
+      this.#begin(transport, connection),
+    )
     this.#connections.set(transport, connection)
     descriptors.opened('connection')
     transport.once('close', () => {
@@ -81,7 +85,22 @@ export class TlsAcceptor {
     return connection
   }
 
-  #begin(transport: Socket): void {
+  #begin(transport: Socket, { local, remote }: Connection): void {
+    this.#awaitPeer(transport)
+    readHello(transport, (putBack) => {
+      this.#finish(transport)
+      this.#hellos ??= new HelloQueue(realTimers.scheduler, local.port)
+      const isQueued = this.#hellos.add(remote.host, () => {
+        if (!transport.readable) return
+        this.#awaitPeer(transport)
+        putBack()
+        this.#serverFor(transport).emit('connection', transport)
+      })
+      if (!isQueued) this.#abort(transport, failure(`${MAX_WAITING_HELLOS} other handshakes are waiting`))
+    })
+  }
+
+  #awaitPeer(transport: Socket): void {
     const [oldest] = this.#handshakes.keys()
     if (oldest !== undefined && this.#handshakes.size >= MAX_HANDSHAKES) {
       this.#abort(oldest, failure(`it is the oldest of ${MAX_HANDSHAKES} unfinished handshakes`))
@@ -92,7 +111,6 @@ export class TlsAcceptor {
       this.#abort(transport, new NetworkError(code, `not finished within ${HANDSHAKE_TIMEOUT_MS} ms`))
     }
     this.#handshakes.set(transport, realTimers.after(HANDSHAKE_TIMEOUT_MS, timeOut))
-    this.#serverFor(transport).emit('connection', transport)
   }
 
   #finish(transport: Socket): void {

@@ -1,7 +1,7 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import t from 'tap'
 import { readCpuInfo } from '../../../host/real/cpu-info.ts'
-import { nextTurn } from '../../../host/real/time.ts'
 import * as batch from '../../../protocol/records/batch.ts'
 import { BatchBuilder, buildBatch, type RecordInput } from '../../../protocol/records/builder.ts'
 import { lz4Package } from '../../../protocol/records/codec-packages.ts'

@@ -1,8 +1,8 @@
 // Validation of produced batches, on the calling thread and in the real thread pool. Apache Kafka's responses to the
 // same batches are compared in test/conformance/scenarios/validating.ts.
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import t from 'tap'
-import { nextTurn } from '../../../host/real/time.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchCodec, batchMaxTimestamp, isLogAppendTime, verifyCrc, viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
