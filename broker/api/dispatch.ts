@@ -13,6 +13,7 @@
 
 import type { FilePart } from '../../host/file-part.ts'
 import type { Logger } from '../../host/host.ts'
+import type { Work } from '../../host/scheduling/scheduler.ts'
 import { type Api, apiByKey, apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
@@ -23,6 +24,7 @@ import { RefusedPartitions } from '../data/produce/refused-partitions.ts'
 import { ANONYMOUS } from '../network/clients/client.ts'
 import type { Peer, RequestDispatcher, ResponseSlot } from '../network/dispatcher.ts'
 import { type HandlerRow, servedVersions } from './handlers/handler.ts'
+import { MAX_SMALL_REQUEST_SIZE, REPLICA_FETCH, requestWork, UNKNOWN_REQUEST } from './request-work.ts'
 import { type ConnectionSession, type CountedApi, encodeResponse, ServedCall } from './served-call.ts'
 import type { ControlServices, Services } from './services.ts'
 
@@ -33,6 +35,7 @@ interface Route<Parts> extends CountedApi {
   readonly row: HandlerRow<Parts>
   readonly minVersion: number
   readonly maxVersion: number
+  readonly work: { readonly small: Work; readonly large: Work }
 }
 
 export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares'>>> implements RequestDispatcher {
@@ -52,13 +55,20 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
       const { minVersion, maxVersion } = advertised ?? servedVersions(row)
       const api: Api = apis[row.name]
       const metrics = services.requestMetrics.of(api, api.oldestVersion, maxVersion)
-      this.#routes[api.key] = { api, row, minVersion, maxVersion, metrics }
+      this.#routes[api.key] = { api, row, minVersion, maxVersion, metrics, work: requestWork(row) }
     }
   }
 
   /** Only Produce overlaps: it waits for the disk, and appends keep their order by themselves. */
   mayOverlap(frame: Uint8Array): boolean {
     return frame.length >= 2 && frame[0] === 0 && frame[1] === apis.Produce.key
+  }
+
+  workOf(frame: Uint8Array, peer: Peer): Work {
+    const route = frame.length < 2 ? undefined : this.#routes[(frame[0]! << 8) | frame[1]!]
+    if (route === undefined) return UNKNOWN_REQUEST
+    if (route.api.name === 'Fetch' && this.#sessions.get(peer.connectionId)?.isFollower) return REPLICA_FETCH
+    return frame.length > MAX_SMALL_REQUEST_SIZE ? route.work.large : route.work.small
   }
 
   pauseMs(peer: Peer): number {
@@ -167,6 +177,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
         refusedPartitions: new RefusedPartitions(),
         onDisconnect: null,
         inFlight: 0,
+        isFollower: false,
         isClosed: false,
       }
       session.authenticator = this.#services.sasl?.authenticator(peer, session) ?? null

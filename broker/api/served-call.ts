@@ -51,6 +51,8 @@ export interface ConnectionSession {
   onDisconnect: (() => void) | null
   /** Requests without a response. On a closed connection they may never get one. */
   inFlight: number
+  /** A Fetch of this connection has been accepted as that of another node. */
+  isFollower: boolean
   isClosed: boolean
 }
 
@@ -251,6 +253,7 @@ export class ServedCall implements RequestContext {
 
   exemptFromQuotas(): void {
     this.#requestThrottleMs = 0
+    if (this.api.name === 'Fetch') this.#session.isFollower = true
   }
 
   requestThrottleMs(): number {

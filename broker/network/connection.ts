@@ -2,7 +2,8 @@
 //
 //   onBytes → FrameAssembler → onFrame → RequestQueue → dispatch → slot.reply → UnsentResponses → socket
 //
-// Responses leave in one write per read or per event-loop iteration.
+// A request starts at once if the turn has time for its class, and otherwise in a job of the scheduler. Responses leave
+// in one write per read or per event-loop iteration.
 //
 // Backpressure: reading pauses while the peer does not receive its responses, while a quota mutes it, and while too
 // many requests or produced bytes are pending. While the request memory budget is exhausted, it also pauses for peers
@@ -16,6 +17,7 @@ import { type Chunk, dropChunks } from '../../host/file-part.ts'
 import type { Timer } from '../../host/host.ts'
 import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
+import type { Scheduler, Work } from '../../host/scheduling/scheduler.ts'
 import { isTlsRecord } from '../../host/tls.ts'
 import type { RefusalKind } from '../../protocol/refusal-kinds.ts'
 import type { Peer, RequestDispatcher } from './dispatcher.ts'
@@ -29,7 +31,8 @@ import { UnsentResponses } from './unsent-responses.ts'
 
 /** Collected responses of this size are written, and so charged, before the next pipelined request starts. */
 const MAX_COLLECTED_SIZE = 256 * 1024
-const TIME_BUDGET_MS = 5
+/** A connection is not read from while requests of this size wait for the scheduler. */
+const MAX_POSTED_SIZE = 64 * 1024
 /** How long a closed connection may go on sending its remaining responses. */
 const CLOSE_GRACE_MS = 1_000
 
@@ -39,6 +42,7 @@ export interface ConnectionOptions {
   readonly slabs: SlabPool
   readonly requests: MemoryBudget
   readonly responses: MemoryBudget
+  readonly scheduler: Scheduler
   readonly flushes: FlushQueue
   readonly largeRequests: LargeRequests
   readonly maxFrameSize: number
@@ -51,6 +55,8 @@ export interface ConnectionOptions {
 /** The bounds on a connection of a SASL listener while it has not logged in. */
 export interface LoginBounds {
   readonly pending: PendingLogins
+  /** Whatever its requests claim to be. */
+  readonly work: Work
   readonly maxFrameSize: number
 }
 
@@ -62,8 +68,14 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   readonly #assembler: FrameAssembler
   readonly #queue = new RequestQueue()
   readonly #unsent: UnsentResponses
-  /** The deadline for starting waiting requests in this event-loop iteration, monotonic; 0 if none was started. */
-  #startDeadlineMs = 0
+  /** Set until the connection has logged in. */
+  #loginWork: Work | null = null
+  /** The next request waits for a job of the scheduler. */
+  #isPosted = false
+  /** While that job runs: its request. */
+  #dueSlot: Slot | null = null
+  /** The socket has closed while a request was waiting for the scheduler. */
+  #lateClose: { readonly error: NetworkError | null } | null = null
   /** Bytes of the partial frame that are charged to the request budget. */
   #partialCharge = 0
   /** The peer has sent a Produce request, whose memory stays charged after its dispatch. */
@@ -108,6 +120,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     if (login === null || this.#closed) return
     const { maxFrameSize } = this.#options
     this.#assembler.limit = isAuthenticated ? maxFrameSize : Math.min(maxFrameSize, login.maxFrameSize)
+    this.#loginWork = isAuthenticated ? null : login.work
     if (isAuthenticated) login.pending.delete(this)
     else login.pending.add(this)
   }
@@ -199,22 +212,45 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   onFrame(frame: Uint8Array): boolean {
     const { requests, dispatcher } = this.#options
     requests.charge(frame.length)
-    const slot = new Slot(this, frame, dispatcher.mayOverlap(frame))
+    const work = this.#loginWork ?? dispatcher.workOf(frame, this.peer)
+    const slot = new Slot(this, frame, dispatcher.mayOverlap(frame), work)
+    // After a pause of this process, every heartbeat must be seen before the timers that end sessions.
+    const isUrgent = work.priority === 'cluster' && this.#queue.isEmpty
     this.#queue.add(slot)
-    if (this.#queue.nextWaiting === null && !this.#isBlocked && this.#mayStart(slot)) this.#start(slot)
+    if (this.#queue.nextWaiting === null && !this.#isBlocked && this.#mayStart(slot, isUrgent)) this.#start(slot)
     else this.#queue.markWaiting(slot)
     return !this.#closed
   }
 
-  #mayStart(slot: Slot): boolean {
-    if (!this.#queue.allowsStart(slot)) return false
+  #mayStart(slot: Slot, isUrgent: boolean): boolean {
+    if (this.#isPosted || !this.#queue.allowsStart(slot)) return false
     const pauseMs = this.#options.dispatcher.pauseMs?.(this.peer) ?? 0
     if (pauseMs > 0) {
       this.mute(pauseMs)
       return false
     }
-    if (slot.frameSize < LARGE_REQUEST_SIZE || slot.overlaps) return true
-    return this.#options.largeRequests.admits(this, slot.frameSize)
+    const { scheduler, largeRequests } = this.#options
+    const { work, frameSize, overlaps } = slot
+    // Requests that are pipelined behind that of a job share its time, and so their responses share a write.
+    const hasTime = work === this.#dueSlot?.work ? !scheduler.isOver(work) : scheduler.mayStart(work)
+    if (frameSize >= LARGE_REQUEST_SIZE && !overlaps) return largeRequests.admits(this, frameSize)
+    if (hasTime || isUrgent) return true
+    this.#post(slot)
+    return false
+  }
+
+  #post(slot: Slot): void {
+    const { scheduler, requests } = this.#options
+    this.#isPosted = true
+    if (slot.overlaps) requests.markTransient(slot.frameSize)
+    scheduler.post(slot.work, () => {
+      this.#isPosted = false
+      this.#dueSlot = slot
+      this.flushPending()
+      this.#dueSlot = null
+      if (slot.overlaps) requests.unmarkTransient(slot.frameSize)
+      if (this.#lateClose !== null) this.onClose(this.#lateClose.error)
+    })
   }
 
   #start(slot: Slot): void {
@@ -277,7 +313,6 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
         chunks = null
         continue
       }
-      if (this.#isOutOfTime()) break
       this.#isCollecting = true
       this.#start(slot)
       this.#isCollecting = false
@@ -288,21 +323,9 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     else this.#closeIfDrained()
   }
 
-  /** One read may bring thousands of requests that take a millisecond each; other connections must run in between. */
-  #isOutOfTime(): boolean {
-    const { now, after } = this.#options
-    if (this.#startDeadlineMs === 0) {
-      this.#startDeadlineMs = now() + TIME_BUDGET_MS
-      after(0, () => {
-        this.#startDeadlineMs = 0
-        if (this.#queue.nextWaiting !== null) this.flushPending()
-      })
-    }
-    return now() >= this.#startDeadlineMs
-  }
-
   #mayStartWaiting(slot: Slot): boolean {
-    return !this.#isBlocked && !this.#isDraining && !this.#closed && !this.#mustClose && this.#mayStart(slot)
+    if (this.#isBlocked || this.#isDraining || this.#closed || this.#mustClose) return false
+    return this.#mayStart(slot, slot === this.#dueSlot)
   }
 
   /** Appends the ready responses to `chunks`. Usually there is one response, and its own array is reused. */
@@ -347,19 +370,23 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   /** Called by MemoryBudget when memory is available again. */
   onRoom(): void {
     this.#awaitingRoom = false
-    if (this.#closed || this.#isDraining || !this.#paused || this.#isBlocked || this.#queue.isFull) return
+    if (this.#closed || this.#isDraining || !this.#paused || this.#isBlocked || this.#isFull) return
     this.#resume()
+  }
+
+  get #isFull(): boolean {
+    return this.#queue.isFull || (this.#isPosted && this.#queue.waitingSize >= MAX_POSTED_SIZE)
   }
 
   #adjustReading(): void {
     if (this.#closed || this.#isDraining) return
     const lacksMemory = this.#options.requests.isExhausted && this.#holdsMemory
-    const pause = this.#isBlocked || this.#queue.isFull || lacksMemory
+    const pause = this.#isBlocked || this.#isFull || lacksMemory
     if (pause && !this.#paused) {
       this.#paused = true
       this.#connection.pause()
     }
-    if (this.#paused && lacksMemory && !this.#isBlocked && !this.#queue.isFull && !this.#awaitingRoom) {
+    if (this.#paused && lacksMemory && !this.#isBlocked && !this.#isFull && !this.#awaitingRoom) {
       this.#awaitingRoom = true
       this.#options.requests.wait(this)
     }
@@ -405,6 +432,11 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   }
 
   onClose(error: NetworkError | null): void {
+    // A producer with acks=0 may close right after its last request, which must not be lost because the turn was busy.
+    if (this.#isPosted && !this.#closed) {
+      this.#lateClose = { error }
+      return
+    }
     this.#grace?.cancel()
     this.#finish()
     // The partial frame is released only here, because a read may write to it until the socket has closed.

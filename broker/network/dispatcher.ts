@@ -1,6 +1,7 @@
 // The interfaces between a connection and the code that handles its requests (broker/api/dispatch.ts).
 
 import type { Chunk } from '../../host/file-part.ts'
+import type { Work } from '../../host/scheduling/scheduler.ts'
 import type { RefusalKind } from '../../protocol/refusal-kinds.ts'
 import type { SecurityProtocol } from './security-protocol.ts'
 
@@ -53,6 +54,8 @@ export interface Peer {
 export interface RequestDispatcher {
   /** Whether a frame's request may start while earlier requests that may also overlap await their responses. */
   mayOverlap(frame: Uint8Array): boolean
+  /** How the frame's request is scheduled, once the peer has logged in. */
+  workOf(frame: Uint8Array, peer: Peer): Work
   /** How long the peer's next request has to wait before it may start; 0 if it may start now. */
   pauseMs?(peer: Peer): number
   /** Handles one request. The connection releases the frame afterwards, so a handler must retain what it keeps. */

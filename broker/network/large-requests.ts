@@ -13,6 +13,7 @@ import type { Timer, Timers } from '../../host/host.ts'
 import type { BudgetWaiter, MemoryBudget } from './memory-budget.ts'
 
 export const LARGE_REQUEST_SIZE = 1024 * 1024
+const WORK = { priority: 'bulk', name: 'request of a megabyte or more' } as const
 const MAX_WAIT_MS = 1_000
 /** A request that has waited MAX_WAIT_MS may raise the response memory in use to this multiple of the budget. */
 const MAX_USE_RATIO = 1.5
@@ -66,7 +67,7 @@ export class LargeRequests {
 
   #startLater(): void {
     this.#isBusy = true
-    this.#timers.endOfTurn(this.#startNext)
+    this.#timers.scheduler.post(WORK, this.#startNext)
   }
 
   readonly #startNext = (): void => {

@@ -156,6 +156,7 @@ export class Server {
       requests,
       responses,
       slabs,
+      scheduler: timers.scheduler,
       flushes: new FlushQueue(),
       largeRequests: new LargeRequests(requests, responses, timers),
       get maxFrameSize() {
@@ -287,7 +288,8 @@ export class Server {
       certificatePrincipal: null,
     }
     const { maxLoginFrameSize: maxFrameSize } = security
-    const login = maxFrameSize === undefined ? null : { pending: this.#pendingLogins, maxFrameSize }
+    const work = { priority: 'bulk', name: `login on ${listener}` } as const
+    const login = maxFrameSize === undefined ? null : { pending: this.#pendingLogins, work, maxFrameSize }
     const client = new ClientConnection(connection, peer, connectionOptions, login)
     this.#connections.add(client)
     this.#options.clientList.onOpen(peer)

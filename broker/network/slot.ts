@@ -3,6 +3,7 @@
 
 import { dropChunks } from '../../host/file-part.ts'
 import { queueMicrotask } from '../../host/scheduling/microtask.ts'
+import type { Work } from '../../host/scheduling/scheduler.ts'
 import type { HeadWaiter, Peer, Reply, ResponseSlot } from './dispatcher.ts'
 
 /** The connection (connection.ts). */
@@ -20,6 +21,7 @@ export class Slot implements ResponseSlot {
   readonly frameSize: number
   /** The request may start before its predecessors have responses (Produce behind Produce). */
   readonly overlaps: boolean
+  readonly work: Work
   /** The connection's next request, in order of arrival. */
   next: Slot | null = null
   /** null once the request is dispatched. */
@@ -29,11 +31,12 @@ export class Slot implements ResponseSlot {
   #isHead = false
   #headWaiter: HeadWaiter | null = null
 
-  constructor(connection: SlotOwner, frame: Uint8Array, overlaps: boolean) {
+  constructor(connection: SlotOwner, frame: Uint8Array, overlaps: boolean, work: Work) {
     this.connection = connection
     this.#frame = frame
     this.frameSize = frame.length
     this.overlaps = overlaps
+    this.work = work
   }
 
   get isWaiting(): boolean {

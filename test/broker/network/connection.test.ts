@@ -4,12 +4,14 @@ import type { Reply, RequestDispatcher, ResponseSlot } from '../../../broker/net
 import { FrameAssembler } from '../../../broker/network/frame-assembler.ts'
 import { LargeRequests } from '../../../broker/network/large-requests.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
+import { PendingLogins } from '../../../broker/network/pending-logins.ts'
 import { MAX_OVERLAP_SIZE } from '../../../broker/network/request-queue.ts'
 import { FlushQueue } from '../../../broker/network/slot.ts'
 import { type Chunk, dropChunks, isPart, MAX_PIECE_SIZE } from '../../../host/file-part.ts'
 import { release, releaseAll, SlabPool } from '../../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents } from '../../../host/network.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
+import { ManualLoop } from '../../harness/manual-loop.ts'
 import { seed } from '../../host/implementations.ts'
 
 function frame(...bytes: number[]): Uint8Array {
@@ -76,8 +78,14 @@ class HeldDispatcher implements RequestDispatcher {
   mayOverlap(frame: Uint8Array): boolean {
     return frame[0] === 0
   }
+  work = { priority: 'request', name: 'test' }
+  workOf() {
+    return this.work
+  }
+  onDispatch = () => {}
   dispatch(frame: Uint8Array, _peer: unknown, slot: ResponseSlot): void {
     this.held.push({ frame: frame.slice(), reply: (response) => slot.reply(response) })
+    this.onDispatch()
     const index = this.held.length - 1
     slot.whenHead({ onHead: () => this.heads.push(index) })
     if (this.responsesAtOnce >= 0) slot.reply([new Uint8Array(this.responsesAtOnce)])
@@ -85,12 +93,13 @@ class HeldDispatcher implements RequestDispatcher {
   forget(): void {}
 }
 
-function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000), maxFrameSize = 100) {
+function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000), maxFrameSize = 100, login = null) {
   const connection = new FakeConnection()
   const dispatcher = new HeldDispatcher()
   const closed: (string | null)[] = []
   const slabs = new SlabPool({ poisons: true })
   const time = { now: 0 }
+  const loop = new ManualLoop()
   const client = new ClientConnection(
     connection,
     {
@@ -106,9 +115,10 @@ function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000
       requests: budget,
       responses,
       slabs,
+      scheduler: loop.scheduler,
       flushes: new FlushQueue(),
       largeRequests: new LargeRequests(budget, responses, {
-        endOfTurn: queueMicrotask,
+        ...loop.timers,
         after: () => ({ cancel() {} }),
       }),
       maxFrameSize,
@@ -116,11 +126,12 @@ function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000
       after: () => ({ cancel() {} }),
       onClose: (_client, reason) => closed.push(reason),
     },
+    login,
   )
   client.start()
   const receive = (bytes: Uint8Array): void => connection.events?.onBytes(bytes)
   const settle = (): Promise<void> => Promise.resolve()
-  return { connection, dispatcher, closed, client, receive, settle, budget, responses, slabs, time }
+  return { connection, dispatcher, closed, client, receive, settle, budget, responses, slabs, time, loop }
 }
 
 t.test('frames come out whole however the bytes are cut', async (t) => {
@@ -502,4 +513,51 @@ t.test('a request learns when it has none ahead of it, and when its connection c
   t.same(dispatcher.heads, [0, 1])
   connection.destroy()
   t.same(dispatcher.heads, [0, 1, 2, 3])
+})
+
+/** A connection whose requests take a millisecond each. */
+function openSlow(login = null) {
+  const opened = open(new MemoryBudget(1e6), undefined, 1e5, login)
+  opened.dispatcher.responsesAtOnce = 1
+  opened.dispatcher.onDispatch = () => opened.loop.nowMs++
+  return opened
+}
+
+t.test('pipelined requests are spread over turns, in order, also after their peer has closed', async (t) => {
+  const { connection, dispatcher, receive, loop, closed, budget } = openSlow()
+  const ids = [1, 2, 3, 4, 5, 6, 7, 8]
+  receive(concat(...ids.map((id) => frame(0, id))))
+  connection.end()
+  t.equal(dispatcher.held.length, 3)
+  t.same(closed, [])
+  t.same(await loop.turns(4), [0, 3, 2, 0])
+  t.same(
+    dispatcher.held.map(({ frame }) => frame[1]),
+    ids,
+  )
+  t.same([closed, budget.used], [[null], 0])
+})
+
+t.test('requests that wait for their turn stop the reading, and are dropped if the broker closes', async (t) => {
+  const { client, connection, dispatcher, receive, loop, closed, budget } = openSlow()
+  for (let count = 0; count < 5; count++) receive(concat(prefixOf(40_000), new Uint8Array(40_000)))
+  t.ok(connection.paused)
+  client.destroy()
+  await loop.turns(3)
+  t.same([dispatcher.held.length, closed, budget.used], [3, [null], 0])
+})
+
+t.test('a heartbeat starts however long the turn is, unless it is pipelined or comes before the login', async (t) => {
+  const login = { pending: new PendingLogins(() => 0), work: { priority: 'bulk', name: 'login' }, maxFrameSize: 100 }
+  for (const isAuthenticated of [true, false]) {
+    const { client, dispatcher, receive, loop } = openSlow(login)
+    client.setAuthenticated(isAuthenticated)
+    dispatcher.work = { priority: 'cluster', name: 'Heartbeat' }
+    loop.scheduler.mayStart(dispatcher.work)
+    loop.nowMs += 100
+    receive(concat(frame(1), frame(2)))
+    t.equal(dispatcher.held.length, isAuthenticated ? 1 : 0)
+    await loop.turns(2)
+    t.equal(dispatcher.held.length, 2)
+  }
 })

@@ -30,7 +30,7 @@ function start(requestLimit = 1000) {
   }
   const requests = new MemoryBudget(requestLimit)
   const responses = new MemoryBudget(1000)
-  const large = new LargeRequests(requests, responses, { endOfTurn: (run) => void turns.push(run), after })
+  const large = new LargeRequests(requests, responses, { scheduler: { post: (_, run) => turns.push(run) }, after })
   const turn = (): void => {
     for (const run of turns.splice(0)) run()
   }

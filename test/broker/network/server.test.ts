@@ -14,6 +14,7 @@ function prefixed(...bytes: number[]): Uint8Array {
 /** Answers each frame with itself; a frame that begins with 99 is malformed. */
 const echo: RequestDispatcher = {
   mayOverlap: () => true,
+  workOf: () => ({ priority: 'request', name: 'echo' }),
   dispatch: (frame, _peer, slot) =>
     slot.reply(frame[0] === 99 ? { close: 'malformed request: 99' } : [prefixed(...frame)]),
   forget: () => {},
