@@ -116,7 +116,7 @@ export function createStorageEnvironment(
     reads: new ReadPolicy(host),
     indexLoads: new CoroutineQueue(new TimeBudget(host, 'bulk', 'loading an index')),
     timeSearches: new CoroutineQueue(new TimeBudget(host, 'bulk', 'search by time')),
-    writer: new WriteCoalescer(commits, host.clock, options, unwritten),
+    writer: new WriteCoalescer(commits, host, options, unwritten),
     commits,
     directorySyncs: new DirectorySyncs(host.disk),
     space: new DiskSpace(host),

@@ -6,6 +6,7 @@
 
 import { releaseAll } from '../../host/memory/slab.ts'
 import { StoreError } from '../../host/object-store.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { payFor } from '../../storage/remote/bucket-reader.ts'
 import {
@@ -82,7 +83,7 @@ export async function uploadSegment(
   const { log, leader, topicId, index } = partition
   if (leader === null) return null
   const range = { baseOffset: Math.max(manifest.endOffset, log.logStartOffset), limitOffset }
-  const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+  const nextTurn = new TimeBudget(host, 'background', 'building a remote segment').next
   const known = log.damage
   const segment = await buildAroundDamage(context, partition, range, (from, to) =>
     buildSegment(log, host.slabs, from, to, nextTurn),

@@ -1,6 +1,7 @@
 // Decodes the keys and values of one read. What cannot be decoded gets a reason, and never ends the read.
 
 import type { Clock } from '../../host/host.ts'
+import type { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { unframe } from '../../schemas/framing.ts'
 import { SchemaError, type SchemaSource, type SchemaType } from '../../schemas/schema.ts'
 import type { ConsumedRecord } from '../records/record.ts'
@@ -32,6 +33,8 @@ export interface DecoderOptions {
   /** Instead of a registry, a clause that says why there is none. */
   readonly schemas: SchemaFinder | string
   readonly clock: Clock
+  /** Ends a piece early, in a process that has other work. */
+  readonly budget?: TimeBudget
   /** A larger key or value is not decoded. */
   readonly maxSize?: number
   /** A longer JSON text does not leave the worker. */
@@ -63,7 +66,6 @@ const MAX_LOADED_SIZE = 4 * 1024 * 1024
 /** One call takes no further record after any of these. Waiting for the registry counts as time. */
 const MAX_PIECE_RECORDS = 100
 const MAX_PIECE_SIZE = 256 * 1024
-const MAX_PIECE_MS = 5
 const [GUID_MAGIC, GUID_END] = [1, 17]
 
 export const readableOf = (decoded: Decoded | undefined): Readable | null =>
@@ -80,8 +82,6 @@ export class Decoder {
 
   /** Decodes a piece of the records that begins at `start` and has at least one, usually in one job of the worker. */
   async decodeSome(records: readonly ConsumedRecord[], start: number): Promise<DecodedRecord[]> {
-    const { clock } = this.#options
-    const endMs = clock.monotonic() + MAX_PIECE_MS
     const piece: DecodedRecord[] = []
     let pending: Pending[] = []
     let size = 0
@@ -103,7 +103,7 @@ export class Decoder {
         else pending.push({ ...loaded, index: piece.length, parts, part, name, body })
       }
       piece.push({ ...record, decoded: parts })
-      if (size >= MAX_PIECE_SIZE || clock.monotonic() >= endMs) break
+      if (size >= MAX_PIECE_SIZE || this.#options.budget?.isOver) break
     }
     if (pending.length > 0) pending = await decodeFirst(pending, this.#options.maxLength)
     // The job may have ended between a record's key and its value.

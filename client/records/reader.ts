@@ -7,6 +7,7 @@
 //
 // One Fetch is in flight per leader, and the next is sent when its records have been taken, which bounds the memory.
 
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CodecUnavailable, CorruptBatch } from '../../protocol/records/errors.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
@@ -113,7 +114,7 @@ class Read {
   readonly #cursors = new Set<Cursor>()
   readonly #busyLeaders = new Set<number>()
   readonly #arrivals: Arrival[] = []
-  readonly #nextTurn = () => new Promise<void>((resolve) => this.#client.host.timers.endOfTurn(resolve))
+  readonly #nextTurn = () => new TimeBudget(this.#client.host, 'bulk', 'decoding records').next()
   #onArrival = () => {}
   #refreshAtMs: number
 

@@ -6,6 +6,7 @@ import { type DecodedRecord, type Decoder, readableOf } from '../../client/paylo
 import type { RecordChunk } from '../../client/records/decode.ts'
 import { readChunks } from '../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../client/records/record.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { memorySizeOf } from '../../protocol/records/headers.ts'
 import type { Range } from './cursor.ts'
 
@@ -121,7 +122,7 @@ async function* decodedPieces(reading: Reading<unknown>, decoder: Decoder, chunk
     }
     const elapsedMs = clock.monotonic() - startMs
     yield { records, nextOffset: all[index]?.offset ?? chunk.nextOffset, cost: cost + elapsedMs * COST_PER_MS }
-    await new Promise<void>((resolve) => timers.endOfTurn(resolve))
+    await new TimeBudget({ timers }, 'bulk', 'decoding records').next()
     reading.signal?.throwIfAborted()
   }
 }

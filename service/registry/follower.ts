@@ -7,13 +7,13 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { decodeChunks, type FetchedPartition } from '../../client/records/decode.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { type Event, eventOf, type TopicRecord } from '../../schemas/topic-records.ts'
 import { unavailable } from '../errors.ts'
 import { RegistryState } from './state.ts'
 import { ownOffsets, type SchemasTopic, type Term } from './topic.ts'
-import { nextTurn } from './turns.ts'
 
 /** Sees each record before `state` does. */
 export type Watcher = (record: TopicRecord, offset: number, event: Event, state: RegistryState) => void
@@ -127,7 +127,7 @@ export class Follower {
   async #apply(state: RegistryState, fetched: FetchedPartition): Promise<void> {
     const { host, config } = this.#services
     const { name } = this.#topic
-    const pause = () => nextTurn(host)
+    const pause = new TimeBudget(host, 'bulk', 'loading schemas').next
     const own = ownOffsets(fetched)
     const chunks = decodeChunks({ topic: name, partition: 0 }, fetched, BigInt(state.endOffset), null, pause)
     try {

@@ -1,17 +1,18 @@
-// Shares the node's thread. Requests start at once until they have used a slice of one turn of the event loop. The
-// rest wait for later turns, in which projects alternate, and so do the users of a project. A busy client thus gets
-// all the time that nobody else wants, but delays others, and the Kafka listeners, by about one slice only.
+// Orders the requests that wait for the node's thread. They start at once while the host's scheduler has time for them.
+// The rest wait for its jobs, in which projects alternate, and so do the users of a project. A busy client thus gets
+// all the time that nobody else wants, but delays others, and the Kafka listeners, by about one turn only.
 //
 // Light requests, which move a few small messages, start in groups. The requests of a group advance together from one
 // `await` to the next, so they share their writes, and each step runs many times in a row, which takes far less time.
 
 import type { Host } from '../../host/host.ts'
+import { afterMicrotasks } from '../../host/scheduling/microtask.ts'
 import type { Holder } from './pool.ts'
 
-const SLICE_MS = 10
+const WORK = { priority: 'request', name: 'HTTP request' } as const
 /** What a request does after its first wait is not measured, so the number of starts in a turn is bounded too. */
 const MAX_STARTS_PER_TURN = 128
-/** The clock is read only between groups, so a group should take less than a slice. */
+/** The clock is read only between groups, so a group should take less than a turn. */
 const MAX_GROUP_LENGTH = 16
 /** If a group takes longer than this for each request, no request of its users is light for a multiple of its time. */
 const MAX_LIGHT_MS = 3
@@ -19,7 +20,7 @@ const HEAVY_FACTOR = 10
 /** After a large response, no request of its user is light for this long. */
 const HEAVY_MS = 60_000
 
-type SchedulerHost = Pick<Host, 'clock' | 'timers' | 'offload'>
+type SchedulerHost = Pick<Host, 'clock' | 'timers'>
 
 interface Waiting {
   readonly user: string
@@ -34,12 +35,10 @@ export class Scheduler {
   #waitingCount = 0
   /** By user, on the monotonic clock. The cost of a receive is not known in advance, so the earlier ones decide. */
   readonly #heavyUntilMs = new Map<string, number>()
-  /** The group that was started last, until its time is measured. */
-  #group: { readonly users: string[]; readonly startMs: number } | null = null
   #gathered: Promise<void> | null = null
-  #isDraining = false
-  /** For the requests that arrive in this turn. */
-  #takeStart: (() => boolean) | null = null
+  #postedCount = 0
+  /** In this turn. */
+  #startCount = 0
 
   constructor(host: SchedulerHost) {
     this.#host = host
@@ -58,13 +57,8 @@ export class Scheduler {
 
   /** null if the request may start now. */
   enter(holder: Holder): Promise<void> | null {
-    if (this.#takeStart === null) {
-      this.#takeStart = this.#newSlice()
-      this.#host.timers.endOfTurn(() => {
-        this.#takeStart = null
-      })
-    }
-    return !this.#isDraining && this.#takeStart() ? null : this.enqueue(holder, false)
+    const mayStart = this.#waitingCount === 0 && !this.#host.timers.scheduler.isOver(WORK) && this.#takeStart()
+    return mayStart ? null : this.enqueue(holder, false)
   }
 
   /** Resolves when the request may start. A small one is light unless its user's requests have proved heavy. */
@@ -74,7 +68,7 @@ export class Scheduler {
     this.#waiting.set(project, users.set(user, queue))
     this.#waitingCount++
     const started = new Promise<void>((start) => queue.push({ user, isSmall, start }))
-    if (!this.#isDraining) void this.#drain()
+    this.#post()
     return started
   }
 
@@ -84,51 +78,40 @@ export class Scheduler {
     this.#heavyUntilMs.set(user, Math.max(untilMs, this.#heavyUntilMs.get(user) ?? 0))
   }
 
-  /** Returns whether one more request may start. The slice begins with the first, which always may. */
-  #newSlice(): () => boolean {
-    const { clock } = this.#host
-    let count = 0
-    let endMs = 0
-    return () => {
-      if (count === 0) endMs = clock.monotonic() + SLICE_MS
-      return ++count === 1 || (count <= MAX_STARTS_PER_TURN && clock.monotonic() < endMs)
-    }
+  /** Returns whether one more request may start in this turn. */
+  #takeStart(): boolean {
+    if (this.#startCount === 0) this.#host.timers.endOfTurn(() => this.#endTurn())
+    return ++this.#startCount <= MAX_STARTS_PER_TURN
   }
 
-  #drain(): Promise<void> {
-    this.#isDraining = true
-    const inTurns = async (nextTurn: () => Promise<void>) => {
-      while (this.#waitingCount > 0) {
-        const takeStart = this.#newSlice()
-        const nowMs = this.#host.clock.monotonic()
-        for (const [user, untilMs] of this.#heavyUntilMs) if (untilMs <= nowMs) this.#heavyUntilMs.delete(user)
-        // Each group has a callback of its own in the next turn, so it has run when the clock is read again.
-        const start = () => nextTurn().then(() => this.#startGroup(takeStart))
-        const starts = Array.from({ length: Math.min(this.#waitingCount, MAX_STARTS_PER_TURN) }, start)
-        await Promise.all([...starts, nextTurn().then(() => this.#measureGroup())])
-      }
-      this.#isDraining = false
+  #endTurn(): void {
+    this.#startCount = 0
+    const nowMs = this.#host.clock.monotonic()
+    for (const [user, untilMs] of this.#heavyUntilMs) if (untilMs <= nowMs) this.#heavyUntilMs.delete(user)
+  }
+
+  /** Each request may need a job of its own. */
+  #post(): void {
+    for (; this.#postedCount < Math.min(this.#waitingCount, MAX_STARTS_PER_TURN); this.#postedCount++) {
+      this.#host.timers.scheduler.post(WORK, this.#startGroup)
     }
-    return this.#host.offload(inTurns, () => {
-      while (this.#waitingCount > 0) this.#startNext()
-      this.#isDraining = false
-    })
   }
 
   /** A request that is not light ends its group. */
-  #startGroup(takeStart: () => boolean): void {
-    this.#measureGroup()
-    while (this.#waitingCount > 0 && takeStart()) {
+  readonly #startGroup = (): void => {
+    const users: string[] = []
+    const startMs = this.#host.clock.monotonic()
+    while (this.#waitingCount > 0 && this.#takeStart()) {
       const { user, isSmall } = this.#startNext()
-      this.#group ??= { users: [], startMs: this.#host.clock.monotonic() }
-      if (this.#group.users.push(user) === MAX_GROUP_LENGTH || !isSmall || this.#heavyUntilMs.has(user)) return
+      const isLight = isSmall && (this.#heavyUntilMs.get(user) ?? startMs) <= startMs
+      if (users.push(user) === MAX_GROUP_LENGTH || !isLight) break
     }
+    if (users.length > 0) afterMicrotasks(() => this.#measureGroup(users, startMs))
+    this.#postedCount--
+    this.#post()
   }
 
-  #measureGroup(): void {
-    if (this.#group === null) return
-    const { users, startMs } = this.#group
-    this.#group = null
+  #measureGroup(users: readonly string[], startMs: number): void {
     const tookMs = this.#host.clock.monotonic() - startMs
     if (tookMs > users.length * MAX_LIGHT_MS) for (const user of users) this.markHeavy(user, tookMs * HEAVY_FACTOR)
   }

@@ -1,13 +1,14 @@
-// Throttles the cleaner, the scrub or a repair: it runs for some milliseconds of the event loop, then pauses so that
-// requests are served, and stays below a rate of I/O. Cancellation is checked at each pause. Source: Throttler.
+// Throttles the cleaner, the scrub or a repair: it runs as background work, leaves the CPU idle for most of the time,
+// and stays below a rate of I/O. Cancellation is checked at each pause. Source: Throttler.
 
 import type { Host } from '../../host/host.ts'
-import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 
-const SLICE_MS = 2
-/** The pause, as a multiple of the preceding time slice: compaction takes at most a third of the event loop. */
-const PAUSE = 2
+/** The work takes at most this share of the thread, even if nothing else wants it. */
+const MAX_SHARE = 1 / 3
+/** Short steps between waits for I/O never use up a turn, and rest once they add up to this. */
+const MAX_UNRESTED_MS = 2
 
 /** The log is closed, deleted or offline, or the broker is stopping. This is not a failure. */
 export class CleaningAborted extends Error {
@@ -18,25 +19,34 @@ export class Pace {
   readonly #host: Host
   readonly #maxBytesPerSecond: () => number
   readonly #isAborted: () => boolean
+  readonly #budget: TimeBudget
   #sliceStartMs: number
+  /** The earliest time at which the work done so far is within its share. */
+  #restedMs = 0
   /** The earliest time at which the I/O done so far is within the rate limit. */
   #allowedMs: number
 
   constructor(host: Host, maxBytesPerSecond: () => number, isAborted: () => boolean) {
     this.#host = host
+    this.#budget = new TimeBudget(host, 'background', 'compaction, scrub or repair')
     this.#maxBytesPerSecond = maxBytesPerSecond
     this.#isAborted = isAborted
     this.#sliceStartMs = host.clock.monotonic()
     this.#allowedMs = this.#sliceStartMs
   }
 
-  /** The time slice is used up, and `pause` is due. */
+  /** The turn has no more time, and `pause` is due. */
   get isOver(): boolean {
-    return this.#host.clock.monotonic() - this.#sliceStartMs >= SLICE_MS
+    return this.#budget.isOver
   }
 
   async pause(): Promise<void> {
-    await this.#wait(PAUSE * (this.#host.clock.monotonic() - this.#sliceStartMs))
+    const nowMs = this.#host.clock.monotonic()
+    this.#restedMs = Math.max(this.#restedMs, this.#sliceStartMs) + (nowMs - this.#sliceStartMs) / MAX_SHARE
+    // Timers round up, so the fraction of a millisecond is left for the next pause.
+    await this.#wait(Math.floor(this.#restedMs - nowMs))
+    await this.#budget.next()
+    this.resumed()
   }
 
   /** Runs a coroutine with its I/O in the thread pool. An abort is thrown into it, so that it can clean up. */
@@ -51,7 +61,7 @@ export class Pace {
         if (wait !== undefined) error = await new Promise((resolve) => wait.inPool(resolve))
         this.resumed()
         this.#sliceStartMs -= usedMs
-        if (this.isOver) await this.pause()
+        if (this.isOver || usedMs >= MAX_UNRESTED_MS) await this.pause()
       } catch (thrown) {
         error = thrown
       }

@@ -1,9 +1,8 @@
 // The parts by which the REST service is shared: the rule of a pool, the turns on the thread, and an instance's locks.
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import t from 'tap'
 import { BrokerConfig } from '../../broker/config/broker-config.ts'
-import type { Host } from '../../host/host.ts'
-import { nextTurn, realTimers } from '../../host/real/time.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { InstanceLocks } from '../../service/api/dms/instances/kafka/instance-locks.ts'
 import type { Caller } from '../../service/caller.ts'
@@ -11,6 +10,7 @@ import { Passwords } from '../../service/identity/passwords.ts'
 import { type Holder, Pool, ShareExceeded } from '../../service/shares/pool.ts'
 import { Scheduler } from '../../service/shares/scheduler.ts'
 import { Shares } from '../../service/shares/shares.ts'
+import { ManualLoop } from '../harness/manual-loop.ts'
 
 const holder = (project: string, user: string, isAdmin = false): Holder => ({ project, user, isAdmin })
 const newPool = (capacity: number) => new Pool(capacity, () => new ShareExceeded('test', 'refused'))
@@ -58,31 +58,28 @@ t.test('an excess that could not be refused stops only those who have a part in 
 })
 
 t.test('after a slice of the thread is used, projects and users alternate, and other work runs between', async (t) => {
-  let nowMs = 0
-  const clock = { now: () => nowMs, monotonic: () => nowMs }
-  const offload: Host['offload'] = (inPool) => inPool(nextTurn)
-  const scheduler = new Scheduler({ clock, timers: realTimers, offload })
+  const loop = new ManualLoop()
+  const scheduler = new Scheduler(loop)
   const order: string[] = []
   const request = (project: string, user: string) => {
     const work = () => {
       order.push(user)
-      nowMs += 6
+      loop.nowMs += 2
     }
     return scheduler.enter(holder(project, user))?.then(work) ?? work()
   }
   const requests = [...'aaaaaab'].map((user) => request('shop', user))
   requests.push(request('billing', 'c'))
-  for (const _ of [1, 2, 3]) await nextTurn().then(() => order.push('|'))
+  for (const _ of [1, 2, 3, 4]) await loop.turn().then(() => order.push('|'))
   await Promise.all(requests)
-  t.equal(order.join(''), 'aaa|cb|aa|a')
-  await nextTurn()
+  t.equal(order.join(''), 'aa|ac|ba|aa|')
   t.equal(scheduler.enter(holder('shop', 'a')), null)
 })
 
 /** `groups` enqueues requests that take `costMs` each, and resolves to the users of those that start together. */
 function groupingScheduler() {
-  const clock = { nowMs: 0, now: () => clock.nowMs, monotonic: () => clock.nowMs }
-  const scheduler = new Scheduler({ clock, timers: realTimers, offload: (inPool) => inPool(nextTurn) })
+  const clock = new ManualLoop()
+  const scheduler = new Scheduler(clock)
   const groups = async (users: string, { costMs = 0, isSmall = true } = {}) => {
     let order = ''
     const request = async (user: string) => {
@@ -92,8 +89,9 @@ function groupingScheduler() {
       await null
       order += ' '
     }
-    await Promise.all([...users].map(request))
-    await nextTurn()
+    const requests = [...users].map(request)
+    while (!clock.isIdle) await clock.turn()
+    await Promise.all(requests)
     return order.trim().split(/ +/)
   }
   return { clock, scheduler, groups }

@@ -1,15 +1,21 @@
-// Planned moves that wait for their turn. A plan is made from one image, over as many rounds as it needs; moves.ts
+// Planned moves that wait for their turn. A plan is made from one image, over as many turns as it needs; moves.ts
 // checks each move against the current image before it starts.
 
-import type { Clock } from '../../../host/host.ts'
+import type { Host } from '../../../host/host.ts'
+import type { Scheduler, Work } from '../../../host/scheduling/scheduler.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { isSameCluster } from './assignments.ts'
 import type { PlannedMove, Planning } from './plans.ts'
 
-/** How long planning may occupy the controller in one round. */
-const SLICE_MS = 25
+const PLANNING: Work = { priority: 'background', name: 'planning moves' }
 /** After a plan the next one waits this long, or as long as that one took. */
 const MIN_PAUSE_MS = 1000
+
+interface Draft {
+  readonly steps: Planning
+  readonly sinceMs: number
+  last?: ReturnType<Planning['next']>
+}
 
 export class Backlog {
   moves = new Set<PlannedMove>()
@@ -18,14 +24,14 @@ export class Backlog {
   #nodes = ''
   /** What the last plan was made from. */
   #image: MetadataImage | null = null
-  #planning: { readonly steps: Planning; readonly sinceMs: number } | null = null
+  #planning: Draft | null = null
   #notBeforeMs = 0
 
   /**
    * `nodes` describes the nodes that a plan would use. While they stay the same, a plan is replaced only when it has
    * been carried out. Returns true if a new plan has moves.
    */
-  refresh(clock: Clock, image: MetadataImage, nodes: string, plan: () => Planning): boolean {
+  refresh({ clock, timers }: Host, image: MetadataImage, nodes: string, plan: () => Planning): boolean {
     if (nodes !== this.#nodes) this.clear()
     const startMs = clock.monotonic()
     if (this.#planning === null) {
@@ -34,22 +40,26 @@ export class Backlog {
       this.#planning = { steps: plan(), sinceMs: startMs }
       this.#nodes = nodes
       this.#image = image
+      this.#advance(timers.scheduler, this.#planning)
     }
-    const { steps, sinceMs } = this.#planning
-    while (clock.monotonic() - startMs < SLICE_MS) {
-      const step = steps.next()
-      if (!step.done) continue
-      this.#planning = null
-      if (step.value === null) {
-        this.outdate()
-        return false
-      }
-      this.moves = new Set(step.value.moves)
-      this.unplacedCount = step.value.unplacedCount
-      this.#notBeforeMs = startMs + Math.max(MIN_PAUSE_MS, startMs - sinceMs)
-      return this.moves.size > 0
+    const { last, sinceMs } = this.#planning
+    if (!last?.done) return false
+    this.#planning = null
+    if (last.value === null) {
+      this.outdate()
+      return false
     }
-    return false
+    this.moves = new Set(last.value.moves)
+    this.unplacedCount = last.value.unplacedCount
+    this.#notBeforeMs = startMs + Math.max(MIN_PAUSE_MS, startMs - sinceMs)
+    return this.moves.size > 0
+  }
+
+  #advance(scheduler: Scheduler, draft: Draft): void {
+    if (draft !== this.#planning) return
+    do draft.last = draft.steps.next()
+    while (!draft.last.done && !scheduler.isOver(PLANNING))
+    if (!draft.last.done) scheduler.post(PLANNING, () => this.#advance(scheduler, draft))
   }
 
   /** The next plan is made even if the metadata stays the same. */

@@ -107,7 +107,7 @@ export class Balancer {
   }
 
   #refresh(backlog: Backlog, image: MetadataImage, nodes: string, plan: () => Planning): void {
-    if (!backlog.refresh(this.#host.clock, image, nodes, plan)) return
+    if (!backlog.refresh(this.#host, image, nodes, plan)) return
     const [first] = backlog.moves
     this.#host.logger.info('automatic moves planned', { reason: first!.reason, partitions: backlog.moves.size })
   }

@@ -55,16 +55,14 @@ const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ])
 
-/** The time budget for decompressing batches in one event loop turn. Later batches are deferred. */
-const MAX_TURN_MS = 20
+const DECOMPRESSING = { priority: 'request', name: 'Produce' } as const
 const NOT_REFUSED = () => null
 
 export abstract class Produce extends DelayedProduce {
   readonly #context: ProduceContext
   readonly #apiVersion: number
   readonly acks: number
-  /** The end of the time budget on the monotonic clock; 0 until the first compressed batch. */
-  #endMs = 0
+  #hasDecompressed = false
   /** The result of transaction verification for a partition; null if it passed. */
   #transactionError: (partition: Partition) => PartitionError | null = NOT_REFUSED
 
@@ -202,11 +200,11 @@ export abstract class Produce extends DelayedProduce {
     else append(acceptance, this.#transactionError(partition))
   }
 
-  /** Whether decompressing the request's earlier batches has used up its time budget. */
+  /** Whether decompressing the request's earlier batches has used up the turn. */
   #isOverdue(): boolean {
-    const now = this.#context.host.clock.monotonic()
-    if (this.#endMs === 0) this.#endMs = now + MAX_TURN_MS
-    return now >= this.#endMs
+    if (this.#hasDecompressed) return this.#context.host.timers.scheduler.isOver(DECOMPRESSING)
+    this.#hasDecompressed = true
+    return false
   }
 
   #append(

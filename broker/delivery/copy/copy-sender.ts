@@ -1,6 +1,7 @@
 // Takes copies to their target's leader. Kafka and release 0.3 issue no tickets, so where one of them leads, a
 // copy is an ordinary produce, which a crash can repeat.
 
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Fields } from '../../../protocol/field.ts'
 import { NO_TICKET } from '../../../protocol/share-record-state.ts'
@@ -72,7 +73,7 @@ export class CopySender {
       if (response?.errorCode !== ErrorCode.NONE) return null
       if (response.next === SEARCH_ENDED) return response.isStored
       from = response.next
-      await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+      await new TimeBudget(host, 'bulk', 'search for a copied message').next()
     }
   }
 

@@ -4,6 +4,7 @@
 // Stamps are never read from tiered storage, because a send must not wait for the store. milena.retention.min.ms keeps
 // the records of the window on disk.
 
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
@@ -65,7 +66,7 @@ export async function recentRange(parts: DeduplicationParts, partition: Partitio
 /** The stamps of one read, and the offset at which to continue. Rejects if the log cannot be read. */
 export async function readStamps({ host }: DeduplicationParts, partition: Partition, from: number, end: number) {
   // Reads from the cache would otherwise keep the event loop from turning.
-  await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+  await new TimeBudget(host, 'bulk', 'reading deduplication ids').next()
   const stamps: StoredStamp[] = []
   const start = Math.max(from, partition.log.logStartOffset)
   if (start >= end) return { next: end, stamps }

@@ -7,6 +7,7 @@
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { join } from '../../../storage/file-names.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { type DueEntry, DueHeap, isBefore } from './due-heap.ts'
@@ -43,7 +44,7 @@ export class DueIndex {
     for (const start of starts.sort((a, b) => a - b)) {
       const follows = this.#runs.length === 0 ? start <= this.#heapStart : start === this.#heapStart
       if (!follows || !this.#adopt(this.#pathOf(start), cursor)) disk.remove(this.#pathOf(start))
-      await new Promise<void>((resolve) => timers.endOfTurn(resolve))
+      await new TimeBudget({ timers }, 'bulk', 'delayed messages').next()
       if (isStopped()) break
     }
     return this.#heapStart

@@ -12,6 +12,7 @@ import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -257,8 +258,7 @@ export class Mover implements PartitionWatcher {
   /** null if retention or compaction has removed all the records of a view's source. */
   async #batchOf({ producerId, sequence, offsets }: Intent): Promise<Uint8Array | null> {
     const { host, config } = this.#parts
-    const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
-    const records = (await recordsAt(this.move.source, offsets, nextTurn)).map((record) =>
+    const records = (await recordsAt(this.move.source, offsets, this.#nextTurn)).map((record) =>
       this.selector.convert(record),
     )
     if (records.length === 0) return null
@@ -301,11 +301,13 @@ export class Mover implements PartitionWatcher {
     }
   }
 
+  readonly #nextTurn = () => new TimeBudget(this.#parts.host, 'bulk', 'delayed messages').next()
+
   /** Always yields to the event loop, because a read from the tail cache does not. */
   #sleep(delayMs: number): Promise<void> {
     const { timers } = this.#parts.host
+    if (delayMs <= 0 || this.#hasNews || this.#isStopped) return this.#nextTurn()
     return new Promise((resolve) => {
-      if (delayMs <= 0 || this.#hasNews || this.#isStopped) return timers.endOfTurn(resolve)
       let timer: Timer | null = null
       this.#wake = () => {
         this.#wake = null

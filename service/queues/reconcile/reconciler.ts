@@ -6,6 +6,7 @@ import { CatalogUnavailable, type Kind } from '../../../broker/coordinator/catal
 import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { PROJECTS, USERS } from '../../identity/user-store.ts'
 import { QUEUES, topicOf } from '../definition.ts'
 import { Admin, AdminFailure } from './admin.ts'
@@ -140,7 +141,7 @@ export class Reconciler {
     const { services } = this.#context
     const { catalog, metadata, host } = services
     // A check that finds nothing to do never waits, and thousands of them would block the event loop.
-    await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+    await new TimeBudget(host, 'background', 'reconciling queues').next()
     const term = catalog.term()
     if (term === null) return true
     const admin = new Admin(services, this.#client, term)

@@ -2,7 +2,8 @@
 // next one if the time budget is spent; those that want an fsync join the group commit that begins then. Writes that go
 // to the thread pool (write-policy.ts) are queued here.
 
-import type { Clock } from '../../../host/host.ts'
+import type { Host } from '../../../host/host.ts'
+import type { Scheduler, Work } from '../../../host/scheduling/scheduler.ts'
 import type { GroupCommit } from './group-commit.ts'
 import { WritePolicy, type WritePolicyOptions } from './write-policy.ts'
 
@@ -22,8 +23,8 @@ export const UNBOUNDED: UnwrittenMemory = { chargeUnwritten: () => {}, releaseUn
 
 /** Concurrent pool writes. Each holds a file and a thread that reads and fsyncs need; more do not help a slow disk. */
 const MAX_IN_FLIGHT = 12
-/** The time budget for writes per turn, so that sockets are served: copying twelve 1 MiB batches takes 20 ms. */
-const MAX_TURN_MS = 2
+/** Writes outrank the requests that cause them, but not without limit: copying twelve 1 MiB batches takes 20 ms. */
+const WRITING: Work = { priority: 'cluster', name: 'writing logs' }
 
 export class WriteCoalescer {
   readonly memory: UnwrittenMemory
@@ -34,15 +35,21 @@ export class WriteCoalescer {
    */
   directStep: { readonly isWriting: boolean } | null = null
   readonly #commits: GroupCommit
-  readonly #clock: Clock
+  readonly #scheduler: Scheduler
+  #isPosted = false
   #inFlight = 0
   #queued: CoalescedLog[] = []
   #waiting: CoalescedLog[] = []
   #busyLogCount = 1
 
-  constructor(commits: GroupCommit, clock: Clock, options: WritePolicyOptions, memory: UnwrittenMemory = UNBOUNDED) {
+  constructor(
+    commits: GroupCommit,
+    { clock, timers }: Pick<Host, 'clock' | 'timers'>,
+    options: WritePolicyOptions,
+    memory: UnwrittenMemory = UNBOUNDED,
+  ) {
     this.#commits = commits
-    this.#clock = clock
+    this.#scheduler = timers.scheduler
     this.policy = new WritePolicy(clock, options)
     this.memory = memory
   }
@@ -62,24 +69,16 @@ export class WriteCoalescer {
     const logs = this.#waiting
     this.#waiting = []
     this.#busyLogCount = Math.max(logs.length, Math.floor((this.#busyLogCount * 3) / 4))
-    let nextTurn: CoalescedLog[] | null = null
     let count = 0
-    const startMs = this.#clock.monotonic()
-    for (let index = 0; index < logs.length; index++) {
-      const log = logs[index]!
-      // The estimate includes this log, at the average time of the previous ones.
-      const spentMs = count === 0 ? 0 : ((this.#clock.monotonic() - startMs) * (count + 1)) / count
-      if (spentMs <= MAX_TURN_MS) {
-        log.writeTurn()
-        count++
-      } else {
-        nextTurn ??= []
-        nextTurn.push(log)
-      }
-    }
-    if (nextTurn === null) return
-    this.#waiting = nextTurn.concat(this.#waiting)
-    this.#commits.writeFirst(this.#run)
+    while (count < logs.length && (!this.#scheduler.isOver(WRITING) || count === 0)) logs[count++]!.writeTurn()
+    if (count === logs.length) return
+    this.#waiting = logs.slice(count).concat(this.#waiting)
+    if (this.#isPosted) return
+    this.#isPosted = true
+    this.#scheduler.post(WRITING, () => {
+      this.#isPosted = false
+      this.#run()
+    })
   }
 
   /** Starts the log's pool write immediately, or when one in flight has completed. */

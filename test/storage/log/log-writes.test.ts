@@ -13,6 +13,7 @@ import { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { LogState } from '../../../storage/log/log-state.ts'
 import { loadLog } from '../../../storage/log/recovery.ts'
+import { ManualLoop } from '../../harness/manual-loop.ts'
 
 const directory = '/data/topic-0'
 
@@ -399,13 +400,12 @@ t.test('memory is charged until it is written, whatever comes of it', async (t) 
 t.test('directories of new logs are made a few a turn, and each acknowledges in order', async (t) => {
   const simulation = simulate(13)
   const node = simulation.node('a')
-  let ms = 0
-  const host = { ...node.host, clock: { now: () => ms, monotonic: () => ms } }
-  const environment = createStorageEnvironment(host)
+  const loop = new ManualLoop()
+  const environment = createStorageEnvironment({ ...node.host, timers: { ...node.host.timers, ...loop.timers } })
   const make = node.host.disk.makeDirectory.bind(node.host.disk)
   let madeOfTurn = 0
   node.host.disk.makeDirectory = (path) => {
-    ms++
+    loop.nowMs++
     madeOfTurn++
     make(path)
   }
@@ -420,11 +420,8 @@ t.test('directories of new logs are made a few a turn, and each acknowledges in 
   for (const log of logs) append(log, 2)
   for (let turn = 0; turn < 100 && written.length < 50; turn++) {
     madeOfTurn = 0
-    await new Promise<void>((resolve) => {
-      node.host.timers.endOfTurn(resolve)
-      simulation.run(0)
-    })
-    t.ok(madeOfTurn <= 4, `${madeOfTurn} of two turns`)
+    await loop.turn()
+    t.ok(madeOfTurn <= 5, `${madeOfTurn} in a turn`)
   }
   t.same(
     written,
@@ -436,9 +433,8 @@ t.test('directories of new logs are made a few a turn, and each acknowledges in 
 t.test('a turn that has written for long leaves the other logs to the next, in their order', async (t) => {
   const simulation = simulate(14)
   const node = simulation.node('a')
-  let ms = 0
-  const host = { ...node.host, clock: { now: () => ms, monotonic: () => ms } }
-  const environment = createStorageEnvironment(host)
+  const loop = new ManualLoop()
+  const environment = createStorageEnvironment({ ...node.host, timers: { ...node.host.timers, ...loop.timers } })
   const written: number[] = []
   const logs = Array.from({ length: 12 }, (_, partition) => {
     const options = { environment, topic: 'topic', partition, config: defaultLogConfig }
@@ -446,12 +442,12 @@ t.test('a turn that has written for long leaves the other logs to the next, in t
     append(log, 0)
     return log
   })
-  await simulation.run(10)
+  await loop.turns(2)
   for (const [partition, log] of logs.entries()) {
     // Each write takes 1.5 ms.
     const onWritten = () => {
       written.push(partition)
-      ms += 1.5
+      loop.nowMs += 1.5
     }
     log.listener = { onWritten, onDurable: () => {}, onFailed: () => {} }
   }
@@ -459,17 +455,14 @@ t.test('a turn that has written for long leaves the other logs to the next, in t
   const turns: number[] = []
   for (let turn = 0; turn < 20 && written.length < 12; turn++) {
     const before = written.length
-    await new Promise<void>((resolve) => {
-      node.host.timers.endOfTurn(resolve)
-      simulation.run(0)
-    })
+    await loop.turn()
     turns.push(written.length - before)
     // What comes later is behind those that wait.
     if (turn === 0) append(logs[0]!, 2)
   }
   t.ok(
-    turns.every((count) => count <= 6),
-    `${turns} of two turns each`,
+    turns.every((count) => count <= 4),
+    `${turns} in each turn`,
   )
   t.same(
     written.slice(0, 12),

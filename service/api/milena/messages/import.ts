@@ -7,6 +7,7 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { parseRecord } from '../../../../client/records/json-lines.ts'
 import { ProduceError, produceRecords } from '../../../../client/records/producer.ts'
 import { type OutgoingRecord, textOf } from '../../../../client/records/record.ts'
+import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import { invalid } from '../../../errors.ts'
 import { BODY_LIMITS } from '../../../http/validation.ts'
@@ -16,8 +17,6 @@ const MAX_LINES = 10_000
 /** The most headers that one line may have, and that an export writes. */
 export const MAX_LINE_HEADERS = 10_000
 const LINE_LIMITS = { maxDepth: BODY_LIMITS.maxDepth, maxHeaders: MAX_LINE_HEADERS }
-/** Other requests get a turn after this many bytes of lines. */
-const TURN_SIZE = 64 * 1024
 const NEWLINE = 0x0a
 
 export const ImportQuery = Type.Object({
@@ -40,13 +39,9 @@ export async function importLines(
   const faultOf = await recordCheckOf(services, kafka, topic)
   const records: OutgoingRecord[] = []
   const lineNumbers: number[] = []
-  let turnSize = 0
+  const budget = new TimeBudget(services.host, 'bulk', 'importing messages')
   for (const [index, line] of linesOf(bytes).entries()) {
-    if (turnSize >= TURN_SIZE) {
-      await new Promise<void>((resolve) => services.host.timers.endOfTurn(resolve))
-      turnSize = 0
-    }
-    turnSize += line.length
+    if (budget.isOver) await budget.next()
     const lineNumber = (query.first_line ?? 1) + index
     const parsed = recordIn(line, lineNumber)
     if (parsed === null) continue

@@ -6,6 +6,7 @@ import { encodeRecords } from '../../../../client/records/json-lines.ts'
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
 import type { SchemaFinder } from '../../../../client/registry/schema-finder.ts'
 import type { HttpResponse } from '../../../../host/http.ts'
+import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { encodedJson, jsonResponse } from '../../../http/json-response.ts'
@@ -30,8 +31,9 @@ const DECODING_LIMITS = { maxSize: 2 * 1024 * 1024, maxLength: 8 * 1024 * 1024 }
 function decoderOf(kafka: KafkaClient, { key_format: key, value_format: value }: Formats, { schemas }: Options) {
   if (key === undefined && value === undefined) return undefined
   const { clock } = kafka.host
+  const budget = new TimeBudget(kafka.host, 'bulk', 'decoding records')
   const formats = { key, value }
-  return new Decoder({ formats, schemas: schemas ?? 'there is no schema registry', clock, ...DECODING_LIMITS })
+  return new Decoder({ formats, schemas: schemas ?? 'there is no schema registry', clock, budget, ...DECODING_LIMITS })
 }
 
 /** As ScanResponse. */

@@ -2,9 +2,10 @@ import t from 'tap'
 import type { Timer, Timers } from '../../../../host/host.ts'
 import { GroupCommit, type Syncable } from '../../../../storage/durability/commit/group-commit.ts'
 import { WriteCoalescer } from '../../../../storage/durability/commit/write-coalescer.ts'
+import { ManualLoop } from '../../../harness/manual-loop.ts'
 
 /** Timers whose event-loop turns the test ends. */
-class Turns implements Timers {
+class Turns implements Omit<Timers, 'scheduler'> {
   #due: (() => void)[] = []
 
   #timer: (() => void) | null = null
@@ -128,11 +129,7 @@ const writable = { writeTurn: () => {}, startInPool: () => false }
 
 t.test('logs that are written at the end of a turn are in the round that begins then', async (t) => {
   const { turns, events, taken, commits } = setUp(8)
-  const writer = new WriteCoalescer(
-    commits,
-    { now: () => 0, monotonic: () => 0 },
-    { slowWriteMs: 10, poolWriteFromSize: 1 },
-  )
+  const writer = new WriteCoalescer(commits, new ManualLoop(), { slowWriteMs: 10, poolWriteFromSize: 1 })
   const [a, b] = [new FakeLog('a', events), new FakeLog('b', events)]
   commits.add(a)
   writer.add({
