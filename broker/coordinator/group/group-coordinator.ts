@@ -4,6 +4,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { mapDistinct } from '../../../host/scheduling/in-windows.ts'
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
@@ -56,6 +57,9 @@ export interface GroupCoordinatorOptions {
   /** As LeadershipCheck, for a partition of the groups' topic. Without it, the leadership is taken for granted. */
   readonly confirmLeadership?: (index: number) => boolean | Promise<boolean>
 }
+
+/** Longer requests are not interleaved, because their memory would add up (network/large-requests.ts). */
+const MAX_SLICED_GROUPS = 20_000
 
 export class GroupCoordinator implements GroupShards {
   readonly config: GroupConfig
@@ -271,15 +275,20 @@ export class GroupCoordinator implements GroupShards {
     request: RequestOf<'OffsetFetch'>,
   ): Promise<ResponseInputOf<'OffsetFetch'>> {
     const confirmations = new Map<number, boolean | Promise<boolean>>()
+    // A lag monitor asks for many groups at once. Each of them is read in one turn.
+    const budget = new TimeBudget(this.#host, 'bulk', 'OffsetFetch')
+    const isSliced = context.apiVersion >= 8 && request.groups.length > 1 && request.groups.length <= MAX_SLICED_GROUPS
+    const read = (group: GroupFetch) =>
+      isSliced && budget.isOver ? budget.next().then(() => this.#fetchGroup(group)) : this.#fetchGroup(group)
     return fetchGroups(context.apiVersion, request, this.topics, async (group) => {
       const index = this.partitionOf(group.groupId)
       const isListing = group.topics === null && !group.requireStable
-      if (index === undefined || isListing) return await this.#fetchGroup(group)
+      if (index === undefined || isListing) return await read(group)
       const confirmation = confirmations.get(index) ?? this.#confirmLeadership(index)
       confirmations.set(index, confirmation)
-      // Without other replicas the offsets are read in this turn, before any later request of the connection.
+      // Without other replicas a single group is read in this turn, before any later request of the connection.
       const isLeader = confirmation === true || (await confirmation)
-      return isLeader ? await this.#fetchGroup(group) : { errorCode: ErrorCode.NOT_COORDINATOR, topics: [] }
+      return isLeader ? await read(group) : { errorCode: ErrorCode.NOT_COORDINATOR, topics: [] }
     })
   }
 

@@ -14,7 +14,8 @@ import type { CoordinatorPartition } from './coordinator-partition.ts'
 import type { RecordFormat, StateMachine } from './state-machine.ts'
 
 /** Kafka reads 5 MiB at a time (offsets.load.buffer.size); less keeps the turns short. */
-const READ_SIZE = 1024 * 1024
+const READ_SIZE = 256 * 1024
+const LOADING = { priority: 'request', name: 'loading a coordinator' } as const
 /**
  * A read that finds nothing is tried again: the log may have been truncated meanwhile. When it still finds nothing,
  * compaction has taken away everything up to the end.
@@ -91,7 +92,7 @@ export function load<R>(options: LoadOptions<R>): void {
       }
       if (nextOffset > before) {
         emptyReads = 0
-        host.timers.endOfTurn(step)
+        host.timers.scheduler.post(LOADING, step)
       } else {
         // A failed write may have truncated the log.
         endOffset = Math.min(endOffset, partition.logEndOffset)
@@ -134,5 +135,5 @@ export function load<R>(options: LoadOptions<R>): void {
 
   // An empty log loads at once, so the client that caused the topic's creation finds its coordinator on retry.
   if (nextOffset >= endOffset) step()
-  else host.timers.endOfTurn(step)
+  else host.timers.scheduler.post(LOADING, step)
 }

@@ -13,6 +13,7 @@
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
+import type { Work } from '../../../host/scheduling/scheduler.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { type Codec, NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
@@ -31,8 +32,11 @@ export type Schedule<R> = (key: string, delayMs: number, event: () => Outcome<R>
 export interface ShardTimers<R> {
   schedule: Schedule<R>
   cancel(key: string): void
-  /** Runs an event at the end of this turn, unless the shard has reloaded by then. Can be called from anywhere. */
-  post(event: () => Outcome<R>): void
+  /**
+   * Runs an event at the end of this turn or, with `work`, when the scheduler has time for it, unless the shard has
+   * reloaded by then. Can be called from anywhere.
+   */
+  post(event: () => Outcome<R>, work?: Work): void
   /** The coordinator epoch, with which logs fence earlier coordinators. */
   readonly leaderEpoch: number
 }
@@ -271,15 +275,18 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     return this.#options.createMachine({
       schedule: (key, delayMs, event) => this.#timers.schedule(key, delayMs, () => this.#execute(event)),
       cancel: (key) => this.#timers.cancel(key),
-      post: (event) => this.#post(incarnation, event),
+      post: (event, work) => this.#post(incarnation, event, work),
       leaderEpoch: this.leaderEpoch,
     })
   }
 
-  #post(incarnation: number, event: () => Outcome<R>): void {
-    this.#options.host.timers.endOfTurn(() => {
+  #post(incarnation: number, event: () => Outcome<R>, work: Work | undefined): void {
+    const { timers } = this.#options.host
+    const run = (): void => {
       if (this.#incarnation === incarnation && this.#phase === 'active') this.#execute(event)
-    })
+    }
+    if (work === undefined) timers.endOfTurn(run)
+    else timers.scheduler.post(work, run)
   }
 
   #reload(errorCode: number): void {

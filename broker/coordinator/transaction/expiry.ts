@@ -2,33 +2,39 @@
 // transactional id unused for transactional.id.expiration.ms is deleted.
 
 import { earliestTime } from '../../../host/earliest-time.ts'
+import { scheduleSweep } from '../runtime/sweep.ts'
 import { decision, fence } from './end-transaction.ts'
 import type { Transaction } from './transaction.ts'
 import type { TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
 import type { TransactionRecord } from './transaction-records.ts'
 
-const TIMEOUTS_TIMER = 'timeouts'
-const EXPIRY_TIMER = 'expiry'
 const EXPIRING: ReadonlySet<Transaction['state']> = new Set(['Empty', 'CompleteCommit', 'CompleteAbort'])
 
 /** When a check first found each open transaction, on the monotonic clock; by start time and transactional id. */
 type FirstSeen = Map<string, number>
 
-export function scheduleTimeouts(machine: TransactionMachine, firstSeen: FirstSeen = new Map()): void {
-  machine.timers.schedule(TIMEOUTS_TIMER, machine.config.abortTimedOutIntervalMs, () => {
-    scheduleTimeouts(machine, firstSeen)
-    return abortTimedOut(machine, firstSeen)
+export function scheduleTimeouts(machine: TransactionMachine, seenBefore: FirstSeen = new Map()): void {
+  const firstSeen: FirstSeen = new Map()
+  scheduleSweep(machine, {
+    name: 'transaction timeouts',
+    delayMs: machine.config.abortTimedOutIntervalMs,
+    items: machine.transactions,
+    check: (transactions) => abortTimedOut(machine, transactions, seenBefore, firstSeen),
+    onEnd: () => scheduleTimeouts(machine, firstSeen),
   })
 }
 
 /** A start time from a clock that was ahead must not keep a transaction open, and its consumers waiting, for days. */
-function abortTimedOut(machine: TransactionMachine, firstSeen: FirstSeen): TransactionOutcome {
+function abortTimedOut(
+  machine: TransactionMachine,
+  transactions: Iterable<Transaction>,
+  seenBefore: FirstSeen,
+  firstSeen: FirstSeen,
+): TransactionOutcome {
   const { clock } = machine.host
   const [now, monotonicMs] = [earliestTime(clock), clock.monotonic()]
-  const seenBefore = new Map(firstSeen)
-  firstSeen.clear()
   const aborted: Transaction[] = []
-  for (const transaction of machine.transactions.values()) {
+  for (const transaction of transactions) {
     if (transaction.state !== 'Ongoing') continue
     const key = `${transaction.startTimestamp} ${transaction.transactionalId}`
     const seenMs = seenBefore.get(key) ?? monotonicMs
@@ -47,16 +53,19 @@ function abortTimedOut(machine: TransactionMachine, firstSeen: FirstSeen): Trans
 }
 
 export function scheduleExpiry(machine: TransactionMachine): void {
-  machine.timers.schedule(EXPIRY_TIMER, machine.config.removeExpiredIntervalMs, () => {
-    scheduleExpiry(machine)
-    return expire(machine)
+  scheduleSweep(machine, {
+    name: 'expiring transactional ids',
+    delayMs: machine.config.removeExpiredIntervalMs,
+    items: machine.transactions,
+    check: (transactions) => expire(machine, transactions),
+    onEnd: () => scheduleExpiry(machine),
   })
 }
 
-function expire(machine: TransactionMachine): TransactionOutcome {
+function expire(machine: TransactionMachine, transactions: Iterable<Transaction>): TransactionOutcome {
   const since = earliestTime(machine.host.clock) - machine.config.idExpirationMs
   const records: TransactionRecord[] = []
-  for (const { transactionalId, state, lastUpdateTimestamp } of machine.transactions.values()) {
+  for (const { transactionalId, state, lastUpdateTimestamp } of transactions) {
     if (EXPIRING.has(state) && lastUpdateTimestamp <= since) records.push({ transactionalId, transaction: null })
   }
   return { records, inPieces: true, refused: () => {} }

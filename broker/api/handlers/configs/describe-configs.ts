@@ -2,7 +2,10 @@
 // metrics), KIP-848 (groups). A null or empty list of keys means all keys. config/describe.ts decides what is shown for
 // each resource type; the documentation texts are Milena's own.
 
+import type { Timers } from '../../../../host/host.ts'
 import type { NamedLogger } from '../../../../host/logging/loggers.ts'
+import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
+import { Semaphore } from '../../../../host/scheduling/semaphore.ts'
 import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { NOTES } from '../../../../protocol/controller-notes.ts'
@@ -19,6 +22,7 @@ import {
 } from '../../../config/describe.ts'
 import { topicNameError } from '../../../controller/topic-names.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
+import { LARGE_REQUEST_SIZE } from '../../../network/large-requests.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'
 
@@ -27,9 +31,14 @@ type Result = ResponseInputOf<'DescribeConfigs'>['results'][number]
 /** The most settings in one response, enough for 30,000 topics. Five bytes of a request can ask for 35 KB. */
 const MAX_DESCRIBED = 1_000_000
 
-export const describeConfigs = controlHandler('DescribeConfigs', (services, request) => {
+/** A request for more resources is spread over turns. A megabyte of names is not kept waiting, for its memory. */
+const MAX_AT_ONCE = 8
+/** A host builds one long response at a time, because each may take hundreds of megabytes. */
+const longResponses = new WeakMap<Timers, Semaphore>()
+
+export const describeConfigs = controlHandler('DescribeConfigs', async (services, request, { requestSize }) => {
   let described = 0
-  const results = request.resources.map(({ resourceType, resourceName, configurationKeys }): Result => {
+  const resultOf = ({ resourceType, resourceName, configurationKeys }: (typeof request.resources)[number]): Result => {
     const found =
       described < MAX_DESCRIBED
         ? describe(services, resourceType, resourceName)
@@ -49,8 +58,16 @@ export const describeConfigs = controlHandler('DescribeConfigs', (services, requ
         documentation: request.includeDocumentation || config.documentation === '' ? config.documentation : null,
       }))
     return { errorCode: ErrorCode.NONE, errorMessage: '', resourceType, resourceName, configs }
-  })
-  return { throttleTimeMs: 0, results }
+  }
+  const { resources } = request
+  if (resources.length <= MAX_AT_ONCE || requestSize >= LARGE_REQUEST_SIZE) return { results: resources.map(resultOf) }
+  const { host } = services
+  const turns = longResponses.get(host.timers) ?? new Semaphore(1)
+  longResponses.set(host.timers, turns)
+  const budget = new TimeBudget(host, 'bulk', 'DescribeConfigs')
+  const results: Result[] = []
+  await turns.run(() => budget.forEach(resources, (resource) => results.push(resultOf(resource))))
+  return { results }
 })
 
 /** Version 0 has no sources. A value that a topic inherits from the broker counts as its default. */

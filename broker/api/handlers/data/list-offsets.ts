@@ -42,18 +42,8 @@ const NO_OFFSET = { errorCode: ErrorCode.NONE, oldStyleOffsets: [], timestamp: -
 
 export const listOffsets = handler('ListOffsets', async (services, request, { apiVersion }) => {
   const readCommitted = request.isolationLevel === READ_COMMITTED
-  const seen = new Set<string>()
-  const duplicates = new Set<string>()
-  for (const { name, partitions } of request.topics) {
-    for (const { partitionIndex } of partitions) {
-      const key = `${name}-${partitionIndex}`
-      if (seen.has(key)) duplicates.add(key)
-      seen.add(key)
-    }
-  }
   const response = async (name: string, index: number, epoch: number, timestamp: number, maxCount: number) => {
     const blank = { partitionIndex: index, ...NO_OFFSET }
-    if (apiVersion > 0 && duplicates.has(`${name}-${index}`)) return { ...blank, errorCode: ErrorCode.INVALID_REQUEST }
     if ((SINCE[timestamp] ?? 0) > apiVersion || timestamp < EARLIEST_PENDING_UPLOAD) {
       return { ...blank, errorCode: ErrorCode.UNSUPPORTED_VERSION }
     }
@@ -94,9 +84,13 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
     const ofTopic = rows.get(name) ?? new Map<number, Row>()
     rows.set(name, ofTopic)
     for (const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } of partitions) {
-      // One row per partition, even if it was requested twice.
-      if (ofTopic.has(partitionIndex)) continue
       if (slices.isOver) await slices.next()
+      // One row per partition, even if it was requested twice.
+      if (ofTopic.has(partitionIndex)) {
+        const refused = { partitionIndex, ...NO_OFFSET, errorCode: ErrorCode.INVALID_REQUEST }
+        if (apiVersion > 0) ofTopic.set(partitionIndex, refused)
+        continue
+      }
       ofTopic.set(
         partitionIndex,
         await response(name, partitionIndex, currentLeaderEpoch, Number(timestamp), maxNumOffsets),

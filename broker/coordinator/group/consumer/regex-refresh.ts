@@ -3,7 +3,7 @@
 // seconds. Members learn of it with their next heartbeat. As in Kafka, an expression matches only the topics that the
 // member whose heartbeat starts the refresh may describe.
 
-import type { Clock } from '../../../../host/host.ts'
+import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
@@ -41,26 +41,24 @@ export function refreshRegexes(
   group.isResolving = true
   const names = [...machine.topics.names()].filter(mayDescribe)
   const matching = new Matching([...regexes.keys()], names, machine.topics.version(), now)
+  const budget = new TimeBudget(machine.host, 'bulk', 'matching subscriptions')
   const step = (): GroupOutcome => {
-    if (matching.advance(machine.host.clock)) return conclude(machine, groupId, matching)
-    machine.timers.post(step)
+    if (matching.advance(budget)) return conclude(machine, groupId, matching)
+    machine.timers.post(step, budget)
     return NOTHING
   }
   if (isRegexEngineLoaded()) {
-    machine.timers.post(step)
+    machine.timers.post(step, budget)
     return
   }
-  const run = (): void => machine.timers.post(step)
+  const run = (): void => machine.timers.post(step, budget)
   loadRegexEngine().then(run, (error: unknown) => {
     group.isResolving = false
     machine.host.logger.error('group: the regular expression engine cannot be loaded', { error: String(error) })
   })
 }
 
-/** How long one turn may take; of an expression that is built to be slow a single name takes 0.1 s. */
-const TURN_MS = 5
-
-/** Every expression against every name, a turn at a time. */
+/** Every expression against every name, a turn at a time. One that is built to be slow takes 0.1 s for a name. */
 class Matching {
   readonly results = new Map<string, ResolvedRegex>()
   readonly #regexes: string[]
@@ -77,17 +75,16 @@ class Matching {
   }
 
   /** True: it is done. */
-  advance(clock: Clock): boolean {
-    const end = clock.monotonic() + TURN_MS
+  advance(budget: TimeBudget): boolean {
     for (;;) {
       const regex = this.#regexes.at(-1)
       if (regex === undefined) return true
       this.#current ??= { matches: regexMatcher(regex), topics: new Set(), next: 0 }
       const { matches, topics } = this.#current
       while (this.#current.next < this.#names.length) {
-        if (clock.monotonic() > end) return false
         const name = this.#names[this.#current.next++]!
         if (matches(name)) topics.add(name)
+        if (budget.isOver) return false
       }
       this.results.set(regex, { topics, version: this.#version, timestamp: this.#timestamp })
       this.#regexes.pop()

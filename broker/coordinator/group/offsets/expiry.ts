@@ -5,26 +5,28 @@
 // A share group stays until it is deleted: where it has come to is not kept in offsets of this kind.
 
 import { earliestTime } from '../../../../host/earliest-time.ts'
+import { scheduleSweep } from '../../runtime/sweep.ts'
 import type { Group } from '../model/group.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { type GroupRecord, offsetTombstone } from '../model/group-records.ts'
 import type { CommittedOffset } from '../model/offset-store.ts'
 
-const EXPIRY_TIMER = 'expiry'
-
 export function scheduleExpiry(machine: GroupMachine): void {
-  machine.timers.schedule(EXPIRY_TIMER, machine.config.offsetsRetentionCheckIntervalMs, () => {
-    scheduleExpiry(machine)
-    return expire(machine)
+  scheduleSweep(machine, {
+    name: 'expiring offsets',
+    delayMs: machine.config.offsetsRetentionCheckIntervalMs,
+    items: machine.groups,
+    check: (groups) => expire(machine, groups),
+    onEnd: () => scheduleExpiry(machine),
   })
 }
 
-export function expire(machine: GroupMachine): GroupOutcome {
+export function expire(machine: GroupMachine, groups: Iterable<Group>): GroupOutcome {
   const records: GroupRecord[] = []
   const deleted: Group[] = []
-  for (const [groupId, group] of machine.groups) {
+  for (const group of groups) {
     const left = expireOffsets(machine, group, records)
-    if (left > 0 || machine.offsets.hasOpenTransaction(groupId)) continue
+    if (left > 0 || machine.offsets.hasOpenTransaction(group.groupId)) continue
     if (!group.isEmpty || !group.shouldExpire) continue
     records.push(...group.tombstones())
     deleted.push(group)

@@ -233,7 +233,7 @@ class Life {
     this.shard.run<null>(
       (machine, reply) => {
         reply.send(null)
-        return expire(machine)
+        return expire(machine, machine.groups.values())
       },
       () => null,
     )
