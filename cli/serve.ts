@@ -33,7 +33,8 @@ export async function serve(command: ServeCommand, whenUp: () => void, setV8Flag
   const configuration = loadConfiguration(withSecrets(command), process.env)
   const { warnings, variables } = configuration
   const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
-  const machine = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })
+  const logFormat = properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text'
+  const machine = { ...realHost({ logFormat }), ownsProcess: true }
   const resolveAgain = parent?.resolveAgain ?? renewedValues(configuration, process.env, machine.logger)
   const host = { ...machine, resolveAgain }
   for (const { variable, property, isUsed } of variables) {

@@ -6,6 +6,7 @@ import type { StartBrokerProcess } from './broker-process.ts'
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { SlabPool } from './memory/slab.ts'
+import type { Histogram } from './metrics/histogram.ts'
 import type { Network } from './network.ts'
 import type { ObjectStore } from './object-store.ts'
 import type { Scheduler } from './scheduling/scheduler.ts'
@@ -45,6 +46,10 @@ export interface Host {
   readonly descriptors?: FileDescriptors
   /** The resource usage of the process; absent on a simulated host. */
   readonly usage?: () => Usage
+  /** Absent on a simulated host. */
+  readonly timings?: Timings
+  /** The process runs one broker and no application, so a stall of the event loop is the broker's to report. */
+  readonly ownsProcess?: boolean
   /** Absent or null where the operating system does not identify its boots. */
   readonly boot?: () => Boot | null
   /** The CPUs that the process may use. Absent on a simulated host. */
@@ -87,6 +92,14 @@ export interface Usage {
   readonly residentBytes: number
   /** Since the Unix epoch. */
   readonly startedAtSeconds: number
+}
+
+export interface Timings {
+  readonly eventLoopDelay: Histogram
+  /** Of all disks of the process. */
+  readonly fsync: Histogram
+  /** The CPU time of the process so far. It is cheaper to read than `usage`. */
+  cpuMs(): number
 }
 
 export interface Heap {

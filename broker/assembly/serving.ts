@@ -1,6 +1,7 @@
 // Starts to serve: the Kafka listeners, the watches on the broker's health, the message service and the HTTP endpoints.
 
 import type { Family } from '../../host/metrics/exposition.ts'
+import { watchEventLoop } from '../../host/scheduling/stalls.ts'
 import { runInstancesOnDemand } from '../../service/instances/runtime/on-demand.ts'
 import { ClosedQueues } from '../../service/queues/closed-queues.ts'
 import { reconcileOnDemand } from '../../service/queues/reconcile/on-demand.ts'
@@ -60,6 +61,8 @@ export function watchHealth(
   const { space, commits } = environment
   const [host, keys] = [node.hostOf('lifecycle'), services.encryption.keyWatch]
   const cluster = { metadata, channel, lifecycle, router, calls }
+  const eventLoopWatch = watchEventLoop(host)
+  node.shutdownHooks.push(() => eventLoopWatch?.cancel())
   const health = new Health({ host, config, starvation: node.starvation, ...cluster, replicas, space, commits, keys })
   node.shutdownHooks.push(() => health.stop())
   return health

@@ -37,6 +37,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
       Number(reasonsNotReady(sources).next().done),
     ),
     ...processFamilies(sources),
+    ...timingFamilies(sources),
     certificateFamily(sources),
     ...requestFamilies(sources),
     ...loginFamilies(sources),
@@ -103,6 +104,24 @@ function processFamilies({ host }: MetricSources): Family[] {
       'gauge',
       'Start time of the process, in seconds since the Unix epoch.',
       () => usage().startedAtSeconds,
+    ),
+  ]
+}
+
+function timingFamilies({ host: { timings } }: MetricSources): Family[] {
+  if (timings === undefined) return []
+  return [
+    family(
+      'milena_event_loop_delay_seconds',
+      'histogram',
+      'How late a timer runs that is due every 100 ms; a request waits about as long to be read.',
+      () => timings.eventLoopDelay.samples(),
+    ),
+    family(
+      'milena_log_sync_duration_seconds',
+      'histogram',
+      'Time until an fsync or a durable direct write has completed, including the wait for a thread.',
+      () => timings.fsync.samples(),
     ),
   ]
 }

@@ -1,33 +1,41 @@
 // Where the groups that this broker coordinates stand in their partitions.
 
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/end-offsets.ts'
 import type { Position } from './position.ts'
 import type { MetricSources } from './sources.ts'
 
-export type GroupSources = Pick<MetricSources, 'metadata' | 'router' | 'replicas' | 'groups' | 'shareCoordinator'>
+export type GroupSources = Pick<
+  MetricSources,
+  'host' | 'metadata' | 'router' | 'replicas' | 'groups' | 'shareCoordinator'
+>
+
+export const reportBudget = ({ host }: GroupSources) => new TimeBudget(host, 'background', 'metrics')
 
 /** The end offsets of the topics in which groups coordinated here have a position. */
-export function groupEndOffsets(sources: GroupSources): Promise<EndOffsetOf> {
+export async function groupEndOffsets(sources: GroupSources): Promise<EndOffsetOf> {
   // A scrape does not wait for these writes. The next one shows their result.
   void sources.shareCoordinator.refresh()
-  const partitions = function* (): Generator<TopicPartition> {
-    // With one broker every partition is local, and there is nothing to ask for.
-    if (sources.metadata.image.brokers.size < 2) return
-    for (const machine of machinesOf(sources.groups)) {
-      for (const groupId of machine.groups.keys()) {
-        for (const [topic] of machine.offsets.of(groupId)) {
-          for (const index of indexesOf(sources, topic)) yield { topic, index }
-        }
-      }
-    }
-    for (const machine of machinesOf(sources.shareCoordinator)) {
-      for (const { key } of machine.states.values()) {
-        const topic = sources.metadata.image.topics.byId(key.topicId)?.name
-        if (topic !== undefined) yield { topic, index: key.partition }
-      }
-    }
+  // With one broker every partition is local, and there is nothing to ask for.
+  if (sources.metadata.image.brokers.size < 2) return await fetchEndOffsets(sources, [])
+  const budget = reportBudget(sources)
+  const topics = new Set<string>()
+  const partitions: TopicPartition[] = []
+  for (const machine of machinesOf(sources.groups)) {
+    await budget.forEach(machine.groups.keys(), (groupId) => {
+      for (const [topic] of machine.offsets.of(groupId)) topics.add(topic)
+    })
   }
-  return fetchEndOffsets(sources, partitions())
+  await budget.forEach(topics, (topic) => {
+    for (const index of indexesOf(sources, topic)) partitions.push({ topic, index })
+  })
+  for (const machine of machinesOf(sources.shareCoordinator)) {
+    await budget.forEach(machine.states.values(), ({ key }) => {
+      const topic = sources.metadata.image.topics.byId(key.topicId)?.name
+      if (topic !== undefined) partitions.push({ topic, index: key.partition })
+    })
+  }
+  return await fetchEndOffsets(sources, partitions)
 }
 
 export function* groupPositions(sources: GroupSources, endOffsetOf: EndOffsetOf): Generator<Position> {
@@ -119,7 +127,7 @@ function* shared({ shareCoordinator, metadata }: GroupSources, endOffsetOf: EndO
   }
 }
 
-function machinesOf<T>(coordinator: { forEachMachine(visit: (machine: T) => void): void }): T[] {
+export function machinesOf<T>(coordinator: { forEachMachine(visit: (machine: T) => void): void }): T[] {
   const all: T[] = []
   coordinator.forEachMachine((machine) => all.push(machine))
   return all

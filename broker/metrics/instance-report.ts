@@ -4,7 +4,14 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { array, int16, int32, string, versions } from '../../protocol/schema.ts'
 import { type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
-import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, isMisleading } from './group-positions.ts'
+import {
+  type GroupSources,
+  groupEndOffsets,
+  groupGaps,
+  groupPositions,
+  isMisleading,
+  reportBudget,
+} from './group-positions.ts'
 import { lag } from './position.ts'
 
 /** Groups with longer ids are counted, and not listed. */
@@ -42,7 +49,13 @@ export async function totalLag(sources: GroupSources): Promise<number> {
   const { errorCode } = await sources.groups.listGroups({ statesFilter: [], typesFilter: [] })
   if (errorCode !== ErrorCode.NONE) return UNKNOWN_LAG
   let sum = 0
-  for (const position of groupPositions(sources, endOffsetOf)) sum += lag(position)
-  for (const gap of groupGaps(sources, endOffsetOf)) if (gap !== null && isMisleading(sum, gap)) return UNKNOWN_LAG
+  const budget = reportBudget(sources)
+  await budget.forEach(groupPositions(sources, endOffsetOf), (position) => {
+    sum += lag(position)
+  })
+  for (const gap of groupGaps(sources, endOffsetOf)) {
+    if (gap !== null && isMisleading(sum, gap)) return UNKNOWN_LAG
+    if (budget.isOver) await budget.next()
+  }
   return sum
 }

@@ -4,7 +4,14 @@ import { DiskError } from '../../host/disk.ts'
 import { array, bool, float64, int32, string, versions } from '../../protocol/schema.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
-import { type GroupSources, groupEndOffsets, groupGaps, groupPositions } from './group-positions.ts'
+import {
+  type GroupSources,
+  groupEndOffsets,
+  groupGaps,
+  groupPositions,
+  machinesOf,
+  reportBudget,
+} from './group-positions.ts'
 import { serveInstanceReports, totalLag } from './instance-report.ts'
 import { lag } from './position.ts'
 import type { MetricSources } from './sources.ts'
@@ -53,7 +60,7 @@ export const MeasureNode = privateCall('MeasureNode', versions(0, 0, { flexible:
 export type NodeMeasurement = Body<typeof measurement>
 
 type Sources = GroupSources &
-  Pick<MetricSources, 'host' | 'tiering' | 'groupStalls'> & {
+  Pick<MetricSources, 'tiering' | 'groupStalls'> & {
     readonly config: BrokerConfig
     readonly privateCalls: PrivateCalls
   }
@@ -64,7 +71,7 @@ export function serveNodeReports(sources: Sources): void {
   sources.privateCalls.serve(DescribeNode, async () => ({
     startedAtMs,
     groups: await groupsOf(sources),
-    topics: topicsOf(sources),
+    topics: await topicsOf(sources),
     logDirs: logDirsOf(sources),
     failingTiers: failingTiersOf(sources),
     bucketProblem: sources.tiering?.bucketProblem ?? '',
@@ -73,14 +80,16 @@ export function serveNodeReports(sources: Sources): void {
   sources.privateCalls.serve(MeasureNode, async () => ({
     startedAtMs,
     lag: await totalLag(sources),
-    topics: topicsOf(sources),
+    topics: await topicsOf(sources),
   }))
   serveInstanceReports(sources)
 }
 
-function topicsOf({ replicas }: Sources): NodeReport['topics'] {
+async function topicsOf(sources: Sources): Promise<NodeReport['topics']> {
+  const budget = reportBudget(sources)
   const topics = new Map<string, Mutable<NodeReport['topics'][number]>>()
-  for (const { topic: name, recordsIn, bytesIn, bytesOut, leader } of replicas.partitions()) {
+  for (const { topic: name, recordsIn, bytesIn, bytesOut, leader } of sources.replicas.partitions()) {
+    if (budget.isOver) await budget.next()
     const isBelowMinIsr = leader?.isBelowMinIsr === true
     if (recordsIn === 0 && bytesOut === 0 && !isBelowMinIsr) continue
     const sum = topics.get(name) ?? { name, recordsIn: 0, bytesIn: 0, bytesOut: 0, belowMinIsrCount: 0 }
@@ -111,16 +120,21 @@ async function groupsOf(sources: Sources): Promise<NodeReport['groups']> {
     groups.set(id, group)
     return group
   }
-  sources.groups.forEachMachine((machine) => {
-    for (const { groupId, members } of machine.groups.values()) groupOf(groupId).memberCount = members.size
-  })
+  const budget = reportBudget(sources)
+  for (const machine of machinesOf(sources.groups)) {
+    await budget.forEach(machine.groups.values(), ({ groupId, members }) => {
+      groupOf(groupId).memberCount = members.size
+    })
+  }
   for (const gap of groupGaps(sources, endOffsetOf)) {
+    if (budget.isOver) await budget.next()
     if (gap === null) continue
     const group = groupOf(gap.labels.consumergroup)
     group.unreadableCount += gap.unreadableCount
     group.uncommittedCount += gap.uncommittedCount
   }
   for (const position of groupPositions(sources, endOffsetOf)) {
+    if (budget.isOver) await budget.next()
     if (lag(position) === 0) continue
     const group = groupOf(position.labels.consumergroup)
     group.lag += lag(position)

@@ -63,7 +63,7 @@ interface Pending extends Usable {
 const FAILURE_LIFETIME_MS = 10_000
 /** Characters of the schemas that one read remembers. */
 const MAX_LOADED_SIZE = 4 * 1024 * 1024
-/** One call takes no further record after any of these. Waiting for the registry counts as time. */
+/** One call takes no further record after any of these. */
 const MAX_PIECE_RECORDS = 100
 const MAX_PIECE_SIZE = 256 * 1024
 const [GUID_MAGIC, GUID_END] = [1, 17]

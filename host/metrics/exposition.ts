@@ -6,12 +6,14 @@
 //
 // A family is a generator of samples, so that whoever writes them may pause between any two.
 
-export type MetricType = 'counter' | 'gauge'
+export type MetricType = 'counter' | 'gauge' | 'histogram'
 
 /** Values of labels may be any text; names are ours. */
 export type Labels = Readonly<Record<string, string | number>>
 
 export interface Sample {
+  /** Follows the name of a histogram. */
+  readonly suffix?: string
   readonly labels?: Labels
   readonly value: number
 }
@@ -42,10 +44,10 @@ export function* lines(families: Iterable<Family>): Generator<string> {
         yield ''
         continue
       }
-      const { labels, value } = sample
+      const { suffix = '', labels, value } = sample
       if (isFirst) yield `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`
       isFirst = false
-      yield `${name}${labels === undefined ? '' : labelText(labels)} ${numberText(value)}\n`
+      yield `${name}${suffix}${labels === undefined ? '' : labelText(labels)} ${numberText(value)}\n`
     }
   }
 }

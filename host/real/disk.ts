@@ -43,12 +43,13 @@ import {
   type Space,
 } from '../disk.ts'
 import type { Logger } from '../host.ts'
+import { Histogram } from '../metrics/histogram.ts'
 import { windowsDisk } from '../windows-disk.ts'
 import { descriptors } from './descriptors.ts'
 import { directFlags, directIo, hasSmallBlocks } from './direct-io.ts'
 import { FailedCloses } from './failed-closes.ts'
 import { lockFile } from './lock.ts'
-import { realTimers } from './time.ts'
+import { realClock, realTimers } from './time.ts'
 
 /** IOV_MAX of Linux and macOS: one writev takes no more buffers. */
 const maxChunksPerWrite = 1024
@@ -118,6 +119,9 @@ function closeDescriptor(path: string, descriptor: number): DiskError | null {
     return diskError(path, error)
   }
 }
+
+/** Of the fsyncs of files, and of the direct writes that need none. It includes the wait for the thread pool. */
+export const fsyncTimes = new Histogram()
 
 export function realDisk(logger: Logger): Disk {
   const disk = new RealDisk(logger)
@@ -303,6 +307,7 @@ class RealFile implements DiskFile {
   #syncedWriteCount = 0
   /** The handle that keeps the size: this one, or the one that a direct handle was opened from. */
   readonly #buffered: RealFile
+  #hasDurableWrites = false
 
   constructor(path: string, descriptor: number, failedCloses: FailedCloses, buffered: RealFile | null) {
     this.#buffered = buffered ?? this
@@ -378,6 +383,7 @@ class RealFile implements DiskFile {
 
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
     this.#begin()
+    const startMs = realClock.monotonic()
     let at = position
     let index = Math.min(maxChunksPerWrite, chunks.length)
     let rest: readonly Uint8Array[] = chunks.slice(0, index)
@@ -395,6 +401,7 @@ class RealFile implements DiskFile {
           index += rest.length
         }
         if (rest.length > 0) return next()
+        if (this.#hasDurableWrites) fsyncTimes.record(realClock.monotonic() - startMs)
         this.#wroteUpTo(at)
         this.#writeCount++
         this.#end()
@@ -419,7 +426,9 @@ class RealFile implements DiskFile {
     const link = `/proc/self/fd/${this.#descriptor}`
     try {
       if (directIo === undefined || !hasSmallBlocks(link)) return null
-      return fileOf(this.path, openSync(link, directFlags(mode)), this.#failedCloses, this)
+      const file = fileOf(this.path, openSync(link, directFlags(mode)), this.#failedCloses, this)
+      file.#hasDurableWrites = mode === 'durable'
+      return file
     } catch (error) {
       // EINVAL comes from a file system without O_DIRECT, and the others from a /proc that is missing or restricted.
       if (['EINVAL', 'ENOENT', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) return null
@@ -430,7 +439,9 @@ class RealFile implements DiskFile {
   sync(done: DiskCallback): void {
     this.#begin()
     const writeCount = this.#writeCount
+    const startMs = realClock.monotonic()
     fdatasync(this.#descriptor, (failure) => {
+      fsyncTimes.record(realClock.monotonic() - startMs)
       const error = failure === null ? this.#synced(writeCount) : diskError(this.path, failure)
       this.#end()
       done(error)
@@ -439,7 +450,9 @@ class RealFile implements DiskFile {
 
   syncSync(): void {
     this.#checkOpen()
+    const startMs = realClock.monotonic()
     attempt(this.path, () => fdatasyncSync(this.#descriptor))
+    fsyncTimes.record(realClock.monotonic() - startMs)
     const error = this.#synced(this.#writeCount)
     if (error !== null) throw error
   }

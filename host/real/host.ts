@@ -3,10 +3,11 @@
 import { type Host, type LogFields, type Logger, type LogLevel, logLevels, type Usage } from '../host.ts'
 import { jsonLogLine, type LogFormat, logLine } from '../logging/log-line.ts'
 import { SlabPool } from '../memory/slab.ts'
+import { Histogram } from '../metrics/histogram.ts'
 import { TimeBudget } from '../scheduling/coroutines.ts'
 import { readBoot } from './boot.ts'
 import { watchDescriptors } from './descriptors.ts'
-import { realDisk } from './disk.ts'
+import { fsyncTimes, realDisk } from './disk.ts'
 import { clearInterval, setInterval } from './globals.ts'
 import { realHeap } from './heap.ts'
 import { realHttp } from './http.ts'
@@ -53,6 +54,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     logger,
     descriptors: watchDescriptors(),
     usage,
+    timings: { eventLoopDelay: new Histogram(), fsync: fsyncTimes, cpuMs },
     boot: readBoot,
     countCpus: () => process.getBuiltinModule('node:os').availableParallelism(),
     heap: realHeap,
@@ -71,10 +73,14 @@ function trimPeriodically(slabs: SlabPool): void {
   }, TRIM_INTERVAL_MS).unref()
 }
 
-function usage(): Usage {
+function cpuMs(): number {
   const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
+}
+
+function usage(): Usage {
   return {
-    cpuSeconds: (user + system) / 1e6,
+    cpuSeconds: cpuMs() / 1000,
     busySeconds: performance.eventLoopUtilization().active / 1000,
     residentBytes: residentSize(),
     startedAtSeconds: performance.timeOrigin / 1000,

@@ -85,6 +85,14 @@ export class TimeBudget implements Work {
   /** Resolves when the work may go on. The caller then takes at least one step before it asks again. */
   readonly next = (): Promise<void> => new Promise((resolve) => this.#scheduler.post(this, resolve))
 
+  /** Visits the items in order. A collection that is being iterated may change between two of them. */
+  async forEach<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
+    for (const item of items) {
+      visit(item)
+      if (this.isOver) await this.next()
+    }
+  }
+
   async run<Result>(steps: Coroutine<Result>): Promise<Result> {
     let step = steps.next()
     while (step.done !== true) {

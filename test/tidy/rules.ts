@@ -240,6 +240,15 @@ export const sharedMechanisms: Rule = (file) => {
     .flatMap(({ pattern, instead }) => linesWith(code, pattern).map((line) => `${file.path}:${line}: use ${instead}`))
 }
 
+const ownTimeSlice = /(SLICE|TURN|BUDGET|PIECE)_MS\b|\bsliceMs\b|endOfTurn\(resolve\)|\bsleep\([\w.#]+, 0\)/
+/** The first runs on a thread of its own. The others wait for the end of a turn, and do not divide work. */
+const unscheduled = /\/(schema-tasks|checkpoint-writer|killable-host)\.ts$/
+
+export const oneScheduler: Rule = (file) =>
+  (isRim(file.path) && !isWithin(file.path, 'host')) || unscheduled.test(file.path)
+    ? []
+    : linesWith(codeOf(file), ownTimeSlice).map((line) => `${file.path}:${line}: use a TimeBudget`)
+
 export const releasesByNumber: Rule = (file) =>
   linesWith(file.text, /\brelease [0-9a-f]{7,}\b/i).map((line) => `${file.path}:${line}: name a release by its number`)
 

@@ -16,6 +16,7 @@ import {
   noRawMarkup,
   nothingUnfinished,
   oldFormatsHidden,
+  oneScheduler,
   type Rule,
   releasesByNumber,
   sharedMechanisms,
@@ -42,6 +43,7 @@ holds('packages and node modules are imported only where they belong', importedM
 holds('only the host touches time, timers, randomness and the process', noMachineGlobals)
 holds('only the batch readers and codecs know the old message formats', oldFormatsHidden)
 holds('jobs, retries and time limits use the shared mechanisms', sharedMechanisms)
+holds('only the scheduler divides the time of a turn', oneScheduler)
 holds('releases are named by their numbers', releasesByNumber)
 holds('lines are within 120 columns', lineLengths)
 holds('every file opens by saying what it is', headComment)
@@ -113,6 +115,9 @@ t.test('the rules see what they forbid', async (t) => {
   }
   for (const code of ['t.after(5, () => void this.run())', 'for (let attempt = 0', 'Promise.race([a, sleep(t, 5)])']) {
     t.ok(complains(sharedMechanisms, 'broker/a.ts', code))
+  }
+  for (const code of ['const SLICE_MS = 2', 'await sleep(host.timers, 0)', 'timers.endOfTurn(resolve)']) {
+    for (const path of ['broker/a.ts', 'host/real/a.ts']) t.ok(complains(oneScheduler, path, code))
   }
   t.ok(complains(releasesByNumber, 'a.ts', `// Release ${'0123abcd'} lacks it.`))
   t.ok(complains(noRawMarkup, 'console/a.tsx', '<p dangerouslySetInnerHTML={html} />'))

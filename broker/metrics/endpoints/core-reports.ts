@@ -23,7 +23,7 @@ const ScrapeCore = privateCall(
 const PROBE_TIMEOUT_MS = 5000
 /** Below Prometheus's default of 10 s, so that one slow core does not fail the scrape of all. */
 const SCRAPE_TIMEOUT_MS = 8000
-const SAMPLES_PER_PART = 2000
+const SAMPLES_PER_PART = 500
 
 /** JSON has no NaN and no infinity, so a value travels as text. */
 type Part = Omit<Family, 'samples'> & { readonly samples: readonly (Omit<Sample, 'value'> & { value: string })[] }
@@ -39,9 +39,9 @@ export function serveCoreReports(
   host: Host,
   calls: PrivateCalls,
   source: ScrapeSource,
-  reasons: (probe: Probe) => string[],
+  reasons: (probe: Probe) => Promise<string[]>,
 ): void {
-  calls.serve(ProbeCore, ({ probe }) => ({ reasons: reasons(probe as Probe).map((text) => ({ text })) }))
+  calls.serve(ProbeCore, async ({ probe }) => ({ reasons: (await reasons(probe as Probe)).map((text) => ({ text })) }))
   calls.serve(ScrapeCore, async ({ excluded }) => {
     const names = new Set(excluded.map(({ name }) => name))
     const slices = new TimeBudget(host, 'background', 'metrics')
@@ -134,7 +134,7 @@ const decode = (json: Uint8Array): string => new TextDecoder().decode(json)
 
 function labelled({ name, type, help, samples }: Family, core: number): Family {
   return family(name, type, help, function* () {
-    for (const sample of samples()) yield sample && { labels: { ...sample.labels, core }, value: sample.value }
+    for (const sample of samples()) yield sample && { ...sample, labels: { ...sample.labels, core } }
   })
 }
 

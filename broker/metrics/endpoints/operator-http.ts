@@ -91,7 +91,7 @@ export class OperatorHttp implements HttpService {
     const { serveCoreReports } = await import('./core-reports.ts')
     if (typeof this.#state === 'string') return
     const { sources } = this.#state
-    serveCoreReports(this.#host, calls, scrapeSource(sources), (probe) => [...PROBES[probe](sources)])
+    serveCoreReports(this.#host, calls, scrapeSource(sources), (probe) => PROBES[probe](sources))
   }
 
   /** The listeners stay open while the broker stops, so that probes are told. */
@@ -126,7 +126,7 @@ export class OperatorHttp implements HttpService {
   async #probe(probe: Probe): Promise<HttpResponse> {
     const ofCores = this.cores === null || typeof this.#state === 'string' ? [] : await this.cores.reasons(probe)
     const state = this.#state
-    const reasons = typeof state === 'string' ? [state] : [...PROBES[probe](state.sources), ...ofCores]
+    const reasons = typeof state === 'string' ? [state] : [...(await PROBES[probe](state.sources)), ...ofCores]
     const waitingFor = this.waitingFor()
     if (waitingFor !== null) reasons.push(waitingFor)
     return reasons.length === 0 ? textResponse(200, `${probe}\n`) : textResponse(503, `${reasons.join('\n')}\n`)

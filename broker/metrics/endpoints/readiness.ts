@@ -2,10 +2,14 @@
 //
 // Operators alert on these lines, so a released one keeps its wording.
 
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import type { MetricSources } from '../sources.ts'
 
 /** By the response of a probe that succeeds. */
-export const PROBES = { ready: reasonsNotReady, 'in sync': reasonsNotInSync }
+export const PROBES = {
+  ready: async (sources: MetricSources) => [...reasonsNotReady(sources)],
+  'in sync': reasonsNotInSync,
+}
 export type Probe = keyof typeof PROBES
 
 /** Empty when the broker can serve clients. Runs on every probe, so each check has to be cheap. */
@@ -29,15 +33,18 @@ export function* reasonsNotReady(sources: MetricSources): Generator<string> {
  * Empty when this broker is in the ISR of its partitions. A partition without a leader does not count, because there is
  * nothing to copy from. Neither does a replica that a reassignment is still adding, because no other relies on it.
  */
-export function* reasonsNotInSync({ metadata: { image }, nodeId }: MetricSources): Generator<string> {
-  if (image.brokers.get(nodeId)?.fenced !== false) yield 'fenced'
+async function reasonsNotInSync({ host, metadata: { image }, nodeId }: MetricSources): Promise<string[]> {
+  const reasons = image.brokers.get(nodeId)?.fenced === false ? [] : ['fenced']
+  const budget = new TimeBudget(host, 'bulk', '/in-sync')
   let behindCount = 0
   for (const { partitions } of image.topics.values()) {
+    if (budget.isOver) await budget.next()
     for (const { leader, replicas, isr, addingReplicas } of partitions) {
       if (leader >= 0 && replicas.includes(nodeId) && !isr.includes(nodeId) && !addingReplicas.includes(nodeId)) {
         behindCount++
       }
     }
   }
-  if (behindCount > 0) yield `replicas that are catching up: ${behindCount}`
+  if (behindCount > 0) reasons.push(`replicas that are catching up: ${behindCount}`)
+  return reasons
 }

@@ -14,7 +14,7 @@ const HEADERS = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8', 'C
 /** Bytes of the broker's own metrics in one response: about 500,000 committed offsets. */
 const MAX_SIZE = 128 * 1024 * 1024
 /** Characters that are encoded at a time, and between two looks at the clock. */
-const CHUNK_LENGTH = 64 * 1024
+const CHUNK_LENGTH = 32 * 1024
 
 export interface ScrapeSource {
   /** It may leave out those that are `excluded`. */

@@ -7,7 +7,7 @@ import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import { Task } from '../../../host/scheduling/task.ts'
 
 /** Clients are served for this long between two measurements. */
-const SLICE_MS = 100
+const PERIOD_MS = 100
 const BURST_SECONDS = 2
 /** Below the sessions of group members. Compaction and replication alone can therefore not lock clients out. */
 const MAX_PAUSE_MS = 2000
@@ -30,7 +30,7 @@ export class CpuLimit {
     this.percent = percent
     this.#chargedMs = this.#usedMs()
     this.#task = new Task(host, () => this.#measure())
-    this.#task.schedule(SLICE_MS)
+    this.#task.schedule(PERIOD_MS)
   }
 
   /** How long a client's next request has to wait; 0 if it may start. */
@@ -55,6 +55,6 @@ export class CpuLimit {
     if (debtMs > MAX_DEBT_MS) this.#bucket.take(((MAX_DEBT_MS - debtMs) * msPerSecond) / 1000, msPerSecond, nowMs)
     const pauseMs = Math.min(debtMs, MAX_PAUSE_MS)
     this.#pausedUntilMs = nowMs + pauseMs
-    return pauseMs + SLICE_MS
+    return pauseMs + PERIOD_MS
   }
 }

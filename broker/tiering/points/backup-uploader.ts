@@ -5,6 +5,7 @@
 
 import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import { releaseAll } from '../../../host/memory/slab.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { type BackupCopy, copyPrefixOf, sealSegment } from '../../../storage/remote/backup-copy.ts'
@@ -161,7 +162,7 @@ export class BackupUploader {
       abortedTransactions: () => [],
       epochForOffset: (offset) => log.epochForOffset(offset),
     }
-    const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+    const nextTurn = new TimeBudget(host, 'background', 'building a remote segment').next
     return buildSegment(source, host.slabs, startOffset, endOffset, nextTurn, SEGMENT_SIZE)
   }
 }
