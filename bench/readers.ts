@@ -73,9 +73,7 @@ export async function readers(args: readonly string[]): Promise<void> {
 }
 
 async function withBrokers(isReplicated: boolean, variant: Variant, run: (brokers: Brokers) => Promise<Figures>) {
-  const subject = isReplicated
-    ? await ThreeNodes.create('milena', variant.settings, false, variant.checkout)
-    : new BrokerProcess('milena', variant)
+  const subject = isReplicated ? await ThreeNodes.create('milena', variant) : new BrokerProcess('milena', variant)
   try {
     await subject.start()
     if (subject instanceof ThreeNodes) {

@@ -14,6 +14,8 @@ import { markdown, type Table } from './table.ts'
 const usage = `npm run bench                        codec, records, append, and some cases on a fresh broker
 npm run bench -- codec records       some of them; \`broker\` are the cases
 npm run bench -- headline [CASE …]   the README's chart, in five rounds of 30 s: --rounds N --scale X
+npm run bench -- day [CASE …]        a bystander's latency beside everyday loads: --parts A,B --rounds N --scale X
+                                     --against DIR: beside another checkout instead of Kafka
 npm run bench -- compare …           one table beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue --scale X
 npm run bench -- detail …            the detailed cases beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
@@ -114,6 +116,7 @@ async function all(names: readonly string[]): Promise<void> {
 async function main([command = '', ...args]: readonly string[]): Promise<void> {
   if (command === '--help' || args.includes('--help')) print(usage)
   else if (command === 'headline') await (await import('./headline/run.ts')).headline(args)
+  else if (command === 'day') await (await import('./day/run.ts')).day(args)
   else if (command === 'compare') await (await import('./compare/run.ts')).compare(args)
   else if (command === 'detail') await detail(args)
   else if (command === 'tiering') await (await import('./tiering/run.ts')).tiering(args)

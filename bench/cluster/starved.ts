@@ -92,7 +92,7 @@ export async function starved(args: readonly string[]): Promise<void> {
   const starve = () => loops.push(...Array.from({ length: loopCount }, () => new Child('sh', ['-c', BUSY_LOOP])))
   const title = `${minutes} minutes beside ${loopCount} busy loops${isFromStart ? ', and the start' : ''}`
   try {
-    for (const kind of chosenKinds) subjects.push(new Subject(await ThreeNodes.create(kind, [], true)))
+    for (const kind of chosenKinds) subjects.push(new Subject(await ThreeNodes.create(kind, { logsController: true })))
     if (isFromStart) starve()
     await Promise.all(subjects.map((subject) => subject.start()))
     if (!isFromStart) {

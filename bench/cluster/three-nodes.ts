@@ -14,7 +14,7 @@ import { run } from '../../test/clients/harness.ts'
 import { jars, toolJvm } from '../../test/clients/java/kafka.ts'
 import { eventually } from '../../test/harness/until.ts'
 import { Admin } from '../load/admin.ts'
-import { type Kind, kafkaJvm } from '../load/broker.ts'
+import { type BrokerOptions, type Kind, kafkaJvm, keyStoreSettings } from '../load/broker.ts'
 
 /** A node's id is also its index. */
 export const NODE_IDS = [0, 1, 2]
@@ -34,31 +34,34 @@ const KAFKA_LOGGING = [
   'logger.controller.level=INFO',
 ]
 
+interface ClusterOptions extends Pick<BrokerOptions, 'settings' | 'checkout' | 'credentials'> {
+  readonly logsController?: boolean
+}
+
 export class ThreeNodes {
   readonly kind: Kind
   readonly root: string
   readonly addresses: readonly string[]
+  readonly tlsAddresses: readonly string[]
   readonly nodes: Server[] = []
   readonly #etcd: Server[] = []
   readonly #port: number
 
   /** The caller starts the cluster, and disposes of it also if that fails. */
-  static async create(
-    kind: Kind,
-    settings: readonly string[] = [],
-    logsController = false,
-    checkout = join(import.meta.dirname, '..', '..'),
-  ): Promise<ThreeNodes> {
-    const cluster = new ThreeNodes(kind, await reservePorts(9))
+  static async create(kind: Kind, options: ClusterOptions = {}): Promise<ThreeNodes> {
+    const { logsController = false, checkout = join(import.meta.dirname, '..', '..'), credentials } = options
+    const cluster = new ThreeNodes(kind, await reservePorts(9), credentials && (await reservePorts(3)))
+    const settings = [...(credentials ? keyStoreSettings(cluster.root, credentials) : []), ...(options.settings ?? [])]
     if (kind === 'kafka') await cluster.#createKafka(settings, logsController)
     else cluster.#createMilena(settings, checkout)
     return cluster
   }
 
-  private constructor(kind: Kind, port: number) {
+  private constructor(kind: Kind, port: number, tlsPort: number | undefined) {
     this.kind = kind
     this.root = mkdtempSync(join(tmpdir(), `milena-bench-${kind}-`))
     this.addresses = NODE_IDS.map((id) => `127.0.0.1:${port + id}`)
+    this.tlsAddresses = tlsPort === undefined ? [] : NODE_IDS.map((id) => `127.0.0.1:${tlsPort + id}`)
     this.#port = port
   }
 
@@ -143,6 +146,11 @@ export class ThreeNodes {
     return new Set(led.flat()).size === partitions.length
   }
 
+  #listeners(id: number): string {
+    const tls = this.tlsAddresses[id]
+    return `PLAINTEXT://${this.addresses[id]}${tls === undefined ? '' : `,SSL://${tls}`}`
+  }
+
   #addNode(id: number, command: readonly string[]): void {
     this.nodes[id] = new Server({ name: `node${id}`, root: this.root, machine: loopback, command, readyLine: null })
   }
@@ -157,7 +165,7 @@ export class ThreeNodes {
     this.#etcd.push(...members)
     const serve = [process.execPath, ...milenaCommand(checkout), 'serve']
     for (const id of NODE_IDS) {
-      const place = ['--listen', this.addresses[id]!, '--data', join(this.root, `node${id}`)]
+      const place = ['--data', join(this.root, `node${id}`), `listeners=${this.#listeners(id)}`]
       this.#addNode(id, [...serve, ...place, `node.id=${id}`, `milena.etcd.endpoints=${endpoints}`, ...settings])
     }
   }
@@ -173,7 +181,7 @@ export class ThreeNodes {
       const properties = [
         `node.id=${id}`,
         'process.roles=broker,controller',
-        `listeners=PLAINTEXT://${this.addresses[id]},CONTROLLER://${controllerOf(id)}`,
+        `listeners=${this.#listeners(id)},CONTROLLER://${controllerOf(id)}`,
         'controller.listener.names=CONTROLLER',
         `controller.quorum.voters=${NODE_IDS.map((other) => `${other}@${controllerOf(other)}`).join(',')}`,
         `log.dirs=${join(this.root, `node${id}`)}`,

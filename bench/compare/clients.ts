@@ -55,12 +55,8 @@ export async function buildClient(client: Client): Promise<Command> {
     }
     case 'librdkafka':
       return [await python(), '-u', join(sources, 'throughput.py')]
-    case 'franz-go': {
-      const program = join(built, 'franz-go')
-      const cwd = join(import.meta.dirname, '..', '..', 'test', 'clients', 'go')
-      await run('go', ['build', '-o', program, './throughput'], { cwd, timeoutMs: 600_000 })
-      return [program]
-    }
+    case 'franz-go':
+      return [await buildGoProgram('throughput')]
     case 'franz-go-16k':
       return ['env', 'MAX_BATCH_BYTES=16384', ...(await buildClient('franz-go'))]
     case 'franz-go-128k':
@@ -68,6 +64,14 @@ export async function buildClient(client: Client): Promise<Command> {
     case 'kafkajs':
       return [process.execPath, '--no-warnings', join(sources, 'kafkajs.ts')]
   }
+}
+
+/** `name` is a folder of test/clients/go. Resolves to the program's path. */
+export async function buildGoProgram(name: string): Promise<string> {
+  const program = join(cacheDir(), 'bench-clients', name)
+  const cwd = join(import.meta.dirname, '..', '..', 'test', 'clients', 'go')
+  await run('go', ['build', '-o', program, `./${name}`], { cwd, timeoutMs: 600_000 })
+  return program
 }
 
 interface Sample {

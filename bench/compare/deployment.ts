@@ -6,7 +6,7 @@ import { replicationDefaults } from '../../broker/config/local-cluster.ts'
 import { Authority } from '../../test/harness/certificates.ts'
 import { ThreeNodes } from '../cluster/three-nodes.ts'
 import { Admin } from '../load/admin.ts'
-import { BrokerProcess, type Kind } from '../load/broker.ts'
+import { type BrokerOptions, BrokerProcess, type Kind } from '../load/broker.ts'
 import { PARTITIONS } from './cases.ts'
 
 export interface Deployment {
@@ -17,8 +17,7 @@ export interface Deployment {
   readonly addresses: readonly string[]
   /** Includes etcd's. */
   readonly pids: readonly number[]
-  /** Only one node has a TLS listener. */
-  readonly tls?: { readonly address: string; readonly caFile: string }
+  readonly tls: { readonly address: string; readonly caFile: string }
   createTopic(name: string, settings: Readonly<Record<string, string>>): Promise<void>
   dispose(): Promise<void>
 }
@@ -40,8 +39,10 @@ const PROMPT_DELETION = [
   'log.segment.delete.delay.ms=200',
 ]
 
-export function deploy(kind: Kind, nodes: 1 | 3): Promise<Deployment> {
-  return nodes === 1 ? oneNode(kind) : threeNodes(kind)
+type Options = Pick<BrokerOptions, 'settings' | 'checkout'>
+
+export function deploy(kind: Kind, nodes: 1 | 3, options: Options = {}): Promise<Deployment> {
+  return nodes === 1 ? oneNode(kind, options) : threeNodes(kind, options)
 }
 
 export function withAdmin<Result>(address: string, work: (admin: Admin) => Promise<Result>): Promise<Result> {
@@ -49,9 +50,9 @@ export function withAdmin<Result>(address: string, work: (admin: Admin) => Promi
   return work(admin).finally(() => admin.close())
 }
 
-async function oneNode(kind: Kind): Promise<Deployment> {
+async function oneNode(kind: Kind, { settings = PROMPT_DELETION, checkout }: Options): Promise<Deployment> {
   const credentials = new Authority().issue('CN=broker')
-  const broker = new BrokerProcess(kind, { credentials, settings: [...QUICK_JOINS, ...PROMPT_DELETION] })
+  const broker = new BrokerProcess(kind, { credentials, checkout, settings: [...QUICK_JOINS, ...settings] })
   await startOrDispose(broker)
   const caFile = join(broker.dir, 'ca.pem')
   writeFileSync(caFile, credentials.authority)
@@ -69,15 +70,23 @@ async function oneNode(kind: Kind): Promise<Deployment> {
   }
 }
 
-async function threeNodes(kind: Kind): Promise<Deployment> {
+async function threeNodes(kind: Kind, { settings = [], checkout }: Options): Promise<Deployment> {
   const replication = Object.entries(replicationDefaults(3)).map(([name, value]) => `${name}=${value}`)
-  const cluster = await ThreeNodes.create(kind, [...replication, ...QUICK_JOINS])
+  const credentials = new Authority().issue('CN=broker')
+  const cluster = await ThreeNodes.create(kind, {
+    credentials,
+    checkout,
+    settings: [...replication, ...QUICK_JOINS, ...settings],
+  })
   await startOrDispose(cluster)
+  const caFile = join(cluster.root, 'ca.pem')
+  writeFileSync(caFile, credentials.authority)
   return {
     kind,
     root: cluster.root,
     addresses: cluster.addresses,
     pids: cluster.pids,
+    tls: { address: cluster.tlsAddresses[0]!, caFile },
     createTopic: (name, settings) => cluster.createTopic(name, PARTITIONS, settings),
     dispose: () => cluster.dispose(),
   }

@@ -141,7 +141,7 @@ export class Session {
 
   #run({ client, action, isTls }: ClientCase, topic: string, group: string, phases: Phases): Promise<Figures> {
     const { addresses, pids, tls } = this.deployment
-    const args = isTls ? [tls!.address, topic, group, tls!.caFile] : [addresses.join(','), topic, group]
+    const args = isTls ? [tls.address, topic, group, tls.caFile] : [addresses.join(','), topic, group]
     return measureClient([...this.#commands.get(client)!, action, ...args], pids, phases)
   }
 }

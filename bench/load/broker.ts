@@ -148,16 +148,13 @@ export class BrokerProcess {
     const { credentials } = this.#options
     if (credentials === undefined) return []
     const [, controllerPort, tlsPort] = this.#ports
-    const keyStore = join(this.dir, 'broker.pem')
-    writeFileSync(keyStore, credentials.key + credentials.chain)
     const others = `SSL://127.0.0.1:${tlsPort},CONTROLLER://127.0.0.1:${controllerPort}`
     const listeners = `PLAINTEXT://${this.bootstrap},${others}`
     return [
       `listeners=${listeners}`,
       `advertised.listeners=${listeners}`,
       'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
-      'ssl.keystore.type=PEM',
-      `ssl.keystore.location=${keyStore}`,
+      ...keyStoreSettings(this.dir, credentials),
     ]
   }
 
@@ -196,6 +193,12 @@ export class BrokerProcess {
       rmSync(this.dir, { recursive: true, force: true })
     }
   }
+}
+
+export function keyStoreSettings(directory: string, { key, chain }: Credentials): string[] {
+  const keyStore = join(directory, 'broker.pem')
+  writeFileSync(keyStore, key + chain)
+  return ['ssl.keystore.type=PEM', `ssl.keystore.location=${keyStore}`]
 }
 
 /** A JVM's reason, or what was printed last. */
