@@ -42,6 +42,8 @@ export interface Host {
   /** Absent on a simulated host, where the caller does the thread's work inline. */
   readonly startThread?: StartThread | undefined
   readonly logger: Logger
+  /** Runs assertions that are too costly for production, and must change nothing. Only a simulated host has it. */
+  readonly verify?: (check: () => void) => void
   /** Absent where open files have no limit. */
   readonly descriptors?: FileDescriptors
   /** The resource usage of the process; absent on a simulated host. */

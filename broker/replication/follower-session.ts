@@ -1,47 +1,56 @@
-// The follower's side of an incremental fetch session (KIP-227): it remembers what the leader was told of each
-// partition, so that a request names only what has changed. The leader's side is fetch/fetch-sessions.ts.
-
-import type { RequestInputOf } from '../../protocol/apis.ts'
-import type { Follower } from './follower.ts'
+// The reader's side of an incremental fetch session (KIP-227), for followers and mirrors: it collects the changes
+// between two requests, so that a request lists only those. The leader's side is data/fetch/fetch-sessions.ts.
 
 const NO_SESSION = 0
 const OPENING_EPOCH = 0
 const MAX_EPOCH = 0x7fff_ffff
 
-type Request = RequestInputOf<'Fetch'>
-
-/** What a fetch says about one partition. */
-export interface Position {
-  readonly follower: Follower
-  readonly fetchOffset: number
-  readonly lastFetchedEpoch: number
-  readonly logStartOffset: number
+export interface SessionRequest<Position> {
+  readonly sessionId: number
+  readonly sessionEpoch: number
+  readonly listed: readonly Position[]
+  readonly forgotten: readonly Position[]
 }
 
-export class FollowerSession {
+/** A `Position` is what a fetch says about one partition. It counts as unchanged while it is the same object. */
+export class FollowerSession<Position> {
   #id = NO_SESSION
   #epoch = OPENING_EPOCH
-  /** By `topicId-index`, as of the last request. */
-  #sent: ReadonlyMap<string, Position> = new Map()
+  readonly #positions = new Map<string, Position>()
+  /** The partitions that have changed since the last request, each with the position that the leader has. */
+  readonly #changed = new Map<string, Position | null>()
 
-  /** A position that is the same object as in the last request counts as unchanged. */
-  nextRequest(positions: ReadonlyMap<string, Position>, partitionMaxBytes: number) {
-    const known: ReadonlyMap<string, Position> = this.#epoch === OPENING_EPOCH ? new Map() : this.#sent
-    const changed: Position[] = []
+  get size(): number {
+    return this.#positions.size
+  }
+
+  get(key: string): Position | null {
+    return this.#positions.get(key) ?? null
+  }
+
+  /** null takes the partition out of the fetches. */
+  set(key: string, position: Position | null): void {
+    const former = this.get(key)
+    if (position === former) return
+    if (!this.#changed.has(key)) this.#changed.set(key, former)
+    // Without a session the leader reads in the order of the request, so a partition that has advanced goes last.
+    if (position === null || this.#id === NO_SESSION) this.#positions.delete(key)
+    if (position !== null) this.#positions.set(key, position)
+    else if (this.#changed.get(key) === null) this.#changed.delete(key)
+  }
+
+  /** To be followed by `onResponse` or `reset`. */
+  nextRequest(): SessionRequest<Position> {
+    const isFull = this.#epoch === OPENING_EPOCH
+    const listed = isFull ? [...this.#positions.values()] : []
     const forgotten: Position[] = []
-    for (const [key, position] of positions) if (known.get(key) !== position) changed.push(position)
-    for (const [key, position] of known) if (!positions.has(key)) forgotten.push(position)
-    this.#sent = positions
-    const topics: Request['topics'] = byTopic(changed, (position) => ({
-      partition: position.follower.index,
-      currentLeaderEpoch: position.follower.leaderEpoch,
-      fetchOffset: BigInt(position.fetchOffset),
-      lastFetchedEpoch: position.lastFetchedEpoch,
-      logStartOffset: BigInt(position.logStartOffset),
-      partitionMaxBytes,
-    }))
-    const forgottenTopicsData = byTopic(forgotten, ({ follower }) => follower.index)
-    return { sessionId: this.#id, sessionEpoch: this.#epoch, topics, forgottenTopicsData }
+    for (const [key, sent] of isFull ? [] : this.#changed) {
+      const position = this.get(key)
+      if (position !== null) listed.push(position)
+      else if (sent !== null) forgotten.push(sent)
+    }
+    this.#changed.clear()
+    return { sessionId: this.#id, sessionEpoch: this.#epoch, listed, forgotten }
   }
 
   /** A leader that has no room for a session responds without one; every request is a full one then. */
@@ -55,9 +64,4 @@ export class FollowerSession {
   reset(): void {
     this.#epoch = OPENING_EPOCH
   }
-}
-
-function byTopic<Entry>(positions: readonly Position[], entryOf: (position: Position) => Entry) {
-  const topics = Map.groupBy(positions, ({ follower }) => follower.topicId)
-  return Array.from(topics, ([topicId, ofTopic]) => ({ topicId, partitions: ofTopic.map(entryOf) }))
 }

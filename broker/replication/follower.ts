@@ -25,6 +25,7 @@ import { EndComparison } from './end-comparison.ts'
 import { type EpochEnd, sharedEndOffset } from './epoch-history.ts'
 import { firstOffsetOf, type LogFiller } from './log-filler.ts'
 import type { DescribeLeader, FollowedLog, Replica, SourceResponse } from './role.ts'
+import type { Watchers } from './watchers.ts'
 
 /** One append goes into one segment, whose index holds offsets of 32 bits. */
 const MAX_SEGMENT_SPAN = 2 ** 31 - 1
@@ -115,6 +116,15 @@ export class Follower implements LogListener {
   get isSettled(): boolean {
     const log = this.#log
     return !log.isOffline && this.#settledEndOffset >= log.logEndOffset && this.#copy?.filler.hasFailed !== true
+  }
+
+  /** The follower has nothing to do until it takes a response, or `idleWatchers` are notified. */
+  get isIdle(): boolean {
+    return this.#isComparable && !this.isCopying && this.lag === 0 && this.isSettled
+  }
+
+  get idleWatchers(): Watchers {
+    return this.#replica.idleWatchers
   }
 
   get #settledEndOffset(): number {

@@ -41,17 +41,59 @@ export interface FollowerFetch {
   readonly logStartOffset: number
 }
 
-export interface FollowerProgress {
+/** A follower's fetch session, each of whose requests counts as a fetch of all its idle partitions. */
+export interface LiveSession {
+  readonly lastFetchMs: number
+  /** Makes all its partitions active. */
+  wakeAll(): void
+}
+
+export type FollowerProgress = Readonly<TrackedFollower>
+
+class TrackedFollower {
   readonly brokerId: number
-  brokerEpoch: bigint
-  endOffset: number
-  logStartOffset: number
-  /** The last time at which the leader had nothing that this follower has not got since. */
-  caughtUpMs: number
-  lastFetchMs: number
-  leaderEndAtLastFetch: number
+  brokerEpoch = UNKNOWN_BROKER_EPOCH
+  endOffset = UNKNOWN_OFFSET
+  logStartOffset = UNKNOWN_OFFSET
+  leaderEndAtLastFetch = Number.POSITIVE_INFINITY
   /** Outside the ISR and keeping up. Unless the high watermark waits for it, it never reaches it under load. */
-  isJoining: boolean
+  isJoining = false
+  #caughtUpMs: number
+  #lastFetchMs = NEVER
+  #session: LiveSession | null = null
+
+  constructor(brokerId: number, nowMs: number) {
+    this.brokerId = brokerId
+    this.#caughtUpMs = nowMs
+  }
+
+  /** The last time at which the leader had nothing that this follower has not got since. */
+  get caughtUpMs(): number {
+    return this.#session?.lastFetchMs ?? this.#caughtUpMs
+  }
+
+  set caughtUpMs(timeMs: number) {
+    this.#caughtUpMs = timeMs
+  }
+
+  get lastFetchMs(): number {
+    return this.#session?.lastFetchMs ?? this.#lastFetchMs
+  }
+
+  set lastFetchMs(timeMs: number) {
+    this.#lastFetchMs = timeMs
+  }
+
+  get hasSession(): boolean {
+    return this.#session !== null
+  }
+
+  /** A session is set only while the follower is in the ISR and has the whole log. Its times are the session's then. */
+  setSession(session: LiveSession | null): void {
+    this.#caughtUpMs = this.caughtUpMs
+    this.#lastFetchMs = this.lastFetchMs
+    this.#session = session
+  }
 }
 
 interface Pending {
@@ -62,7 +104,7 @@ interface Pending {
   isInDoubt: boolean
 }
 
-const NO_FOLLOWERS: readonly FollowerProgress[] = []
+const NO_FOLLOWERS: readonly TrackedFollower[] = []
 
 /**
  * A topic with fewer replicas than min.insync.replicas is held to those it has. Those that a reassignment is adding
@@ -102,8 +144,17 @@ export class Isr {
     return this.#assignment.replicas
   }
 
-  get followers(): readonly Readonly<FollowerProgress>[] {
+  get followers(): readonly FollowerProgress[] {
     return this.#followers
+  }
+
+  follower(brokerId: number): FollowerProgress | undefined {
+    return this.#follower(brokerId)
+  }
+
+  /** Neither `checkLag` nor `reportRecovered` has anything to do. */
+  get isIdle(): boolean {
+    return this.#assignment.leaderRecoveryState !== RECOVERING && this.#followers.every(({ hasSession }) => hasSession)
   }
 
   get epochStartOffset(): number {
@@ -264,7 +315,7 @@ export class Isr {
     return { leaderEpoch, partitionEpoch, members }
   }
 
-  #follower(brokerId: number): FollowerProgress | undefined {
+  #follower(brokerId: number): TrackedFollower | undefined {
     for (const follower of this.#followers) if (follower.brokerId === brokerId) return follower
     return undefined
   }
@@ -272,22 +323,9 @@ export class Isr {
   #trackReplicas(nowMs: number): void {
     const followers = this.replicas
       .filter((brokerId) => brokerId !== this.#leaderId)
-      .map((brokerId) => this.#follower(brokerId) ?? unknownProgress(brokerId, nowMs))
+      .map((brokerId) => this.#follower(brokerId) ?? new TrackedFollower(brokerId, nowMs))
     // The controller may have removed a follower because its process is gone.
     for (const follower of followers) follower.isJoining = false
     this.#followers = followers.length === 0 ? NO_FOLLOWERS : followers
-  }
-}
-
-function unknownProgress(brokerId: number, nowMs: number): FollowerProgress {
-  return {
-    brokerId,
-    brokerEpoch: UNKNOWN_BROKER_EPOCH,
-    endOffset: UNKNOWN_OFFSET,
-    logStartOffset: UNKNOWN_OFFSET,
-    caughtUpMs: nowMs,
-    lastFetchMs: NEVER,
-    leaderEndAtLastFetch: Number.POSITIVE_INFINITY,
-    isJoining: false,
   }
 }

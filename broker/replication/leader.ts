@@ -17,7 +17,14 @@ import { type AppendResult, appendError } from '../../storage/log/append-result.
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import { HandOver, LIFETIME_MS } from './hand-over.ts'
-import { type Assignment, type EligibleEpoch, type FollowerFetch, Isr, type IsrProposal } from './isr.ts'
+import {
+  type Assignment,
+  type EligibleEpoch,
+  type FollowerFetch,
+  Isr,
+  type IsrProposal,
+  type LiveSession,
+} from './isr.ts'
 import { OffsetQueue } from './offset-queue.ts'
 import type { IsrProposer, Replica } from './role.ts'
 
@@ -34,7 +41,7 @@ export interface OffsetWaiter {
 /** The ISR without the means to change it. */
 export type IsrView = Pick<
   Isr,
-  'members' | 'replicas' | 'followers' | 'epochStartOffset' | 'accepts' | 'isAwaited' | 'replicatedOffset'
+  'members' | 'replicas' | 'followers' | 'follower' | 'epochStartOffset' | 'accepts' | 'isAwaited' | 'replicatedOffset'
 >
 
 export class Leader implements LogListener, IsrProposer {
@@ -192,6 +199,7 @@ export class Leader implements LogListener, IsrProposer {
   #handOverRecords(successorIds: readonly number[]): boolean {
     if (!this.#isr.followers.some(({ brokerId }) => this.#isr.maySucceed(brokerId, this.#eligibleEpoch))) return true
     this.#handOver ??= new HandOver(this.#replica, this.#isr, this.#eligibleEpoch)
+    this.#replica.activate()
     return this.#handOver.request(successorIds)
   }
 
@@ -249,10 +257,24 @@ export class Leader implements LogListener, IsrProposer {
     if (fetch.fetchOffset > log.writtenEndOffset) {
       throw new Error(`assertion: follower at ${fetch.fetchOffset}, above written ${log.writtenEndOffset}`)
     }
+    // This may be a late fetch on an old connection. The follower's session then has to state its offset again.
+    if (this.#isr.follower(fetch.brokerId)?.hasSession) this.#replica.wake()
     const isProposed = this.#isr.onFetch(fetch, log.writtenEndOffset, log.highWatermark, nowMs, this.#eligibleEpoch)
     if (isProposed) broker.submit(this)
     if (this.#handOver !== null) this.onWritten()
     else if (fetch.fetchOffset > log.highWatermark) this.#advance()
+  }
+
+  /** The partition has become idle in a follower's session, or (null) active again. */
+  setSession(brokerId: number, session: LiveSession | null): void {
+    this.#isr.follower(brokerId)?.setSession(session)
+    if (session === null) this.#replica.activate()
+  }
+
+  /** The periodic checks would find nothing, for as long as the followers' sessions are alive. */
+  get isIdle(): boolean {
+    const { log } = this.#replica
+    return this.#handOver === null && log.highWatermark === log.logEndOffset && this.#isr.isIdle
   }
 
   /** To be called periodically: proposes to remove followers that have not caught up for `maxLagMs`. */
@@ -264,7 +286,7 @@ export class Leader implements LogListener, IsrProposer {
       if (!this.#handOver.tick(nowMs)) this.#endHandOver()
       this.onWritten()
     }
-    // A follower that was about to join may no longer be waited for. Most of thousands of leaders are idle.
+    // A follower that was about to join may no longer be waited for.
     if (log.highWatermark < log.writtenEndOffset) this.#advance()
   }
 

@@ -55,6 +55,8 @@ class LocalReplica implements Replica {
   consumers: Watchers | null = null
   /** The fetches of followers, which wait for writes too. */
   followers: Watchers | null = null
+  onActive: (() => void) | null = null
+  #idleWatchers: Watchers | null = null
 
   constructor(topicId: string, log: Log, broker: ReplicaContext) {
     this.topic = log.topic
@@ -64,7 +66,24 @@ class LocalReplica implements Replica {
     this.broker = broker
   }
 
+  get idleWatchers(): Watchers {
+    this.#idleWatchers ??= new Watchers()
+    return this.#idleWatchers
+  }
+
+  activate(): void {
+    const { onActive } = this
+    this.onActive = null
+    onActive?.()
+  }
+
+  wake(): void {
+    this.activate()
+    this.#idleWatchers?.notify()
+  }
+
   onAppended(size: number): void {
+    this.wake()
     this.appendedSize += size
     this.invisible ??= new OffsetQueue()
     this.invisible.push(this.log.logEndOffset, this.appendedSize)
@@ -83,6 +102,7 @@ class LocalReplica implements Replica {
       this.visibleSize = Math.max(this.visibleSize, size)
     }
     if (this.invisible?.isBare) this.invisible = null
+    this.wake()
     this.consumers?.notify()
     this.followers?.notify()
   }
@@ -96,9 +116,8 @@ export class Partition implements LogListener {
   recordsIn = 0
   bytesIn = 0
   bytesOut = 0
-  /** Set by broker/tiering/ while this broker leads a tiered partition. */
-  remote: RemoteTier | null = null
   readonly #replica: LocalReplica
+  #remote: RemoteTier | null = null
   #leaderEpoch = -1
   #leader: Leader | null = null
   #follower: Follower | null = null
@@ -119,6 +138,16 @@ export class Partition implements LogListener {
 
   get log(): ReadableLog {
     return this.#replica.log
+  }
+
+  /** Set by broker/tiering/ while this broker leads a tiered partition. */
+  get remote(): RemoteTier | null {
+    return this.#remote
+  }
+
+  set remote(remote: RemoteTier | null) {
+    this.#remote = remote
+    this.#replica.wake()
   }
 
   /** The same object for as long as this broker leads without a break, across leader epochs. */
@@ -177,6 +206,8 @@ export class Partition implements LogListener {
       const was = this.isClosed ? 'is closed' : `is in epoch ${this.#leaderEpoch}`
       throw new Error(`assertion: ${this.topic}-${this.index} ${was}, and gets epoch ${leaderEpoch}`)
     }
+    // This comes first, so that no later request of a session counts as a fetch in the epoch that ends here.
+    this.#replica.wake()
     const isFirst = this.#leaderEpoch < 0
     const isNewEpoch = leaderEpoch !== this.#leaderEpoch
     this.#leaderEpoch = leaderEpoch
@@ -210,6 +241,7 @@ export class Partition implements LogListener {
 
   /** Whatever waits on the partition fails with `errorCode`. The log is its directory's to close or delete. */
   close(errorCode: number): void {
+    this.#replica.wake()
     this.#closeError = errorCode
     this.#dropRole(errorCode)
     this.#notifyAll()
@@ -277,6 +309,7 @@ export class Partition implements LogListener {
     const { log } = this.#replica
     const changesFlush = config.flushOnAcksAll !== log.config.flushOnAcksAll
     log.config = config
+    this.#replica.wake()
     // Requests that wait were appended without asking for the fsync that they now need.
     if (changesFlush) log.requestSync()
     this.#leader?.update(null)
@@ -286,6 +319,7 @@ export class Partition implements LogListener {
   replaceLog(log: Log): void {
     log.listener = this
     this.#replica.log = log
+    this.#replica.wake()
     this.#leader?.update(null)
     this.onWritten()
   }
@@ -305,6 +339,23 @@ export class Partition implements LogListener {
     watchers?.remove(watcher)
   }
 
+  /**
+   * Those who skip the partition until its offsets, its role, its ISR or its log change. They may be notified in the
+   * middle of the change, so they only note that they have to look again.
+   */
+  get idleWatchers(): Watchers {
+    return this.#replica.idleWatchers
+  }
+
+  /** For ActivePartitions alone. `onActive` is called once. */
+  whenActive(onActive: () => void): void {
+    this.#replica.onActive = onActive
+  }
+
+  onChanged(): void {
+    this.#replica.wake()
+  }
+
   mayDefer(): boolean {
     return this.#role?.mayDefer() ?? false
   }
@@ -319,6 +370,7 @@ export class Partition implements LogListener {
   }
 
   onFailed(): void {
+    this.#replica.wake()
     this.#replica.invisible?.takeAbove(this.log.logEndOffset)
     this.#replica.followers?.notify()
     this.#role?.onFailed()

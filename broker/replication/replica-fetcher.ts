@@ -4,6 +4,9 @@
 //
 // A partition is left out of the rounds while its log is truncated or replaced, and for a short, growing time after a
 // failure. Source: ReplicaFetcherThread.
+//
+// A round visits only the active partitions. One that has caught up is idle until a response names it, or its replica
+// changes. The session keeps its position, which every request confirms without listing it.
 
 import type { PeerClient } from '../../client/connection/peer-client.ts'
 import { PeerError } from '../../client/connection/peer-error.ts'
@@ -17,8 +20,10 @@ import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import type { Follower, Step } from './follower.ts'
-import { FollowerSession, type Position } from './follower-session.ts'
+import { isAt, type Position, positionOf, sessionFields } from './follower-position.ts'
+import { FollowerSession } from './follower-session.ts'
 import { nameOf } from './role.ts'
+import type { PartitionWatcher } from './watchers.ts'
 
 type FetchedPartition = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
 
@@ -68,9 +73,10 @@ export interface ReplicaFetcherOptions {
   readonly onFetched: (size: number) => void
 }
 
-interface Fetched {
+interface Fetched extends PartitionWatcher {
+  readonly key: string
   readonly follower: Follower
-  /** Kept for as long as it is current, which tells the session that nothing has changed. */
+  /** null while it is left out. */
   position: Position | null
   /** It takes no part in rounds before then. */
   retryAtMs: number
@@ -81,7 +87,8 @@ export class ReplicaFetcher {
   readonly #options: ReplicaFetcherOptions
   /** By `topicId-index`. */
   readonly #partitions = new Map<string, Fetched>()
-  readonly #session = new FollowerSession()
+  readonly #active = new Set<Fetched>()
+  readonly #session = new FollowerSession<Position>()
   readonly #warnings: LogRateLimiter
   #client: PeerClient | undefined
   #backoffMs = 0
@@ -101,12 +108,21 @@ export class ReplicaFetcher {
 
   /** A new leader's high watermark waits for this replica's first fetch, so the long poll under way is given up. */
   add(follower: Follower): void {
-    this.#partitions.set(keyOf(follower), { follower, position: null, retryAtMs: 0, backoffMs: 0 })
+    const key = keyOf(follower)
+    const onProgress = (): void => this.#wake(fetched)
+    const fetched: Fetched = { key, follower, position: null, retryAtMs: 0, backoffMs: 0, waitIndex: -1, onProgress }
+    this.#partitions.set(key, fetched)
+    this.#active.add(fetched)
     this.#interrupt?.()
   }
 
   remove(follower: Follower): void {
-    this.#partitions.delete(keyOf(follower))
+    const fetched = this.#partitions.get(keyOf(follower))
+    if (fetched === undefined) return
+    follower.idleWatchers.remove(fetched)
+    this.#partitions.delete(fetched.key)
+    this.#active.delete(fetched)
+    this.#session.set(fetched.key, null)
   }
 
   /** The leader has registered again, perhaps at another address. */
@@ -148,15 +164,16 @@ export class ReplicaFetcher {
   async #round(): Promise<void> {
     const { host, leaderId, connect, sender } = this.#options
     const settings = this.#options.settings()
-    const { positions, nextRetryMs } = this.#positions()
+    host.verify?.(() => this.#verify())
+    const nextRetryMs = this.#updatePositions()
     const maxWaitMs = Math.ceil(Math.min(settings.maxWaitMs, nextRetryMs))
-    if (positions.size === 0) return this.#pause(Math.max(1, maxWaitMs))
+    if (this.#session.size === 0) return this.#pause(Math.max(1, maxWaitMs))
     this.#client ??= connect()
     const client = this.#client
     if (client === undefined) throw new PeerError('unreachable', `broker ${leaderId} has no inter-broker listener`)
     const { brokerId: replicaId, brokerEpoch: replicaEpoch } = sender()
     const request = {
-      ...this.#session.nextRequest(positions, settings.partitionMaxBytes),
+      ...sessionFields(this.#session.nextRequest(), settings.partitionMaxBytes),
       replicaId,
       replicaState: { replicaId, replicaEpoch },
       maxWaitMs,
@@ -174,9 +191,10 @@ export class ReplicaFetcher {
       this.#session.onResponse(response.sessionId)
       for (const { topicId, partitions } of response.responses) {
         for (const data of partitions) {
-          const key = keyOf({ topicId, index: data.partitionIndex })
-          const fetched = this.#partitions.get(key)
-          if (fetched === undefined || fetched.position !== positions.get(key)) continue
+          const fetched = this.#partitions.get(keyOf({ topicId, index: data.partitionIndex }))
+          // A follower that was added after the request has no position yet.
+          if (fetched === undefined || fetched.position === null) continue
+          this.#wake(fetched)
           if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(fetched)
           else this.#guarded(fetched, () => this.#take(fetched, data))
         }
@@ -211,24 +229,44 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Where each partition that may be fetched now stands, and how long it is until the next of the others may be. */
-  #positions() {
+  /** Returns how long it is until the next of the partitions that are left out may be fetched. */
+  #updatePositions(): number {
     const now = this.#options.host.clock.monotonic()
-    const positions = new Map<string, Position>()
     let nextRetryMs = Number.POSITIVE_INFINITY
     const { throttle } = this.#options
     const throttleMs = Math.min(throttle.delayMs, MAX_THROTTLE_DELAY_MS)
-    for (const [key, fetched] of this.#partitions) {
+    for (const fetched of this.#active) {
       // A follower in the ISR has all committed records, so its lag is 0.
       if (throttleMs > 0 && fetched.follower.lag > 0 && throttle.holdsBack(fetched.follower)) {
         fetched.position = null
         fetched.retryAtMs = Math.max(fetched.retryAtMs, now + throttleMs)
       }
       if (fetched.retryAtMs <= now) this.#guarded(fetched, () => this.#updatePosition(fetched))
-      if (fetched.position !== null) positions.set(key, fetched.position)
-      else nextRetryMs = Math.min(nextRetryMs, fetched.retryAtMs - now)
+      // A failure of the disk may have removed the partition just now.
+      if (!this.#active.has(fetched)) continue
+      this.#session.set(fetched.key, fetched.position)
+      if (fetched.position === null) nextRetryMs = Math.min(nextRetryMs, fetched.retryAtMs - now)
+      else if (fetched.follower.isIdle) {
+        this.#active.delete(fetched)
+        fetched.follower.idleWatchers.add(fetched)
+      }
     }
-    return { positions, nextRetryMs }
+    return nextRetryMs
+  }
+
+  #wake(fetched: Fetched): void {
+    fetched.follower.idleWatchers.remove(fetched)
+    this.#active.add(fetched)
+  }
+
+  /** Compares the active partitions with a scan of all. */
+  #verify(): void {
+    for (const fetched of this.#partitions.values()) {
+      const { key, follower, position } = fetched
+      if (this.#active.has(fetched)) continue
+      if (follower.isIdle && isAt(follower, position) && this.#session.get(key) === position) continue
+      throw new Error(`assertion: a replica fetcher has missed a change of ${nameOf(follower)}`)
+    }
   }
 
   #updatePosition(fetched: Fetched): void {
@@ -240,11 +278,8 @@ export class ReplicaFetcher {
       return
     }
     const step = follower.prepare()
-    const { fetchOffset, logStartOffset } = follower
     if (step !== null) this.#perform(fetched, step)
-    else if (position?.fetchOffset !== fetchOffset || position.logStartOffset !== logStartOffset) {
-      fetched.position = { follower, fetchOffset, logStartOffset, lastFetchedEpoch: follower.lastFetchedEpoch }
-    }
+    else if (!isAt(follower, position)) fetched.position = positionOf(follower)
   }
 
   #take(fetched: Fetched, data: FetchedPartition): void {
@@ -335,7 +370,7 @@ export class ReplicaFetcher {
       const countDown = (): void => {
         if (--pending === 0) resolve()
       }
-      for (const fetched of this.#partitions.values()) {
+      for (const fetched of this.#active) {
         if (fetched.follower.isSettled || fetched.retryAtMs === WHILE_LEFT_OUT) continue
         pending++
         fetched.follower.whenSettled((isSettled) => {

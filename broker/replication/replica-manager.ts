@@ -12,9 +12,9 @@ import { hasEnoughHealthy, hasFault } from '../metadata/broker-health.ts'
 import type { MetadataDelta } from '../metadata/delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
+import { ActivePartitions } from './active-partitions.ts'
 import { Deadlines } from './deadlines.ts'
 import type { IsrChanges } from './isr-changes.ts'
-import type { Leader } from './leader.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
 import type { LogCopies } from './log-copy.ts'
 import type { LogPlacement } from './log-dirs/log-placement.ts'
@@ -54,6 +54,7 @@ export class ReplicaManager {
   readonly repairs: ReplicaRepairs
   readonly copies: LogCopies
   readonly leaderThrottle: ReplicationThrottle
+  readonly active: ActivePartitions
   /** Called when a log directory has failed, which the controller has to learn. */
   onDirectoryOffline: (() => void) | null = null
   /** Replaced before the start on a broker with tiered storage. */
@@ -69,8 +70,6 @@ export class ReplicaManager {
   readonly #byName = new Map<string, (Partition | undefined)[]>()
   readonly #byId = new Map<string, (Partition | undefined)[]>()
   readonly #leaderListeners: LeaderListener[] = []
-  /** The leaders here that have followers. */
-  readonly #replicatingLeaders = new Set<Leader>()
   /** The state in which `tiers` has not admitted an elected replica. */
   readonly #heldBack = new Map<Partition, PartitionImage>()
   #lagCheck: Timer | null = null
@@ -94,6 +93,7 @@ export class ReplicaManager {
     this.tiers = withoutTiering(host.logger)
     this.leaderThrottle = new ReplicationThrottle('leader', host.clock, options.config)
     this.deadlines = new Deadlines(host)
+    this.active = new ActivePartitions(host, () => this.partitions())
     this.#context = {
       nodeId,
       clock: host.clock,
@@ -323,6 +323,7 @@ export class ReplicaManager {
     if (isFromEarlierRun) this.recovery.onOpened(partition, topic.partitions[index]!)
     register(this.#byName, topic.name, partition)
     register(this.#byId, topic.id, partition)
+    this.active.add(partition)
     return partition
   }
 
@@ -335,8 +336,7 @@ export class ReplicaManager {
     else this.#heldBack.delete(partition)
     const isNewEpoch = partition.apply(isAdmitted ? state : { ...state, leader: -1 })
     const { leader, follower } = partition
-    if (formerLeader !== null) this.#replicatingLeaders.delete(formerLeader)
-    if (leader !== null && state.replicas.length > 1) this.#watchLag(leader)
+    if (leader !== null && state.replicas.length > 1) this.#watchLag()
     if (leader !== null && leader !== formerLeader) {
       this.placement.directoryHolding(partition.log)?.onElected(partition.topic, partition.index)
     }
@@ -349,12 +349,13 @@ export class ReplicaManager {
     if (!mayLead) this.tiers.forget(partition)
   }
 
-  #watchLag(leader: Leader): void {
+  #watchLag(): void {
     const { host, config } = this.#options
-    this.#replicatingLeaders.add(leader)
     this.#lagCheck ??= every(host.timers, LAG_CHECK_MS, () => {
       const [now, maxLagMs] = [host.clock.monotonic(), config.get('replica.lag.time.max.ms')]
-      for (const each of this.#replicatingLeaders) each.checkLag(now, maxLagMs)
+      for (const { leader } of this.active.list()) {
+        if (leader !== null && leader.isr.followers.length > 0) leader.checkLag(now, maxLagMs)
+      }
     })
   }
 
@@ -417,17 +418,17 @@ export class ReplicaManager {
   }
 
   #close(partition: Partition, errorCode: number): void {
-    const { topic, topicId, index, leader, follower } = partition
+    const { topic, topicId, index, follower } = partition
     delete this.#byId.get(topicId)?.[index]
     if (this.partition(topic, index) === partition) delete this.#byName.get(topic)?.[index]
     this.goneTraffic.recordsIn += partition.recordsIn
     this.goneTraffic.bytesIn += partition.bytesIn
     this.goneTraffic.bytesOut += partition.bytesOut
-    if (leader !== null) this.#replicatingLeaders.delete(leader)
     if (follower !== null) this.fetchers.remove(follower)
     this.recovery.forget(partition)
     this.#heldBack.delete(partition)
     partition.close(errorCode)
+    this.active.delete(partition)
     this.#notify(partition)
     this.tiers.forget(partition)
   }

@@ -8,6 +8,7 @@ import type { EpochEnd } from './epoch-history.ts'
 import type { IsrProposal } from './isr.ts'
 import type { LogCopies } from './log-copy.ts'
 import type { IsUploaded } from './uploaded-records.ts'
+import type { Watchers } from './watchers.ts'
 
 /** One replica's log, as only its current role may use it. */
 export interface Replica {
@@ -21,6 +22,11 @@ export interface Replica {
   readonly isInSync: boolean
   /** Release 0.3 has appended compacted records to the log, and was stopped before it had all of them. */
   isPartialCopy: boolean
+  readonly idleWatchers: Watchers
+  /** The periodic checks have to visit the partition again (active-partitions.ts). */
+  activate(): void
+  /** As `activate`, and notifies `idleWatchers`. */
+  wake(): void
   onAppended(size: number): void
   /** Makes everything below `offset` visible to consumers. Never lowers the high watermark. */
   raiseHighWatermark(offset: number): void

@@ -86,6 +86,7 @@ export class PartitionTier implements RemoteTier {
     if (this.#isCurrent) return
     await this.#orDiskError(this.#context.syncCatalog())
     this.#isCurrent = true
+    this.#partition.onChanged()
   }
 
   isLoaded(offset: number): boolean {

@@ -96,6 +96,8 @@ export class Tiering implements TierGate, TieringStatus {
     catalog.subscribe(MANIFESTS, (key) => {
       const [topicId = '', index] = key.split('/')
       const partition = replicas.partitionById(topicId, Number(index))
+      // The start of the tier may have moved, which idle fetch sessions have to report.
+      if (partition?.remote) partition.onChanged()
       if (partition !== undefined && !this.#leaders.has(partition)) this.onReconfigured(partition)
     })
   }

@@ -9,6 +9,7 @@ export interface SimulatedEvent {
 
 /** The interface to the simulation's time (simulation.ts). */
 export interface VirtualTime {
+  readonly verifies: boolean
   /** Virtual milliseconds since the start. */
   readonly nowMs: number
   schedule(delayMs: number, run: () => void): SimulatedEvent

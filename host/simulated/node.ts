@@ -181,6 +181,17 @@ export class SimulatedHost implements Host, Process {
     if (node.bucket !== undefined) this.bucket = node.bucket.session(this.timers)
   }
 
+  /** A failure ends the simulation, because the caller might only log it. */
+  readonly verify = (check: () => void): void => {
+    try {
+      if (this.#time.verifies && this.isAlive) check()
+    } catch (error) {
+      this.#time.endOfTurn(() => {
+        throw error
+      })
+    }
+  }
+
   dispatch(run: () => void): void {
     if (!this.isAlive) return
     if (this.isPaused) this.#overdue.push(run)

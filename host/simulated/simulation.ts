@@ -36,6 +36,8 @@ export class Simulation implements VirtualTime {
   readonly network: SimulatedFabric
   readonly bucket: SimulatedBucket
   nowMs = 0
+  /** False turns Host.verify off, whose scans would distort a count of work. */
+  verifies = true
   readonly #queue = new EventQueue()
   readonly #nodes = new Map<string, SimulatedNode>()
   readonly #turnRandom: SeededRandom

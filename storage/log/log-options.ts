@@ -84,6 +84,8 @@ export interface LogListener {
   onDurable(): void
   /** A write or fsync failed, and offsets from writtenEndOffset on are rolled back. The log may be offline. */
   onFailed(error: Error): void
+  /** The log's start has moved in either tier, records were truncated, or an fsync is due. */
+  onChanged?(): void
   /** Nobody waits for the unwritten records until they are durable, so their write may be deferred. */
   mayDefer?(): boolean
   /** A read has found damaged batches. */

@@ -40,7 +40,7 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
   if (remote && deletes()) remote.onExpired(endOf(expiry(log.config)!))
   const baseOffset = Math.min(endOf(expired), uploadedOffset(log), youngOffset(log, now), heldOffset(log, place))
   if (baseOffset <= range.logStartOffset) return null
-  range.advanceLogStart(baseOffset)
+  log.advanceLogStart(baseOffset)
   return expired.limit
 }
 

@@ -94,6 +94,12 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     return this.environment.ciphers?.of(this) ?? null
   }
 
+  advanceLogStart(offset: number): void {
+    if (offset <= this.range.logStartOffset) return
+    this.range.advanceLogStart(offset)
+    this.listener.onChanged?.()
+  }
+
   onDamaged(): void {
     this.listener.onDamaged?.()
   }
@@ -150,6 +156,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
 
   requestSync(): void {
     this.local.sync.want(this.local.logEndOffset)
+    if (this.local.sync.isDue) this.listener.onChanged?.()
     if (!this.writes.isScheduled) this.local.sync.queue()
   }
 

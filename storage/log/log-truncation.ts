@@ -88,6 +88,7 @@ function* restarting(log: LogState, offset: number, beforeRemoval: () => void, p
 function removeRecords(log: LogState, beforeRemoval: () => void, remove: () => void): void {
   beforeRemoval()
   log.truncationCount++
+  log.listener.onChanged?.()
   try {
     remove()
   } finally {
@@ -98,10 +99,11 @@ function removeRecords(log: LogState, beforeRemoval: () => void, remove: () => v
   }
 }
 
-export function deleteRecordsBefore({ range, directoryListener }: LogState, offset: number): void {
+export function deleteRecordsBefore(log: LogState, offset: number): void {
+  const { range, directoryListener } = log
   if (offset > range.highWatermark) {
     throw new Error(`assertion: records up to ${offset} are deleted above high watermark ${range.highWatermark}`)
   }
   if (offset > range.logStartOffset) directoryListener?.onRecordsDeleted()
-  range.advanceLogStart(offset)
+  log.advanceLogStart(offset)
 }

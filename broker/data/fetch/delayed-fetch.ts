@@ -119,6 +119,8 @@ export class DelayedFetch extends Deadline {
   #changed: FetchTarget[] = NONE
   /** During the wait: how many bytes more must become visible. */
   #missingSize = 0
+  /** The sum of the size limits of the session's idle targets. */
+  #idleSize = 0
 
   /** `done` is called once, when `targets` hold the results; it takes over their records. */
   constructor(
@@ -142,6 +144,20 @@ export class DelayedFetch extends Deadline {
     this.#hold = hold
   }
 
+  /** To be called before `start`. The session has idle targets, for which the fetch waits without visiting them. */
+  includeIdle(size: number): void {
+    this.#idleSize = size
+    this.#hasPartition = true
+  }
+
+  /** The session has appended a target that was idle to the fetch's targets. */
+  onWoken(target: FetchTarget): void {
+    this.#idleSize -= Math.max(0, target.maxSize)
+    if (!this.#waiting) return
+    this.#watch(target)
+    this.onProgress(target)
+  }
+
   start(): void {
     const hold = this.#hold
     this.#hold = null
@@ -151,7 +167,7 @@ export class DelayedFetch extends Deadline {
 
   #read(targets: readonly FetchTarget[]): void {
     const { maxSize, converts } = this.#limits
-    let wanted = 0
+    let wanted = this.#idleSize
     for (const target of this.#targets) wanted += Math.max(0, target.maxSize)
     const size = converts ? maxSize : Math.min(wanted, maxSize)
     this.#granted = this.#memory.grant(size)
@@ -172,7 +188,7 @@ export class DelayedFetch extends Deadline {
   onProgress(target: FetchTarget): void {
     const { partition } = target
     if (!this.#waiting || partition === null) return
-    const progress = this.#progressOf(partition)
+    const progress = progressOf(partition, this.#limits.reader)
     this.#missingSize -= progress - target.seenProgress
     target.seenProgress = progress
     if (!target.hasChanged) {
@@ -318,7 +334,7 @@ export class DelayedFetch extends Deadline {
   /** Fills in the offsets that go with the response. False: there is nothing to read. */
   #describe(target: FetchTarget, partition: Partition): boolean {
     const { log } = partition
-    target.seenProgress = this.#progressOf(partition)
+    target.seenProgress = progressOf(partition, this.#limits.reader)
     target.errorCode = this.#accessError(target, partition) || target.errorCode
     const logStartOffset = this.#readsStored ? log.logStartOffset : log.earliestOffset
     // A consumer that brings its position from a mirror's source waits until the copy has reached it.
@@ -336,11 +352,6 @@ export class DelayedFetch extends Deadline {
     target.highWatermark = log.highWatermark
     target.logStartOffset = logStartOffset
     return findLastStable(target, log)
-  }
-
-  /** Grows with what this fetch may read: visible bytes for a consumer, the written end offset for a follower. */
-  #progressOf(partition: Partition): number {
-    return this.#limits.reader === 'follower' ? partition.log.writtenEndOffset : partition.visibleSize
   }
 
   /** The partition's role may have changed since the fetch was checked against it. */
@@ -466,19 +477,22 @@ export class DelayedFetch extends Deadline {
     this.#missingSize = Math.max(1, this.#limits.minSize) - this.#totalSize - this.#cutSize
     if (this.#totalSize > 0) this.#drop()
     if (this.list === null) this.#deadlines.add(this, this.#limits.maxWaitMs)
-    for (const target of this.#targets) {
-      target.fetch = this
-      target.partition?.watch(target, this.#limits.reader === 'follower')
-    }
+    for (const target of this.#targets) this.#watch(target)
     if (!this.#hasYielded) return
     // The fetch was not watching while an asynchronous read was under way.
     for (const target of this.#targets) {
       const { partition } = target
       if (partition === null) continue
       const hasGrown =
-        this.#progressOf(partition) !== target.seenProgress || this.#hasNewHighWatermark(target, partition)
+        progressOf(partition, this.#limits.reader) !== target.seenProgress ||
+        this.#hasNewHighWatermark(target, partition)
       if (hasGrown || target.isCold || this.#accessError(target, partition) !== ErrorCode.NONE) this.onProgress(target)
     }
+  }
+
+  #watch(target: FetchTarget): void {
+    target.fetch = this
+    target.partition?.watch(target, this.#limits.reader === 'follower')
   }
 
   #endWait(): void {
@@ -492,6 +506,11 @@ export class DelayedFetch extends Deadline {
       target.partition?.unwatch(target, this.#limits.reader === 'follower')
     }
   }
+}
+
+/** Grows with what a fetch may read: visible bytes for a consumer, the written end offset for a follower. */
+export function progressOf(partition: Partition, reader: FetchReader): number {
+  return reader === 'follower' ? partition.log.writtenEndOffset : partition.visibleSize
 }
 
 function hasSeveralAborts({ abortedTransactions }: FetchTarget): boolean {

@@ -13,6 +13,7 @@ import { NO_LEADER_EPOCH, type Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { DelayedFetch, type FetchLimits, type FetchMemory } from './delayed-fetch.ts'
 import type { FetchTarget } from './fetch-target.ts'
+import type { FollowerIdentity } from './session-reader.ts'
 
 /** Bounds the calls that one fetch causes. The consumer is told to ask again for any further partition. */
 const MAX_CONFIRMATIONS = 100
@@ -25,11 +26,6 @@ export interface FetchServiceOptions {
   readonly consumerMemory: FetchMemory
   /** Followers have a budget of their own, so that slow consumers cannot push them out of the ISR. */
   readonly followerMemory: FetchMemory
-}
-
-export interface FollowerIdentity {
-  readonly replicaId: number
-  readonly replicaEpoch: bigint
 }
 
 export class FetchService {

@@ -7,25 +7,21 @@
 //   id n, epoch -1   closes n, full fetch, no session
 //   id n, epoch  k   the k-th incremental fetch of session n; closes n where it leaves no partition
 //
-// A session keeps its targets in read order. Those that had records in an incremental fetch move to the end, so that
-// none starves under a byte limit. One fetch uses the targets at a time. If a second fetch of the session starts before
-// the first has ended (after an unnoticed connection loss, for example), the second works on copies.
+// One fetch uses a session's targets at a time. If a second fetch starts before the first has ended (after an unnoticed
+// connection loss, for example), the second works on copies.
+//
+// A follower that finds no room takes that of consumers, and a consumer can neither use nor close a follower's session.
 
 import type { Clock, Random } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type AskedTopic, FetchTarget } from './fetch-target.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH, MAX_EPOCH, nextEpoch } from './session-epochs.ts'
+import { type ForgottenTopic, SessionTargets, sortByRank } from './session-targets.ts'
 
 /** A session unused for this long may give its slot to another (Kafka: min.incremental.fetch.session.eviction.ms). */
 const EVICTION_MS = 120_000
 /** The limit on partitions in all sessions together, about 250 bytes each. Further fetches get no session. */
 const MAX_TARGETS = 1_000_000
-
-export interface ForgottenTopic {
-  readonly topic: string
-  readonly topicId: string
-  readonly partitions: readonly number[]
-}
 
 /** Fields as in FetchRequest. */
 export interface FetchSessionRequest {
@@ -40,8 +36,11 @@ const NO_TARGETS: FetchTarget[] = []
 /** The partitions that a request covers, and which of them its response includes. */
 export class FetchContext {
   readonly errorCode: number
+  /** Of a session, only the active targets. Those that wake during the fetch are appended. */
   readonly targets: readonly FetchTarget[]
-  readonly #session: FetchSession | null
+  readonly session: SessionTargets | null
+  /** 0: without a session. */
+  readonly sessionId: number
   readonly #isFull: boolean
   #isEnded = false
 
@@ -53,9 +52,10 @@ export class FetchContext {
   ) {
     this.errorCode = errorCode
     this.targets = targets
-    this.#session = session
+    this.session = session?.targets ?? null
+    this.sessionId = session?.id ?? 0
     this.#isFull = isFull
-    if (session !== null) session.isBusy = true
+    if (session !== null) session.targets.isBusy = true
   }
 
   /** The request listed all its partitions. */
@@ -63,96 +63,33 @@ export class FetchContext {
     return this.#isFull
   }
 
-  /** 0: without a session. */
-  get sessionId(): number {
-    return this.#session?.id ?? 0
-  }
-
   /** The targets that the response includes. Called once, when every target has its result. */
   responseTargets(): readonly FetchTarget[] {
-    if (this.#session === null) return unknownLast(this.targets)
+    if (this.session === null) return unknownLast(this.targets)
     let included = NO_TARGETS
     for (const target of this.targets) {
       if (!recordSent(target) && !this.#isFull) continue
       if (included === NO_TARGETS) included = [target]
       else included.push(target)
     }
-    return unknownLast(included)
+    return unknownLast(sortByRank(included))
   }
 
   /** Releases the targets, after the response is encoded or the fetch is cancelled. Idempotent. */
   end(): void {
-    const session = this.#session
     if (this.#isEnded) return
     this.#isEnded = true
-    if (session === null || session.targets !== this.targets) return
-    session.isBusy = false
-    session.targets = this.#isFull ? unknownLast(session.targets) : rotateServed(session.targets)
+    this.session?.endFetch(this.#isFull)
   }
 }
 
-class FetchSession {
+interface FetchSession {
   readonly id: number
-  readonly usesTopicIds: boolean
+  readonly isFollower: boolean
   /** The epoch that the next request must carry. */
-  epoch = INITIAL_EPOCH + 1
-  lastUsed = 0
-  targets: FetchTarget[] = []
-  /** A fetch is using the targets. */
-  isBusy = false
-  /** The same targets, keyed by topic name and id, then by partition index. */
-  readonly #byTopic = new Map<string, Map<number, FetchTarget>>()
-
-  constructor(id: number, usesTopicIds: boolean) {
-    this.id = id
-    this.usesTopicIds = usesTopicIds
-  }
-
-  ask(topics: readonly AskedTopic[]): void {
-    for (const { topic, topicId, partitions } of topics) {
-      const key = this.usesTopicIds ? topicId : topic
-      let byIndex = this.#byTopic.get(key)
-      if (byIndex === undefined) {
-        byIndex = new Map()
-        this.#byTopic.set(key, byIndex)
-      }
-      for (const asked of partitions) {
-        let target = byIndex.get(asked.partition)
-        if (target === undefined) {
-          target = new FetchTarget(topic, topicId, asked.partition)
-          byIndex.set(asked.partition, target)
-          this.targets.push(target)
-        }
-        target.ask(asked)
-      }
-    }
-  }
-
-  forget(topics: readonly ForgottenTopic[]): void {
-    const gone = new Set<FetchTarget>()
-    for (const { topic, topicId, partitions } of topics) {
-      const key = this.usesTopicIds ? topicId : topic
-      const byIndex = this.#byTopic.get(key)
-      if (byIndex === undefined) continue
-      for (const index of partitions) {
-        const target = byIndex.get(index)
-        if (target === undefined) continue
-        byIndex.delete(index)
-        gone.add(target)
-      }
-      if (byIndex.size === 0) this.#byTopic.delete(key)
-    }
-    if (gone.size > 0) this.targets = this.targets.filter((target) => !gone.has(target))
-  }
-
-  /** Replaces the targets with copies, and leaves the originals to the fetch that is using them. */
-  takeCopies(): void {
-    this.isBusy = false
-    this.targets = this.targets.map((target) => target.copy())
-    for (const target of this.targets) {
-      this.#byTopic.get(this.usesTopicIds ? target.topicId : target.topic)?.set(target.partitionIndex, target)
-    }
-  }
+  epoch: number
+  lastUsed: number
+  targets: SessionTargets
 }
 
 export class FetchSessions {
@@ -177,17 +114,20 @@ export class FetchSessions {
     return this.#sessions.size
   }
 
-  resolve(request: FetchSessionRequest, usesTopicIds: boolean): FetchContext {
-    const { sessionId, sessionEpoch } = request
+  /** `isFollower`: the request names a replica, and its sender may act as one. */
+  resolve(request: FetchSessionRequest, usesTopicIds: boolean, isFollower = false): FetchContext {
+    const { sessionId, sessionEpoch, topics } = request
+    const found = this.#sessions.get(sessionId)
+    const session = found?.isFollower && !isFollower ? undefined : found
     if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH) {
-      this.#forget(sessionId)
-      if (sessionEpoch === FINAL_EPOCH || !this.#makeRoom(request.topics)) return sessionless(request.topics)
-      return this.#open(request.topics, usesTopicIds)
+      if (session !== undefined) this.#forget(sessionId)
+      if (sessionEpoch === FINAL_EPOCH) return sessionless(topics)
+      const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
+      return this.#makeRoom(1, count, isFollower) ? this.#open(topics, usesTopicIds, isFollower) : sessionless(topics)
     }
-    const session = this.#sessions.get(sessionId)
     if (session === undefined) return refused(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
     if (session.epoch !== sessionEpoch) return refused(ErrorCode.INVALID_FETCH_SESSION_EPOCH)
-    if (session.usesTopicIds !== usesTopicIds) return refused(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
+    if (session.targets.usesTopicIds !== usesTopicIds) return refused(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
     return this.#continue(session, request)
   }
 
@@ -197,17 +137,22 @@ export class FetchSessions {
   }
 
   #forget(id: number): void {
-    this.#targetCount -= this.#sessions.get(id)?.targets.length ?? 0
+    const session = this.#sessions.get(id)
+    if (session === undefined) return
+    // The partitions must not keep the targets, and a fetch that still waits has to watch them itself.
+    session.targets.wakeAll()
+    this.#targetCount -= session.targets.count
     this.#sessions.delete(id)
   }
 
-  #open(topics: readonly AskedTopic[], usesTopicIds: boolean): FetchContext {
-    const session = new FetchSession(this.#newId(), usesTopicIds)
-    session.lastUsed = this.#clock.monotonic()
-    session.ask(topics)
+  #open(topics: readonly AskedTopic[], usesTopicIds: boolean, isFollower: boolean): FetchContext {
+    const targets = new SessionTargets(usesTopicIds)
+    const lastUsed = this.#clock.monotonic()
+    const session = { id: this.#newId(), isFollower, epoch: nextEpoch(INITIAL_EPOCH), lastUsed, targets }
+    targets.ask(topics)
     this.#sessions.set(session.id, session)
-    this.#targetCount += session.targets.length
-    return new FetchContext(ErrorCode.NONE, session.targets, session)
+    this.#targetCount += targets.count
+    return new FetchContext(ErrorCode.NONE, targets.active, session)
   }
 
   #continue(session: FetchSession, request: FetchSessionRequest): FetchContext {
@@ -215,30 +160,34 @@ export class FetchSessions {
     session.lastUsed = this.#clock.monotonic()
     this.#sessions.delete(session.id)
     this.#sessions.set(session.id, session)
-    if (session.isBusy) session.takeCopies()
-    const before = session.targets.length
-    session.ask(request.topics)
-    if (request.forgottenTopicsData.length > 0) session.forget(request.forgottenTopicsData)
-    this.#targetCount += session.targets.length - before
-    if (session.targets.length === 0) {
+    if (session.targets.isBusy) session.targets = session.targets.copy()
+    const { targets } = session
+    const before = targets.count
+    targets.ask(request.topics)
+    if (request.forgottenTopicsData.length > 0) targets.forget(request.forgottenTopicsData)
+    this.#targetCount += targets.count - before
+    if (targets.count === 0) {
       this.#forget(session.id)
       return sessionless(request.topics)
     }
-    if (session.targets.length > before && this.#targetCount > this.#maxTargets) {
+    if (targets.count > before && !this.#makeRoom(0, 0, session.isFollower)) {
       // The client starts over without a session.
       this.#forget(session.id)
       return refused(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
     }
-    return new FetchContext(ErrorCode.NONE, session.targets, session, false)
+    return new FetchContext(ErrorCode.NONE, targets.active, session, false)
   }
 
-  #makeRoom(topics: readonly AskedTopic[]): boolean {
-    const wanted = topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
-    const hasRoom = () => this.#sessions.size < this.#maxSessions && this.#targetCount + wanted <= this.#maxTargets
+  /** Evicts sessions, the least recently used first, until so many further sessions and targets fit in. */
+  #makeRoom(sessionCount: number, targetCount: number, isFollower: boolean): boolean {
+    if (targetCount > this.#maxTargets) return false
+    const hasRoom = () =>
+      this.#sessions.size + sessionCount <= this.#maxSessions && this.#targetCount + targetCount <= this.#maxTargets
     for (const [id, session] of this.#sessions) {
       if (hasRoom()) return true
-      if (this.#clock.monotonic() - session.lastUsed < EVICTION_MS) return false
-      this.#forget(id)
+      const isStale = this.#clock.monotonic() - session.lastUsed >= EVICTION_MS
+      if (!isStale && !isFollower) return false
+      if (isStale || !session.isFollower) this.#forget(id)
     }
     return hasRoom()
   }
@@ -290,15 +239,4 @@ const isHere = ({ partition }: FetchTarget): boolean => partition !== null
 function unknownLast<Targets extends readonly FetchTarget[]>(targets: Targets): Targets | FetchTarget[] {
   if (targets.every(isHere)) return targets
   return [...targets.filter(isHere), ...targets.filter((target) => !isHere(target))]
-}
-
-/** Moves the targets that had records to the end. Returns a new array, because the old one may still be in use. */
-function rotateServed(targets: FetchTarget[]): FetchTarget[] {
-  const count = targets.length
-  let withRecords = 0
-  for (const target of targets) if (target.recordsSize > 0) withRecords++
-  if (withRecords === 0 || withRecords === count) return targets
-  const next = targets.filter(({ recordsSize }) => recordsSize === 0)
-  for (const target of targets) if (target.recordsSize > 0) next.push(target)
-  return next
 }

@@ -76,6 +76,12 @@ export class FetchTarget implements PartitionWatcher {
   sentLogStartOffset = -1
   /** The last known name of the topic with this id; '' if the id was never resolved. */
   knownName = ''
+  /** The session reads its targets in the order of their ranks. */
+  rank = 0
+  /** The current request lists the partition. */
+  isListed = false
+  /** The session, while its fetches skip this target (session-targets.ts). */
+  idleIn: { wake(target: FetchTarget): void } | null = null
 
   // Set while the fetch waits.
   fetch: WaitingFetch | null = null
@@ -94,6 +100,7 @@ export class FetchTarget implements PartitionWatcher {
   }
 
   ask(asked: AskedPartition): void {
+    this.isListed = true
     this.currentLeaderEpoch = asked.currentLeaderEpoch
     this.fetchOffset = Number(asked.fetchOffset)
     this.lastFetchedEpoch = asked.lastFetchedEpoch
@@ -111,6 +118,15 @@ export class FetchTarget implements PartitionWatcher {
     this.currentLeader = undefined
     this.preferredReadReplica = -1
     this.isThrottled = false
+  }
+
+  /** Sets a result that the response leaves out, because a target that wakes late in a fetch is not read. */
+  setUnchanged(): void {
+    this.highWatermark = this.sentHighWatermark
+    this.lastStableOffset = this.sentHighWatermark
+    this.logStartOffset = this.sentLogStartOffset
+    this.recordsSize = 0
+    this.isCold = false
   }
 
   /** A target with the same request fields, for an independent fetch. */
@@ -145,6 +161,7 @@ export class FetchTarget implements PartitionWatcher {
   }
 
   onProgress(): void {
-    this.fetch?.onProgress(this)
+    if (this.idleIn !== null) this.idleIn.wake(this)
+    else this.fetch?.onProgress(this)
   }
 }

@@ -16,7 +16,7 @@ export interface BusyFollowersOptions {
   readonly host: Host
   readonly router: PeerRouter
   readonly calls: PrivateCalls
-  readonly replicas: Pick<ReplicaManager, 'partitions'>
+  readonly replicas: Pick<ReplicaManager, 'active'>
   /** A broker whose own disk hangs is not busy. */
   readonly isHealthy: () => boolean
 }
@@ -47,7 +47,7 @@ export class BusyFollowers {
 
   #isSyncingFor(leaderId: number): boolean {
     const { router, replicas } = this.#options
-    for (const { topic, index, log } of replicas.partitions()) {
+    for (const { topic, index, log } of replicas.active.list()) {
       if (log.isSyncing && router.leaderOf(topic, index) === leaderId) return true
     }
     return false

@@ -22,7 +22,7 @@ export interface DiskWatchOptions {
   readonly disk: Disk
   /** Counts the fsyncs of all logs. */
   readonly commits: { readonly startedCount: number }
-  readonly replicas: Pick<ReplicaManager, 'partitions' | 'placement'>
+  readonly replicas: Pick<ReplicaManager, 'active' | 'placement'>
   readonly space: DiskSpace
   readonly stalls: StallTimer
 }
@@ -45,7 +45,7 @@ export class DiskWatch {
       if (!writable.has(directory)) writable.set(directory, tryWrite(disk, directory))
       return writable.get(directory)!
     }
-    for (const partition of replicas.partitions()) {
+    for (const partition of replicas.active.list()) {
       const { directory, isOffline, writeFailure } = partition.log
       const waitingAt = positionWaitingForDisk(partition.log, commits)
       if (waitingAt !== null && stalls.isStalled(partition, waitingAt)) yield ['disk_hung', directory]

@@ -129,12 +129,14 @@ export class Health {
     const found = new Map(this.#disks.faults(image, nowMs))
     if (keys.problem !== null) found.set('key_unavailable', keys.problem)
     const { cutOff } = this.#paths
+    const silentBeforeMs = nowMs - config.get('replica.fetch.wait.max.ms') - ROUND_MS
+    replicas.active.wakeSessionsSilentSince(silentBeforeMs)
     const stalled = checkFollowers({
       image,
-      partitions: replicas.partitions(),
+      partitions: replicas.active.list(),
       stalls: this.#stalls,
       busy: this.#busy,
-      silentBeforeMs: nowMs - config.get('replica.fetch.wait.max.ms') - ROUND_MS,
+      silentBeforeMs,
       dropsFollowers: !config.staticValues.has('replica.lag.time.max.ms'),
     })
     for (const id of stalled) cutOff.add(id)

@@ -9,6 +9,7 @@ import { QUEUE_MUTATIONS } from './queue-mutations.ts'
 import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
 import { SCRUB_MUTATIONS } from './scrub-mutations.ts'
 import { TIERING_MUTATIONS } from './tiering-mutations.ts'
+import { WAKE_UP_MUTATIONS } from './wake-up-mutations.ts'
 
 export interface Mutation {
   /** From the root of the repository. */
@@ -201,6 +202,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...BACKUP_MUTATIONS,
   ...MIRROR_MUTATIONS,
   ...QUEUE_MUTATIONS,
+  ...WAKE_UP_MUTATIONS,
   'the replicas of a node that stays down are rebuilt': {
     file: 'broker/controller/balance/balancer.ts',
     original: 'const gone = isEnabled ? nodes.downFor(delayMs) : []',

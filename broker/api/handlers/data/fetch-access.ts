@@ -1,5 +1,5 @@
-// Authorizes a Fetch: Read on each topic for a consumer, ClusterAction for a follower. Every request checks all the
-// partitions of its session, so that a session outlives no permission.
+// Authorizes a Fetch: Read on each topic for a consumer, ClusterAction for a follower. Every request checks the
+// partitions that it visits, and a change of the ACLs makes it visit all, so a session outlives no permission.
 
 import { CATALOG_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
@@ -24,7 +24,7 @@ export function fetchAccess(services: Services, context: RequestContext, isFollo
   }
 }
 
-/** For a fetch that has waited while the ACLs changed. */
+/** For a fetch that has waited while the ACLs changed, and for the targets that have woken during its wait. */
 export function dropRevoked(targets: readonly FetchTarget[], mayRead: MayRead | null): void {
   for (const target of targets) {
     if (mayRead === null || mayRead(target)) continue

@@ -8,11 +8,17 @@
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { FetchRequest } from '../../../../protocol/messages/data/fetch.ts'
 import { RACK_AWARE_SELECTOR } from '../../../config/tables/replication.ts'
-import { dropRecords, type FetchLimits, type FetchReader } from '../../../data/fetch/delayed-fetch.ts'
-import type { FollowerIdentity } from '../../../data/fetch/fetch-service.ts'
+import {
+  type DelayedFetch,
+  dropRecords,
+  type FetchLimits,
+  type FetchReader,
+} from '../../../data/fetch/delayed-fetch.ts'
 import type { FetchContext } from '../../../data/fetch/fetch-sessions.ts'
 import type { FetchTarget } from '../../../data/fetch/fetch-target.ts'
 import { chooseNearestReplicas } from '../../../data/fetch/nearest-replica.ts'
+import type { FollowerIdentity } from '../../../data/fetch/session-reader.ts'
+import type { SessionTargets } from '../../../data/fetch/session-targets.ts'
 import { REPAIRING_REPLICA } from '../../../replication/read-replica.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
@@ -41,18 +47,19 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     })
     return
   }
-  const context = services.fetchSessions.resolve(request, call.apiVersion >= TOPIC_IDS_SINCE)
+  const isRepair = hasReplicaId(request, REPAIRING_REPLICA)
+  const isBroker = follower !== null || isRepair
+  const mayRead = fetchAccess(services, call, isBroker)
+  const isFollower = follower !== null && mayRead === null
+  const context = services.fetchSessions.resolve(request, call.apiVersion >= TOPIC_IDS_SINCE, isFollower)
   if (context.errorCode !== ErrorCode.NONE) {
     call.respond({ throttleTimeMs: NOT_THROTTLED, errorCode: context.errorCode, sessionId: 0, responses: [] })
     return
   }
-  const { targets } = context
+  const { targets, session } = context
   const { quotas } = services
-  const isRepair = hasReplicaId(request, REPAIRING_REPLICA)
-  const isBroker = follower !== null || isRepair
-  const mayRead = fetchAccess(services, call, isBroker)
   const { changeCount } = services.authorizer
-  if (follower !== null && mayRead === null) call.exemptFromQuotas()
+  if (isFollower) call.exemptFromQuotas()
   const quota = follower === null ? quotas.fetch : null
   const quotaSize = quota === null ? Number.POSITIVE_INFINITY : quota.maxAtOnce(call.quotaClient)
   const maxSize = Math.min(Math.max(0, request.maxBytes), services.config.get('fetch.max.bytes'), quotaSize)
@@ -67,8 +74,13 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     readsStored: isRepair,
     remoteWaitMs: services.config.get('remote.fetch.max.wait.ms'),
   }
+  let checkedCount = targets.length
   const respond = (): void => {
-    if (services.authorizer.changeCount !== changeCount) dropRevoked(targets, fetchAccess(services, call, isBroker))
+    if (services.authorizer.changeCount !== changeCount) {
+      const mayStillRead = fetchAccess(services, call, isBroker)
+      if (mayStillRead !== null) session?.wakeAll()
+      dropRevoked(targets, mayStillRead)
+    } else if (mayRead !== null && targets.length > checkedCount) dropRevoked(targets.slice(checkedCount), mayRead)
     if (quotas.isActive && follower === null && respondIfThrottled(services, context, call)) return
     const included = context.responseTargets()
     let hasFailed = false
@@ -96,17 +108,29 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     void fetchOldFormat(services, call, { apiVersion: call.apiVersion, targets, limits, mayRead }, respond)
     return
   }
-  const delayed = services.fetches.prepare(targets, limits, follower, respond, mayRead)
   const rack = request.rackId
+  const aclChangeCount = mayRead === null ? null : changeCount
+  session?.setReader({ limits, follower, rack, principal: call.principal, clientHost: call.clientHost, aclChangeCount })
+  const delayed = services.fetches.prepare(targets, limits, follower, respond, mayRead)
   if (selectsByRack && follower === null && rack !== '' && rack !== services.config.get('broker.rack')) {
     chooseNearestReplicas(targets, { rack, listener: call.listener }, services.metadata.image.brokers)
   }
+  if (session !== null) leaveOutIdle(services, session, delayed, isFollower)
+  checkedCount = targets.length
   call.onDisconnect(() => {
     delayed.cancel()
     context.end()
   })
   delayed.start()
 })
+
+function leaveOutIdle({ host, replicas }: Services, session: SessionTargets, fetch: DelayedFetch, isFollower: boolean) {
+  session.leaveOutIdle(fetch)
+  host.verify?.(() => session.verify())
+  if (!isFollower || !session.hasIdle) return
+  session.lastFetchMs = host.clock.monotonic()
+  replicas.active.watchSession(session)
+}
 
 /**
  * Above its quota a client gets no records and is not charged; it fetches again after the throttle time. A new session

@@ -182,3 +182,20 @@ t.test('sessions are bounded by all their partitions, too', (t) => {
   t.not(other.resolve(0, 0, [asked(0)]).sessionId, 0)
   t.end()
 })
+
+t.test('a follower takes the room of a consumer, and no consumer takes, uses or closes its session', async (t) => {
+  const { cache, resolve } = sessions(2, 4)
+  const follow = (sessionId: number, sessionEpoch: number, indexes: number[]) => {
+    const topics = [{ topic, topicId, partitions: indexes.map((index) => asked(index)) }]
+    return cache.resolve({ sessionId, sessionEpoch, topics, forgottenTopicsData: [] }, false, true)
+  }
+  const [older, newer] = [resolve(0, 0, [asked(0)]), resolve(0, 0, [asked(0)])]
+  const { sessionId } = follow(0, 0, [0])
+  t.equal(resolve(older.sessionId, 1).errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
+  t.equal(resolve(newer.sessionId, 1).errorCode, ErrorCode.NONE)
+  t.equal(resolve(sessionId, 1).errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
+  t.equal(resolve(sessionId, 0, [asked(0)]).sessionId, 0)
+  t.equal(follow(sessionId, 1, [1, 2, 3]).errorCode, ErrorCode.NONE, 'it also grows at the cost of consumers')
+  t.equal(cache.count, 1)
+  t.equal(follow(0, 0, [0]).sessionId, 0, 'but not at that of another follower')
+})
