@@ -182,7 +182,7 @@ export async function restoreAndResume(run: Run, waitMs: number): Promise<Record
   const id = String(cluster.lastLogged('restore: the cluster is restored')!['point'])
   assert.equal(id, named?.['milena.remote.restore.point'] ?? id, 'the named point is restored')
   for (const workload of workloads) await workload.verify({ ...rehearsals.momentOf(id)!, cluster })
-  await cluster.startAll([2, 3])
+  await cluster.startAll()
   for (const workload of workloads) await workload.resume?.()
   const count = await checkArchive(cluster)
   await cluster.runUntil(() => audit.saved(ARCHIVE, 0)!.endOffset === count)

@@ -2,28 +2,31 @@
 //
 //   start ──▶ faults and commands ──▶ finish and verify ──▶ with backups, rehearse a point
 //         ──▶ with a restore: lose all nodes ──▶ restore ──▶ promote a standby, perhaps amid faults ──▶ verify again
+//         ──▶ with tiering alone, perhaps: lose all nodes ──▶ restore ──▶ the orphans go ──▶ read the tiers again
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResume } from '../backup/campaign.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
 import { slowCuts } from '../backup/slow-cuts.ts'
 import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
-import { correctClock } from '../cluster/clock-faults.ts'
 import { Liveness } from '../cluster/liveness.ts'
 import type { ReplicaAudit } from '../cluster/replica-audit.ts'
 import type { Workload } from '../cluster/workload.ts'
 import { directCounts } from '../direct-io.ts'
 import { type PartitionState, withCluster } from '../faulty-cluster.ts'
+import type { TieredPartition } from '../tiered/topics.ts'
 import { auditOf, checkEncrypted, checkFiles, lastingPartitions, readLogs } from './checks.ts'
 import { drawFaults, FAULT_ROWS } from './faults.ts'
 import { drawFeatures, FEATURE_NAMES, FEATURES, type Feature } from './features.ts'
 import type { Meetings } from './meetings.ts'
-import { Mirror, MOVE_ROWS } from './mirror.ts'
-import { type CombinedStage, createStage, NODE_IDS } from './stage.ts'
-import { isInternal, startFinishing, startLasting, tierTopics } from './workloads.ts'
+import { LATER_PLACES, Mirror, MOVE_ROWS } from './mirror.ts'
+import { type CombinedStage, createStage, STAGE_ROWS } from './stage.ts'
+import { concludeTiers, TIERING_ROWS, tierTopics } from './tiering.ts'
+import { isInternal } from './topics.ts'
+import { startFinishing, startLasting } from './workloads.ts'
 
 /** The names that `only` may have. */
-export const COMBINED_ROWS = { ...FEATURES, ...FAULT_ROWS, ...MOVE_ROWS }
+export const COMBINED_ROWS = { ...FEATURES, ...FAULT_ROWS, ...MOVE_ROWS, ...STAGE_ROWS, ...TIERING_ROWS }
 
 export interface CombinedOptions {
   /** Narrows each table of which it names a row. */
@@ -40,6 +43,7 @@ type Run = CombinedStage &
     readonly finishing: Workload
     /** The partitions to which only `finishing` writes. */
     readonly finished: readonly PartitionState[]
+    readonly tiered: readonly TieredPartition[]
     readonly mirror: Mirror | null
     readonly liveness: Liveness
     readonly replicas: ReplicaAudit
@@ -58,7 +62,7 @@ export async function runCombined(seed: number, { only = [], onLog, meetings }: 
   const unknown = only.filter((name) => !(name in COMBINED_ROWS))
   if (unknown.length > 0) throw new Error(`the combined campaign has no row named ${unknown}`)
   const random = new SeededRandom(-seed).fork()
-  const stage = createStage(seed, drawFeatures(random, only), random)
+  const stage = createStage(seed, drawFeatures(random, only), random, only)
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
   const counts = await withCluster(stage.cluster, onLog, () => play(stage, only)).catch((cause: Error) => {
     throw new Error(`with ${features}: ${cause.stack}`, { cause })
@@ -80,9 +84,10 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
     endSlowCuts()
     if (has.backups) await run.rehearsals.sample(1, 1)
     const restored = has.restore ? await loseAndRestore(run) : {}
-    const { directWrites, directRecords } = directCounts(NODE_IDS.map((id) => cluster.node(id)))
+    const tiers = has.tiering && !has.backups ? await concludeTiers(run, run.tiered) : {}
+    const { directWrites, directRecords } = directCounts(cluster.nodeIds.map((id) => cluster.node(id)))
     const work = { compactions: cluster.countLogged('log compacted'), directWrites: directWrites + directRecords }
-    return { ...survived, ...restored, ...work, manifests, events: cluster.simulation.eventCount }
+    return { ...survived, ...restored, ...tiers, ...work, manifests, events: cluster.simulation.eventCount }
   } finally {
     endSlowCuts()
     // What a client has found says more than the timeout that it causes.
@@ -92,12 +97,12 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
 
 async function start(stage: CombinedStage, only: readonly string[]): Promise<Run> {
   const { cluster, has, properties } = stage
-  await cluster.startAll(NODE_IDS)
+  await cluster.startAll(stage.nodeIds)
   const finishing = await startFinishing(stage)
   const finished = (await cluster.partitions()).filter(({ topic }) => !isInternal(topic))
   const workloads = await startLasting(stage)
-  if (has.tiering) await tierTopics(stage)
-  const mirror = has.mirror ? await Mirror.start(stage, only) : null
+  const tiered = has.tiering ? await tierTopics(stage, finishing) : []
+  const mirror = has.mirror ? await Mirror.start(stage) : null
   const liveness = await Liveness.start(stage, has.encryption)
   const partitions = await cluster.partitions()
   return {
@@ -105,19 +110,25 @@ async function start(stage: CombinedStage, only: readonly string[]): Promise<Run
     finishing,
     finished,
     workloads,
+    tiered,
     mirror,
     liveness,
     partitions,
-    mayDestroyCopy: true,
-    replicas: await auditOf(cluster, partitions, finishing.keptOffset),
+    mayDestroyCopy: stage.replicationFactor > 1,
+    replicas: await auditOf(cluster, partitions, finishing.keptOffset, LATER_PLACES),
     rehearsals: new Rehearsals(stage, workloads, properties),
-    faults: drawFaults(stage, mirror?.faults ?? {}, only),
+    faults: drawFaults(stage, mirror, only),
   }
 }
 
 async function survive(run: Run): Promise<Counts> {
   const { cluster, has, finishing, mirror, liveness, replicas } = run
-  const injected = await injectFaults(run, run.faults, run.pace, { audit: replicas, workload: finishing, liveness })
+  const checkers = { audit: replicas, workload: finishing, liveness }
+  const injected = await injectFaults(run, run.faults, run.pace, checkers)
+  if (mirror?.awaitsFaults) {
+    await mirror.awaitCopy()
+    await injectFaults(run, run.faults, run.pace, checkers)
+  }
   await retry(cluster, () => whyNotInSync(cluster))
   await finishing.drain()
   const moved = mirror?.isStandby ? await mirror.awaitCopy() : await mirror?.finish()
@@ -127,7 +138,8 @@ async function survive(run: Run): Promise<Counts> {
     for (const workload of run.workloads) workload.stop()
     await checkFiles(run)
   }
-  const verified = finishing.verify(await readLogs(cluster, replicas, has.restore ? run.finished : run.partitions))
+  const resting = has.restore ? run.finished : [...run.partitions, ...LATER_PLACES]
+  const verified = finishing.verify(await readLogs(cluster, replicas, resting))
   const faults = Object.values(injected).reduce((a, b) => a + b)
   return { faults, liveWrites: liveness.writeCount, ...verified, ...moved }
 }
@@ -136,8 +148,6 @@ async function loseAndRestore(run: Run): Promise<Counts> {
   const { cluster, random, finishing, mirror, audit } = run
   const finishedMs = audit.points.at(-1)!.completeMs!
   await loseAllNodes(run)
-  // The node that restores is alone, and a single node has to trust its clock.
-  correctClock(cluster)
   await restoreAndResume(run, random.pick([0, cluster.simulation.bucket.maxLatenessMs + 1000]))
   const { point } = run.rehearsals.momentOf(String(cluster.lastLogged('restore: the cluster is restored')!['point']))!
   // An older point lacks some of the finished work, so only the lasting workloads can judge it.

@@ -1,6 +1,7 @@
 // The checks of all logs, whichever workload has written them.
 
 import { strict as assert } from 'node:assert'
+import type { TopicPartition } from '../../../client/partitions.ts'
 import { retry, whyNotInSync } from '../cluster/campaign.ts'
 import { compactedOf, partitionsWith } from '../cluster/compacted-log.ts'
 import { type CommittedLogs, ReplicaAudit } from '../cluster/replica-audit.ts'
@@ -11,33 +12,37 @@ import { nameOf, TRIMMED } from '../mirror/world.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { SCRATCH } from './commands.ts'
 import type { CombinedStage } from './stage.ts'
-import { isInlet } from './workloads.ts'
+import { isInlet } from './topics.ts'
 
 /** How the values of most workloads begin. */
-const CLEAR_TEXT = /(events\d|trimmed0|producer|before|after|source|target|legacy):\d|value\d/
+const CLEAR_TEXT = /(events\d|trimmed0|producer|before|after|source|target|legacy|stream):\d|value\d/
 
 /** The operator's topic may be deleted at any moment. */
 export async function lastingPartitions(cluster: FaultyCluster): Promise<PartitionState[]> {
   return (await cluster.partitions()).filter(({ topic }) => topic !== SCRATCH)
 }
 
+/** The `later` partitions may not exist yet. */
 export async function auditOf(
   cluster: FaultyCluster,
   partitions: readonly PartitionState[],
   keptOffset: Workload['keptOffset'],
+  later: readonly TopicPartition[] = [],
 ) {
   // These drop what has been processed, and their workloads notice if they lose anything else.
   const isTrimmed = (topic: string) => isInlet(topic) || topic === TRIMMED.topic || topic === 'repartition'
   const keptOf = (topic: string) => (isTrimmed(topic) ? Number.POSITIVE_INFINITY : keptOffset!(topic))
-  return new ReplicaAudit(cluster, partitions, await compactedOf(cluster, partitions), keptOf)
+  const all = new Map([...partitions, ...later].map((one) => [nameOf(one), one]))
+  return new ReplicaAudit(cluster, [...all.values()], await compactedOf(cluster, partitions), keptOf)
 }
 
 /** Nobody may write to these partitions. A tiered one is read from its leader, which alone serves all of it. */
-export async function readLogs(cluster: FaultyCluster, audit: ReplicaAudit, partitions: readonly PartitionState[]) {
+export async function readLogs(cluster: FaultyCluster, audit: ReplicaAudit, partitions: readonly TopicPartition[]) {
   const names = new Set(partitions.map(nameOf))
-  const tiered = new Set((await partitionsWith(cluster, partitions, 'remote.storage.enable', 'true')).map(nameOf))
+  const present = async () => (await cluster.partitions()).filter((one) => names.has(nameOf(one)))
+  const tiered = new Set((await partitionsWith(cluster, await present(), 'remote.storage.enable', 'true')).map(nameOf))
   return await retry(cluster, async (): Promise<CommittedLogs | string> => {
-    const states = (await cluster.partitions()).filter((one) => names.has(nameOf(one)))
+    const states = await present()
     const read = states.map((one) => (tiered.has(nameOf(one)) ? { ...one, replicas: [one.leaderId] } : one))
     if (read.some(({ leaderId }) => leaderId < 0)) return `a partition has no leader: ${JSON.stringify(read)}`
     return (await whyNotInSync(cluster)) ?? (await audit.readAll(read))

@@ -9,7 +9,7 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { preferredElection, reassignment, shuffled, type Target } from '../cluster/faults.ts'
 import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
 import type { Feature } from './features.ts'
-import { isInlet, isInternal } from './workloads.ts'
+import { isInlet, isInternal } from './topics.ts'
 
 const TIMEOUT_MS = 4000
 export const SCRATCH = 'scratch'

@@ -5,8 +5,10 @@ import type { Fault } from '../cluster/faults.ts'
 import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
 import { refusedTopics } from '../tiered/bucket-faults.ts'
 import { faultsWithBucket } from '../tiered/campaign.ts'
+import { startUnclean, uncleanElection } from '../tiered/unclean.ts'
 import { COMMANDS } from './commands.ts'
 import { hasBucket } from './features.ts'
+import type { Mirror } from './mirror.ts'
 import type { CombinedStage } from './stage.ts'
 
 /** The disk without the metadata fails every call. A broker uses a failed directory again only after a restart. */
@@ -28,18 +30,21 @@ export const FAULT_ROWS = {
   ...COMMANDS,
   refusedTopics,
   failedDisk,
+  uncleanElection,
   separation: null,
-  sourceOutage: null,
+  sourceFault: null,
 }
 
-export function drawFaults(stage: CombinedStage, ofMirror: Choices<Fault>, only: readonly string[]): Choices<Fault> {
+export function drawFaults(stage: CombinedStage, mirror: Mirror | null, only: readonly string[]): Choices<Fault> {
   const { cluster, has, random, pace } = stage
+  const ofCluster = has.etcd ? FAULTS_WITH_ETCD : FAULTS
   const all: Record<string, readonly [number, Fault]> = {
-    ...(has.etcd ? FAULTS_WITH_ETCD : FAULTS),
+    // The unclean stream commits records that have one copy, so its files must not be damaged.
+    ...(stage.startStream === startUnclean ? { uncleanElection: [30, uncleanElection] } : ofCluster),
     ...(hasBucket(has) && faultsWithBucket(has.etcd)),
     ...(has.backups && { refusedTopics: [4, refusedTopics] }),
     ...(has.severalDisks && { failedDisk: [6, failedDisk] }),
-    ...ofMirror,
+    ...mirror?.faults,
   }
   const isNamed = only.some((name) => name in COMMANDS)
   const commands = Object.entries(COMMANDS).filter(
@@ -55,6 +60,7 @@ export function drawFaults(stage: CombinedStage, ofMirror: Choices<Fault>, only:
         send(target)
         await pace.burst(random.between(0, 400))
       }
+      await mirror?.aimAtPromotion()
       return await fault(target)
     }
   const rows = Object.entries(narrowed(all, only) ?? all)

@@ -2,7 +2,6 @@
 
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
-import { masterKey } from '../../harness/nodes.ts'
 import { brokerProperties } from '../cluster/campaign.ts'
 import { startCompacted } from '../cluster/compacted.ts'
 import { startQueue } from '../cluster/queue.ts'
@@ -17,7 +16,7 @@ export const FEATURES = {
   queues: 0.25,
   delay: 0.3,
   encryption: 0.4,
-  tiering: 0.3,
+  tiering: 0.35,
   backups: 0.15,
   restore: 0.3,
   mirror: 0.3,
@@ -48,18 +47,17 @@ export function drawFeatures(random: SeededRandom, only: readonly string[]): Fea
 export const hasBucket = (has: Features): boolean => has.tiering || has.backups
 
 /** A backup without a master key leaves mirrors out. */
-export const masterKeyOf = (has: Features) => (has.encryption || (has.mirror && has.backups) ? masterKey(1) : null)
+export const needsMasterKey = (has: Features): boolean => has.encryption || (has.mirror && has.backups)
 
 /** They apply to the live cluster and to its rehearsals, so those of etcd are not among them. */
-export function propertiesOf(has: Features, random: SeededRandom): Record<string, string> {
-  const key = masterKeyOf(has)
+export function propertiesOf(has: Features, key: string | null, random: SeededRandom): Record<string, string> {
   return {
     ...brokerProperties(random),
     ...replicationDefaults(3),
     ...(has.compaction && startCompacted.properties),
     ...(has.queues && startQueue.properties),
-    ...(hasBucket(has) && { ...tieringProperties(random), 'remote.log.manager.task.interval.ms': '1000' }),
-    ...(has.backups && { 'milena.backup.enable': 'true' }),
+    ...(hasBucket(has) && tieringProperties(random)),
+    ...(has.backups && { 'milena.backup.enable': 'true', 'remote.log.manager.task.interval.ms': '1000' }),
     ...(has.backups && random.chance(0.4) && { 'milena.backup.retention.ms': '3000' }),
     ...(key !== null && { 'milena.encryption.key': key }),
     ...(has.severalDisks && { 'log.dirs': SEVERAL_DISKS.join() }),

@@ -1,35 +1,49 @@
-// The move of the mirror campaign, from a source of one node into the run's cluster. A standby is promoted only after
-// the cluster has been lost and restored.
+// A move from another cluster into the run's. A standby is promoted only after the cluster has been lost and restored.
 
-import { type Choices, draw, narrowed } from '../cluster/campaign.ts'
-import { type Fault, outage } from '../cluster/faults.ts'
-import { awaitEndOf, createSource, separation, TIERED } from '../mirror/campaign.ts'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { loadMirrors } from '../../../broker/mirror/on-demand.ts'
+import { type Choices, retry, whyNotInSync } from '../cluster/campaign.ts'
+import type { Fault } from '../cluster/faults.ts'
 import { checkMove } from '../mirror/checks.ts'
 import { DIVERGENCES, ENDINGS, FRAGILE_NODE, Move } from '../mirror/move.ts'
-import { forbidWrites } from '../mirror/world.ts'
+import { createSource, sourceFaults } from '../mirror/source.ts'
+import { ADDED, FRAGILE, forbidWrites, LATE } from '../mirror/world.ts'
 import type { CombinedStage } from './stage.ts'
 
+await loadMirrors()
+await loadOperatorCalls()
+
+const SOURCES: Choices<number[]> = { singleSource: [1, [1]], replicatedSource: [1, [1, 2, 3]] }
 const ROLES: Choices<boolean> = { standby: [3, true], moved: [1, false] }
 
-export const MOVE_ROWS = { ...ROLES, ...DIVERGENCES, ...ENDINGS }
+export const MOVE_ROWS = { ...SOURCES, ...ROLES, ...DIVERGENCES, ...ENDINGS }
+/** A mirror may create these during the faults. */
+export const LATER_PLACES = [ADDED, LATE, FRAGILE]
+
+const ENCRYPTED = { 'milena.encryption.enable': 'true' }
+const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'milena.remote.max.delay.ms': '0' }
+/** The virtual time that a phase of the move may take once the faults have ended. */
+const PHASE_LIMIT_MS = 120_000
 
 export class Mirror {
   readonly isStandby: boolean
   readonly #move: Move
   readonly #restored = Promise.withResolvers<void>()
+  #awaitsRestore: boolean
 
   private constructor(move: Move, isStandby: boolean) {
     this.#move = move
     this.isStandby = isStandby
+    this.#awaitsRestore = isStandby
   }
 
   /** Resolves once the cluster has the first mirrored topics. */
-  static async start({ cluster: target, random, pace, has }: CombinedStage, only: readonly string[]): Promise<Mirror> {
-    const choose = <T>(choices: Choices<T>): T => draw(narrowed(choices, only) ?? choices, random)[1]
-    const source = createSource(target, random, 1)
+  static async start({ cluster: target, random, pace, has, choose, isEncrypted }: CombinedStage): Promise<Mirror> {
+    const sourceIds = choose(SOURCES)
+    const source = createSource(target, random, sourceIds.length)
     const world = { source, target, random: random.fork(), pace }
     forbidWrites(world)
-    await source.startAll([FRAGILE_NODE])
+    await source.startAll(sourceIds)
     source.expectErrors(FRAGILE_NODE, /fragile/)
     const move = new Move(world)
     const mirror = new Mirror(move, has.restore && choose(ROLES))
@@ -37,19 +51,30 @@ export class Mirror {
     const diverge = mirror.isStandby ? null : choose(DIVERGENCES)
     await target.runUntilSettled(move.prepare(diverge !== null))
     if (mirror.isStandby) move.beforeEnding = () => mirror.#outlastRestore()
-    target.watch(move.run(has.tiering ? TIERED : {}, diverge, choose(ENDINGS)))
+    const configs = { ...(has.tiering && TIERED), ...(isEncrypted && !has.encryption && ENCRYPTED) }
+    target.watch(move.run(configs, diverge, choose(ENDINGS)))
     await target.runUntil(() => move.consumed.size > 0)
     return mirror
   }
 
   get faults(): Choices<Fault> {
-    const { world } = this.#move
-    const sourceOutage: Fault = async (target) => {
-      world.target.note('the source goes down')
-      await outage({ ...target, cluster: world.source })
-      return () => world.source.beginStart(FRAGILE_NODE)
-    }
-    return { separation: [4, (target) => separation(target, world)], sourceOutage: [4, sourceOutage] }
+    return sourceFaults(this.#move.world)
+  }
+
+  /** The promotion is next, and no fault has met it. */
+  get awaitsFaults(): boolean {
+    return !this.#awaitsRestore && this.#move.phase === 'copying'
+  }
+
+  /** A promotion's steps are short. They follow its request, and the half second for which the source must rest. */
+  async aimAtPromotion(): Promise<void> {
+    const { operator, phase, world } = this.#move
+    const { target, random } = world
+    if (phase !== 'promoting' || this.#awaitsRestore || random.chance(0.4)) return
+    const { simulation } = target
+    const [{ requestCount }, endMs] = [operator, simulation.nowMs + 3000]
+    await target.runUntil(() => operator.requestCount > requestCount || simulation.nowMs > endMs)
+    await simulation.run(random.pick([0, 500]) + (20 + 20 * simulation.network.latencyMs[1]) * random.fraction())
   }
 
   /** The faults have ended. Runs the simulation until only the ending of the move is left. */
@@ -60,6 +85,7 @@ export class Mirror {
 
   /** Lets the move of a standby go on. */
   onRestored(): void {
+    this.#awaitsRestore = false
     this.#restored.resolve()
   }
 
@@ -68,6 +94,7 @@ export class Mirror {
     const { source, target } = this.#move.world
     await this.awaitCopy()
     await awaitEndOf('promoting', this.#move)
+    await retry(source, () => whyNotInSync(source))
     source.check()
     return await target.runUntilSettled(checkMove(this.#move, await target.partitions()))
   }
@@ -85,4 +112,14 @@ export class Mirror {
       })
     }
   }
+}
+
+async function awaitEndOf(phase: string, move: Move): Promise<void> {
+  const { source, target } = move.world
+  await target
+    .runUntil(() => move.phase !== phase, PHASE_LIMIT_MS)
+    .catch((cause) => {
+      for (const cluster of [source, target]) cluster.check()
+      throw new Error(`the mirror is still ${phase}: ${JSON.stringify(move.operator.lastStatus)}`, { cause })
+    })
 }

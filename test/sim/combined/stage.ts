@@ -1,16 +1,36 @@
 // The cluster of one run of the combined campaign, before it has any topic.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
+import { masterKey } from '../../harness/nodes.ts'
 import type { BackupStage } from '../backup/workload.ts'
+import { type Choices, draw, narrowed } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
 import { FaultyCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { BucketAudit } from '../tiered/bucket-audit.ts'
 import { EXPLAINED, NO_KEYS } from '../tiered/campaign.ts'
-import { type Features, masterKeyOf, propertiesOf } from './features.ts'
+import { startStream } from '../tiered/stream.ts'
+import type { TieredStage, TieredWorkload } from '../tiered/topics.ts'
+import { startUnclean } from '../tiered/unclean.ts'
+import { type Features, needsMasterKey, propertiesOf } from './features.ts'
 
-export const NODE_IDS = [1, 2, 3]
+const SIZES: Choices<number[]> = { threeNodes: [9, [1, 2, 3]], fourNodes: [1, [1, 2, 3, 4]] }
+const REPLICAS: Choices<number> = { threeReplicas: [6, 3], twoReplicas: [3, 2], oneReplica: [1, 1] }
+/** An unclean election may truncate the log of this topic below its high watermark. */
+const UNCLEAN = /unclean/
+
+/** With tiering, each takes the place of the run's basic workload. */
+const STREAMS: Choices<((stage: TieredStage) => Promise<TieredWorkload>) | null> = {
+  noStream: [5, null],
+  keptStream: [1, (stage) => startStream(stage, 'stream', 'none')],
+  trimmedStream: [2, (stage) => startStream(stage, 'stream', 'request')],
+  agedStream: [1, (stage) => startStream(stage, 'stream', 'age')],
+  sizedStream: [1, (stage) => startStream(stage, 'stream', 'size')],
+  uncleanStream: [2, startUnclean],
+}
+
+export const STAGE_ROWS = { ...SIZES, ...REPLICAS, ...STREAMS }
 
 export interface CombinedStage extends BackupStage {
   readonly cluster: CombinedCluster
@@ -18,6 +38,11 @@ export interface CombinedStage extends BackupStage {
   readonly random: SeededRandom
   readonly pace: BurstPace
   readonly properties: Record<string, string>
+  readonly nodeIds: readonly number[]
+  readonly replicationFactor: number
+  readonly startStream: (typeof STREAMS)[string][1]
+  /** Draws one of the rows that the run is narrowed to. */
+  choose<T>(choices: Choices<T>): T
 }
 
 /** Features and faults each explain errors of their own, so a new pattern adds to the earlier ones. */
@@ -31,7 +56,7 @@ class CombinedCluster extends FaultyCluster {
 
   stopExpecting(pattern: RegExp): void {
     this.#patterns = this.#patterns.filter((one) => one.pattern !== pattern)
-    for (const id of NODE_IDS) this.#apply(id)
+    for (const id of this.nodeIds) this.#apply(id)
   }
 
   #apply(id: number): void {
@@ -40,24 +65,35 @@ class CombinedCluster extends FaultyCluster {
   }
 }
 
-export function createStage(seed: number, has: Features, random: SeededRandom): CombinedStage {
-  const properties = propertiesOf(has, random)
+export function createStage(seed: number, has: Features, random: SeededRandom, only: readonly string[]): CombinedStage {
+  const choose = <T>(choices: Choices<T>): T => draw(narrowed(choices, only) ?? choices, random)[1]
+  const [nodeIds, replicationFactor] = [choose(SIZES), choose(REPLICAS)]
+  const key = needsMasterKey(has) || random.chance(0.3) ? masterKey(1) : null
+  const properties = { ...propertiesOf(has, key, random), 'default.replication.factor': String(replicationFactor) }
   const etcdMembers = has.etcd ? random.pick([1, 3]) : 0
   const cluster = new CombinedCluster({ ...properties, ...(has.etcd && ETCD_PROPERTIES) }, seed, { etcdMembers })
   const { simulation } = cluster
   cluster.diskOptions = { directBlockSize: random.pick([4, 8, 64]) }
-  simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 8])]
-  simulation.bucket.maxLatenessMs = random.pick([1000, 5000])
-  for (const id of NODE_IDS) for (const pattern of [EXPLAINED, NO_KEYS]) cluster.expectErrors(id, pattern)
+  simulation.network.latencyMs = [0.05, random.pick([0.3, 0.3, 2, 2, 8, 15])]
+  simulation.bucket.maxLatenessMs = random.pick([1000, 5000, 10_000])
+  simulation.bucket.pageSize = random.pick([5, 1000, 1000])
+  const stream = has.tiering ? choose(STREAMS) : null
+  const patterns = [EXPLAINED, NO_KEYS, ...(stream === startUnclean ? [UNCLEAN] : [])]
+  for (const id of nodeIds) for (const pattern of patterns) cluster.expectErrors(id, pattern)
   return {
     cluster,
     has,
     random,
     properties,
+    nodeIds,
+    replicationFactor,
+    choose,
+    startStream: stream,
     pace: new BurstPace(simulation),
-    placement: rotatingPlacement(NODE_IDS, random.below(3), random.pick([3, 3, 2])),
-    audit: new BucketAudit(cluster, masterKeyOf(has)),
+    placement: rotatingPlacement(nodeIds, random.below(4), replicationFactor),
+    audit: new BucketAudit(cluster, key),
     isBackup: has.backups,
-    isEncrypted: has.encryption,
+    // Tiered and mirrored topics may also be encrypted by their own configs.
+    isEncrypted: has.encryption || (key !== null && random.chance(0.5)),
   }
 }

@@ -1,15 +1,13 @@
 // The workloads that a run's features call for. Those of the cluster campaign finish after the faults. Those of the
 // backup campaign work on until the disaster, and can judge any restore point.
 
-import { inletName } from '../../../broker/metadata/derived-topics.ts'
-import { EXPIRING, startArchive } from '../backup/archive.ts'
+import { startArchive } from '../backup/archive.ts'
 import { startPipeline } from '../backup/pipelines.ts'
 import { startJobs } from '../backup/queue.ts'
 import type { BackupWorkload } from '../backup/workload.ts'
 import { WORKLOADS } from '../cluster/campaign.ts'
-import { compactedOf } from '../cluster/compacted-log.ts'
 import type { Workload } from '../cluster/workload.ts'
-import { tier } from '../tiered/topics.ts'
+import type { TieredStage, TieredWorkload } from '../tiered/topics.ts'
 import { startOldFormats } from './old-formats.ts'
 import type { CombinedStage } from './stage.ts'
 
@@ -17,20 +15,26 @@ import type { CombinedStage } from './stage.ts'
 const DRAIN_PACE_MS = 60
 
 /** Resolves to all of them as one workload. */
-export async function startFinishing(stage: CombinedStage): Promise<Workload> {
-  const { has, random } = stage
+export async function startFinishing(stage: CombinedStage): Promise<TieredWorkload> {
+  const { has, random, startStream } = stage
   const all = has.oldFormats ? [await startOldFormats(stage)] : []
+  const stream = startStream && (await startNamed(stage, 'stream', startStream))
+  const partitions = stream?.partitions ?? []
+  // A stream reads and checks its own topic.
+  const keptOffset = (topic: string) => (topic === partitions[0]!.topic ? Number.POSITIVE_INFINITY : 0)
+  if (stream !== null) all.push({ ...stream, keptOffset })
   // A queue comes last, because the others would go on writing while it waits for its locks.
   const names = [
-    random.pick(['records', 'trimmed', 'retries', 'offsets']),
+    stream === null && random.pick(['records', 'trimmed', 'retries', 'offsets']),
     has.compaction && 'compacted',
     has.delay && 'delayed',
     has.transactions && !has.backups && 'transactions',
     has.shareGroups && 'share',
     has.queues && !has.backups && 'queue',
   ]
-  for (const name of names) if (name !== false) all.push(await startNamed(stage, name))
+  for (const name of names) if (name !== false) all.push(await startNamed(stage, name, WORKLOADS[name]![1]))
   return {
+    partitions,
     eventsPerOperation: 400,
     check() {
       for (const one of all) one.check()
@@ -43,12 +47,16 @@ export async function startFinishing(stage: CombinedStage): Promise<Workload> {
   }
 }
 
-async function startNamed(stage: CombinedStage, name: string): Promise<Workload> {
+async function startNamed<Started extends Workload>(
+  stage: CombinedStage,
+  name: string,
+  start: (stage: TieredStage) => Promise<Started>,
+): Promise<Started> {
   const { cluster, pace } = stage
   let isDraining = false
   const later = (run: () => void) => (isDraining ? cluster.simulation.schedule(DRAIN_PACE_MS, run) : pace.later(run))
   cluster.note(`the ${name} workload starts`)
-  const workload = await WORKLOADS[name]![1]({ ...stage, pace: { later } })
+  const workload = await start({ ...stage, pace: { later } })
   return {
     ...workload,
     async drain() {
@@ -70,17 +78,4 @@ export async function startLasting(stage: CombinedStage): Promise<BackupWorkload
     ...(has.transactions ? [await startPipeline(stage, true)] : []),
     ...(has.queues ? [await startJobs(stage)] : []),
   ]
-}
-
-export const isInternal = (topic: string): boolean => topic.startsWith('__')
-export const isInlet = (topic: string): boolean => topic.endsWith(inletName(''))
-
-/** Tiers most of the topics that can be tiered. */
-export async function tierTopics(stage: CombinedStage): Promise<void> {
-  const partitions = await stage.cluster.partitions()
-  const compacted = await compactedOf(stage.cluster, partitions)
-  for (const topic of new Set(partitions.filter((one) => !compacted.includes(one)).map((one) => one.topic))) {
-    if (isInternal(topic) || isInlet(topic) || topic === EXPIRING) continue
-    if (stage.random.chance(0.8)) await tier(stage, topic)
-  }
 }

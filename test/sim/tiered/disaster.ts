@@ -6,6 +6,7 @@ import { strict as assert } from 'node:assert'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
 import { retry, whyNotInSync } from '../cluster/campaign.ts'
+import { correctClock } from '../cluster/clock-faults.ts'
 import { drainProducer } from '../cluster/records.ts'
 import { clientSetting } from '../cluster/workload.ts'
 import { LastingProducer } from '../producer.ts'
@@ -63,6 +64,8 @@ export function destroy({ cluster, audit }: TieredStage): void {
   for (const id of cluster.nodeIds) cluster.wipe(id)
   cluster.etcd?.kill()
   cluster.etcd?.store.restore()
+  // The node that restores is alone, and a single node has to trust its clock.
+  correctClock(cluster)
   audit.onDisaster()
 }
 

@@ -2,7 +2,8 @@
 // referred to: each of those is served at its offset in the end.
 
 import { strict as assert } from 'node:assert'
-import { decodeHead, type Extent, type Page, prefixOf } from '../../../storage/remote/manifest.ts'
+import { decodeHead, type Extent, type Page, partitionKey, prefixOf } from '../../../storage/remote/manifest.ts'
+import { call, inspect } from '../backup/workload.ts'
 import { type Fault, shuffled } from '../cluster/faults.ts'
 import { drainProducer } from '../cluster/records.ts'
 import { clientSetting, createTopics } from '../cluster/workload.ts'
@@ -50,7 +51,14 @@ export async function startUnclean(stage: TieredStage): Promise<TieredWorkload> 
       }
     }
   }
-  audit.onManifest = (key, { extents }) => visit(prefixOf(key), extents)
+  const request = { topics: [{ name: TOPIC }], allowAutoTopicCreation: false }
+  const { topics } = await inspect(cluster, (client) => call(client, 'Metadata', 12, request))
+  const ownKey = partitionKey(topics[0]!.topicId, 0)
+  const { onManifest } = audit
+  audit.onManifest = (key, manifest) => {
+    if (key === ownKey) visit(prefixOf(key), manifest.extents)
+    onManifest(key, manifest)
+  }
   const writes = { isIdempotent: false, sizes: [1, 100], random: random.fork() }
   const producer = new LastingProducer({ ...clientSetting(stage, TOPIC), topic: TOPIC, partition: 0, ...writes })
   producer.start()
@@ -69,7 +77,7 @@ export async function startUnclean(stage: TieredStage): Promise<TieredWorkload> 
       const { values } = await readWhole(stage, source, expected.size)
       for (const [offset, value] of expected) assert.equal(values.get(offset), value, `offset ${offset} is as uploaded`)
       assert.equal(new Set(values.values()).size, values.size, 'no record is served twice')
-      audit.onManifest = () => {}
+      audit.onManifest = onManifest
     },
     verify: () => ({ records: uploaded.size }),
   }
