@@ -4,10 +4,10 @@
 //   own      a b c d e f        The comparison covers the last record, and all above the high watermark.
 //   source   a b c x y z …      After each difference it looks further back, until a stretch is equal.
 //                  └ endOffset
+//
+// Only an equal record confirms the ones before it. An end that the source has compacted counts as different. A damaged
+// end is decided by the records before it, because the other log may have its only sound copy.
 
-import { DiskError } from '../../host/disk.ts'
-import { releaseAll } from '../../host/memory/slab.ts'
-import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
@@ -15,7 +15,8 @@ import { NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import type { Log } from '../../storage/log/log.ts'
-import type { FollowedLog, SourceResponse } from './role.ts'
+import { readBlocking } from '../../storage/log/read-once.ts'
+import type { FollowedLog, Replica, SourceResponse } from './role.ts'
 
 /** In offsets. Messages of format 0 have no timestamp, so a few of them may be equal by chance. */
 const FIRST_STEP_BACK = 1000
@@ -36,43 +37,53 @@ export class EndComparison {
   endOffset: number
   /** The source's offsets apply only after the comparison, and a fetch session does not send them again. */
   reported = { logStartOffset: 0, highWatermark: -1 }
-  /** A record below this offset that the source does not have counts as compacted there. */
+  /** The source has had all records below this offset, because it was elected from an ISR with this replica. */
   readonly #trustedEndOffset: number
+  /** A source that sends nothing may end in a gap up to here, unless it has already shown later records. */
+  #gapEndOffset: number
+  readonly #log: Log
   #stepBack = FIRST_STEP_BACK
+  /** `lackedOffset`: the source has none of the records that were compared from this batch on. */
+  #stretch: { readonly offset: number; hasEqual?: true; lackedOffset?: number }
 
-  constructor({ logStartOffset, highWatermark, logEndOffset }: Log, { epochs, endOffset }: FollowedLog) {
-    const [first] = epochs
+  constructor({ log, isInSync }: Replica, { epochs, endOffset }: FollowedLog) {
+    const { logStartOffset, highWatermark, logEndOffset } = log
     // A Kafka that still writes the old formats does not tell where its leadership began.
-    this.endOffset = first === undefined && endOffset === 0 ? highWatermark : Math.min(logEndOffset, endOffset)
-    this.#trustedEndOffset = first === undefined ? this.endOffset : Math.min(highWatermark, first.startOffset)
-    this.offset = Math.max(logStartOffset, Math.min(highWatermark, this.#trustedEndOffset, this.endOffset - 1))
+    this.endOffset = epochs.length === 0 && endOffset === 0 ? highWatermark : Math.min(logEndOffset, endOffset)
+    const committedOffset = Math.min(highWatermark, epochs[0]?.startOffset ?? this.endOffset)
+    this.offset = Math.max(logStartOffset, Math.min(committedOffset, this.endOffset - 1))
+    this.#trustedEndOffset = isInSync ? committedOffset : 0
+    this.#gapEndOffset = committedOffset
+    this.#log = log
+    this.#stretch = { offset: this.offset }
   }
 
   get isDone(): boolean {
     return this.offset >= this.endOffset
   }
 
-  /** Damage in either log is no reason to give records up, so the last one has to decide alone. */
+  /** Either log is damaged at `offset`. */
   skipDamage(): void {
     this.offset = Math.max(this.offset + 1, this.endOffset - 1)
+    this.#conclude()
   }
 
   /** Takes the source's batches from `offset` on, and blocks to read as much of the log. Throws DiskError. */
-  take(log: Log, { batches, logStartOffset, highWatermark }: SourceResponse): void {
+  take({ batches, logStartOffset, highWatermark }: SourceResponse): void {
     this.reported = { logStartOffset, highWatermark }
-    // Once a difference is found, the source is known to have later records.
-    const mayEndInGap = log.integrity.mayHaveGaps && this.#stepBack === FIRST_STEP_BACK
     try {
-      if (batches.length > 0) this.#compare(log, batches)
-      else if (mayEndInGap) this.offset = Math.max(this.offset, this.#trustedEndOffset)
+      if (batches.length > 0) this.#compare(batches)
+      else if (this.#log.integrity.mayHaveGaps) this.offset = Math.max(this.offset, this.#gapEndOffset)
+      this.#conclude()
     } catch (error) {
       if (!(error instanceof CorruptBatch)) throw error
       this.skipDamage()
     }
   }
 
-  #compare(log: Log, batches: Uint8Array): void {
-    const stored = readStored(log, this.offset, batches.length)
+  #compare(batches: Uint8Array): void {
+    const stored = readBlocking(this.#log, this.offset, batches.length)
+    if (stored === null) throw new CorruptBatch('the log is damaged')
     if (stored.length === 0) this.offset = this.endOffset
     const others = itemsOf(batches)
     let other = others.next().value
@@ -81,25 +92,46 @@ export class EndComparison {
       this.offset = Math.max(this.offset, own.offset)
       while (other && other.lastOffset < own.offset) other = others.next().value
       if (!other || this.isDone) return
-      if (!this.#matches(own, other)) {
-        this.endOffset = own.batch.baseOffset
-        this.offset = Math.max(log.logStartOffset, this.endOffset - this.#stepBack)
-        this.#stepBack *= 2
+      const verdict = this.#verdictOn(own, other)
+      if (verdict === 'different') {
+        this.#lookBackFrom(own.batch.baseOffset)
         return
       }
+      if (verdict === 'equal') this.#stretch = { offset: this.#stretch.offset, hasEqual: true }
+      else if (own.identity !== null && own.offset >= this.#trustedEndOffset)
+        this.#stretch.lackedOffset ??= own.batch.baseOffset
       this.offset = own.lastOffset + 1
     }
   }
 
-  #matches(own: Item, other: Item): boolean {
-    if (other.offset > own.lastOffset) return own.offset < this.#trustedEndOffset
+  #verdictOn(own: Item, other: Item): 'equal' | 'different' | 'compacted' {
+    if (other.offset > own.lastOffset) return 'compacted'
     // Batches are truncated and appended whole, so the common part has to end between two of them in both logs.
-    if (Math.max(own.batch.lastOffset, other.batch.lastOffset) >= this.endOffset) return false
-    const [left, right] = [own.identity, other.identity]
-    if (typeof left === 'number' || typeof right === 'number') return left === right
-    if (left === null || right === null) return left === null || own.offset < this.#trustedEndOffset
-    return left.timestamp === right.timestamp && areEqual(left.key, right.key) && areEqual(left.value, right.value)
+    if (Math.max(own.batch.lastOffset, other.batch.lastOffset) >= this.endOffset) return 'different'
+    if (own.identity === null || other.identity === null) return 'compacted'
+    return areIdentical(own.identity, other.identity) ? 'equal' : 'different'
   }
+
+  /** At the end of a stretch, begins a longer one unless this one has decided. */
+  #conclude(): void {
+    const { offset, hasEqual, lackedOffset } = this.#stretch
+    const isDecided =
+      lackedOffset === undefined && (hasEqual || offset <= Math.max(this.#log.logStartOffset, this.#trustedEndOffset))
+    if (this.isDone && !isDecided) this.#lookBackFrom(lackedOffset ?? this.endOffset)
+  }
+
+  #lookBackFrom(endOffset: number): void {
+    if (endOffset < this.endOffset) this.#gapEndOffset = 0
+    this.endOffset = endOffset
+    this.offset = Math.max(this.#log.logStartOffset, endOffset - this.#stepBack)
+    this.#stepBack *= 2
+    this.#stretch = { offset: this.offset }
+  }
+}
+
+function areIdentical(left: number | LogRecord, right: number | LogRecord): boolean {
+  if (typeof left === 'number' || typeof right === 'number') return left === right
+  return left.timestamp === right.timestamp && areEqual(left.key, right.key) && areEqual(left.value, right.value)
 }
 
 function areEqual(left: Uint8Array | null, right: Uint8Array | null): boolean {
@@ -123,16 +155,4 @@ function* itemsOf(bytes: Uint8Array): Generator<Item, undefined> {
     const offset = (records.at(-1)?.offset ?? baseOffset - 1) + 1
     if (offset <= lastOffset) yield { offset, lastOffset, batch, identity: null }
   }
-}
-
-/** Throws CorruptBatch or DiskError. */
-function readStored(log: Log, offset: number, maxSize: number): Uint8Array {
-  let read = { errorCode: ErrorCode.NONE as number, bytes: new Uint8Array(0) }
-  log.readSync(Math.max(offset, log.logStartOffset), maxSize, log.logEndOffset, true, (errorCode, slices) => {
-    read = { errorCode, bytes: Buffer.concat(slices) }
-    releaseAll(slices)
-  })
-  if (read.errorCode === ErrorCode.NONE) return read.bytes
-  if (read.errorCode === ErrorCode.CORRUPT_MESSAGE) throw new CorruptBatch('the log is damaged')
-  throw new DiskError('failed', log.directory, `a read has failed with ${errorName(read.errorCode)}`)
 }

@@ -21,6 +21,7 @@ import { NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
+import { crcBefore } from '../../storage/log/read-once.ts'
 import { EndComparison } from './end-comparison.ts'
 import { type EpochEnd, sharedEndOffset } from './epoch-history.ts'
 import { firstOffsetOf, type LogFiller } from './log-filler.ts'
@@ -91,8 +92,9 @@ export class Follower implements LogListener {
     return this.#comparison?.offset ?? this.#log.logEndOffset
   }
 
+  /** A comparison reports none, so that its fetch does not pass for the first of a new copy (Leader.mustCopyAnew). */
   get logStartOffset(): number {
-    return this.#log.logStartOffset
+    return this.#comparison === null ? this.#log.logStartOffset : -1
   }
 
   /** The leader epoch of the last record, by which the leader detects divergence. Throws DiskError. */
@@ -162,7 +164,7 @@ export class Follower implements LogListener {
     if (errorCode === ErrorCode.CORRUPT_MESSAGE && this.#comparison !== null) this.#comparison.skipDamage()
     else if (errorCode !== ErrorCode.NONE) return { kind: 'source error', errorCode, reason: errorName(errorCode) }
     else if (divergence !== null) return this.#takeDivergence(divergence)
-    else if (this.#comparison !== null) this.#comparison.take(this.#log, response)
+    else if (this.#comparison !== null) this.#comparison.take(response)
     else if (batches.length > 0) return this.#takeBatches(response)
     else this.followOffsets(highWatermark, logStartOffset)
     return null
@@ -183,8 +185,11 @@ export class Follower implements LogListener {
 
   #takeDivergence({ epoch, endOffset }: EpochEnd): Step {
     // A leader's own epoch ends at 0 only when it asks for a new copy (Leader.mustCopyAnew).
-    if (endOffset === 0 && epoch === this.leaderEpoch)
-      return { kind: 'exchange', run: () => this.#beginCopy('from the start') }
+    if (endOffset === 0 && epoch === this.leaderEpoch) {
+      // A comparison that is cut short has confirmed nothing.
+      const divergingOffset = this.#comparison === null ? undefined : this.#log.logStartOffset
+      return { kind: 'exchange', run: () => this.#beginCopy('from the start', divergingOffset) }
+    }
     return this.#truncation(this.commonEnd(epoch, endOffset))
   }
 
@@ -267,7 +272,9 @@ export class Follower implements LogListener {
     const { logStartOffset, logEndOffset: endOffset } = log
     if (this.isCopying && log.size > 0) return this.#discardCopy()
     if (log.config.isTiered && logStartOffset < endOffset) {
-      const position = { topicId, index, lastEpoch: this.lastFetchedEpoch, endOffset }
+      const lastEpoch = this.lastFetchedEpoch
+      const lastCrc = (lastEpoch < 0 && crcBefore(log, endOffset)) || 0
+      const position = { topicId, index, lastEpoch, lastCrc, endOffset }
       const isUploaded = await broker.isUploaded(this.leaderId, position)
       if (isUploaded === null || this.#hasEnded) return
       if (!isUploaded) await broker.setAside(log, 0)
@@ -309,7 +316,7 @@ export class Follower implements LogListener {
     const followed = await this.#describeLeader(this, lastFetchedEpoch)
     if (followed === null || this.#hasEnded) return
     if ((followed.epochs[0]?.epoch ?? 0) <= lastFetchedEpoch) this.#isComparable = true
-    else this.#comparison = new EndComparison(this.#log, followed)
+    else this.#comparison = new EndComparison(this.#replica, followed)
   }
 
   async #endComparison({ endOffset, reported }: EndComparison): Promise<void> {

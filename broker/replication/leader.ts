@@ -245,10 +245,21 @@ export class Leader implements LogListener, IsrProposer {
     }
   }
 
-  /** True from `onReplaced` until the follower fetches from the start of the log. */
-  mustCopyAnew(brokerId: number, fetchOffset: number): boolean {
-    if (fetchOffset <= this.#replica.log.logStartOffset) this.#outdated?.delete(brokerId)
+  /** True from `onReplaced` until the follower fetches from the start of the log, into an empty one. */
+  mustCopyAnew(brokerId: number, fetchOffset: number, startOffset: number): boolean {
+    if (fetchOffset === startOffset && fetchOffset <= this.#replica.log.logStartOffset) this.#outdated?.delete(brokerId)
     return this.#outdated?.has(brokerId) === true
+  }
+
+  /**
+   * The log has an old message before this offset, so a follower with a leader epoch there has diverged. A format that
+   * was lowered looks the same, so this holds only for a first fetch, and spares committed records in the ISR.
+   */
+  lacksEpochBefore(brokerId: number, fetchOffset: number): boolean {
+    const { log } = this.#replica
+    if (fetchOffset <= log.logStartOffset || log.epochForOffset(fetchOffset - 1) >= 0) return false
+    if (this.#isr.isAwaited(brokerId) && log.highWatermark > log.logStartOffset) return false
+    return this.#isr.followers.some((follower) => follower.brokerId === brokerId && follower.endOffset < 0)
   }
 
   /** The fetch offset is the follower's acknowledgement. The caller has checked leader epoch, divergence and range. */

@@ -25,7 +25,7 @@ export const NO_LEADER_EPOCH = -1
 
 type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writtenEndOffset' | 'logEndOffset'
 type Tiers = 'remote' | 'earliestOffset' | 'isLoaded'
-type Copies = 'readStored' | 'readStoredToSend' | 'readUndeleted'
+type Copies = 'readStored' | 'readStoredToSend' | 'readUndeleted' | 'readSync'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
 type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueued' | 'writeFailure'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'

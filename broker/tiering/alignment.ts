@@ -1,12 +1,13 @@
 // Compares the log of an elected replica with what the bucket holds. The bucket has only committed records, so where
 // the two differ, the bucket is right. They differ after the loss of a disk, an unclean election or a restore.
 
+import { crcBefore } from '../../storage/log/read-once.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
 import type { ReadableLog } from '../replication/partition.ts'
 
 /**
  * `continues`: the log has the bucket's last record, or begins after it. `keeps-tail`: it has other records there, but
- * those from the bucket's end on were written by a later leader. `restarts`: it has nothing that follows the bucket.
+ * those from the bucket's end on may be from a later leader. `restarts`: it has nothing that follows the bucket.
  */
 export type Alignment = 'continues' | 'keeps-tail' | 'restarts'
 
@@ -16,6 +17,11 @@ export function alignmentOf(log: ReadableLog, manifest: Manifest | undefined): A
   const { endOffset, lastEpoch } = manifest
   if (log.logEndOffset < endOffset) return 'restarts'
   const ownEpoch = log.epochForOffset(endOffset - 1)
-  if (ownEpoch === lastEpoch || ownEpoch < 0 || lastEpoch < 0) return 'continues'
-  return log.logEndOffset > endOffset && log.epochForOffset(endOffset) > lastEpoch ? 'keeps-tail' : 'restarts'
+  if (lastEpoch >= 0 ? ownEpoch === lastEpoch : mayHaveLastBatch(log, manifest)) return 'continues'
+  const mayBeLater = ownEpoch < 0 || log.epochForOffset(endOffset) > lastEpoch
+  return log.logEndOffset > endOffset && mayBeLater ? 'keeps-tail' : 'restarts'
+}
+
+function mayHaveLastBatch(log: ReadableLog, { endOffset, lastCrc, extents }: Manifest): boolean {
+  return lastCrc === undefined || extents.length === 0 || (crcBefore(log, endOffset) ?? lastCrc) === lastCrc
 }

@@ -199,7 +199,7 @@ export class TieredLeader {
       const log = directory.log(this.partition.topic, this.partition.index)
       if (log === null || log !== this.partition.log) continue
       const { logStartOffset, logEndOffset } = log
-      if (logEndOffset < endOffset && log.epochForOffset(logEndOffset - 1) === lastEpoch) return
+      if (logEndOffset < endOffset && lastEpoch >= 0 && log.epochForOffset(logEndOffset - 1) === lastEpoch) return
       const toOffset = alignment === 'keeps-tail' ? endOffset : logEndOffset
       await directory.setAside.keep(log, logStartOffset, 'replaced', toOffset)
     }

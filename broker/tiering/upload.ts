@@ -8,6 +8,7 @@ import { releaseAll } from '../../host/memory/slab.ts'
 import { StoreError } from '../../host/object-store.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
+import { crcBefore } from '../../storage/log/read-once.ts'
 import { payFor } from '../../storage/remote/bucket-reader.ts'
 import {
   type Extent,
@@ -93,7 +94,8 @@ export async function uploadSegment(
   // Damage that a read has found, or a repair has ended, may change which transactions count as aborted.
   const { damage } = log
   if (damage.length !== known.length || damage.some((found, at) => found.damage !== known[at]!.damage)) return null
-  const longer = await putSegment(context, prefixOf(partitionKey(topicId, index)), manifest, segment)
+  const lastCrc = segment.lastEpoch < 0 ? crcBefore(log, segment.endOffset) : undefined
+  const longer = await putSegment(context, prefixOf(partitionKey(topicId, index)), { ...manifest, lastCrc }, segment)
   if (segment.baseOffset > range.baseOffset) {
     const fields = { partition: `${partition.topic}-${index}`, firstOffset: range.baseOffset }
     host.logger.error('damaged records are left out of the bucket', { ...fields, lastOffset: segment.baseOffset - 1 })

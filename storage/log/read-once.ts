@@ -1,6 +1,10 @@
-// One read of a log as a promise, for all callers but the fetch paths, which cannot afford one.
+// One read of a log as a promise or a value, for all callers but the fetch paths, which cannot afford either.
 
+import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { crc32c } from '../../protocol/records/crc32c.ts'
+import type { Log } from './log.ts'
 import type { ReadDone } from './log-reader.ts'
 
 /**
@@ -22,4 +26,24 @@ export function readOnce<Result>(
       }
     })
   })
+}
+
+type BlockingLog = Pick<Log, 'readSync' | 'logStartOffset' | 'logEndOffset' | 'directory'>
+
+/** Copies the batches from `offset` on, and at least one. Returns null at damage. Throws DiskError. */
+export function readBlocking(log: BlockingLog, offset: number, maxSize: number): Uint8Array | null {
+  let read = { errorCode: ErrorCode.NONE as number, bytes: new Uint8Array(0) }
+  log.readSync(Math.max(offset, log.logStartOffset), maxSize, log.logEndOffset, true, (errorCode, slices) => {
+    read = { errorCode, bytes: Buffer.concat(slices) }
+    releaseAll(slices)
+  })
+  if (read.errorCode === ErrorCode.NONE) return read.bytes
+  if (read.errorCode === ErrorCode.CORRUPT_MESSAGE) return null
+  throw new DiskError('failed', log.directory, `a read has failed with ${errorName(read.errorCode)}`)
+}
+
+/** Identifies the batch before this offset where no leader epoch does. Undefined at damage. Throws DiskError. */
+export function crcBefore(log: BlockingLog, endOffset: number): number | undefined {
+  const batch = readBlocking(log, endOffset - 1, 1)
+  return batch === null ? undefined : crc32c(batch)
 }

@@ -57,6 +57,8 @@ export interface Manifest {
   readonly endOffset: number
   /** The leader epoch of the record before `endOffset`; -1 if it is not known. */
   readonly lastEpoch: number
+  /** The CRC-32C of the last batch, if that has no leader epoch. */
+  readonly lastCrc?: number | undefined
   /** The offset after the last uploaded batch that belongs to a transaction. */
   readonly transactionalEnd?: number
   /** The bytes of the segments that reach `startOffset`. After a DeleteRecords it is too high for a moment. */

@@ -155,9 +155,13 @@ function acknowledge(target: FetchTarget, { log }: Partition, leader: Leader, fr
     // With a leader epoch, the follower may have seen a reassignment that this broker has not.
     const hasEpoch = target.currentLeaderEpoch >= 0
     target.errorCode = hasEpoch ? ErrorCode.UNKNOWN_LEADER_EPOCH : ErrorCode.NOT_LEADER_OR_FOLLOWER
-  } else if (leader.mustCopyAnew(brokerId, fetchOffset)) {
+  } else if (leader.mustCopyAnew(brokerId, fetchOffset, logStartOffset)) {
     // Every kind of follower truncates its whole log at this response.
     target.divergingEpoch = { epoch: target.leaderEpoch, endOffset: 0 }
+  } else if (target.lastFetchedEpoch >= 0 && leader.lacksEpochBefore(brokerId, fetchOffset)) {
+    // The follower drops its last epoch. A response cannot name the one before 0.
+    const epoch = target.lastFetchedEpoch - 1
+    target.divergingEpoch = epoch < 0 ? { epoch: 0, endOffset: log.logStartOffset } : { epoch, endOffset: fetchOffset }
   } else if (fetchOffset < log.logStartOffset || fetchOffset > log.writtenEndOffset) {
     target.errorCode = ErrorCode.OFFSET_OUT_OF_RANGE
   } else leader.onFollowerFetch({ brokerId, brokerEpoch, fetchOffset, logStartOffset }, nowMs)

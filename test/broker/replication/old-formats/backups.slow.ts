@@ -1,11 +1,11 @@
-// No leader epoch tells whether a log of old messages continues its backup copy, as it may not after an unclean
-// election.
+// No leader epoch tells whether a log of old messages continues its backup copy or its tier, as it may not after an
+// unclean election.
 
 import t from 'tap'
 import { COPIES } from '../../../../broker/tiering/context.ts'
 import { StoppedDisk } from '../../../sim/stopped-disk.ts'
 import { BACKUP, RESTORE, restored } from '../../tiering/backup-steps.ts'
-import { TOPIC } from '../../tiering/harness.ts'
+import { EAGER, TOPIC } from '../../tiering/harness.ts'
 import { ALL, END, entriesOf, range, tieredMovedIn, WRAPPED, writeDirectory } from './harness.ts'
 
 const OTHER_END = [...ALL.slice(0, 18), ...entriesOf(range(18, END), 'w')]
@@ -33,5 +33,26 @@ for (const [name, [format, entries]] of Object.entries(CASES)) {
     const values = entries.map(({ value }) => String(value))
     lost.written.splice(0, lost.written.length, ...values)
     t.strictSame(await (await restored(lost, RESTORE)).consume(0), values)
+  })
+}
+
+for (const [name, format, entries] of [
+  ['the same old messages', WRAPPED, ALL],
+  ['other old messages', WRAPPED, OTHER_END],
+  ['newer records', { ...WRAPPED, upgradeOffset: 18 }, OTHER_END],
+] as const) {
+  await t.test(`a leader with old messages serves what its tier has, which ends with ${name}`, async (t) => {
+    const uploaded = ALL.slice(0, 21)
+    const cluster = await tieredMovedIn({ format, entries: uploaded }, {})
+    await cluster.configure({ ...EAGER, 'remote.storage.enable': 'true', 'local.retention.ms': '-2' })
+    await cluster.run(3000)
+    await cluster.nodes.stop(1)
+    writeDirectory(new StoppedDisk(cluster.nodes.node(1)), TOPIC, { format: WRAPPED, entries })
+    await cluster.restart(1, {})
+    await cluster.run(3000)
+    const values = [...uploaded, ...entries.slice(21)].map(({ value }) => String(value))
+    cluster.written.splice(0, cluster.written.length, ...values)
+    t.strictSame(await cluster.consume(0), values)
+    t.equal(cluster.partition!.log.logStartOffset, entries === ALL ? 0 : 21)
   })
 }

@@ -1,12 +1,15 @@
 // Where a log has old messages, replicas find their common part by comparing records.
 
 import t, { type Test } from 'tap'
+import { Leader } from '../../../../broker/replication/leader.ts'
 import { StoppedDisk } from '../../../sim/stopped-disk.ts'
+import { countLines, REPLACED } from '../compacted.ts'
 import type { Replicated } from '../replicated.ts'
 import {
   ALL,
   allServe,
   bytesOf,
+  CURRENT,
   entriesOf,
   IDLE_CLEANER,
   inSync,
@@ -16,6 +19,7 @@ import {
   prepared,
   putNew,
   range,
+  SCRUBBED,
   SPARSE,
   shown,
   WRAPPED,
@@ -72,11 +76,62 @@ for (const format of [PLAIN, WRAPPED]) {
     await allServe(t, cluster, shown(entries))
   })
 
-  await test('a follower sets nothing aside that its leader has only compacted', async (t) => {
-    const follower = { entries: ALL.slice(0, 12), cleanedOffset: 0 }
+  await test('a follower sets nothing aside that its leader has compacted before an equal record', async (t) => {
+    const follower = { entries: ALL.slice(0, 18), cleanedOffset: 0 }
     const cluster = await movedIn({ format, entries: SPARSE, cleanedOffset: 24 }, { configs: IDLE_CLEANER, follower })
     await allServe(t, cluster, shown(SPARSE))
     t.strictSame(setAside(cluster, 3), [])
+  })
+
+  await test('a follower sets an end aside that its leader has compacted, and so cannot confirm', async (t) => {
+    const follower = { entries: forkedUpTo(24), cleanedOffset: 0 }
+    const cluster = await prepared({ format, entries: SPARSE, cleanedOffset: 24 }, { configs: IDLE_CLEANER, follower })
+    await leadAlone(cluster)
+    await inSync(cluster)
+    await allServe(t, cluster, shown(SPARSE))
+    t.equal(setAside(cluster, 3).length, 1)
+  })
+
+  for (const endOffset of [9, 21, 24]) {
+    await test(`a follower with ${endOffset} records and no old message takes its leader's old ones`, async (t) => {
+      const follower = { format: CURRENT, entries: entriesOf(range(0, endOffset), 'w'), highWatermark: endOffset }
+      const cluster = await prepared(uncommitted, { follower })
+      await leadAlone(cluster)
+      await inSync(cluster)
+      await allServe(t, cluster, shown(uncommitted.entries))
+      t.ok(setAside(cluster, 3).length > 0)
+    })
+  }
+
+  for (const [kind, id, entries] of [
+    ['hides no divergence', 3, forkedUpTo(24)],
+    ["is repaired from the follower's equal log", 2, ALL.slice(0, 24)],
+  ] as const) {
+    await test(`damage in the last compared message of node ${id} ${kind}`, async (t) => {
+      const cluster = await prepared({ format, entries: ALL }, { follower: { entries }, properties: SCRUBBED })
+      const { disk } = cluster.node(id)
+      // A start would truncate damage in the last segment.
+      new StoppedDisk(cluster.node(3)).write(pathOf(24), '')
+      disk.flipBit(pathOf(12), disk.file(pathOf(12)).size - 1, 0)
+      await leadAlone(cluster)
+      await inSync(cluster)
+      await cluster.simulation.run(15_000)
+      await allServe(t, cluster, shown(ALL))
+    })
+  }
+
+  await test('a comparison from the start of the log does not pass for the new copy after a repair', async (t) => {
+    const cluster = await prepared({ format, entries: ALL }, { follower: { entries: forkedUpTo(24) } })
+    await leadAlone(cluster)
+    const { onFollowerFetch } = Leader.prototype
+    Leader.prototype.onFollowerFetch = function (fetch, nowMs) {
+      Leader.prototype.onFollowerFetch = onFollowerFetch
+      this.onFollowerFetch(fetch, nowMs)
+      this.onReplaced(ALL.length)
+    }
+    await inSync(cluster)
+    await allServe(t, cluster, shown(ALL))
+    t.strictSame([countLines(cluster, REPLACED), setAside(cluster, 3).length], [1, 1])
   })
 
   await test('an elected replica replaces its uncommitted end with a committed one', async (t) => {

@@ -26,6 +26,7 @@ import {
   shown,
   tieredMovedIn,
   WRAPPED,
+  writeDirectory,
 } from './harness.ts'
 
 for (const format of [PLAIN, WRAPPED, CURRENT]) {
@@ -104,18 +105,23 @@ for (const format of [PLAIN, WRAPPED, CURRENT]) {
     await allServe(t, cluster, shown(ALL))
   })
 
-  await test('a follower that has missed the upload of its own records sets none aside', async (t) => {
-    const cluster = await tieredMovedIn({ format, entries: ALL }, {}, [2, 3])
-    await cluster.configure({ ...EAGER, 'remote.storage.enable': 'true' })
-    await cluster.tier(1, 1)
-    await cluster.restart(3)
-    await cluster.until(() => cluster.nodes.services(3).replicas.partition(TOPIC, 0)?.log.logEndOffset === END + 2)
-    const { disk } = cluster.nodes.node(3)
-    t.strictSame(
-      disk.names('/data').filter((name) => name.endsWith('-stray')),
-      [],
-    )
-  })
+  for (const [outcome, entries] of [
+    ['its own records sets none aside', ALL],
+    ['other records sets its own aside', entriesOf(range(0, END), 'w')],
+  ] as const) {
+    // Two logs in one leader epoch cannot differ.
+    if (format === CURRENT && entries !== ALL) continue
+    await test(`a follower that has missed the upload of ${outcome}`, async (t) => {
+      const cluster = await tieredMovedIn({ format, entries: ALL }, {}, [2, 3])
+      writeDirectory(new StoppedDisk(cluster.nodes.node(3)), TOPIC, { format, entries })
+      await cluster.configure({ ...EAGER, 'remote.storage.enable': 'true' })
+      await cluster.tier(1, 1)
+      await cluster.restart(3)
+      await cluster.until(() => cluster.nodes.services(3).replicas.partition(TOPIC, 0)?.log.logEndOffset === END + 2)
+      const { disk } = cluster.nodes.node(3)
+      t.strictSame(disk.names('/data').filter((name) => name.endsWith('-stray')).length, entries === ALL ? 0 : 1)
+    })
+  }
 }
 
 for (const format of [PLAIN, WRAPPED]) {
