@@ -38,6 +38,8 @@ export class Simulation implements VirtualTime {
   nowMs = 0
   /** False turns Host.verify off, whose scans would distort a count of work. */
   verifies = true
+  /** A storm of events hardly moves the virtual time, so no limit of time would end it. */
+  maxEventCount = Number.POSITIVE_INFINITY
   readonly #queue = new EventQueue()
   readonly #nodes = new Map<string, SimulatedNode>()
   readonly #turnRandom: SeededRandom
@@ -123,7 +125,7 @@ export class Simulation implements VirtualTime {
       if (event.run === null) continue
       this.nowMs = Math.max(this.nowMs, event.timeMs)
       if (isNewTurn) turnEndMs = this.nowMs + maxTurnMs * this.#turnRandom.fraction()
-      this.#eventCount++
+      if (++this.#eventCount > this.maxEventCount) throw new Error(`simulation with seed ${this.seed}: too many events`)
       event.run()
       await settle()
       if (isDone()) return true

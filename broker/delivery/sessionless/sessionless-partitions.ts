@@ -69,6 +69,7 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
   readonly #onEnd: () => void
   readonly #watchers = new Set<number>()
   #idleTimer: Timer
+  #recheck: Timer | null = null
 
   constructor(options: SessionlessPartitionsOptions, share: SharePartition, onEnd: () => void) {
     this.#options = options
@@ -82,7 +83,12 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     this.#watchers.add(brokerId)
     this.#share.partition.watch(this)
     // A fetch can end empty although records are there: after many skipped ones, or without memory to read them.
-    if (this.#hasRecords()) this.#options.host.timers.after(1, () => this.onProgress())
+    // Each notification makes a call watch all its partitions again, so more timers than one would multiply.
+    if (this.#recheck !== null || !this.#hasRecords()) return
+    this.#recheck = this.#options.host.timers.after(1, () => {
+      this.#recheck = null
+      this.onProgress()
+    })
   }
 
   onProgress(): void {
@@ -103,7 +109,9 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     share.followLogStart()
     const order = share.keyOrder ?? records
     order.endRoundIfIdle(readableEnd)
-    if (order.canAcquire() && order.nextFetchOffset() < readableEnd) return true
+    const offset = order.canAcquire() ? order.nextFetchOffset() : readableEnd
+    // The partition reports progress when the records have come from the bucket.
+    if (offset < readableEnd) return share.partition.log.isLoaded(offset)
     share.requestFlush()
     return false
   }

@@ -48,3 +48,19 @@ t.test("a project's quota counts each message once, in whichever tiers it is", a
   await simulation.run(2000)
   t.strictSame(await send(), [400, 10240020])
 })
+
+t.test('a receive waits for a slow store without asking its partitions again and again', async (t) => {
+  const cluster = await QueueCluster.start(1, PROPERTIES)
+  const { nodes } = cluster
+  const { simulation } = nodes
+  const { queue, group, topic } = await cluster.createQueue({ queue_mode: 'NORMAL' })
+  const client = await nodes.connect(1)
+  const configs = { 'remote.storage.enable': 'true', 'milena.remote.max.delay.ms': '0', 'local.retention.bytes': '0' }
+  for (const [name, value] of Object.entries(configs)) await setConfig(client, topic, name, value)
+  for (let body = 0; body < 12; body++) await cluster.send(queue, [body])
+  const logs = [0, 1, 2].map((index) => nodes.services(1).replicas.partition(topic, index)!.log)
+  await simulation.runUntil(() => logs.every((log) => log.logStartOffset === log.logEndOffset))
+  simulation.bucket.faults.latencyMs = [1000, 1000]
+  simulation.maxEventCount = simulation.eventCount + 1000
+  t.not((await cluster.receive(group, 'time_wait=4')).length, 0)
+})

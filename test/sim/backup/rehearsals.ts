@@ -61,6 +61,7 @@ export class Rehearsals {
       if (kind === 'partial') moments.sort((a, b) => Number(isFollowed(a)) - Number(isFollowed(b)))
       for (const moment of moments.slice(0, count)) {
         const simulation = simulate(seed + 1)
+        simulation.maxEventCount = this.#cluster.simulation.maxEventCount
         await simulation.run(nowMs)
         for (const [key, bytes] of moment.objects) simulation.bucket.objects.set(key, bytes)
         await this.rehearse(moment, simulation)

@@ -19,6 +19,8 @@ const SIZES: Choices<number[]> = { threeNodes: [9, [1, 2, 3]], fourNodes: [1, [1
 const REPLICAS: Choices<number> = { threeReplicas: [6, 3], twoReplicas: [3, 2], oneReplica: [1, 1] }
 /** An unclean election may truncate the log of this topic below its high watermark. */
 const UNCLEAN = /unclean/
+/** Twenty times those of an average run. */
+const MAX_EVENTS = 600_000
 
 /** With tiering, each takes the place of the run's basic workload. */
 const STREAMS: Choices<((stage: TieredStage) => Promise<TieredWorkload>) | null> = {
@@ -73,6 +75,7 @@ export function createStage(seed: number, has: Features, random: SeededRandom, o
   const etcdMembers = has.etcd ? random.pick([1, 3]) : 0
   const cluster = new CombinedCluster({ ...properties, ...(has.etcd && ETCD_PROPERTIES) }, seed, { etcdMembers })
   const { simulation } = cluster
+  simulation.maxEventCount = MAX_EVENTS
   cluster.diskOptions = { directBlockSize: random.pick([4, 8, 64]) }
   simulation.network.latencyMs = [0.05, random.pick([0.3, 0.3, 2, 2, 8, 15])]
   simulation.bucket.maxLatenessMs = random.pick([1000, 5000, 10_000])
