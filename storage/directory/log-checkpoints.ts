@@ -27,9 +27,9 @@ type CheckpointedLog = Pick<
 >
 
 /** No leader epoch shows where a log of the old message formats begins, should it lose its first segment. */
-function needsLineForZero(log: Log): boolean {
+export function beginsWithoutEpoch(log: Log): boolean {
   try {
-    return log.segments.length > 1 && log.epochForOffset(0) < 0
+    return log.segments.length > 1 && log.epochForOffset(log.logStartOffset) < 0
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     // The line is true of any log, and the other logs need their checkpoint.
@@ -64,7 +64,7 @@ export class LogCheckpoints {
     // Kafka omits an offset that equals the first segment's base offset. But a crash may undo the deletion of segments.
     this.logStartOffsets = checkpoint(
       LOG_START_OFFSET_CHECKPOINT,
-      (log) => log.logStartOffset || (needsLineForZero(log) ? 0 : null),
+      (log) => log.logStartOffset || (beginsWithoutEpoch(log) ? 0 : null),
     )
     this.highWatermarks = checkpoint(REPLICATION_OFFSET_CHECKPOINT, (log) => log.highWatermarkToCheckpoint)
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)

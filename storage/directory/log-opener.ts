@@ -12,6 +12,7 @@ import { isOfTopic, readTopicId } from '../log/partition-metadata.ts'
 import type { CheckpointWriter } from './checkpoint-writer.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
+import { beginsWithoutEpoch } from './log-checkpoints.ts'
 import type { PartitionDirectories } from './partition-directories.ts'
 
 /** What the caller knows about a log. It overrides the checkpoints. */
@@ -152,6 +153,10 @@ export class LogOpener {
     if (state.fault !== null) return
     if (hasRecovered) this.removeLeftovers()
     if (this.#isRecoveryPointAhead) this.#checkpointWriter.writeAll(true)
+    // Kafka leaves no line by which the loss of a first segment of old messages would show.
+    const { logStartOffsets } = state.checkpoints
+    const isUnlisted = (log: Log) => !logStartOffsets.has(log.topic, log.partition) && beginsWithoutEpoch(log)
+    if ([...state.logs()].some(isUnlisted)) this.#checkpointWriter.write(logStartOffsets)
     state.checkpoints.forgetLost((name) => state.partitions.has(name) || this.awaited.has(name))
     // An offline log needs the journal for its next recovery.
     if (![...state.logs()].some((log) => log.isOffline)) state.journal.recovered()

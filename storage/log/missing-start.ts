@@ -33,10 +33,12 @@ interface OpenedLog {
 export function keepMissingStart(segments: Segment[], log: OpenedLog): void {
   const { baseOffset } = segments[0]!
   if (baseOffset <= log.logStartOffset || log.topic === METADATA_TOPIC) return
-  const isOld =
-    log.isStartCheckpointed &&
-    (log.logStartOffset === 0 || (segments[0]!.size > 0 && log.epochs.epochForOffset(baseOffset) < 0))
-  const startOffset = Math.max(log.logStartOffset, isOld ? 0 : (log.epochs.entries[0]?.startOffset ?? baseOffset))
+  const epochOffset = log.epochs.entries[0]?.startOffset
+  // A line may be older than a deletion, after which the first epoch begins with the first segment, or that is empty.
+  const mayBeStale =
+    log.logStartOffset > 0 && (epochOffset === baseOffset || (epochOffset === undefined && segments[0]!.size === 0))
+  const isListed = log.isStartCheckpointed && !mayBeStale
+  const startOffset = Math.max(log.logStartOffset, isListed ? 0 : (epochOffset ?? baseOffset))
   if (startOffset >= baseOffset) return
   const mark = findMark(log.environment.host.disk, log.directory)
   if (mark !== undefined && Number(mark.slice(MARK_PREFIX.length)) >= baseOffset) return

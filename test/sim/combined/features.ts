@@ -26,8 +26,6 @@ export const FEATURES = {
   etcd: 0.3,
 }
 
-export const CHECKPOINT_MS = 900
-
 export type Feature = keyof typeof FEATURES
 export type Features = Readonly<Record<Feature, boolean>>
 
@@ -61,7 +59,6 @@ export function propertiesOf(has: Features, key: string | null, random: SeededRa
     ...(has.backups && random.chance(0.4) && { 'milena.backup.retention.ms': '3000' }),
     ...(key !== null && { 'milena.encryption.key': key }),
     ...(has.severalDisks && { 'log.dirs': SEVERAL_DISKS.join() }),
-    ...(has.oldFormats && { 'log.flush.offset.checkpoint.interval.ms': String(CHECKPOINT_MS) }),
     'milena.encryption.enable': String(has.encryption),
     'milena.direct.io.enable': String(has.directIo),
     'milena.scrub.period.ms': '15000',

@@ -19,7 +19,6 @@ import type { Outage } from '../faulty-cluster.ts'
 import { fetchedRecords } from '../fetched.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { configure } from '../tiered/topics.ts'
-import { CHECKPOINT_MS } from './features.ts'
 import type { CombinedStage } from './stage.ts'
 
 const TOPIC = 'legacy'
@@ -64,8 +63,6 @@ export async function startOldFormats(stage: CombinedStage): Promise<Workload> {
   await retry(cluster, () => whyNotInSync(cluster))
   await set({ 'min.insync.replicas': null, 'unclean.leader.election.enable': null })
   await write(random.pick([0, 0, 2]))
-  // Kafka's files do not say where the log starts, so until the first checkpoint a lost segment passes for retention.
-  await cluster.simulation.run(CHECKPOINT_MS + 100)
   cluster.stopExpecting(UNCLEAN)
   return {
     check: () => cluster.check(),

@@ -26,6 +26,7 @@ import {
   SPARSE,
   served,
   shown,
+  WRAPPED,
 } from './harness.ts'
 
 for (const format of FORMATS) {
@@ -132,5 +133,20 @@ for (const codec of ['gzip', 'lz4', 'snappy'] as const) {
     await inSync(cluster)
     await cluster.simulation.run(15_000)
     t.ok(bytes.equals(cluster.node(2).disk.bytes(pathOf(0))), 'the file is repaired')
+  })
+}
+
+for (const [name, format, logStartOffset] of [
+  ['soon after the move from Kafka', WRAPPED, undefined],
+  ['with the first leader epoch', { ...WRAPPED, upgradeOffset: 9 }, 3],
+] as const) {
+  await t.test(`a first segment that is lost ${name} is repaired`, async (t) => {
+    const cluster = await movedIn({ format, entries: ALL, logStartOffset })
+    cluster.expectsErrors = true
+    for (const id of [3, 2]) cluster.takeDown(id, 'kill')
+    new StoppedDisk(cluster.node(2)).remove(pathOf(0))
+    await inSync(cluster)
+    await cluster.simulation.run(5000)
+    await allServe(t, cluster, shown(ALL.slice(logStartOffset)), logStartOffset)
   })
 }
