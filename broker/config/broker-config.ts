@@ -8,7 +8,7 @@
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
-import type { LogConfig } from '../../storage/log/log-config.ts'
+import { type LogConfig, withHold } from '../../storage/log/log-config.ts'
 import { automaticMoves, notesIn } from '../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { isHistory } from '../metadata/history.ts'
@@ -204,11 +204,10 @@ export class BrokerConfig {
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
       config = this.confirmedLogConfigFor(topic)
-      if (this.awaitsConfirmation(topic)) config = { ...config, retentionMs: -1, retentionBytes: -1 }
-      if (this.hasOldSettings(topic)) {
-        // The internal topics have always had their cleanup policy. No ISR of old metadata can be trusted.
-        config = { ...config, isCompactionHeld: !isInternalTopic(topic), uncleanLeaderElectionEnable: false }
-      }
+      // The internal topics have always had their cleanup policy. No ISR of old metadata can be trusted.
+      const compaction = this.hasOldSettings(topic) && !isInternalTopic(topic) ? 0 : undefined
+      if (this.awaitsConfirmation(topic)) config = withHold(config, { reason: 'restore', compaction })
+      if (this.hasOldSettings(topic)) config = { ...config, uncleanLeaderElectionEnable: false }
       this.#logConfigs.set(topic, config)
     }
     return config

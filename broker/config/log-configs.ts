@@ -80,7 +80,7 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     flushMs: values['flush.ms'] ?? UNLIMITED,
     flushOnAcksAll: values['milena.flush.on.acks.all'],
     indexIntervalBytes: values['index.interval.bytes'],
-    isCompactionHeld: false,
+    holds: [],
     isEncrypted: values['milena.encryption.enable'],
     isTiered: values['remote.storage.enable'],
     keyRotationMs: values['milena.encryption.key.rotation.ms'],

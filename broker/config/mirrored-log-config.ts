@@ -1,6 +1,6 @@
 // The log settings of a topic that is mirrored, or was (metadata/mirrored-topics.ts).
 
-import type { LogConfig } from '../../storage/log/log-config.ts'
+import { type LogConfig, withHold } from '../../storage/log/log-config.ts'
 import { cutsIn, linkIn } from '../metadata/mirrored-topics.ts'
 
 /** Returns `config` itself for an ordinary topic. */
@@ -10,5 +10,5 @@ export function mirroredLogConfig(config: LogConfig, own: ReadonlyMap<string, st
   const { mirror: name, state, version, firstEpoch } = link
   const mirror = { name, state, version, firstEpoch, cuts: cutsIn(own) }
   // The mirror deletes what the source has deleted and nothing else, because its copy may be the only one.
-  return state === 'promoted' ? { ...config, mirror } : { ...config, mirror, retentionMs: -1, retentionBytes: -1 }
+  return state === 'promoted' ? { ...config, mirror } : withHold({ ...config, mirror }, { reason: 'mirror' })
 }

@@ -31,7 +31,7 @@ type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueue
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
 type Facts = Names | 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
 type Names = 'topic' | 'partition'
-type Compaction = 'cleanedOffset' | 'purgedOffset' | 'heldOffset'
+type Compaction = 'cleanedOffset' | 'purgedOffset' | 'holds'
 
 /** A log without the means to append, truncate or move an offset. */
 export type ReadableLog = Readonly<
@@ -389,12 +389,8 @@ export class Partition implements LogListener {
     return areAllInSync ? this.#holds : [...this.#holds, { reason: 'replica', purging: 0 }]
   }
 
-  mayPurge(): boolean {
-    return this.holds.every(({ purging }) => purging === undefined)
-  }
-
   /** The hold lasts until the returned function is called. */
-  hold(hold: Omit<Hold, 'retention'>): () => void {
+  hold(hold: Hold): () => void {
     const own = { ...hold }
     this.#holds = [...this.#holds, own]
     return () => {

@@ -2,6 +2,7 @@
 // only what the manifest refers to, so neither failed uploads nor records that are in both tiers inflate the size.
 
 import { earliestTime } from '../../host/earliest-time.ts'
+import { heldFrom } from '../../storage/log/holds.ts'
 import { keptMs } from '../../storage/log/retention.ts'
 import { type Extent, type Manifest, prefixOf, sizeOf } from '../../storage/remote/manifest.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
@@ -23,8 +24,9 @@ export async function applyRetention(
   const deletes = config.cleanupPolicy.includes('delete')
   const nowMs = earliestTime(context.host.clock)
   const localSize = sizeFrom(log, manifest.endOffset)
+  const heldOffset = () => heldFrom(log.holds, 'retention')
   const rest = await restOf(context, writer.key, manifest, (extent, sizeAfter) => {
-    if (extent.endOffset > log.heldOffset) return false
+    if (extent.endOffset > heldOffset()) return false
     const isOld = retentionMs >= 0 && nowMs - extent.timeMs > retentionMs
     return deletes && (isOld || (retentionBytes >= 0 && sizeAfter + localSize >= retentionBytes))
   })
@@ -32,7 +34,7 @@ export async function applyRetention(
   const startOffset =
     rest.size > 0
       ? rest.startOffset
-      : Math.max(rest.startOffset, Math.min(expiredOffset, log.heldOffset), log.logStartOffset)
+      : Math.max(rest.startOffset, Math.min(expiredOffset, heldOffset()), log.logStartOffset)
   const isChanged = startOffset > manifest.startOffset || rest.size !== manifest.size
   if (isChanged && log.config === config) await writer.expire(manifest, startOffset, rest.size)
 }

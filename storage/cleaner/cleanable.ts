@@ -8,7 +8,7 @@
 //
 // Source: LogCleanerManager.cleanableOffsets, LogToClean.
 
-import { heldFrom, holdsOf } from '../log/holds.ts'
+import { heldFrom, holdsOfCompacted } from '../log/holds.ts'
 import type { Log } from '../log/log.ts'
 import { UNLIMITED } from '../log/log-config.ts'
 import { lastTime } from '../log/retention.ts'
@@ -31,8 +31,8 @@ export function cleanable(log: Log, now: number): LogToClean | null {
   const { segments, config } = log
   if (segments.length < 2) return null
   const firstDirtyOffset = firstDirty(log)
-  const heldOffset = Math.max(heldFrom(holdsOf(log), 'compaction'), segments[0]!.baseOffset)
-  const bound = Math.min(segments.at(-1)!.baseOffset, log.lastStableOffset, log.recoveryPoint, heldOffset)
+  const heldOffset = Math.max(heldFrom(holdsOfCompacted(log), 'compaction'), segments[0]!.baseOffset)
+  const bound = Math.min(segments.at(-1)!.baseOffset, log.highWatermark, log.recoveryPoint, heldOffset)
   const upper =
     firstDirtyOffset >= bound ? segmentIndexFor(segments, bound) : upperIndex(log, firstDirtyOffset, bound, now)
   const upperOffset = segments[upper]!.baseOffset

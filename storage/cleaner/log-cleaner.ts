@@ -15,6 +15,7 @@ import { earliestTime } from '../../host/earliest-time.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import type { StorageEnvironment } from '../environment.ts'
+import { heldFrom } from '../log/holds.ts'
 import type { Log } from '../log/log.ts'
 import type { LogVisits, Visits } from '../log/log-visits.ts'
 import { KeyUnavailable } from '../log-cipher.ts'
@@ -251,4 +252,5 @@ export class LogCleaner {
 }
 
 /** cleanup.policy may change while a log is being cleaned. */
-const isCompacted = ({ config }: Log): boolean => config.cleanupPolicy.includes('compact') && !config.isCompactionHeld
+const isCompacted = ({ config }: Log): boolean =>
+  config.cleanupPolicy.includes('compact') && heldFrom(config.holds, 'compaction') > 0

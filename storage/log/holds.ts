@@ -1,24 +1,22 @@
-// Why a log keeps records that its retention or compaction would remove.
+// Why a log keeps records that its retention or compaction would remove. Both ask this list, and operators see it.
 
 import type { HoldReason } from '../../protocol/messages/cluster/describe-holds.ts'
-import type { LogConfig } from './log-config.ts'
+import type { LogPlace, StorageEnvironment } from '../environment.ts'
 
 /** Each number is the offset from which that kind of removal has to wait. */
 export interface Hold {
   readonly reason: HoldReason
+  /** The expiry of records. A tiered log keeps them in the bucket, and may still evict them. */
   readonly retention?: number
+  /** The removal of records from this disk. */
+  readonly eviction?: number
   /** The files of segments that the log's start has passed. A full disk overrides this. */
   readonly files?: number
   readonly compaction?: number
+  /** Any replacement of a segment, even by a repair or by a compaction that has begun. */
+  readonly rewriting?: 0
   /** Tombstones and transaction markers, of which all stay or none. */
   readonly purging?: 0
-}
-
-interface HeldLog
-  extends Readonly<Record<'heldOffset' | 'lastStableOffset' | 'highWatermark' | 'logEndOffset', number>> {
-  readonly config: LogConfig
-  readonly isCopied: boolean
-  readonly listener: { readonly holds?: readonly Hold[]; readonly remote?: { readonly evictableOffset: number } | null }
 }
 
 export type Removal = Exclude<keyof Hold, 'reason'>
@@ -27,15 +25,26 @@ export type Removal = Exclude<keyof Hold, 'reason'>
 export const heldFrom = (holds: readonly Hold[], removal: Removal): number =>
   holds.reduce((lowest, hold) => Math.min(lowest, hold[removal] ?? lowest), Number.POSITIVE_INFINITY)
 
-/** Those that were placed on the log's partition, and those that follow from the log's state. */
-export function holdsOf(log: HeldLog): Hold[] {
-  const { config, heldOffset, lastStableOffset, listener } = log
-  const holds = [...(listener.holds ?? [])]
-  if (heldOffset < log.logEndOffset)
-    holds.push({ reason: 'dead-letters', retention: heldOffset, compaction: heldOffset })
-  if (lastStableOffset < log.highWatermark) holds.push({ reason: 'transaction', compaction: lastStableOffset })
-  if (log.isCopied) holds.push({ reason: 'move', compaction: 0 })
-  if (config.mirror !== null && config.mirror.state !== 'promoted') holds.push({ reason: 'mirror', retention: 0 })
-  if (listener.remote) holds.push({ reason: 'upload', retention: listener.remote.evictableOffset })
+interface HeldLog {
+  readonly topic: string
+  readonly local: Omit<LogPlace, 'topic'>
+  readonly environment: StorageEnvironment
+  readonly config: { readonly holds: readonly Hold[]; readonly isTiered: boolean }
+  readonly listener: { readonly holds?: readonly Hold[]; readonly remote?: { readonly evictableOffset: number } | null }
+}
+
+/** Those of the topic, those that were placed on the partition, and those that follow from the broker's state. */
+export function holdsOf({ config, environment, listener, topic, local: { partition, directory } }: HeldLog): Hold[] {
+  const holds = [...config.holds, ...(listener.holds ?? [])]
+  const letter = environment.heldOffset({ topic, partition, directory })
+  if (Number.isFinite(letter)) holds.push({ reason: 'dead-letters', retention: letter, compaction: letter })
+  const { remote } = listener
+  if (remote || config.isTiered) holds.push({ reason: 'upload', eviction: remote?.evictableOffset ?? 0 })
   return holds
+}
+
+/** Only compaction waits for a transaction, so only a compacted log loads its producers for this. Throws DiskError. */
+export function holdsOfCompacted(log: { holds: Hold[]; lastStableOffset: number; highWatermark: number }): Hold[] {
+  const { holds, lastStableOffset, highWatermark } = log
+  return lastStableOffset < highWatermark ? [...holds, { reason: 'transaction', compaction: lastStableOffset }] : holds
 }

@@ -4,6 +4,7 @@
 
 import { type Codec, MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import type { RecordCheck } from '../../protocol/records/record-validator.ts'
+import type { Hold } from './holds.ts'
 
 export interface LogConfig {
   readonly cleanupPolicy: readonly ('delete' | 'compact')[]
@@ -20,8 +21,8 @@ export interface LogConfig {
   /** The topic's milena.flush.on.acks.all. */
   readonly flushOnAcksAll: boolean
   readonly indexIntervalBytes: number
-  /** The cleaner leaves the log alone, whatever `cleanupPolicy` says. */
-  readonly isCompactionHeld: boolean
+  /** On all logs of the topic. `withHold` adds one. */
+  readonly holds: readonly Hold[]
   /** What the config asks for. A topic that has keys is encrypted without it: see Log.cipher. */
   readonly isEncrypted: boolean
   /** The topic's remote.storage.enable. */
@@ -97,7 +98,7 @@ export const defaultLogConfig: LogConfig = {
   flushMs: UNLIMITED,
   flushOnAcksAll: true,
   indexIntervalBytes: 4096,
-  isCompactionHeld: false,
+  holds: [],
   isEncrypted: false,
   isTiered: false,
   keyRotationMs: 7_776_000_000,
@@ -129,4 +130,9 @@ export const defaultLogConfig: LogConfig = {
   quota: null,
   encryptedWithTopicId: null,
   mirror: null,
+}
+
+/** Holds all records of a topic. Without limits, no segment rolls for its age, and no message of a queue expires. */
+export function withHold(config: LogConfig, hold: Pick<Hold, 'reason' | 'compaction'>): LogConfig {
+  return { ...config, holds: [...config.holds, { ...hold, retention: 0 }], retentionMs: -1, retentionBytes: -1 }
 }

@@ -90,8 +90,6 @@ export interface LogListener {
   mayDefer?(): boolean
   /** A read has found damaged batches. */
   onDamaged?(): void
-  /** Whether compaction may remove tombstones and transaction markers now. It may if the log has no replicas. */
-  mayPurge?(): boolean
 }
 
 export const IDLE_LISTENER: LogListener = { onWritten() {}, onDurable() {}, onFailed() {} }

@@ -5,10 +5,9 @@
 import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
-import type { LogPlace } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
-import { heldFrom } from './holds.ts'
+import { heldFrom, holdsOf } from './holds.ts'
 import { roll } from './log-append.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogState } from './log-state.ts'
@@ -38,7 +37,7 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
   if (expired === null) return log.environment.appliesRetention(place) ? null : 'leader'
   const { remote } = log.listener
   if (remote && deletes()) remote.onExpired(endOf(expiry(log.config)!))
-  const baseOffset = Math.min(endOf(expired), uploadedOffset(log), youngOffset(log, now), heldOffset(log, place))
+  const baseOffset = Math.min(endOf(expired), youngOffset(log, now), heldOffset(log))
   if (baseOffset <= range.logStartOffset) return null
   log.advanceLogStart(baseOffset)
   return expired.limit
@@ -49,17 +48,12 @@ function localLimits(config: LogConfig): Limits {
   return isTiered ? { retentionMs, retentionBytes, minRetentionMs, timeOf: localTime } : config
 }
 
-/** The start of the first segment that has to stay on disk, because a restore would not find all of it. */
-function uploadedOffset({ config, listener: { remote }, local: { segments } }: LogState): number {
-  if (!remote) return config.isTiered ? 0 : Number.POSITIVE_INFINITY
-  const { evictableOffset } = remote
-  return segments.findLast(({ baseOffset }) => baseOffset <= evictableOffset)?.baseOffset ?? 0
-}
-
-/** The start of the first segment that has a held record. A tiered log holds its records in the bucket instead. */
-function heldOffset({ config, environment, local: { segments } }: LogState, place: LogPlace): number {
-  const offset = config.isTiered ? Number.POSITIVE_INFINITY : environment.heldOffset(place)
-  return segments.findLast(({ baseOffset }) => baseOffset <= offset)?.baseOffset ?? 0
+/** The start of the first segment that a hold keeps on this disk. */
+function heldOffset(log: LogState): number {
+  const holds = holdsOf(log)
+  const kept = log.config.isTiered ? Number.POSITIVE_INFINITY : heldFrom(holds, 'retention')
+  const offset = Math.min(kept, heldFrom(holds, 'eviction'))
+  return log.local.segments.findLast(({ baseOffset }) => baseOffset <= offset)?.baseOffset ?? 0
 }
 
 /** The start of the first segment of a tiered log that has to stay on disk for its age, whatever the log's size. */
@@ -75,7 +69,7 @@ function youngOffset({ config: { isTiered, minRetentionMs }, local }: LogState, 
  */
 export function* deleteExpired(log: LogState, checkpointedStart: number): Coroutine {
   const { local, range } = log
-  const neededOffset = () => heldFrom(log.listener.holds ?? [], 'files')
+  const neededOffset = () => heldFrom(holdsOf(log), 'files')
   while (local.isOldestDeletable(Math.min(checkpointedStart, range.logStartOffset, neededOffset()))) {
     local.deleteOldest(log.config.fileDeleteDelayMs)
     log.producers.deletedBelow(local.segments[0]!.baseOffset)

@@ -24,6 +24,7 @@ import type { WriteFailure } from './append-gate.ts'
 import type { AppendResult } from './append-result.ts'
 import type { AppendOrigin } from './append-validator.ts'
 import { readInClear, withKeys } from './clear-read.ts'
+import { type Hold, heldFrom, holdsOf } from './holds.ts'
 import type { LocalLog } from './local-log.ts'
 import { appendAsFollower, appendAsLeader, isRetry, roll } from './log-append.ts'
 import { abandon, closeNow, finishClose, leaveJournal, type PreparedClose, prepareClose } from './log-close.ts'
@@ -50,8 +51,6 @@ export class Log {
   readonly producers: PartitionProducers
   /** What recovery did after an unclean shutdown; null after a clean one. */
   readonly recoveryReport: RecoveryReport | null
-  /** The log is being copied to another directory. Compaction would remove tombstones and markers the copy needs. */
-  isCopied = false
   #wantsPurging = false
   readonly #openedEndOffset: number
   #purgedOffset: number | null = null
@@ -131,9 +130,8 @@ export class Log {
     return this.#state.listener.remote ?? null
   }
 
-  /** See StorageEnvironment. */
-  get heldOffset(): number {
-    return this.#state.environment.heldOffset(this)
+  get holds(): Hold[] {
+    return holdsOf(this.#state)
   }
 
   /** The first offset in either tier. */
@@ -521,12 +519,12 @@ export class Log {
 
   /** The cleaner may change the log's files. */
   get isCleanable(): boolean {
-    return !this.isEnding && !this.isCopied && this.#state.truncation === null
+    return !this.isEnding && this.#state.truncation === null && heldFrom(this.holds, 'rewriting') > 0
   }
 
   /** The cleaner may remove tombstones and transaction markers, because no replica still needs them. */
   get mayPurge(): boolean {
-    return this.#state.listener.mayPurge?.() ?? true
+    return heldFrom(this.holds, 'purging') > 0
   }
 
   /** Swaps the segments in memory only. Returns false if `old` are no longer segments of this log. */

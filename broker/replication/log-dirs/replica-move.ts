@@ -12,6 +12,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import type { Hold } from '../../../storage/log/holds.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { LogFiller } from '../log-filler.ts'
 
@@ -27,6 +28,7 @@ export interface MovableReplica {
   readonly index: number
   readonly log: Pick<Log, 'directory'>
   readonly isClosed: boolean
+  hold(hold: Hold): () => void
   replaceLog(log: Log): void
 }
 
@@ -43,6 +45,7 @@ export class ReplicaMove {
   readonly target: LogDirectory
   readonly #source: LogDirectory
   readonly #host: Host
+  readonly #release: () => void
   readonly #log: Log
   readonly #future: Log
   readonly #filler: LogFiller
@@ -69,7 +72,8 @@ export class ReplicaMove {
     this.#log = log
     this.#future = target.staged.open(log)
     this.#filler = new LogFiller(this.#future, log)
-    log.isCopied = true
+    // Compaction would remove tombstones and markers that the copy needs.
+    this.#release = partition.hold({ reason: 'move', rewriting: 0 })
   }
 
   /** How far the copy is behind, in offsets. */
@@ -145,6 +149,7 @@ export class ReplicaMove {
       this.#giveUp(error.message)
       return true
     }
+    this.#release()
     partition.replaceLog(moved)
     const from = this.#source.path
     this.#host.logger.info('a log has moved', {
@@ -159,7 +164,7 @@ export class ReplicaMove {
 
   #giveUp(reason: string): void {
     this.#isOver = true
-    this.#log.isCopied = false
+    this.#release()
     this.#filler.fail(reason)
     this.target.staged.discard(this.#future)
     const { topic, index } = this.partition

@@ -39,3 +39,20 @@ t.test('holds of compaction are listed only for a compacted topic, and end one b
   await cluster.run(5000)
   t.strictSame(await holdsIn(cluster), ['backup 2'])
 })
+
+for (const isTiered of [false, true]) {
+  t.test(
+    `a listed hold keeps the expired records of a ${isTiered ? 'tiered' : 'local'} log until it ends`,
+    async (t) => {
+      const cluster = await TieredCluster.start(isTiered ? undefined : { 'remote.storage.enable': 'false' })
+      const release = cluster.partition!.hold({ reason: 'backup', retention: 0 })
+      await (isTiered ? cluster.tier(2) : cluster.produce(2))
+      await cluster.configure({ 'retention.ms': '1000' })
+      await cluster.run(40_000)
+      t.strictSame(await holdsIn(cluster), ['backup 0'])
+      release()
+      await cluster.run(40_000)
+      t.equal(cluster.partition!.log.earliestOffset, 2)
+    },
+  )
+}

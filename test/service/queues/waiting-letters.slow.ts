@@ -1,6 +1,7 @@
 // Dead letters that wait: for a queue that is created again, behind a short retention, and on a tiered topic.
 
 import t from 'tap'
+import { heldFrom } from '../../../storage/log/holds.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
 import { setConfig } from '../../harness/nodes.ts'
 import { SqsClient } from '../api/sqs/sqs-client.ts'
@@ -88,7 +89,7 @@ await t.test('a purge deletes a dead letter that is yet to be written', async (t
   await fail(source, 'purged')
   await cluster.ok('POST', `${source.queue}/purge`)
   await simulation.run(11_000)
-  t.equal(logOf(source.topic).heldOffset, Number.POSITIVE_INFINITY, 'it no longer holds retention')
+  t.equal(heldFrom(logOf(source.topic).holds, 'retention'), Number.POSITIVE_INFINITY, 'it no longer holds retention')
   unblock()
   await fail(source, 'later')
   t.strictSame(bodies(await cluster.ok('GET', `${source.group}/deadletters`)), ['later'])
@@ -99,7 +100,10 @@ await t.test('while the share coordinators do not respond, queues hold the reten
   const { topic } = await cluster.createQueue({ redrive_policy: 'enable', max_attempts: 1 })
   await client.createTopic('plain', 1)
   await simulation.run(11_000)
-  t.strictSame([logOf(topic).heldOffset, logOf('plain').heldOffset], [0, Number.POSITIVE_INFINITY])
+  t.strictSame(
+    [heldFrom(logOf(topic).holds, 'retention'), heldFrom(logOf('plain').holds, 'retention')],
+    [0, Number.POSITIVE_INFINITY],
+  )
   unblock()
 })
 

@@ -63,7 +63,7 @@ export const BACKUP_MUTATIONS = {
   },
   'backup: retention waits for the confirmation': {
     file: 'broker/config/broker-config.ts',
-    original: 'config = { ...config, retentionMs: -1, retentionBytes: -1 }',
+    original: "config = withHold(config, { reason: 'restore', compaction })",
     broken: 'void config',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },

@@ -188,7 +188,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'tombstones are kept while a replica is behind': {
     file: 'storage/log/log.ts',
-    original: 'this.#state.listener.mayPurge?.() ?? true',
+    original: "heldFrom(this.holds, 'purging') > 0",
     broken: 'true',
     workloads: ['compacted'],
     faults: ['absence'],

@@ -23,11 +23,7 @@ export const QUEUE_MUTATIONS = {
     'hasBatch(slice, ticket)',
     'false',
   ),
-  'letters: retention waits for a dead letter': inLetters(
-    'storage/log/log-retention.ts',
-    ', heldOffset(log, place)',
-    '',
-  ),
+  'letters: retention waits for a dead letter': inLetters('storage/log/log-retention.ts', ', heldOffset(log)', ''),
   'letters: a dead letter queue that is created again gets them': inLetters(
     'service/queues/reconcile/apply.ts',
     'await keepReferences(services, queue)',

@@ -5,6 +5,7 @@ import { replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { listOffsets, offsetRanges } from '../../../../client/admin/offsets.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { BackupError, type PendingDeletions, type SetBackDeletions } from '../../../../protocol/backups.ts'
+import { heldFrom } from '../../../../storage/log/holds.ts'
 import { keptMs } from '../../../../storage/log/retention.ts'
 import type { TopicImage } from '../../../metadata/image.ts'
 import { REHEARSAL, UNCONFIRMED, unconfirmedRestore } from '../../../metadata/restore-progress.ts'
@@ -62,8 +63,8 @@ function setBackDeletions(
   return {
     hasBucket: bucket !== undefined,
     compactedTopics: namesOf(({ name }) => {
-      const { isCompactionHeld, cleanupPolicy } = config.logConfigFor(name)
-      return isCompactionHeld && cleanupPolicy.includes('compact')
+      const { holds, cleanupPolicy } = config.logConfigFor(name)
+      return heldFrom(holds, 'compaction') === 0 && cleanupPolicy.includes('compact')
     }),
     mirroredTopics: namesOf(({ name }) => (config.logConfigFor(name).mirror?.state ?? 'promoted') !== 'promoted'),
     unsavedTopics: namesOf((topic) => bucket?.dropsObjectsOf(topic) ?? false),
