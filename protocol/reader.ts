@@ -131,32 +131,6 @@ export class Reader {
     return this.#fail('varint longer than 5 bytes')
   }
 
-  /** Zigzag, 32 bits. */
-  varint(): number {
-    const value = this.uvarint()
-    return (value >>> 1) ^ -(value & 1)
-  }
-
-  /** Zigzag, 64 bits. */
-  varlong(): bigint {
-    let low = 0
-    for (let shift = 0; shift < 28; shift += 7) {
-      const byte = this.#view.getUint8(this.#take(1))
-      low |= (byte & 0x7f) << shift
-      if (byte < 0x80) return BigInt((low >>> 1) ^ -(low & 1))
-    }
-    let value = BigInt(low)
-    for (let shift = 28n; shift < 70n; shift += 7n) {
-      const byte = this.#view.getUint8(this.#take(1))
-      value |= BigInt(byte & 0x7f) << shift
-      if (byte < 0x80) {
-        value = BigInt.asUintN(64, value)
-        return (value >> 1n) ^ -(value & 1n)
-      }
-    }
-    return this.#fail('varlong longer than 10 bytes')
-  }
-
   string(): string {
     return this.#string(this.int16())
   }

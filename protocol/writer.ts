@@ -156,21 +156,6 @@ export class Writer<Part extends Sized = Uint8Array> {
     buffer[at] = value
   }
 
-  varint(value: number): void {
-    this.uvarint(((value << 1) ^ (value >> 31)) >>> 0)
-  }
-
-  varlong(value: bigint): void {
-    let rest = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n))
-    while (rest >= 0x80n) {
-      const at = this.#reserve(1)
-      this.#buffer[at] = Number(rest & 0x7fn) | 0x80
-      rest >>= 7n
-    }
-    const at = this.#reserve(1)
-    this.#buffer[at] = Number(rest)
-  }
-
   string(value: string): void {
     const start = this.#position
     if (value.length <= SHORT_STRING) {

@@ -1,16 +1,8 @@
-// The bodies of control records, which Kafka writes among the data: transaction markers, and in the metadata log leader
-// changes, snapshot headers and footers, and voter sets. The key, ControlRecordTypeSchema, gives the type.
+// The bodies of the metadata log's control records: leader changes, snapshot headers and footers, and voter sets. Their
+// keys and the transaction markers are in records/control.ts.
 
 import { array, type Infer, int16, int32, int64, record, struct, uuid, versions } from '../schema.ts'
 import { VoterListener } from './common-structs.ts'
-
-export const ControlRecordTypeSchema = record('ControlRecordTypeSchema', -1, versions(0, 0), {
-  type: int16(),
-})
-
-export const EndTxnMarker = record('EndTxnMarker', -1, versions(0, 0), {
-  coordinatorEpoch: int32(),
-})
 
 export const LeaderChangeMessageVoter = {
   voterId: int32(),

@@ -6,18 +6,8 @@
 
 import { type BatchOptions, buildBatch, type RecordInput } from './builder.ts'
 
-const CONTROL_TYPES = {
-  abort: 0,
-  commit: 1,
-  leaderChange: 2,
-  snapshotHeader: 3,
-  snapshotFooter: 4,
-  kraftVersion: 5,
-  kraftVoters: 6,
-} as const
-export type ControlType = keyof typeof CONTROL_TYPES
-
-const NAMES: readonly ControlType[] = [
+/** By their numbers. */
+const TYPES = [
   'abort',
   'commit',
   'leaderChange',
@@ -25,20 +15,22 @@ const NAMES: readonly ControlType[] = [
   'snapshotFooter',
   'kraftVersion',
   'kraftVoters',
-]
+] as const
+export type ControlType = (typeof TYPES)[number]
+
 const KEY_SIZE = 4
 const MARKER_VALUE_SIZE = 6
 
 export function controlKey(type: ControlType): Uint8Array {
   const key = new Uint8Array(KEY_SIZE)
-  key[3] = CONTROL_TYPES[type]
+  key[3] = TYPES.indexOf(type)
   return key
 }
 
 /** undefined for a key that is too short or a type of a later release; readers pass over those. */
 export function controlTypeOf(key: Uint8Array | null): ControlType | undefined {
   if (key === null || key.length < KEY_SIZE) return undefined
-  return NAMES[(key[2]! << 8) | key[3]!]
+  return TYPES[(key[2]! << 8) | key[3]!]
 }
 
 /** `value` is the serialized message (LeaderChangeMessage, SnapshotHeaderRecord, …). */

@@ -4,9 +4,6 @@ import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { apis } from '../../protocol/apis.ts'
 import * as controlRecords from '../../protocol/messages/control-records.ts'
-import * as abortedTxn from '../../protocol/messages/files/aborted-txn.ts'
-import * as producerSnapshot from '../../protocol/messages/files/producer-snapshot.ts'
-import * as quorumState from '../../protocol/messages/files/quorum-state.ts'
 import * as classicGroups from '../../protocol/messages/group-state/classic-groups.ts'
 import * as consumerGroups from '../../protocol/messages/group-state/consumer-groups.ts'
 import * as offsets from '../../protocol/messages/group-state/offsets.ts'
@@ -19,7 +16,6 @@ import * as configs from '../../protocol/messages/metadata-log/configs.ts'
 import * as security from '../../protocol/messages/metadata-log/security.ts'
 import * as topics from '../../protocol/messages/metadata-log/topics.ts'
 import * as metadataTransactions from '../../protocol/messages/metadata-log/transactions.ts'
-import * as remoteLog from '../../protocol/messages/remote-log/remote-log-metadata.ts'
 import * as defaultPrincipal from '../../protocol/messages/security/default-principal.ts'
 import * as sharePartitions from '../../protocol/messages/share-state/share-partitions.ts'
 import * as transactionLog from '../../protocol/messages/transaction-state/transaction-log.ts'
@@ -58,7 +54,13 @@ export interface Vector {
   readonly json: unknown
 }
 
-export const schemas: readonly OracleSchema[] = parseExact(gunzipped('schemas.json.gz')) as OracleSchema[]
+/** Milena keeps no remote log metadata, and reads and writes the others without the codec. */
+const UNDECLARED =
+  /^(Remote\w+Record|AbortedTxn|ProducerSnapshot|QuorumState(Data)?|EndTxnMarker|ControlRecordTypeSchema)$/
+
+export const schemas = (parseExact(gunzipped('schemas.json.gz')) as OracleSchema[]).filter(
+  ({ name }) => !UNDECLARED.test(name),
+)
 
 export function* vectors(): Generator<Vector> {
   for (const line of gunzipped('vectors.jsonl.gz').split('\n')) {
@@ -68,7 +70,7 @@ export function* vectors(): Generator<Vector> {
       Vector,
       'bytes'
     > & { hex: string }
-    yield { message, version, bytes: Buffer.from(hex, 'hex'), json }
+    if (!UNDECLARED.test(message)) yield { message, version, bytes: Buffer.from(hex, 'hex'), json }
   }
 }
 
@@ -96,7 +98,6 @@ for (const { request, response } of Object.values(apis)) {
   messages.set(response.name, response)
 }
 for (const module of [
-  abortedTxn,
   brokers,
   classicGroups,
   configs,
@@ -107,9 +108,6 @@ for (const module of [
   headers,
   metadataTransactions,
   offsets,
-  producerSnapshot,
-  quorumState,
-  remoteLog,
   security,
   shareGroups,
   sharePartitions,

@@ -103,7 +103,7 @@ for (const { message: name, version, bytes, json } of vectors()) {
   if (Buffer.concat(message.encode(value, version)).toString('hex') !== whole) failed.set(where, 'chunks')
 }
 
-t.equal(count, 3719, 'all vectors are there')
+t.equal(count, 3669, 'all vectors are there')
 for (const [where, why] of [...failed].slice(0, 20)) t.fail(`${where}: ${why}`)
 t.equal(failed.size, 0, 'every vector decodes to the stated value and encodes to the stated bytes')
 t.ok(withUnknownTags > 0, `unknown tagged fields survive, on ${withUnknownTags} vectors`)

@@ -67,14 +67,7 @@ t.test('varints', async (t) => {
     )
     t.equal(unhex(text).uvarint(), value)
   }
-  for (const value of [0, -1, 1, -2147483648, 2147483647, 300, -300]) {
-    t.equal(unhex(written((w) => w.varint(value))).varint(), value, `zigzag ${value}`)
-  }
-  for (const value of [0n, -1n, 63n, -64n, 1n << 27n, -(1n << 40n), (1n << 63n) - 1n, -(1n << 63n)]) {
-    t.equal(unhex(written((w) => w.varlong(value))).varlong(), value, `zigzag ${value}`)
-  }
   t.throws(() => unhex('ffffffffff01').uvarint(), MalformedRequest, 'five bytes at most')
-  t.throws(() => unhex('ffffffffffffffffffff01').varlong(), MalformedRequest, 'ten bytes at most')
   t.throws(() => unhex('80').uvarint(), MalformedRequest, 'cut off')
 })
 

@@ -88,4 +88,3 @@ export const groupRecords = new CoordinatorRecords({
   ],
   StreamsGroupTopology: [StreamsGroupTopologyKey, StreamsGroupTopologyValue],
 })
-export type GroupRecord = (typeof groupRecords)['record']

@@ -7,4 +7,3 @@ import { TransactionLogKey, TransactionLogValue } from './transaction-log.ts'
 export const transactionRecords = new CoordinatorRecords({
   TransactionLog: [TransactionLogKey, TransactionLogValue],
 })
-export type TransactionRecord = (typeof transactionRecords)['record']
