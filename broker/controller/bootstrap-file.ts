@@ -2,8 +2,7 @@
 // formatted. It lies beside meta.properties, not in the directory of the metadata log. Source: BootstrapDirectory.
 
 import type { Disk } from '../../host/disk.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { readFile } from '../../storage/checkpoint.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { statesMetadataVersion } from './bootstrap.ts'
@@ -21,8 +20,7 @@ export function readBootstrapFile(disk: Disk, logDirectory: string, isLogEmpty: 
 }
 
 function hasValidBatches(bytes: Uint8Array): boolean {
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  const cursor = cursorOver(bytes)
   while (cursor.next()) {
     if (!cursor.verifyCrc()) return false
   }

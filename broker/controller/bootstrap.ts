@@ -1,8 +1,8 @@
 // The first records of a new cluster, as Kafka 4.4's storage tool and first controller write them. A metadata log that
 // already has records is not changed.
 
-import { isControl, viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { isControl } from '../../protocol/records/batch.ts'
+import { eachBatch } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import {
   FEATURES,
@@ -71,14 +71,10 @@ function enablesElr(record: MetadataRecord): boolean {
 }
 
 function snapshotRecords(bytes: Uint8Array): MetadataRecord[] {
-  const view = viewOf(bytes)
-  const cursor = new BatchCursor()
   const records: MetadataRecord[] = []
-  cursor.reset(bytes, view, 0, bytes.length)
-  while (cursor.next()) {
-    if (isControl(view, cursor.position)) continue
-    for (const { value } of readBatch(bytes, view, cursor.position))
-      if (value !== null) records.push(decodeRecord(value))
+  for (const { view, position } of eachBatch([bytes])) {
+    if (isControl(view, position)) continue
+    for (const { value } of readBatch(bytes, view, position)) if (value !== null) records.push(decodeRecord(value))
   }
   return records
 }

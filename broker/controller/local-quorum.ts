@@ -14,9 +14,8 @@ import { type Disk, DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine, cancellable, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../protocol/internal-topics.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
 import { buildBatch, type RecordInput } from '../../protocol/records/builder.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { readTextFile, replaceFile } from '../../storage/checkpoint.ts'
 import { syncFile } from '../../storage/durability/sync-files.ts'
@@ -543,8 +542,7 @@ function logStartOf(found: readonly SnapshotId[]): number {
 }
 
 function verifyBatches(directory: string, bytes: Uint8Array): void {
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  const cursor = cursorOver(bytes)
   while (cursor.next()) {
     if (cursor.verifyCrc()) continue
     throw new StorageFault(

@@ -17,10 +17,10 @@ import {
   SnapshotHeaderRecord,
   VotersRecord,
 } from '../../protocol/messages/control-records.ts'
-import { batchSize, isControl, viewOf } from '../../protocol/records/batch.ts'
+import { isControl } from '../../protocol/records/batch.ts'
 import { buildBatch, type RecordInput } from '../../protocol/records/builder.ts'
 import { controlRecord, controlTypeOf } from '../../protocol/records/control.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import { readFile } from '../../storage/checkpoint.ts'
 import type { MetadataImage } from '../metadata/image.ts'
@@ -149,18 +149,14 @@ export function readSnapshotFile(disk: Disk, directory: string, id: SnapshotId):
 }
 
 function isWhole(bytes: Uint8Array): boolean {
-  const view = viewOf(bytes)
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, view, 0, bytes.length)
+  const cursor = cursorOver(bytes)
   let last = -1
   while (cursor.next()) {
     if (!cursor.verifyCrc()) return false
     last = cursor.position
   }
-  if (cursor.fault !== null || last < 0 || !isControl(view, last)) return false
-  return readBatch(bytes.subarray(last, last + batchSize(view, last)), viewOf(bytes.subarray(last)), 0).some(
-    (record) => controlTypeOf(record.key) === 'snapshotFooter',
-  )
+  if (cursor.fault !== null || last < 0 || !isControl(cursor.view, last)) return false
+  return readBatch(bytes, cursor.view, last).some((record) => controlTypeOf(record.key) === 'snapshotFooter')
 }
 
 export function removeSnapshotFile(disk: Disk, directory: string, id: SnapshotId): void {

@@ -1,9 +1,9 @@
 // Reads the quorum's voters from control records (KIP-853), so that snapshots can record them again.
 
 import { KRaftVersionRecord, VotersRecord } from '../../protocol/messages/control-records.ts'
-import { isControl, viewOf } from '../../protocol/records/batch.ts'
+import { isControl } from '../../protocol/records/batch.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { eachBatch } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import type { QuorumVoters } from './quorum.ts'
 
@@ -11,18 +11,13 @@ import type { QuorumVoters } from './quorum.ts'
 export function readVoters(parts: readonly Uint8Array[]): QuorumVoters | null {
   let kraftVersion = 0
   let voters: QuorumVoters['voters'] | null = null
-  const cursor = new BatchCursor()
-  for (const bytes of parts) {
-    const view = viewOf(bytes)
-    cursor.reset(bytes, view, 0, bytes.length)
-    while (cursor.next()) {
-      if (!isControl(view, cursor.position)) continue
-      for (const { key, value } of readBatch(bytes, view, cursor.position)) {
-        if (value === null) continue
-        const type = controlTypeOf(key)
-        if (type === 'kraftVersion') kraftVersion = KRaftVersionRecord.decode(value, 0).kraftVersion
-        else if (type === 'kraftVoters') voters = VotersRecord.decode(value, 0).voters
-      }
+  for (const { bytes, view, position } of eachBatch(parts)) {
+    if (!isControl(view, position)) continue
+    for (const { key, value } of readBatch(bytes, view, position)) {
+      if (value === null) continue
+      const type = controlTypeOf(key)
+      if (type === 'kraftVersion') kraftVersion = KRaftVersionRecord.decode(value, 0).kraftVersion
+      else if (type === 'kraftVoters') voters = VotersRecord.decode(value, 0).voters
     }
   }
   return voters === null ? null : { kraftVersion, voters }

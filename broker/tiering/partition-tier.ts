@@ -4,9 +4,7 @@ import { DiskError } from '../../host/disk.ts'
 import { StoreError } from '../../host/object-store.ts'
 import { abortable } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
-import type { ReadDone } from '../../storage/log/log-reader.ts'
+import { type ReadDone, wantedPart } from '../../storage/log/log-reader.ts'
 import type { RemoteTier } from '../../storage/log/remote-tier.ts'
 import type { OffsetAndTimestamp } from '../../storage/log/time-search.ts'
 import type { Place, Tree } from '../../storage/remote/bucket-reader.ts'
@@ -110,10 +108,10 @@ export class PartitionTier implements RemoteTier {
         done(outcome, [], 0, offset)
         return
       }
-      const { bytes, nextOffset } = cut(outcome.batches, offset, maxSize, endOffset, minOneBatch)
+      const part = wantedPart(outcome.batches, offset, maxSize, endOffset, minOneBatch)
       this.#lastRead = outcome.place
-      if (nextOffset === outcome.place.block.endOffset) this.#readAhead(outcome.place)
-      done(ErrorCode.NONE, bytes.length === 0 ? [] : [bytes], bytes.length, nextOffset)
+      if (part?.nextOffset === outcome.place.block.endOffset) this.#readAhead(outcome.place)
+      done(ErrorCode.NONE, part === null ? [] : [part.bytes], part?.bytes.length ?? 0, part?.nextOffset ?? offset)
     }
     const outcome = this.#outcome(offset)
     if (outcome !== undefined) finish(outcome)
@@ -231,22 +229,4 @@ export class PartitionTier implements RemoteTier {
       throw new DiskError('failed', this.#partition.log.directory, `tiered storage: ${error.message}`)
     }
   }
-}
-
-const cursor = new BatchCursor()
-
-/** The batches of a block that a read returns, by the rules of log-reader.ts. */
-function cut(block: Uint8Array, offset: number, maxSize: number, endOffset: number, minOneBatch: boolean) {
-  let start = 0
-  let end = 0
-  let nextOffset = offset
-  cursor.reset(block, viewOf(block), 0, block.length)
-  while (cursor.next() && cursor.lastOffset < endOffset) {
-    const batchEnd = cursor.position + cursor.size
-    if (cursor.lastOffset < offset) start = batchEnd
-    else if (batchEnd - start > maxSize && !(minOneBatch && cursor.position === start)) break
-    else nextOffset = cursor.lastOffset + 1
-    end = batchEnd
-  }
-  return { bytes: block.subarray(start, end), nextOffset }
 }

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { type BatchCursor, cursorOver } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import * as layout from '../../protocol/records/layout.ts'
 import { ClientError } from '../errors.ts'
@@ -62,8 +62,7 @@ export async function nextRecord(
       const kind = offset === lastStableOffset ? 'uncommitted' : 'readable'
       if (offset >= lastStableOffset && offset < highWatermark) data = (await fetch(size, 0)) ?? data
       const bytes = data.records ?? new Uint8Array()
-      const cursor = new BatchCursor()
-      cursor.reset(bytes, batch.viewOf(bytes), 0, bytes.length)
+      const cursor = cursorOver(bytes)
       for (const isHidden = hiddenBatches(data); cursor.next(); ) {
         if (cursor.magic < 2) return { kind, offset }
         if (!isHidden(cursor) && (await hasRecordFrom(client, place, cursor, offset))) {

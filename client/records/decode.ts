@@ -4,7 +4,7 @@
 import * as batch from '../../protocol/records/batch.ts'
 import type { NextTurn } from '../../protocol/records/compression.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { type BatchCursor, cursorOver } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { listHeaders, memorySizeOf } from '../../protocol/records/headers.ts'
 import * as at from '../../protocol/records/layout.ts'
@@ -41,8 +41,7 @@ export async function* decodeChunks(
 ): AsyncGenerator<RecordChunk> {
   const { partition } = place
   const bytes = fetched.records ?? new Uint8Array(0)
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, batch.viewOf(bytes), 0, bytes.length)
+  const cursor = cursorOver(bytes)
   const isHidden = hiddenBatches(fetched)
   let records: ConsumedRecord[] = []
   let size = 0

@@ -12,7 +12,7 @@ import {
 } from '../../protocol/records/batch.ts'
 import type { NextTurn } from '../../protocol/records/compression.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import { invalidArgument } from '../errors.ts'
@@ -117,11 +117,10 @@ interface Step {
 /** Each batch, and as a number the size of each damaged stretch. */
 async function* stepsOf(log: SetAsideLog): AsyncGenerator<Step | number> {
   const open = new Map<bigint, number>()
-  const cursor = new BatchCursor()
   let start = 0
   let nextOffset = log.fromOffset
   for await (const { batches, damagedSize } of log.read()) {
-    cursor.reset(batches, viewOf(batches), 0, batches.length)
+    const cursor = cursorOver(batches)
     while (cursor.next()) {
       const { view, position, size } = cursor
       const batch = batches.subarray(position, position + size)

@@ -18,6 +18,7 @@ import {
   batchMaxTimestamp,
   batchSize,
   verifyCrc,
+  viewOf,
 } from './batch.ts'
 import * as at from './layout.ts'
 import { legacyBaseOffset, legacyCrcMatches } from './legacy.ts'
@@ -64,6 +65,11 @@ export class BatchCursor {
     return true
   }
 
+  /** The bytes of the current batch. */
+  get batch(): Uint8Array {
+    return this.bytes.subarray(this.position, this.position + this.size)
+  }
+
   /** For a compressed message of magic 0 or 1 this decompresses; lastOffset never does. */
   get baseOffset(): number {
     if (this.magic === 2) return batchBaseOffset(this.view, this.position)
@@ -94,4 +100,15 @@ export class BatchCursor {
     this.fault = fault
     return false
   }
+}
+
+export function cursorOver(bytes: Uint8Array): BatchCursor {
+  const cursor = new BatchCursor()
+  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  return cursor
+}
+
+/** A cursor at each whole batch in turn, valid until the next one. A fault ends its slice. */
+export function* eachBatch(slices: readonly Uint8Array[]): Generator<BatchCursor> {
+  for (const slice of slices) for (const cursor = cursorOver(slice); cursor.next(); ) yield cursor
 }

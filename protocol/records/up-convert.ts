@@ -6,10 +6,9 @@
  * for damage, OversizeBatch beyond the limit on decompression, and CodecUnavailable.
  */
 
-import { viewOf } from './batch.ts'
 import { BatchBuilder } from './builder.ts'
 import { Conversion, messageSize, type Offload } from './conversion.ts'
-import { BatchCursor } from './cursor.ts'
+import { type BatchCursor, cursorOver } from './cursor.ts'
 import { CorruptBatch } from './errors.ts'
 import { type Codec, MAX_DECOMPRESSED_SIZE, RECORDS } from './layout.ts'
 import type { VisitedRecord } from './log-record.ts'
@@ -128,8 +127,7 @@ const canShareBatch = (first: VisitedRecord, record: VisitedRecord): boolean =>
 
 /** Yields one cursor again and again, at each whole message. */
 function* verified(messages: Uint8Array): Generator<BatchCursor> {
-  const cursor = new BatchCursor()
-  cursor.reset(messages, viewOf(messages), 0, messages.length)
+  const cursor = cursorOver(messages)
   while (cursor.next()) {
     if (!cursor.verifyCrc()) throw new CorruptBatch('a message whose checksum does not match')
     yield cursor

@@ -9,9 +9,9 @@ import type { FetchedPartition } from '../../client/records/decode.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { batchProducerId, viewOf } from '../../protocol/records/batch.ts'
+import { batchProducerId } from '../../protocol/records/batch.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { eachBatch } from '../../protocol/records/cursor.ts'
 import type { TopicRecord } from '../../schemas/topic-records.ts'
 import { unavailable } from '../errors.ts'
 import { notPermitted, RegistryError } from './errors.ts'
@@ -47,10 +47,9 @@ export interface Term {
 
 /** The last offsets of the batches that Milena's nodes have written. A new version is alone in its batch. */
 export function ownOffsets({ records }: FetchedPartition): Set<number> {
-  const [cursor, offsets] = [new BatchCursor(), new Set<number>()]
+  const offsets = new Set<number>()
   if (records === null) return offsets
-  for (cursor.reset(records, viewOf(records), 0, records.length); cursor.next(); ) {
-    const { view, position, lastOffset } = cursor
+  for (const { view, position, lastOffset } of eachBatch([records])) {
     if (batchProducerId(view, position) >= FIRST_PRODUCER_ID) offsets.add(lastOffset)
   }
   return offsets

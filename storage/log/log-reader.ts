@@ -344,10 +344,10 @@ function readTail(
     if (endOffset > bound || size + chunk.length > maxSize || tail.baseOffsetAt(index) < offset) {
       const part = wantedPart(chunk, offset, maxSize - size, bound, minOneBatch && size === 0)
       if (part !== null) {
-        retain(part)
-        slices.push(part)
-        size += part.length
-        nextOffset = partEndOffset
+        retain(part.bytes)
+        slices.push(part.bytes)
+        size += part.bytes.length
+        nextOffset = part.nextOffset
       }
       // The first chunk may be wanted up to its end. Any other chunk is cut only because the read is full.
       if (endOffset > bound || nextOffset < endOffset) break
@@ -362,16 +362,9 @@ function readTail(
   done(ErrorCode.NONE, slices, size, nextOffset)
 }
 
-let partEndOffset = 0
-
-/** The requested batches of a chunk, or null if there are none. Sets `partEndOffset` to the offset after the last. */
-function wantedPart(
-  chunk: Uint8Array,
-  offset: number,
-  maxSize: number,
-  bound: number,
-  minOneBatch: boolean,
-): Uint8Array | null {
+/** The batches of a chunk that a read returns, or null if there are none. */
+export function wantedPart(chunk: Uint8Array, offset: number, maxSize: number, bound: number, minOneBatch: boolean) {
+  let nextOffset = offset
   cursor.reset(chunk, viewOf(chunk), 0, chunk.length)
   let start = -1
   let end = 0
@@ -383,10 +376,10 @@ function wantedPart(
     if (lastOffset >= bound || (batchEnd - from > maxSize && !(start < 0 && minOneBatch))) break
     start = from
     end = batchEnd
-    partEndOffset = lastOffset + 1
+    nextOffset = lastOffset + 1
   }
   if (start < 0) return null
-  return start === 0 && end === chunk.length ? chunk : chunk.subarray(start, end)
+  return { bytes: start === 0 && end === chunk.length ? chunk : chunk.subarray(start, end), nextOffset }
 }
 
 /** One read of one segment. It moves to the next segment only if this one holds nothing from `offset` on. */

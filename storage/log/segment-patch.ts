@@ -3,7 +3,7 @@
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { statedBaseOffset, viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type Damage, isHole } from '../segment/segment-damage.ts'
 import { visit } from '../segment/segment-visit.ts'
@@ -50,8 +50,7 @@ export function fitsInPlace(log: LogState, { segment, damage }: SegmentDamage, b
  */
 export function endOfBatches(batches: Uint8Array, offset: number, epochs: readonly EpochEntry[], mayHaveGaps: boolean) {
   const view = viewOf(batches)
-  const cursor = new BatchCursor()
-  cursor.reset(batches, view, 0, batches.length)
+  const cursor = cursorOver(batches)
   let next = offset
   while (cursor.next()) {
     if (cursor.lastOffset < next) return null

@@ -10,8 +10,8 @@ import { basename } from 'node:path'
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { batchBaseOffset } from '../../protocol/records/batch.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { readFile, writeFile } from '../checkpoint.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -210,12 +210,6 @@ export class StrayLog {
 
 const isSegment = (name: string): boolean =>
   leadingOffset(name) >= 0 && name === segmentFileName(leadingOffset(name), LOG_SUFFIX)
-
-function cursorOver(bytes: Uint8Array): BatchCursor {
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
-  return cursor
-}
 
 function isSound(batch: Uint8Array): boolean {
   const cursor = cursorOver(batch)

@@ -8,8 +8,8 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchBaseSequence, batchProducerId, setProducer, viewOf } from '../../../protocol/records/batch.ts'
-import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { batchBaseSequence, batchProducerId, setProducer } from '../../../protocol/records/batch.ts'
+import { eachBatch } from '../../../protocol/records/cursor.ts'
 import type { Acceptance } from '../../../storage/log/append-validator.ts'
 import type { ReadDone } from '../../../storage/log/log-reader.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
@@ -161,17 +161,14 @@ export async function search({ log }: Partition, ticket: Sought, from: number, e
   if (start >= Math.min(end, ticket.offset + MAX_SPAN)) return searched(ErrorCode.NONE)
   const read = (done: ReadDone) => log.read(start, READ_SIZE, end, true, done)
   return await readOnce(read, (errorCode, slices, _size, next) => {
-    if (slices.some((slice) => hasBatch(slice, ticket))) return searched(ErrorCode.NONE, true)
+    if (hasBatch(slices, ticket)) return searched(ErrorCode.NONE, true)
     return searched(next > start ? errorCode : ErrorCode.OFFSET_NOT_AVAILABLE, false, next)
   })
 }
 
-function hasBatch(bytes: Uint8Array, { producerId, sequence }: Sought): boolean {
-  const [cursor, view] = [new BatchCursor(), viewOf(bytes)]
-  cursor.reset(bytes, view, 0, bytes.length)
-  while (cursor.next()) {
-    const isOwn = batchProducerId(view, cursor.position) === producerId
-    if (isOwn && batchBaseSequence(view, cursor.position) >= sequence) return true
+function hasBatch(slices: readonly Uint8Array[], { producerId, sequence }: Sought): boolean {
+  for (const { view, position } of eachBatch(slices)) {
+    if (batchProducerId(view, position) === producerId && batchBaseSequence(view, position) >= sequence) return true
   }
   return false
 }

@@ -2,8 +2,8 @@
 // share batches.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { isControl, viewOf } from '../../../protocol/records/batch.ts'
-import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { isControl } from '../../../protocol/records/batch.ts'
+import { eachBatch } from '../../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { type Headers, memorySizeOf } from '../../../protocol/records/headers.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
@@ -76,7 +76,6 @@ export class SourceRecords {
   /** Returns the offset after the last record that was looked at. */
   #collect(slices: readonly Uint8Array[], from: number): number {
     const wanted = this.#wanted
-    const cursor = new BatchCursor()
     let end = from
     let index = 0
     let walkedSize = 0
@@ -86,25 +85,22 @@ export class SourceRecords {
       while (index < wanted.length && wanted[index]!.lastOffset < offset) index++
       return wanted[index]
     }
-    for (const slice of slices) {
-      const view = viewOf(slice)
-      cursor.reset(slice, view, 0, slice.length)
-      while (cursor.next()) {
-        const range = rangeFrom(cursor.baseOffset)
-        if (range === undefined || walkedSize >= MAX_WALKED_SIZE || copiedSize >= MAX_COPIED_SIZE) return end
-        end = cursor.lastOffset + 1
-        if (range.firstOffset >= end || isControl(view, cursor.position)) continue
-        const start = Math.max(from, range.firstOffset)
-        walkedSize += walkReadable(slice, view, cursor.position, start, (record, headers, headersSize) => {
-          const first = rangeFrom(record.offset)?.firstOffset
-          if (first === undefined || record.offset < first) return first !== undefined
-          const copy = copyRecord(record, headers, headersSize)
-          this.#records.set(record.offset, copy)
-          copiedSize += memorySizeOf(copy)
-          if (copiedSize >= MAX_COPIED_SIZE) end = record.offset + 1
-          return copiedSize < MAX_COPIED_SIZE
-        })
-      }
+    for (const cursor of eachBatch(slices)) {
+      const { bytes, view, position } = cursor
+      const range = rangeFrom(cursor.baseOffset)
+      if (range === undefined || walkedSize >= MAX_WALKED_SIZE || copiedSize >= MAX_COPIED_SIZE) return end
+      end = cursor.lastOffset + 1
+      if (range.firstOffset >= end || isControl(view, position)) continue
+      const start = Math.max(from, range.firstOffset)
+      walkedSize += walkReadable(bytes, view, position, start, (record, headers, headersSize) => {
+        const first = rangeFrom(record.offset)?.firstOffset
+        if (first === undefined || record.offset < first) return first !== undefined
+        const copy = copyRecord(record, headers, headersSize)
+        this.#records.set(record.offset, copy)
+        copiedSize += memorySizeOf(copy)
+        if (copiedSize >= MAX_COPIED_SIZE) end = record.offset + 1
+        return copiedSize < MAX_COPIED_SIZE
+      })
     }
     return end
   }

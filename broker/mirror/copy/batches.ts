@@ -11,7 +11,7 @@
 import * as batch from '../../../protocol/records/batch.ts'
 import { BatchBuilder, buildBatch } from '../../../protocol/records/builder.ts'
 import { controlTypeOf, markerCoordinatorEpoch } from '../../../protocol/records/control.ts'
-import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { type BatchCursor, cursorOver } from '../../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { MAX_SHORT_GAP } from '../../../protocol/records/gaps.ts'
 import { CRC, LAST_OFFSET_DELTA, PRODUCER_ID } from '../../../protocol/records/layout.ts'
@@ -37,12 +37,6 @@ export interface SourceBatch {
   readonly size: number
   readonly baseOffset: number
   readonly endOffset: number
-}
-
-function cursorOver(bytes: Uint8Array): BatchCursor {
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, batch.viewOf(bytes), 0, bytes.length)
-  return cursor
 }
 
 export function hasOldFormat(bytes: Uint8Array): boolean {

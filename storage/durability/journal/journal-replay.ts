@@ -7,8 +7,8 @@
 // must not have reached a later leader epoch than the batch. Otherwise another broker, such as Apache Kafka, has
 // appended to the log since.
 
-import { batchCrc, batchLeaderEpoch, viewOf } from '../../../protocol/records/batch.ts'
-import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { batchCrc, batchLeaderEpoch } from '../../../protocol/records/batch.ts'
+import { cursorOver } from '../../../protocol/records/cursor.ts'
 import type { JournalEntry } from './journal-contents.ts'
 
 /** A batch at position `at` in `bytes`. */
@@ -94,11 +94,9 @@ export function bytesOf(batches: readonly ReplayedBatch[]): Uint8Array {
 
 export function* batchesOf(entries: readonly JournalEntry[]): Generator<ReplayedBatch> {
   for (const { batches: bytes, baseOffset: entryOffset, endOffset } of entries) {
-    const view = viewOf(bytes)
-    const cursor = new BatchCursor()
-    cursor.reset(bytes, view, 0, bytes.length)
+    const cursor = cursorOver(bytes)
     while (cursor.next() && cursor.lastOffset < endOffset) {
-      const { position: at, size, baseOffset, lastOffset, maxTimestamp } = cursor
+      const { view, position: at, size, baseOffset, lastOffset, maxTimestamp } = cursor
       yield { bytes, view, at, size, baseOffset, lastOffset, maxTimestamp, entryOffset }
     }
   }

@@ -20,7 +20,7 @@ export const QUEUE_MUTATIONS = {
   },
   'letters: a copy is found after its producer has expired': inLetters(
     'broker/delivery/copy/target.ts',
-    'hasBatch(slice, ticket)',
+    'hasBatch(slices, ticket)',
     'false',
   ),
   'letters: retention waits for a dead letter': inLetters('storage/log/log-retention.ts', ', heldOffset(log)', ''),

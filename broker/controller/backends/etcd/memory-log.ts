@@ -1,7 +1,7 @@
 // The batches of the metadata log that etcd holds, in the controller's memory. Snapshots bound its size.
 
-import { batchLeaderEpoch, viewOf } from '../../../../protocol/records/batch.ts'
-import { BatchCursor } from '../../../../protocol/records/cursor.ts'
+import { batchLeaderEpoch } from '../../../../protocol/records/batch.ts'
+import { cursorOver } from '../../../../protocol/records/cursor.ts'
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 
 interface Batch extends LogPosition {
@@ -39,14 +39,11 @@ export class MemoryLog {
 
   /** Adds an append as read from etcd. False if it is empty, corrupt, or does not continue the log. */
   addStored(bytes: Uint8Array): boolean {
-    const view = viewOf(bytes)
-    const cursor = new BatchCursor()
-    cursor.reset(bytes, view, 0, bytes.length)
+    const cursor = cursorOver(bytes)
     while (cursor.next()) {
       if (!cursor.verifyCrc() || cursor.baseOffset !== this.endOffset) return false
-      const { position, size } = cursor
-      const epoch = batchLeaderEpoch(view, position)
-      this.add({ bytes: bytes.subarray(position, position + size), endOffset: cursor.lastOffset + 1, epoch })
+      const epoch = batchLeaderEpoch(cursor.view, cursor.position)
+      this.add({ bytes: cursor.batch, endOffset: cursor.lastOffset + 1, epoch })
     }
     this.onCommitted(this.endOffset)
     return cursor.fault === null && bytes.length > 0
