@@ -124,3 +124,31 @@ export class DiskError extends Error {
     this.path = path
   }
 }
+
+/** Closes the file when `use` returns. An operation in the thread pool still completes. */
+export function withFile<T>(
+  disk: Pick<Disk, 'open'>,
+  path: string,
+  mode: 'read' | 'write',
+  use: (file: DiskFile) => T,
+): T {
+  const file = disk.open(path, mode)
+  try {
+    return use(file)
+  } finally {
+    file.close()
+  }
+}
+
+export const fileSize = (disk: Disk, path: string): number => withFile(disk, path, 'read', (file) => file.size())
+
+/** An operation in the thread pool as a promise. */
+export function awaitIo<T>(start: (done: (error: Error | null, result?: T) => void) => void): Promise<T> {
+  return new Promise((resolve, reject) => start((error, result) => (error === null ? resolve(result!) : reject(error))))
+}
+
+/** For a `catch` that expects only the disk to fail. Throws any other error. */
+export function asDiskError(error: unknown): DiskError {
+  if (error instanceof DiskError) return error
+  throw error
+}

@@ -14,8 +14,9 @@
 // A reader finds either the old file or the new one: write a temporary file, fsync, rename, fsync the directory.
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
-import type { Disk } from '../host/disk.ts'
+import { awaitIo, type Disk, withFile } from '../host/disk.ts'
 import { crc32 } from '../protocol/records/crc32c.ts'
+import { parentOf } from './file-names.ts'
 import { StorageFault } from './storage-fault.ts'
 
 const VERSION = 0
@@ -32,16 +33,13 @@ const encoder = new TextEncoder()
 /** null: there is no such file. */
 export function readFile(disk: Disk, path: string, maxSize: number = MAX_FILE_SIZE): Uint8Array | null {
   if (!disk.exists(path)) return null
-  const file = disk.open(path, 'read')
-  try {
+  return withFile(disk, path, 'read', (file) => {
     const size = file.size()
     if (size > maxSize) throw new StorageFault(path, `has ${size} bytes, more than the ${maxSize} expected at most`)
     const bytes = new Uint8Array(size)
     const readSize = file.readSync(bytes, 0)
     return readSize === size ? bytes : bytes.subarray(0, readSize)
-  } finally {
-    file.close()
-  }
+  })
 }
 
 export function readTextFile(disk: Disk, path: string): string | null {
@@ -50,17 +48,14 @@ export function readTextFile(disk: Disk, path: string): string | null {
 }
 
 export function writeFile(disk: Disk, path: string, content: Uint8Array | string, isSynced = false): void {
-  const file = disk.open(path, 'write')
-  try {
+  withFile(disk, path, 'write', (file) => {
     const bytes = typeof content === 'string' ? encoder.encode(content) : content
     // ext4 flushes a file on close once it has been truncated to zero, even if it was empty. That costs 40 µs for each
     // of thousands of partitions.
     if (file.size() > 0) file.truncate(0)
     if (bytes.length > 0) file.writeSync([bytes], 0)
     if (isSynced) file.syncSync()
-  } finally {
-    file.close()
-  }
+  })
 }
 
 /** Replaces the file atomically. Durable on return. */
@@ -69,6 +64,27 @@ export function replaceFile(disk: Disk, directory: string, name: string, content
   writeFile(disk, path + TMP_SUFFIX, content, true)
   disk.rename(path + TMP_SUFFIX, path)
   disk.syncDirectory(directory)
+}
+
+/** As `replaceFile`, in the thread pool. Once `isWanted` returns false, it leaves the file as it is. */
+export async function replaceLater(
+  disk: Disk,
+  path: string,
+  suffix: string,
+  chunks: readonly Uint8Array[],
+  isWanted = () => true,
+): Promise<void> {
+  const file = disk.open(path + suffix, 'write')
+  try {
+    file.truncate(0)
+    await awaitIo((done) => file.write(chunks, 0, done))
+    if (isWanted()) await awaitIo((done) => file.sync(done))
+  } finally {
+    file.close()
+  }
+  if (!isWanted()) return
+  disk.rename(path + suffix, path)
+  await awaitIo((done) => disk.syncDirectoryLater(parentOf(path), done))
 }
 
 /** The reason of the StorageFault for a file without any byte. */

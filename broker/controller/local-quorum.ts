@@ -10,7 +10,7 @@
 // fsync. Source: KafkaRaftClient, KafkaMetadataLog, FileQuorumStateStore.
 
 import { dirname } from 'node:path'
-import { type Disk, DiskError } from '../../host/disk.ts'
+import { asDiskError, type Disk, DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine, cancellable, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../protocol/internal-topics.ts'
@@ -259,8 +259,7 @@ export class LocalQuorum implements Quorum {
       this.#deleteObsolete(latest)
       return null
     } catch (error) {
-      if (error instanceof DiskError) return error
-      throw error
+      return asDiskError(error)
     }
   }
 

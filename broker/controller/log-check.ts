@@ -10,9 +10,10 @@
 //   batch │ ✗ 0000 │ batch    damage if a snapshot of a later offset exists: those records were committed
 //   ✗ anywhere after a clean stop       damage: everything was fsynced
 
-import type { Disk } from '../../host/disk.ts'
+import { type Disk, fileSize } from '../../host/disk.ts'
 import { batchBaseOffset, batchSize, isControl, verifyCrc, viewOf } from '../../protocol/records/batch.ts'
 import { BATCH_LENGTH, LOG_OVERHEAD, MAGIC, RECORDS } from '../../protocol/records/layout.ts'
+import { readFile } from '../../storage/checkpoint.ts'
 import { LOG_SUFFIX, offsetOfFileName } from '../../storage/file-names.ts'
 import { SegmentScanner } from '../../storage/segment/segment-scanner.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
@@ -48,7 +49,7 @@ interface Fault {
 export function hasMetadataLog(disk: Disk, directory: string): boolean {
   if (!disk.exists(directory)) return false
   if (listSnapshots(disk, directory).some(({ endOffset }) => endOffset > 0)) return true
-  return segmentFiles(disk, directory, 0).some((segment) => fileSize(disk, segment) > 0)
+  return segmentFiles(disk, directory, 0).some((segment) => fileSize(disk, segment.path) > 0)
 }
 
 /** @throws StorageFault when records that were committed cannot be read. */
@@ -56,7 +57,7 @@ export function checkMetadataLog(disk: Disk, directory: string, check: LogCheck)
   const segments = segmentFiles(disk, directory, check.logStartOffset)
   let next = segments[0]?.baseOffset ?? 0
   for (const [index, segment] of segments.entries()) {
-    const bytesBefore = index === 0 ? 0 : fileSize(disk, segments[index - 1]!)
+    const bytesBefore = index === 0 ? 0 : fileSize(disk, segments[index - 1]!.path)
     if (segment.baseOffset !== next) {
       const reason = `ends at offset ${next}, and the next segment begins at ${segment.baseOffset}`
       const fault = { reason, position: bytesBefore, offset: next, kind: 'short' } as const
@@ -134,22 +135,7 @@ function scan(disk: Disk, { path, baseOffset: start }: SegmentFile): number | Fa
   }
 }
 
-function readFrom(disk: Disk, path: string): Uint8Array {
-  const file = disk.open(path, 'read')
-  try {
-    const bytes = new Uint8Array(file.size())
-    return bytes.subarray(0, file.readSync(bytes, 0))
-  } finally {
-    file.close()
-  }
-}
-
-function fileSize(disk: Disk, { path }: SegmentFile): number {
-  const file = disk.open(path, 'read')
-  const size = file.size()
-  file.close()
-  return size
-}
+const readFrom = (disk: Disk, path: string): Uint8Array => readFile(disk, path, Number.POSITIVE_INFINITY)!
 
 /** Searches byte by byte from `position` for the next valid batch whose records come after `offset`. */
 function nextValid(bytes: Uint8Array, view: DataView, position: number, offset: number): number | null {

@@ -8,7 +8,7 @@
 //
 // A snapshot is written with the suffix `.part` and then renamed, so a file without that suffix is complete.
 
-import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
+import { asDiskError, type Disk, type DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import {
@@ -22,7 +22,7 @@ import { buildBatch, type RecordInput } from '../../protocol/records/builder.ts'
 import { controlRecord, controlTypeOf } from '../../protocol/records/control.ts'
 import { cursorOver } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
-import { readFile } from '../../storage/checkpoint.ts'
+import { readFile, replaceLater } from '../../storage/checkpoint.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { recordsOf } from '../metadata/image-records.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
@@ -110,36 +110,13 @@ export function writeSnapshotFile(
   done: (error: DiskError | null) => void,
 ): void {
   const path = `${directory}/${name}`
-  const part = path + PART_SUFFIX
-  const attempt = (step: () => void): DiskError | null => {
-    try {
-      step()
-      return null
-    } catch (error) {
-      if (error instanceof DiskError) return error
+  replaceLater(disk, path, PART_SUFFIX, batches)
+    .catch((error: unknown) => {
+      disk.remove(path + PART_SUFFIX)
       throw error
-    }
-  }
-  let file: DiskFile | undefined
-  const end = (error: DiskError | null) => {
-    file?.close()
-    const failed = error ?? attempt(() => disk.rename(part, path))
-    if (failed === null) return disk.syncDirectoryLater(directory, done)
-    attempt(() => disk.remove(part))
-    done(failed)
-  }
-  const failed = attempt(() => {
-    file = disk.open(part, 'write')
-    file.truncate(0)
-  })
-  const opened = file
-  if (failed !== null || opened === undefined) end(failed)
-  else {
-    opened.write(batches, 0, (error) => {
-      if (error !== null) end(error)
-      else opened.sync(end)
     })
-  }
+    .then(() => null, asDiskError)
+    .then(done)
 }
 
 /** null if the snapshot is missing or incomplete. */

@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, ANY_REVISION, type Change, put, remove } from '../../broker/coordinator/catalog/entries.ts'
 import { readConfigFile } from '../../host/config-file.ts'
+import { withFile } from '../../host/disk.ts'
 import type { Passwords } from './passwords.ts'
 import { newSigningKey, SETUP, SIGNING_KEY } from './signing-keys.ts'
 import {
@@ -101,15 +102,12 @@ export class Setup {
   #newPassword(): string {
     const { disk } = this.#services.host
     const password = this.#passwordIn(this.#pendingPath) ?? this.#randomHex(24)
-    const file = disk.open(this.#pendingPath, 'write')
-    try {
+    withFile(disk, this.#pendingPath, 'write', (file) => {
       const line = Buffer.from(`${password}\n`)
       file.writeSync([line], 0)
       file.truncate(line.length)
       file.syncSync()
-    } finally {
-      file.close()
-    }
+    })
     disk.syncDirectory(this.#logDir)
     return password
   }

@@ -12,6 +12,7 @@
 // Removing tombstones and markers is called purging. Unlike in Kafka, nothing is purged and no horizon is set while a
 // replica is behind (Log.mayPurge), so that the replica gets them, and its consumers have the full time to read them.
 
+import { awaitIo } from '../../host/disk.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
@@ -249,12 +250,7 @@ class Cleaning {
   async #write(cleaned: Segment): Promise<void> {
     const size = cleaned.unwrittenSize
     if (size === 0) return
-    await new Promise<void>((resolve, reject) => {
-      cleaned.startWriting((error) => {
-        if (error === null) resolve()
-        else reject(error)
-      })
-    })
+    await awaitIo((done) => cleaned.startWriting(done))
     cleaned.keepWritten()
     this.#bytesWritten += size
     await this.#pace.throttle(size)

@@ -1,6 +1,6 @@
 // Reads a segment sequentially in the thread pool, in chunks of whole batches.
 
-import type { DiskError, DiskFile } from '../../host/disk.ts'
+import { awaitIo } from '../../host/disk.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
@@ -46,7 +46,7 @@ export class SegmentReader {
     const file = segment.file()
     segment.pin()
     try {
-      const size = await readInPool(file, target, position)
+      const size = await awaitIo<number>((done) => file.read(target, position, done))
       await this.#pace.throttle(size)
       this.#pace.resumed()
       return size
@@ -65,13 +65,4 @@ export class SegmentReader {
 
 function damage(segment: Segment, position: number): StorageFault {
   return new StorageFault(segment.path(LOG_SUFFIX), `has no whole batch at position ${position}`)
-}
-
-function readInPool(file: DiskFile, target: Uint8Array, position: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    file.read(target, position, (error: DiskError | null, size) => {
-      if (error !== null) reject(error)
-      else resolve(size)
-    })
-  })
 }

@@ -11,7 +11,7 @@
 // Step 5 must wait until step 4 is complete for all old segments: a segment beside one that covers its offsets cannot
 // be distinguished from damage. A read in flight keeps an old segment's file open. Source: LocalLog.replaceSegments.
 
-import { type Disk, DiskError } from '../../host/disk.ts'
+import { awaitIo, type Disk, DiskError } from '../../host/disk.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { syncFiles } from '../durability/sync-files.ts'
@@ -44,20 +44,20 @@ export async function swapIn(
   await new TimeBudget(environment.host, 'background', 'segment swap').run(
     log.integrity.segmentList.add(cleaned, old, purgedEndOffset),
   )
-  await syncDirectory(disk, directory)
+  await awaitIo((done) => disk.syncDirectoryLater(directory, done))
   if (!isCurrent(log, old)) throw new CleaningAborted()
   rename(disk, cleaned, CLEANED_SUFFIX, SWAP_SUFFIX)
-  await syncDirectory(disk, directory)
+  await awaitIo((done) => disk.syncDirectoryLater(directory, done))
   // A replica may have begun to copy the log while the segment was written.
   if ((purgedOffset > 0 && !log.mayPurge) || !log.replaceSegments(cleaned, old)) throw new CleaningAborted()
   log.purgedOffset = purgedEndOffset
   await Promise.all(old.map((segment) => markStray(environment, log, segment)))
   if (log.isEnding || cleaned.isReleased) return
-  await syncDirectory(disk, directory)
+  await awaitIo((done) => disk.syncDirectoryLater(directory, done))
   await whenClosed(environment, cleaned)
   if (cleaned.isReleased) return
   rename(disk, cleaned, SWAP_SUFFIX, '')
-  await syncDirectory(disk, directory)
+  await awaitIo((done) => disk.syncDirectoryLater(directory, done))
 }
 
 /** Removes the files of a failed attempt. */
@@ -97,15 +97,6 @@ function rename(disk: Disk, segment: Segment, from: string, to: string): void {
   const paths = SEGMENT_SUFFIXES.map((suffix) => segment.path(suffix)).filter((path) => disk.exists(path))
   for (const path of paths) disk.rename(path, path.slice(0, path.length - from.length) + to)
   segment.renamed(to)
-}
-
-function syncDirectory(disk: Disk, directory: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    disk.syncDirectoryLater(directory, (error) => {
-      if (error !== null) reject(error)
-      else resolve()
-    })
-  })
 }
 
 function markStray(environment: StorageEnvironment, log: Log, segment: Segment): Promise<void> {

@@ -11,7 +11,7 @@
 // recovery point. So the names of deleted logs whose lines may still be in the file are remembered, and `purge`
 // rewrites the file before a new log gets such a name.
 
-import { DiskError, type DiskFile } from '../../host/disk.ts'
+import { asDiskError, type DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import {
   type OffsetCheckpoint,
@@ -19,6 +19,7 @@ import {
   readFile,
   readOffsetCheckpoint,
   replaceFile,
+  replaceLater,
 } from '../checkpoint.ts'
 import { join, partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
@@ -171,17 +172,17 @@ export class DirectoryCheckpoint {
   }
 
   #startLater(): BackgroundWrite {
-    let end = (_error: DiskError | null): void => {}
-    const ended = new Promise<DiskError | null>((resolve) => {
-      end = resolve
-    })
+    const path = join(this.#directory, this.#name)
+    const chunks = [encoder.encode(this.#text())]
+    const ended = replaceLater(this.#host.disk, path, NEXT_SUFFIX, chunks, () => !later.isSuperseded)
+      .then(() => null, asDiskError)
+      .then((error) => {
+        this.#later = null
+        if (error === null && !later.isSuperseded) this.#written(later.version)
+        return error
+      })
     const later: BackgroundWrite = { version: this.#version, isSuperseded: false, ended }
     this.#later = later
-    this.#replaceLater(later, encoder.encode(this.#text()), (error) => {
-      this.#later = null
-      if (error === null && !later.isSuperseded) this.#written(later.version)
-      end(error)
-    })
     return later
   }
 
@@ -227,41 +228,6 @@ export class DirectoryCheckpoint {
     this.#writtenVersion = version
     for (const [name, without] of this.#deleted) if (without <= version) this.#deleted.delete(name)
   }
-
-  #replaceLater(later: BackgroundWrite, bytes: Uint8Array, done: (error: DiskError | null) => void): void {
-    const { disk } = this.#host
-    const path = join(this.#directory, this.#name)
-    let file: DiskFile
-    try {
-      file = disk.open(path + NEXT_SUFFIX, 'write')
-      file.truncate(0)
-    } catch (error) {
-      done(diskErrorOf(error))
-      return
-    }
-    const written = (error: DiskError | null): void => {
-      file.close()
-      if (error !== null || later.isSuperseded) {
-        done(error)
-        return
-      }
-      try {
-        disk.rename(path + NEXT_SUFFIX, path)
-        disk.syncDirectoryLater(this.#directory, done)
-      } catch (failure) {
-        done(diskErrorOf(failure))
-      }
-    }
-    file.write([bytes], 0, (error) => {
-      if (error === null && !later.isSuperseded) file.sync(written)
-      else written(error)
-    })
-  }
-}
-
-function diskErrorOf(error: unknown): DiskError {
-  if (error instanceof DiskError) return error
-  throw error
 }
 
 /** Sets a line, or removes it for null. Returns whether anything changed. */

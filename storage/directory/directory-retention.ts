@@ -5,7 +5,7 @@
 //
 // All fsyncs run in the thread pool. Source: LogManager.cleanupLogs.
 
-import { DiskError } from '../../host/disk.ts'
+import { asDiskError, type DiskError } from '../../host/disk.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
 import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
@@ -165,8 +165,7 @@ export class DirectoryRetention {
       if (this.#isServed(log)) await budget.run(cancellable(() => this.#isServed(log), steps))
       return null
     } catch (error) {
-      if (error instanceof DiskError) return error
-      throw error
+      return asDiskError(error)
     }
   }
 

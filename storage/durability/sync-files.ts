@@ -1,7 +1,7 @@
 // Helpers that fsync files and directories: a single one as a coroutine step (host/scheduling/coroutines.ts), or many
 // in the thread pool. Many run concurrently, because a journaling file system commits several fsyncs together.
 
-import { type Disk, DiskError } from '../../host/disk.ts'
+import { type Disk, DiskError, withFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import { parentOf } from '../file-names.ts'
@@ -49,12 +49,7 @@ export function syncOfAll(disk: Disk, files: readonly string[], directories: rea
 
 /** The file is durable on return. Throws DiskError. */
 export function syncFile(disk: Disk, path: string): void {
-  const file = disk.open(path, 'write')
-  try {
-    file.syncSync()
-  } finally {
-    file.close()
-  }
+  withFile(disk, path, 'write', (file) => file.syncSync())
 }
 
 /** Creates a directory and fsyncs its parent. An unreadable parent is only logged. Throws DiskError. */

@@ -12,7 +12,7 @@
 // With tiered storage the file has a further part for the catalog. Records leave a full disk only once the catalog has
 // recorded their upload.
 
-import { DiskError, type DiskFile, type Space } from '../../host/disk.ts'
+import { DiskError, type DiskFile, type Space, withFile } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { join } from '../file-names.ts'
 
@@ -74,7 +74,8 @@ export class DiskReserve {
     this.#wholeSize = SIZE + (hasCatalogPart ? Math.min(CATALOG_SIZE, Math.floor(totalSize * MAX_CATALOG_FRACTION)) : 0)
     if (freeSize > LARGEST_DISK) return
     this.#attempt(() => {
-      if (host.disk.exists(this.#path)) this.#size = this.#withFile((file) => file.size())
+      if (host.disk.exists(this.#path))
+        this.#size = withFile(this.#host.disk, this.#path, 'write', (file) => file.size())
     })
     if (this.#size >= this.#wholeSize) return
     if (!this.#hasRoomToRefill) this.#markSpent()
@@ -122,7 +123,7 @@ export class DiskReserve {
     return this.#attempt(() => {
       // Removing the file frees its inode too.
       if (size === 0) this.#host.disk.remove(this.#path)
-      else this.#withFile((file) => file.truncate(size))
+      else withFile(this.#host.disk, this.#path, 'write', (file) => file.truncate(size))
       this.#size = size
     })
   }
@@ -146,15 +147,6 @@ export class DiskReserve {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       return UNKNOWN_SPACE
-    }
-  }
-
-  #withFile<Result>(use: (file: DiskFile) => Result): Result {
-    const file = this.#host.disk.open(this.#path, 'write')
-    try {
-      return use(file)
-    } finally {
-      file.close()
     }
   }
 

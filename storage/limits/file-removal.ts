@@ -9,7 +9,7 @@
 // previous name. A file with another hard link, such as a backup, is not truncated. The next start removes whatever a
 // stop or an error leaves behind.
 
-import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
+import { awaitIo, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { join, parentOf, RECORDS_FOLDER } from '../file-names.ts'
@@ -89,7 +89,7 @@ export class FileRemovals {
         file.close()
       }
     }
-    if (isWanted(removal)) await ended((done) => this.#host.disk.removeLater(path, done))
+    if (isWanted(removal)) await awaitIo((done) => this.#host.disk.removeLater(path, done))
   }
 
   #openIfLarge(path: string): DiskFile | null {
@@ -107,21 +107,12 @@ export class FileRemovals {
 
   async #shrink(removal: Removal, file: DiskFile): Promise<void> {
     const { disk, timers } = this.#host
-    await ended((done) => disk.syncDirectoryLater(parentOf(removal.path), done))
+    await awaitIo((done) => disk.syncDirectoryLater(parentOf(removal.path), done))
     for (let size = file.size() - STEP_SIZE; size > 0 && isWanted(removal); size -= STEP_SIZE) {
-      await ended((done) => file.truncateLater(size, done))
+      await awaitIo((done) => file.truncateLater(size, done))
       await sleep(timers, PAUSE_MS)
     }
   }
 }
 
 const isWanted = (removal: Removal): boolean => removal.isWanted?.() ?? true
-
-function ended(start: (done: DiskCallback) => void): Promise<void> {
-  return new Promise((resolve, reject) => {
-    start((error) => {
-      if (error === null) resolve()
-      else reject(error)
-    })
-  })
-}

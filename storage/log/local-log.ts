@@ -15,7 +15,7 @@
 // The last written bytes may be deferred (storage/segment/deferred-bytes.ts). They reach the file before it is fsynced,
 // rolled or closed.
 
-import { DiskError } from '../../host/disk.ts'
+import { asDiskError, DiskError } from '../../host/disk.ts'
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import { LogSync, type SyncedLog } from '../durability/log-sync.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -348,8 +348,7 @@ export class LocalLog implements SyncedLog {
       act()
       return null
     } catch (error) {
-      if (error instanceof DiskError) return error
-      throw error
+      return asDiskError(error)
     }
   }
 

@@ -4,7 +4,7 @@
 //   version: 0
 //   topic_id: ePSQjlhTTsyjmeh43SPfJg
 
-import type { Disk } from '../../host/disk.ts'
+import { type Disk, fileSize } from '../../host/disk.ts'
 import { readTextFile, writeFile } from '../checkpoint.ts'
 import { join, LOG_SUFFIX, PARTITION_METADATA } from '../file-names.ts'
 
@@ -31,16 +31,9 @@ export function readTopicId(disk: Disk, directory: string): string | null {
 export function isOfTopic(disk: Disk, directory: string, topicId: string, wasSynced: boolean): boolean {
   const found = readTopicId(disk, directory)
   if (found !== null || wasSynced) return found === null || found === topicId
-  return disk.list(directory).every(({ name }) => !name.endsWith(LOG_SUFFIX) || isEmpty(disk, join(directory, name)))
-}
-
-function isEmpty(disk: Disk, path: string): boolean {
-  const file = disk.open(path, 'read')
-  try {
-    return file.size() === 0
-  } finally {
-    file.close()
-  }
+  return disk
+    .list(directory)
+    .every(({ name }) => !name.endsWith(LOG_SUFFIX) || fileSize(disk, join(directory, name)) === 0)
 }
 
 /** The log's first fsync covers the file, so that creating thousands of partitions does not wait for the disk. */

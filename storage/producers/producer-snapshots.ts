@@ -1,6 +1,7 @@
 // The snapshot files of one partition. The producer state is rebuilt from the latest valid snapshot and the batches
 // after it.
 
+import { withFile } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { isControl, statedBaseOffset } from '../../protocol/records/batch.ts'
 import { readFile } from '../checkpoint.ts'
@@ -51,13 +52,10 @@ export class ProducerSnapshots {
   /** Does not fsync: the fsync of the segment that ends at `offset` covers the file. */
   writeEncoded(bytes: Uint8Array, offset: number): void {
     if (offset === 0 || this.#offsets.includes(offset)) return
-    const file = this.#environment.host.disk.open(this.#path(offset), 'write')
-    try {
+    withFile(this.#environment.host.disk, this.#path(offset), 'write', (file) => {
       file.truncate(bytes.length)
       file.writeSync([bytes], 0)
-    } finally {
-      file.close()
-    }
+    })
     this.#offsets = [...this.#offsets, offset].sort((a, b) => a - b)
   }
 

@@ -5,7 +5,7 @@
 //
 // The file is not fsynced. If it is lost or damaged, a pass begins again.
 
-import type { Disk } from '../../host/disk.ts'
+import { awaitIo, type Disk, withFile } from '../../host/disk.ts'
 import { readFile } from '../checkpoint.ts'
 import { join } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
@@ -42,9 +42,6 @@ export function readProgress(disk: Disk, directory: string): ScrubProgress | nul
 /** Writes in the thread pool. Rejects with DiskError. */
 export function writeProgress(disk: Disk, directory: string, progress: ScrubProgress): Promise<void> {
   const text = `${JSON.stringify({ version: VERSION, ...progress }).padEnd(FILE_SIZE - 1)}\n`
-  return new Promise((resolve, reject) => {
-    const file = disk.open(join(directory, SCRUB_PROGRESS), 'write')
-    file.write([Buffer.from(text)], 0, (error) => (error === null ? resolve() : reject(error)))
-    file.close()
-  })
+  const path = join(directory, SCRUB_PROGRESS)
+  return awaitIo((done) => withFile(disk, path, 'write', (file) => file.write([Buffer.from(text)], 0, done)))
 }

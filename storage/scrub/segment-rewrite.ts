@@ -2,14 +2,15 @@
 // The old files stay until the new one is complete and durable, so a failure or a crash loses nothing.
 // Only the damaged stretch comes from the other replica, so the log must not be compacted.
 
+import { awaitIo } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { CleaningAborted, type Pace } from '../cleaner/pace.ts'
 import { removeCleaned, swapIn } from '../cleaner/segment-swap.ts'
 import type { Log } from '../log/log.ts'
 import { endOfBatches, type SegmentDamage } from '../log/segment-patch.ts'
+import { reading } from '../segment/file-reads.ts'
 import type { Segment } from '../segment/segment.ts'
-import { reading } from '../segment/segment-scanner.ts'
 
 const COPY_SIZE = 1024 * 1024
 /** Positions in a segment are int32. */
@@ -95,7 +96,7 @@ class Copy {
     if (!this.#log.isCleanable) throw new CleaningAborted()
     if (segment.size + bytes.length > MAX_SEGMENT_SIZE || !segment.canHold(endOffset - 1)) return false
     segment.append(bytes)
-    await new Promise<void>((resolve, reject) => segment.startWriting((error) => (error ? reject(error) : resolve())))
+    await awaitIo((done) => segment.startWriting(done))
     segment.keepWritten()
     return true
   }

@@ -26,9 +26,10 @@ import {
   LEGACY_MIN_SIZE_V0 as MIN_SIZE,
   minSizeOf,
 } from '../../protocol/records/layout.ts'
+import { reading } from './file-reads.ts'
 import type { Segment } from './segment.ts'
 import { isUnreadable } from './segment-damage.ts'
-import { reading, SegmentScanner } from './segment-scanner.ts'
+import { SegmentScanner } from './segment-scanner.ts'
 
 /** Bytes read at a time in the search for a sound batch. */
 const SEARCH_SIZE = 1024 * 1024

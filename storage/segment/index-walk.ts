@@ -1,11 +1,12 @@
 // Compares the offset and time index files of a segment with its batches, entry by entry, during one scan of the whole
 // segment. It reads the files themselves: the indexes in memory may be older than the damage.
 
-import type { Disk } from '../../host/disk.ts'
+import { type Disk, fileSize } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { getInt64 } from '../../protocol/records/int64.ts'
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX } from '../file-names.ts'
+import { readingPath } from './file-reads.ts'
 import { INDEX_MISMATCH } from './index-checks.ts'
 import { OFFSET_INDEX_ENTRY_SIZE } from './offset-index.ts'
 import type { Segment } from './segment.ts'
@@ -85,26 +86,8 @@ export class IndexWalk {
 /** The whole entries of a file, without the zeros that Kafka preallocates. A missing file has none. */
 function* readEntries(disk: Disk, path: string, entrySize: number): Coroutine<DataView> {
   if (!disk.exists(path)) return viewOf(new Uint8Array(0))
-  const file = disk.open(path, 'read')
-  const bytes = new Uint8Array(Math.min(file.size(), MAX_FILE_SIZE))
-  let size = 0
-  yield {
-    inLoop() {
-      try {
-        size = file.readSync(bytes, 0)
-      } finally {
-        file.close()
-      }
-    },
-    // The file is closed at once, because retention or compaction may rename it during the read.
-    inPool(done) {
-      file.read(bytes, 0, (error, readSize) => {
-        size = readSize
-        done(error)
-      })
-      file.close()
-    },
-  }
+  const bytes = new Uint8Array(Math.min(fileSize(disk, path), MAX_FILE_SIZE))
+  const size = yield* readingPath(disk, path, bytes, 0)
   let end = size - (size % entrySize)
   while (end > 0 && bytes[end - 1] === 0) end--
   return viewOf(bytes.subarray(0, Math.ceil(end / entrySize) * entrySize))

@@ -26,6 +26,7 @@ import {
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { getInt64 } from '../../protocol/records/int64.ts'
 import * as layout from '../../protocol/records/layout.ts'
+import { reading } from './file-reads.ts'
 import type { TimeEntry } from './time-index.ts'
 
 const READ_SIZE = 128 * 1024
@@ -168,23 +169,6 @@ export class SegmentScanner {
     this.fault = fault
     return false
   }
-}
-
-/** As DiskFile.readSync, as a coroutine. */
-export function* reading(file: DiskFile, target: Uint8Array, position: number): Coroutine<number> {
-  let readSize = 0
-  yield {
-    inLoop() {
-      readSize = file.readSync(target, position)
-    },
-    inPool(done) {
-      file.read(target, position, (error, size) => {
-        readSize = size
-        done(error)
-      })
-    },
-  }
-  return readSize
 }
 
 /**

@@ -10,9 +10,10 @@
 //
 // Reading an entry that is only on disk blocks the event loop, unless `load` has read it in the thread pool.
 
-import type { Disk } from '../../host/disk.ts'
+import { type Disk, fileSize, withFile } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { IndexMemory } from '../limits/index-memory.ts'
+import { readingPath } from './file-reads.ts'
 
 const EMPTY = new Uint8Array(0)
 const NO_VIEW = new DataView(EMPTY.buffer)
@@ -129,8 +130,7 @@ export abstract class SparseIndex {
   /** Brings the file up to date: exactly the entries there are, also when there are none. */
   flush(sync: boolean): void {
     if (!this.#opened) runBlocking(this.#open())
-    const file = this.#disk.open(this.#path, 'write')
-    try {
+    withFile(this.#disk, this.#path, 'write', (file) => {
       const from = this.#persisted
       // A failed write may leave a partial entry.
       this.#hasStaleEnd = true
@@ -144,9 +144,7 @@ export abstract class SparseIndex {
       this.#persisted = this.#count
       this.#hasStaleEnd = false
       if (sync) file.syncSync()
-    } finally {
-      file.close()
-    }
+    })
   }
 
   /** Gives the memory back; the entries are read again when needed. */
@@ -182,11 +180,7 @@ export abstract class SparseIndex {
   }
 
   #fileSize(): number {
-    if (!this.#disk.exists(this.#path)) return 0
-    const file = this.#disk.open(this.#path, 'read')
-    const size = file.size()
-    file.close()
-    return size
+    return this.#disk.exists(this.#path) ? fileSize(this.#disk, this.#path) : 0
   }
 
   /** Brings the entries from `from` on into memory. */
@@ -199,24 +193,9 @@ export abstract class SparseIndex {
     }
   }
 
-  /** Keeps no file handle between two steps, because the file may be removed meanwhile. */
   *#read(from: number, to: number): Coroutine<Uint8Array> {
     const entries = new Uint8Array((to - from) * this.entrySize)
-    const position = from * this.entrySize
-    const file = this.#disk.open(this.#path, 'read')
-    yield {
-      inLoop() {
-        try {
-          file.readSync(entries, position)
-        } finally {
-          file.close()
-        }
-      },
-      inPool(done) {
-        file.read(entries, position, done)
-        file.close()
-      },
-    }
+    yield* readingPath(this.#disk, this.#path, entries, from * this.entrySize)
     return entries
   }
 

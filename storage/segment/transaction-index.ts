@@ -11,7 +11,7 @@
 //
 // There is no file while there are no entries. Source: TransactionIndex, AbortedTxn (KIP-98).
 
-import type { Disk } from '../../host/disk.ts'
+import { type Disk, withFile } from '../../host/disk.ts'
 import { lastPassing } from '../../protocol/binary-search.ts'
 import { getInt64, setInt64 } from '../../protocol/records/int64.ts'
 import { readFile } from '../checkpoint.ts'
@@ -101,15 +101,12 @@ export class TransactionIndex {
     if (entries.length === 0) {
       if (!this.#isFlushed) this.#disk.remove(this.#path)
     } else {
-      const file = this.#disk.open(this.#path, 'write')
-      try {
+      withFile(this.#disk, this.#path, 'write', (file) => {
         const bytes = encode(entries)
         file.truncate(bytes.length)
         file.writeSync([bytes], 0)
         if (sync) file.syncSync()
-      } finally {
-        file.close()
-      }
+      })
     }
     this.#isFlushed = true
   }

@@ -5,9 +5,10 @@
 //                       │ lowest offset in later pages (8) │ entry × 203 │
 //   entry               │ due time (8) │ offset (8) │ record size (4) │          times and offsets are float64
 
-import type { Disk } from '../../../host/disk.ts'
+import { type Disk, withFile } from '../../../host/disk.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
+import { writeFile } from '../../../storage/checkpoint.ts'
 import type { DueEntry, DueHeap } from './due-heap.ts'
 
 export const RUN_FORMAT = 1
@@ -38,12 +39,7 @@ export function writeRun(disk: Disk, path: string, heap: DueHeap, endOffset: num
     laterLowest = Math.min(laterLowest, lowestOffsets.pop()!)
   }
   disk.remove(path)
-  const file = disk.open(path, 'write')
-  try {
-    file.writeSync([bytes], 0)
-  } finally {
-    file.close()
-  }
+  writeFile(disk, path, bytes)
 }
 
 /** Returns the lowest offset in the page. */
@@ -103,16 +99,13 @@ export class RunReader {
   }
 
   #load(pageIndex: number): void {
-    const file = this.#disk.open(this.path, 'read')
-    try {
+    withFile(this.#disk, this.path, 'read', (file) => {
       const isWhole = file.readSync(this.#page, pageIndex * PAGE_SIZE) === PAGE_SIZE
       const isSound = isWhole && this.#view.getUint32(AT.crc) === crc32c(this.#page, AT.format)
       if (!isSound || this.#view.getUint16(AT.format) !== RUN_FORMAT) {
         throw new DamagedRun(`${this.path}: page ${pageIndex} is damaged, or not of format ${RUN_FORMAT}`)
       }
-    } finally {
-      file.close()
-    }
+    })
     this.#pageIndex = pageIndex
     this.#entryIndex = 0
     this.#readEntry()

@@ -6,9 +6,11 @@
 // continues from it after a restart. While the disk fails, pending lines are kept in memory and operations go on, since
 // refusing them would block the repair.
 
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { DiskError, type DiskFile } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
+import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
+import { readFile, replaceFile } from '../../../storage/checkpoint.ts'
 import { type Link, parseRecord } from './record.ts'
 
 export const SPOOL_FILE = 'milena-audit.spool'
@@ -31,8 +33,6 @@ export class Spool {
   #pendingSize = 0
   #pendingPosition = HEADER_SIZE
   #lastReleased: string | null = null
-  #lastSync: Promise<void> = Promise.resolve()
-  #nextSync: Promise<void> | null = null
   #hasFailed = false
   #isClosed = false
 
@@ -90,19 +90,13 @@ export class Spool {
   }
 
   /** Resolves when the lines appended so far are durable, or the disk has failed. Concurrent callers share an fsync. */
-  sync(): Promise<void> {
-    this.#nextSync ??= this.#lastSync.then(() => {
-      this.#nextSync = null
-      return this.#syncNow()
-    })
-    this.#lastSync = this.#nextSync
-    return this.#nextSync
-  }
+  readonly sync = sharedRuns(() => this.#syncNow())
 
   async close(): Promise<void> {
     await this.sync()
     this.#isClosed = true
-    await this.#lastSync
+    // This waits for an fsync that has begun meanwhile.
+    await this.sync()
     this.#file?.close()
     this.#file = null
   }
@@ -113,14 +107,7 @@ export class Spool {
   }
 
   #read(): string {
-    if (!this.#host.disk.exists(this.#path)) return ''
-    const file = this.#host.disk.open(this.#path, 'read')
-    try {
-      const bytes = Buffer.alloc(file.size())
-      return bytes.toString('utf8', 0, file.readSync(bytes, 0))
-    } finally {
-      file.close()
-    }
+    return Buffer.from(readFile(this.#host.disk, this.#path, Number.POSITIVE_INFINITY) ?? []).toString()
   }
 
   #write(bytes: Uint8Array, position: number): void {
@@ -147,20 +134,10 @@ export class Spool {
     const released = this.#lastReleased === null ? '' : `${this.#lastReleased}\n`
     const position = HEADER_SIZE + Buffer.byteLength(released)
     const lines = Buffer.from(released + this.#pending.map((line) => `${line}\n`).join(''))
-    const temporary = `${this.#path}.tmp`
     this.#file?.close()
     this.#file = null
     try {
-      const file = disk.open(temporary, 'write')
-      try {
-        file.truncate(0)
-        file.writeSync([header(position), lines], 0)
-        file.syncSync()
-      } finally {
-        file.close()
-      }
-      disk.rename(temporary, this.#path)
-      disk.syncDirectory(dirname(this.#path))
+      replaceFile(disk, dirname(this.#path), basename(this.#path), Buffer.concat([header(position), lines]))
       this.#file = disk.open(this.#path, 'write')
     } catch (error) {
       this.#fail(error)

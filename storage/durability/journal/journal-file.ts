@@ -1,6 +1,13 @@
 // One of the journal's two files: its generation, its write position, and the logs that depend on it.
 
-import { type DirectFile, type Disk, type DiskCallback, DiskError, type DiskFile } from '../../../host/disk.ts'
+import {
+  type DirectFile,
+  type Disk,
+  type DiskCallback,
+  DiskError,
+  type DiskFile,
+  withFile,
+} from '../../../host/disk.ts'
 import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal-layout.ts'
 import type { JournalRecord } from './journal-record.ts'
 
@@ -234,13 +241,10 @@ export class JournalFile<Log> {
 
   /** As `erase`, after `close`. The caller must still hold the directory's lock. Throws DiskError. */
   eraseClosed(): void {
-    const file = this.#disk.open(this.path, 'write')
-    try {
+    withFile(this.#disk, this.path, 'write', (file) => {
       file.truncate(0)
       file.syncSync()
-    } finally {
-      file.close()
-    }
+    })
   }
 
   /** Writes and fsyncs the next part of the zeros that extend the file to `size`. Throws DiskError. */

@@ -8,7 +8,7 @@
 // The line has a fixed width and is overwritten in place, which also works on a full disk. Only the first write is
 // fsynced: after a power failure an older time is still a lower bound.
 
-import { DiskError, type DiskFile } from '../../../../host/disk.ts'
+import { awaitIo, DiskError, type DiskFile } from '../../../../host/disk.ts'
 import type { Host } from '../../../../host/host.ts'
 import { readFile } from '../../../../storage/checkpoint.ts'
 
@@ -76,16 +76,12 @@ export class TimeSaver {
     const bytes = new TextEncoder().encode(text)
     this.#file ??= disk.open(`${this.#directory}/${FILE_NAME}`, 'write')
     const file = this.#file
-    await inPool((done) => file.write([bytes], 0, done))
+    await awaitIo((done) => file.write([bytes], 0, done))
     if (this.#isDurable || this.#isClosed) return
     if (file.size() > bytes.length) file.truncate(bytes.length)
-    await inPool((done) => file.sync(done))
+    await awaitIo((done) => file.sync(done))
     if (this.#isClosed) return
-    await inPool((done) => disk.syncDirectoryLater(this.#directory, done))
+    await awaitIo((done) => disk.syncDirectoryLater(this.#directory, done))
     this.#isDurable = true
   }
-}
-
-function inPool(start: (done: (error: DiskError | null) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) => start((error) => (error === null ? resolve() : reject(error))))
 }
