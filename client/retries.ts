@@ -36,6 +36,17 @@ export class Retries {
     await holdAndSleep(this.#host, this.#backoff.next(), signal)
     return true
   }
+
+  /** Rejects with the error of the last attempt. */
+  async run<Result>(isRetried: (error: unknown) => boolean, attempt: () => Promise<Result>): Promise<Result> {
+    for (;;) {
+      try {
+        return await attempt()
+      } catch (error) {
+        if (!isRetried(error) || !(await this.wait())) throw error
+      }
+    }
+  }
 }
 
 const READ_ONLY = /^(Describe|List)|Describe$|^(ApiVersions|Metadata|FindCoordinator|OffsetFetch|Fetch)$/

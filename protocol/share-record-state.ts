@@ -86,3 +86,15 @@ export function continues(batch: StateBatch, next: StateBatch): boolean {
 export function shareLag(endOffset: number, state: { startOffset: number; deliveryCompleteCount: number }): number {
   return endOffset - Math.max(0, state.startOffset) - Math.max(0, state.deliveryCompleteCount)
 }
+
+/** Merges each batch with those that continue it. */
+export function joined(batches: readonly StateBatch[]): StateBatch[] {
+  const result: StateBatch[] = []
+  for (const batch of batches) {
+    const last = result.at(-1)
+    if (last !== undefined && continues(last, batch))
+      result[result.length - 1] = { ...last, lastOffset: batch.lastOffset }
+    else result.push(batch)
+  }
+  return result
+}

@@ -51,13 +51,8 @@ export async function unregisterLeft(context: Context, scale: Scale): Promise<vo
 }
 
 async function brokersOf(client: KafkaClient) {
-  for (const retries = new Retries(client.host, REACH_LIMIT_MS); ; ) {
-    try {
-      return (await describeCluster(client)).brokers
-    } catch (error) {
-      if (!(error instanceof ClientError && error.isConnectionLoss && (await retries.wait()))) throw error
-    }
-  }
+  const isLost = (error: unknown) => error instanceof ClientError && error.isConnectionLoss
+  return (await new Retries(client.host, REACH_LIMIT_MS).run(isLost, () => describeCluster(client))).brokers
 }
 
 /** The host name tells the StatefulSet's brokers from others that have joined the cluster. */

@@ -29,12 +29,6 @@ export async function groupPosition(client: KafkaClient, id: string): Promise<Gr
 }
 
 async function findGroupPatiently(client: KafkaClient, id: string) {
-  const retries = new Retries(client.host, COORDINATOR_WAIT_MS)
-  for (;;) {
-    try {
-      return await findGroup(client, id)
-    } catch (error) {
-      if (!hasCode(error, ...COORDINATOR_ERRORS) || !(await retries.wait())) throw error
-    }
-  }
+  const isMoving = (error: unknown) => hasCode(error, ...COORDINATOR_ERRORS)
+  return await new Retries(client.host, COORDINATOR_WAIT_MS).run(isMoving, () => findGroup(client, id))
 }

@@ -287,12 +287,5 @@ function newProducerId(client: KafkaClient, topic: string): Promise<ProducerId> 
 
 /** Repeats `attempt` while the broker responds that it is not ready. */
 async function retried<T>(client: KafkaClient, forMs: number, attempt: () => Promise<T>): Promise<T> {
-  const retries = new Retries(client.host, forMs)
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!isRetriable(error) || error.isConnectionLoss || !(await retries.wait())) throw error
-    }
-  }
+  return await new Retries(client.host, forMs).run((error) => isRetriable(error) && !error.isConnectionLoss, attempt)
 }

@@ -9,8 +9,8 @@ import { type Chunk, dropChunks, type FilePart, isPart } from '../file-part.ts'
 import { release } from '../memory/slab.ts'
 import { type Address, type Connection, type ConnectionEvents, NetworkError } from '../network.ts'
 import { HANDSHAKE_FAILED } from '../tls.ts'
-import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
+import type { VirtualTime } from './virtual-time.ts'
 
 /** Above this many unsent bytes `write` returns false, as on a real connection. */
 const highWaterMark = 1024 * 1024

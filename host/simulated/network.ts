@@ -9,9 +9,9 @@ import { type Address, type Connection, type Listener, type Network, NetworkErro
 import { HANDSHAKE_FAILED, type TlsClientOptions, type TlsServerOptions } from '../tls.ts'
 import type { Latency } from './disk-options.ts'
 import { Endpoint, type Process, type Wire } from './endpoint.ts'
-import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
 import { handshake } from './tls.ts'
+import type { VirtualTime } from './virtual-time.ts'
 
 const firstEphemeralPort = 32768
 /** As on Linux, an unanswered SYN is sent again after this time, which doubles with each attempt. */

@@ -9,12 +9,12 @@ import { windowsDisk } from '../windows-disk.ts'
 import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
 import type { Process } from './endpoint.ts'
-import type { VirtualTime } from './event-queue.ts'
 import { SimulatedHttp } from './http.ts'
 import { SimulatedLogger } from './logger.ts'
 import type { SimulatedFabric } from './network.ts'
 import type { SimulatedBucket } from './object-store.ts'
 import type { SeededRandom } from './random.ts'
+import type { VirtualTime } from './virtual-time.ts'
 
 export interface NodeOptions {
   readonly disk?: DiskOptions

@@ -3,8 +3,8 @@
 
 import type { Timers } from '../host.ts'
 import { type ObjectPage, type ObjectStore, StoreError, StoreUnavailable } from '../object-store.ts'
-import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
+import type { VirtualTime } from './virtual-time.ts'
 
 const TIMEOUT_MS = 10_000
 

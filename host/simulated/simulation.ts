@@ -13,11 +13,12 @@
 // reproduces a run as long as the code under test waits only for its host: libuv's thread pool (asynchronous zlib) does
 // not follow virtual time.
 
-import { EventQueue, type SimulatedEvent, type VirtualTime } from './event-queue.ts'
+import { Heap } from '../scheduling/heap.ts'
 import { SimulatedFabric } from './network.ts'
 import { type NodeOptions, SimulatedNode } from './node.ts'
 import { SimulatedBucket } from './object-store.ts'
 import { SeededRandom } from './random.ts'
+import { isBefore, type SimulatedEvent, type VirtualTime } from './virtual-time.ts'
 
 /** Events due within this time of the first one may run in the same event-loop iteration. */
 const maxTurnMs = 0.05
@@ -40,7 +41,8 @@ export class Simulation implements VirtualTime {
   verifies = true
   /** A storm of events hardly moves the virtual time, so no limit of time would end it. */
   maxEventCount = Number.POSITIVE_INFINITY
-  readonly #queue = new EventQueue()
+  readonly #queue = new Heap(isBefore)
+  #sequence = 0
   readonly #nodes = new Map<string, SimulatedNode>()
   readonly #turnRandom: SeededRandom
   readonly #nodeRandom: SeededRandom
@@ -81,7 +83,7 @@ export class Simulation implements VirtualTime {
     await this.#endTurn()
     const endMs = this.nowMs + limitMs
     if (isDone() || (await this.#advance(isDone, endMs))) return
-    const reason = this.#queue.size === 0 ? 'nothing is left to happen' : `not within ${limitMs} virtual ms`
+    const reason = this.#queue.first === undefined ? 'nothing is left to happen' : `not within ${limitMs} virtual ms`
     throw new Error(`simulation with seed ${this.seed}: the awaited state was not reached: ${reason}`)
   }
 
@@ -103,7 +105,9 @@ export class Simulation implements VirtualTime {
 
   schedule(delayMs: number, run: () => void): SimulatedEvent {
     if (!(delayMs >= 0)) throw new Error(`event with a delay of ${delayMs} ms`)
-    return this.#queue.push(this.nowMs + delayMs, run)
+    const event = { timeMs: this.nowMs + delayMs, sequence: this.#sequence++, run }
+    this.#queue.add(event)
+    return event
   }
 
   endOfTurn(run: () => void): void {
@@ -113,7 +117,7 @@ export class Simulation implements VirtualTime {
   async #advance(isDone: () => boolean, endMs: number): Promise<boolean> {
     let turnEndMs = this.nowMs
     for (;;) {
-      const event = this.#queue.peek()
+      const event = this.#queue.first
       const isNewTurn = event === undefined || event.timeMs > turnEndMs
       if (isNewTurn && this.#endOfTurn.length > 0) {
         await this.#endTurn()
@@ -121,7 +125,7 @@ export class Simulation implements VirtualTime {
         continue
       }
       if (event === undefined || event.timeMs > endMs) return false
-      this.#queue.pop()
+      this.#queue.take()
       if (event.run === null) continue
       this.nowMs = Math.max(this.nowMs, event.timeMs)
       if (isNewTurn) turnEndMs = this.nowMs + maxTurnMs * this.#turnRandom.fraction()

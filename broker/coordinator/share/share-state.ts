@@ -3,7 +3,7 @@
 // PersisterStateBatchCombiner.
 
 import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
-import { ARCHIVING, AVAILABLE, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { ARCHIVING, AVAILABLE, joined, type StateBatch } from '../../../protocol/share-record-state.ts'
 
 export const UNKNOWN_EPOCH = -1
 /** The delivery states ACKNOWLEDGED and ARCHIVED. */
@@ -148,15 +148,4 @@ function isFurther(one: StateBatch, other: StateBatch): boolean {
     return (one.attempt?.revision ?? 0) > (other.attempt?.revision ?? 0)
   }
   return one.deliveryState > other.deliveryState
-}
-
-function joined(list: readonly StateBatch[]): StateBatch[] {
-  const result: StateBatch[] = []
-  for (const batch of list) {
-    const last = result[result.length - 1]
-    if (last !== undefined && continues(last, batch))
-      result[result.length - 1] = { ...last, lastOffset: batch.lastOffset }
-    else result.push(batch)
-  }
-  return result
 }

@@ -2,6 +2,7 @@
 // held, and notifies the brokers that wait for their records.
 
 import type { Host, Timer } from '../../../host/host.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import type { PartitionWatcher } from '../../replication/watchers.ts'
@@ -50,16 +51,10 @@ export class SessionlessPartitions {
 }
 
 function whenLoaded({ timers }: Host, share: SharePartition): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      timer.cancel()
-      share.removeWaiter(waiter)
-      resolve()
-    }
-    const waiter = { onShareProgress: end }
-    const timer = timers.after(LOAD_TIMEOUT_MS, end)
-    share.addWaiter(waiter)
-  })
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const waiter = { onShareProgress: () => resolve() }
+  share.addWaiter(waiter)
+  return within(timers, LOAD_TIMEOUT_MS, promise, undefined).finally(() => share.removeWaiter(waiter))
 }
 
 class SessionlessPartition implements PartitionWatcher, ShareWaiter {

@@ -1,9 +1,9 @@
 // The runs of a partition in their order, with the counts and indexes that spare a call from looking at all of them: a
 // queue group can have hundreds of thousands.
 
+import { Heap } from '../../../host/scheduling/heap.ts'
 import { ACQUIRED, ARCHIVING } from '../../../protocol/share-record-state.ts'
 import { type InFlightRun, indexFrom, isCompleted, kindOf, MAX_OVERRUN_MS, type RunKind } from './in-flight-run.ts'
-import { RunDeadlines } from './run-deadlines.ts'
 import { applyTransition, type Transition } from './run-transitions.ts'
 
 /** Available runs are listed by their delivery count, up to this one, which stands for all higher ones too. */
@@ -34,7 +34,13 @@ export class InFlightRuns {
   /** Called with the offsets of a run that has become another kind. It must not change any run. */
   onChange: ((first: number, last: number) => void) | null = null
   readonly #available: readonly InFlightRun[][] = Array.from({ length: MAX_LISTED_DELIVERIES + 1 }, () => [])
-  readonly #deadlines = new RunDeadlines()
+  /** The runs whose lock or retry delay will end. Each knows its place, because most locks are removed early. */
+  readonly #deadlines = new Heap<InFlightRun>(
+    (a, b) => a.deadlineMs < b.deadlineMs,
+    (run, index) => {
+      run.heapIndex = index
+    },
+  )
   #newlyCompleted: InFlightRun[] = []
 
   indexFrom(offset: number): number {
@@ -165,10 +171,11 @@ export class InFlightRuns {
       oldList?.splice(indexFrom(oldList, run.first), 1)
       newList?.splice(indexFrom(newList, run.first), 0, run)
     }
-    if (kind === 'locked') this.#deadlines.set(run, run.lockedUntilMs)
-    else if (kind === 'overrun') this.#deadlines.set(run, run.lockedUntilMs + MAX_OVERRUN_MS)
-    else if (kind === 'waiting') this.#deadlines.set(run, run.dueAtMs)
-    else this.#deadlines.delete(run)
+    if (run.heapIndex >= 0) this.#deadlines.take(run.heapIndex)
+    if (kind === 'locked' || kind === 'overrun' || kind === 'waiting') {
+      run.deadlineMs = kind === 'waiting' ? run.dueAtMs : run.lockedUntilMs + (kind === 'overrun' ? MAX_OVERRUN_MS : 0)
+      this.#deadlines.add(run)
+    }
     if (kind === 'other' && run.state === ARCHIVING) this.leaving.add(run)
     else if (before === 'other') this.leaving.delete(run)
     run.indexedKind = kind

@@ -6,6 +6,7 @@
 // with its acknowledgements; an idle one needs an empty write before its next delivery.
 
 import type { Host } from '../../../host/host.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 
 const LEASE_MS = 500
 /** Bounds how long an unavailable share coordinator holds up a fetch. */
@@ -51,12 +52,8 @@ export class LeaderLease {
     const nowMs = clock.monotonic()
     if (this.#verification === null || nowMs >= this.#verification.startedAtMs + LEASE_MS) {
       const { promise, resolve } = Promise.withResolvers<boolean>()
-      const timeout = timers.after(VERIFY_TIMEOUT_MS, () => resolve(false))
-      this.#verification = { startedAtMs: nowMs, isLeader: promise }
-      write((isWritten) => {
-        timeout.cancel()
-        resolve(isWritten)
-      })
+      this.#verification = { startedAtMs: nowMs, isLeader: within(timers, VERIFY_TIMEOUT_MS, promise, false) }
+      write(resolve)
     }
     return this.#verification.isLeader
   }

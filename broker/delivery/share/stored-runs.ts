@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../../host/host.ts'
 import * as state from '../../../protocol/share-record-state.ts'
-import { type Attempt, continues, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { type Attempt, joined, type StateBatch } from '../../../protocol/share-record-state.ts'
 import { type InFlightRun, NOBODY } from './in-flight-run.ts'
 
 /** Longer than the ids of consumers without a session. A Kafka client chooses its own, and has no use for it later. */
@@ -40,15 +40,4 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
 
 function plainBatch({ first, last, state: deliveryState, deliveryCount }: InFlightRun): StateBatch {
   return { firstOffset: first, lastOffset: last, deliveryState, deliveryCount }
-}
-
-function joined(batches: readonly StateBatch[]): StateBatch[] {
-  const result: StateBatch[] = []
-  for (const batch of batches) {
-    const last = result.at(-1)
-    if (last !== undefined && continues(last, batch))
-      result[result.length - 1] = { ...last, lastOffset: batch.lastOffset }
-    else result.push(batch)
-  }
-  return result
 }

@@ -2,6 +2,7 @@
 // are in the memory of one node. Without its entry a repeated receive is a new one, and the lost messages return when
 // their locks end.
 
+import { Holdings } from '../../../host/memory/holdings.ts'
 import type { RawJson } from '../../http/json-response.ts'
 
 const LIFETIME_MS = 5 * 60_000
@@ -18,21 +19,13 @@ export interface Attempt {
 const sizeOf = ({ messages }: Attempt): number => ENTRY_OVERHEAD + 2 * messages.text.length
 
 interface Entry extends Attempt {
-  readonly userId: string
   readonly endsAtMs: number
-}
-
-interface Share {
-  /** Oldest first. */
-  readonly keys: Set<string>
-  size: number
 }
 
 export class ReceiveAttempts {
   /** Oldest first. */
   readonly #entries = new Map<string, Entry>()
-  readonly #byUser = new Map<string, Share>()
-  #size = 0
+  readonly #byUser = new Holdings<string>()
 
   get(key: string, nowMs: number): Attempt | undefined {
     const entry = this.#entries.get(key)
@@ -46,26 +39,13 @@ export class ReceiveAttempts {
       if (endsAtMs > nowMs) break
       this.#delete(oldest)
     }
-    this.#entries.set(key, { ...attempt, userId, endsAtMs: nowMs + LIFETIME_MS })
-    const share = this.#byUser.get(userId) ?? { keys: new Set(), size: 0 }
-    this.#byUser.set(userId, share)
-    share.keys.add(key)
-    share.size += sizeOf(attempt)
-    this.#size += sizeOf(attempt)
-    while (this.#size > MAX_SIZE) {
-      const largest = [...this.#byUser.values()].reduce((most, one) => (one.size > most.size ? one : most))
-      this.#delete(largest.keys.values().next().value!)
-    }
+    this.#entries.set(key, { ...attempt, endsAtMs: nowMs + LIFETIME_MS })
+    this.#byUser.set(key, userId, sizeOf(attempt))
+    while (this.#byUser.total > MAX_SIZE) this.#delete(this.#byUser.firstToGo()!)
   }
 
   #delete(key: string): void {
-    const entry = this.#entries.get(key)
-    if (entry === undefined) return
-    const share = this.#byUser.get(entry.userId)!
     this.#entries.delete(key)
-    share.keys.delete(key)
-    share.size -= sizeOf(entry)
-    this.#size -= sizeOf(entry)
-    if (share.keys.size === 0) this.#byUser.delete(entry.userId)
+    this.#byUser.remove(key)
   }
 }

@@ -2,6 +2,7 @@
 
 import type { InFlight, Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
 import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { ACKNOWLEDGED, ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import type { QueueGroup } from '../access.ts'
@@ -59,13 +60,7 @@ export function deliveryOf({ startOffset, nextOffset, runs }: DeliveryState, off
 
 /** The first run that ends at or after the offset. A search asks for each message, among up to 500,000 runs. */
 function runFrom(runs: DeliveryState['runs'], offset: number): Delivery['run'] {
-  let [low, high] = [0, runs.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (runs[middle]!.lastOffset < offset) low = middle + 1
-    else high = middle
-  }
-  return runs[low]
+  return runs[firstEndingFrom(runs, offset, ({ lastOffset }) => lastOffset)]
 }
 
 export const isOpen = ({ state }: Delivery): boolean => state === 'waiting' || state === 'locked'

@@ -1,7 +1,7 @@
 // A process while tasks are being assigned: its members, what each of them gets, and how much that is. Source:
 // ProcessState of Apache Kafka.
 
-import { LeastFirst } from './least-first.ts'
+import { Heap } from '../../../../host/scheduling/heap.ts'
 import { taskKey } from './tasks.ts'
 
 export interface Task {
@@ -25,7 +25,7 @@ export class ProcessState {
   readonly #tasks = new Set<string>()
   #taskCount = 0
   /** Members; null: they have been given tasks since. */
-  #byLoad: LeastFirst<string> | null = null
+  #byLoad: Heap<string> | null = null
 
   addMember(memberId: string): void {
     this.shares.set(memberId, { active: [], standby: [] })
@@ -53,7 +53,7 @@ export class ProcessState {
   }
 
   addToLeastLoaded(task: Task, role: keyof Share): number {
-    this.#byLoad ??= new LeastFirst((memberId) => this.taskCount(memberId), this.shares.keys())
+    this.#byLoad ??= Heap.of(this.shares.keys(), (memberId) => this.taskCount(memberId))
     const memberId = this.#byLoad.take()
     if (memberId === undefined) throw new Error('assertion: a process without members')
     const count = this.#add(memberId, task, role)

@@ -5,8 +5,8 @@
 // Shares shrink as members fill up: when one has the most that it may have, the rest is divided anew among the others,
 // so that the last ones are not left with nothing. Source: StickyTaskAssignor of Apache Kafka.
 
+import { Heap } from '../../../../host/scheduling/heap.ts'
 import type { ConfiguredSubtopology } from './configured-topology.ts'
-import { LeastFirst } from './least-first.ts'
 import { newTask, ProcessState, type Task } from './process-state.ts'
 import { NO_OFFSETS, type TaskOffsets } from './task-offsets.ts'
 import { eachTask, hasTask, type TaskSets, taskKey } from './tasks.ts'
@@ -167,12 +167,12 @@ class StickyAssignment {
     this.#all.onAssigned(count)
   }
 
-  #byLoad(): LeastFirst<ProcessState> {
-    return new LeastFirst(({ load }) => load, this.#processes.values())
+  #byLoad(): Heap<ProcessState> {
+    return Heap.of(this.#processes.values(), ({ load }) => load)
   }
 
   /** To the least loaded process that does not have the task. */
-  #giveStandby(task: Task, processes: LeastFirst<ProcessState>): boolean {
+  #giveStandby(task: Task, processes: Heap<ProcessState>): boolean {
     const passedBy: ProcessState[] = []
     let state = processes.take()
     while (state?.has(task)) {

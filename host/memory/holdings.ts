@@ -1,4 +1,4 @@
-// What the clients of a listener hold of something scarce, so that the one that holds most can be made to give way.
+// What clients hold of something scarce, so that the one that holds most can be made to give way.
 
 export class Holdings<Item> {
   total = 0
@@ -8,7 +8,7 @@ export class Holdings<Item> {
 
   /** An amount of 0 removes the item. */
   set(item: Item, client: string, amount: number): void {
-    this.#remove(item)
+    this.remove(item)
     if (amount === 0) return
     const held = this.#clients.get(client) ?? { total: 0, items: new Set<Item>() }
     this.#clients.set(client, held)
@@ -25,7 +25,7 @@ export class Holdings<Item> {
     return largest?.items.values().next().value
   }
 
-  #remove(item: Item): void {
+  remove(item: Item): void {
     const known = this.#items.get(item)
     if (known === undefined) return
     const held = this.#clients.get(known.client)!
