@@ -2,6 +2,8 @@
 // are JSON in a config of their subject, so they are written in the same batch as the change that they describe, and
 // reach the next controller. No client can change them, and DescribeConfigs does not list them.
 
+import { tryJson } from './json.ts'
+
 export const NOTES = 'milena.controller.notes'
 /** No config: a broker sets this name to a topic's id, which gives that topic `hasDataKey` or `areKeysNoted`. */
 export const NOTE_DATA_KEY = 'milena.controller.notes.data.key'
@@ -58,13 +60,8 @@ export const NO_NOTES: Notes = {}
 /** Notes of another format count as none. So does other text, which Kafka's controller lets a client store. */
 export function parseNotes(text: string | null | undefined): Notes {
   if (text === null || text === undefined) return NO_NOTES
-  try {
-    const { format, ...notes } = JSON.parse(text) ?? {}
-    return format === FORMAT ? notes : NO_NOTES
-  } catch (error) {
-    if (error instanceof SyntaxError) return NO_NOTES
-    throw error
-  }
+  const { format, ...notes } = tryJson(text) ?? {}
+  return format === FORMAT ? notes : NO_NOTES
 }
 
 /** null if the notes are empty. */

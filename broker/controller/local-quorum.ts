@@ -14,6 +14,7 @@ import { asDiskError, type Disk, DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine, cancellable, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../protocol/internal-topics.ts'
+import { tryJson } from '../../protocol/json.ts'
 import { buildBatch, type RecordInput } from '../../protocol/records/builder.ts'
 import { cursorOver } from '../../protocol/records/cursor.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
@@ -561,12 +562,7 @@ export function readQuorumState(disk: Disk, directory: string): QuorumState {
   const path = `${directory}/${QUORUM_STATE}`
   const text = readTextFile(disk, path)
   if (text === null) return { leaderEpoch: 0, voterIds: [] }
-  let state: { leaderEpoch?: unknown; currentVoters?: unknown } | null
-  try {
-    state = JSON.parse(text)
-  } catch {
-    state = null
-  }
+  const state: { leaderEpoch?: unknown; currentVoters?: unknown } | null = tryJson(text) ?? null
   if (typeof state?.leaderEpoch === 'number') {
     const voters: readonly { voterId: number }[] = Array.isArray(state.currentVoters) ? state.currentVoters : []
     return { leaderEpoch: state.leaderEpoch, voterIds: voters.map(({ voterId }) => voterId) }

@@ -7,6 +7,7 @@
 // Each term is a config of a broker that cannot exist. Kafka and earlier releases keep such configs and do not show
 // them. Their controllers begin no term, and so continue the last one.
 
+import { tryJson } from '../../protocol/json.ts'
 import type { LogPosition } from './controller-channel.ts'
 import { type MetadataImage, RESOURCE } from './image.ts'
 import { type MetadataRecord, newRecord } from './records.ts'
@@ -66,13 +67,8 @@ export function termsOf({ configs }: MetadataImage): readonly Term[] {
 }
 
 function parseTerm(text: string): Term[] {
-  try {
-    const { format, ...term } = JSON.parse(text) ?? {}
-    return format === FORMAT ? [term] : []
-  } catch (error) {
-    if (error instanceof SyntaxError) return []
-    throw error
-  }
+  const { format, ...term } = tryJson(text) ?? {}
+  return format === FORMAT ? [term] : []
 }
 
 /** The records that add the term, and drop the oldest one beyond the limit. */

@@ -7,6 +7,7 @@
 //   stopped     no                   told to retry
 //   promoted    no                   served. No other state follows this one.
 
+import { tryJson } from '../../protocol/json.ts'
 import { type ConfigsImage, RESOURCE } from './image.ts'
 
 export const MIRROR_LINK = 'milena.mirror'
@@ -54,20 +55,11 @@ const UNREADABLE: MirrorLink = {
   version: 0,
 }
 
-/** Every broker reads all links while it applies the metadata, so an error here would stop the whole cluster. */
-function parsed(text: string) {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return null
-  }
-}
-
 /** `values` are the configs of one topic. The state `promoted` has to keep its meaning in all later formats. */
 export function linkIn(values: Configs): MirrorLink | null {
   const text = values.get(MIRROR_LINK)
   if (!text) return null
-  const link = parsed(text)
+  const link = tryJson(text) ?? null
   if (link?.format === LINK_FORMAT) return { ...UNREADABLE, ...link }
   return link?.state === 'promoted' ? { ...UNREADABLE, state: 'promoted' } : UNREADABLE
 }
@@ -76,7 +68,7 @@ export function linkIn(values: Configs): MirrorLink | null {
 export function cutsIn(values: Configs): number[] {
   const cuts: number[] = []
   for (let part = 0; values.has(CUTS + part); part++) {
-    const offsets: unknown = parsed(values.get(CUTS + part)!)
+    const offsets: unknown = tryJson(values.get(CUTS + part)!)
     if (!Array.isArray(offsets) || !offsets.every(Number.isSafeInteger)) break
     cuts.push(...offsets)
   }

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { tryJson } from '../../protocol/json.ts'
 import { UsageError } from '../arguments.ts'
 import { CommandFailure } from '../failure.ts'
 import { checkSetting, isSettingName, type Settings } from './settings.ts'
@@ -28,13 +29,8 @@ export async function readProfiles(warn: (text: string) => void): Promise<Profil
   if (process.platform !== 'win32' && (statSync(path).mode & 0o077) !== 0) {
     warn(`other users have access to ${path}; run chmod 600 on it`)
   }
-  let parsed: unknown
-  try {
-    parsed = JSON.parse(text || '{}')
-  } catch {
-    // The parser's message quotes the text, which may be a password.
-    throw new UsageError(`${path} is not valid JSON; correct it or delete it`)
-  }
+  const parsed: unknown = tryJson(text || '{}')
+  if (parsed === undefined) throw new UsageError(`${path} is not valid JSON; correct it or delete it`)
   const { current = null, profiles = {} } = objectAt(path, parsed)
   if (current !== null && typeof current !== 'string') throw new UsageError(`${path}: "current" must be a name`)
   const entries = Object.entries(objectAt(`${path}: "profiles"`, profiles))
@@ -62,10 +58,15 @@ export const profilesText = ({ current, byName }: Profiles): string =>
 /** Replaces the file atomically. A symbolic link to it stays one. */
 export function writeProfiles(profiles: Profiles): void {
   const path = existsSync(profilesPath()) ? realpathSync(profilesPath()) : profilesPath()
+  writePrivateFile(path, profilesText(profiles))
+}
+
+/** Replaces the file atomically with one that only its owner can read. */
+export function writePrivateFile(path: string, text: string): void {
   const temporary = `${path}.${process.pid}.tmp`
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    writeFileSync(temporary, profilesText(profiles), { mode: 0o600, flag: 'wx', flush: true })
+    writeFileSync(temporary, text, { mode: 0o600, flag: 'wx', flush: true })
     renameSync(temporary, path)
   } catch (error) {
     if (existsSync(temporary)) rmSync(temporary)

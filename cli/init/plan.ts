@@ -3,6 +3,7 @@
 import { posix, resolve } from 'node:path'
 import { isWildcard } from '../../broker/network/listeners.ts'
 import { isLoopback, parseAddress } from '../../host/ip-address.ts'
+import { tryJson } from '../../protocol/json.ts'
 import { UsageError } from '../arguments.ts'
 
 export const PLAN_FORMAT = 1
@@ -84,12 +85,7 @@ export function withNodes(plan: Plan, places: readonly Place[]): Plan {
 /** Throws UsageError. */
 export function parsePlan(path: string, text: string): Plan {
   const refuse = () => new UsageError(`${path} is damaged, or was written by a later release`)
-  let plan: Plan | null
-  try {
-    plan = JSON.parse(text)
-  } catch {
-    throw refuse()
-  }
+  const plan: Plan | null = tryJson(text) ?? null
   if (plan?.format !== PLAN_FORMAT && plan?.format !== ETCD_CA_FORMAT) throw refuse()
   if (!Array.isArray(plan.nodes) || plan.nodes.length === 0) throw refuse()
   if (plan.data !== null && typeof plan.data !== 'string') throw refuse()

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { globSync } from 'node:fs'
 import { createServer } from 'node:https'
+import { tryJson } from '../../protocol/json.ts'
 import { UsageError } from '../arguments.ts'
 import { readSmallFile } from '../text-file.ts'
 import { type EtcdPeers, findMembership, memberName, PEER_PORT, peerUrl } from './etcd-membership.ts'
@@ -55,12 +56,8 @@ export async function etcdConfig(settingsFile: string, hosts: readonly string[],
 }
 
 function readSettings(file: string): EtcdSettings {
-  try {
-    const settings = JSON.parse(readSmallFile(file).toString())
-    if (settings?.['data-dir'] && settings['peer-transport-security']?.['cert-file']) return settings
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error
-  }
+  const settings = tryJson(readSmallFile(file).toString())
+  if (settings?.['data-dir'] && settings['peer-transport-security']?.['cert-file']) return settings
   throw new UsageError(`${file}: expected a configuration of etcd in JSON, with data-dir and peer-transport-security`)
 }
 

@@ -1,6 +1,7 @@
 // Single HTTPS requests with small bodies, to Kubernetes and to etcd.
 
 import { type RequestOptions, request } from 'node:https'
+import { tryJson } from '../../protocol/json.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 
 /** More than the 7 s after which etcd gives up a change of its members. */
@@ -38,9 +39,7 @@ export function send(url: string, options: RequestOptions, body?: unknown): Prom
 /** Throws CommandFailure unless the reply is a 200 with JSON. */
 export function jsonOf<Body>(url: string, { status, text }: Reply): Body {
   if (status !== 200) throw new CommandFailure(`${url}: status ${status}: ${text.trim().slice(0, 500)}`)
-  try {
-    return JSON.parse(text)
-  } catch {
-    throw new CommandFailure(`${url}: the response is not JSON`)
-  }
+  const body = tryJson(text)
+  if (body === undefined) throw new CommandFailure(`${url}: the response is not JSON`)
+  return body
 }

@@ -3,6 +3,7 @@
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { tryJson } from '../../protocol/json.ts'
 import type { Settings } from '../connection/settings.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { readPemFile } from '../text-file.ts'
@@ -176,10 +177,5 @@ function hintFor(code: string): string {
 function parseLosslessly(text: string) {
   const keepDigits = (_name: string, value: unknown, context?: { source?: string }): unknown =>
     typeof value === 'number' && context?.source && context.source !== String(value) ? rawJSON(context.source) : value
-  try {
-    return text === '' ? null : JSON.parse(text, keepDigits)
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined
-    throw error
-  }
+  return text === '' ? null : tryJson(text, keepDigits)
 }

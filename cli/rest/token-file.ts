@@ -1,9 +1,9 @@
 // The tokens that logins have obtained, kept beside the profiles so that a command need not wait for a password hash.
 // Only the file's owner may read it.
 
-import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { profilesPath } from '../connection/profile-file.ts'
+import { profilesPath, writePrivateFile } from '../connection/profile-file.ts'
 import { CommandFailure } from '../failure.ts'
 
 const MAX_SESSIONS = 100
@@ -65,13 +65,5 @@ export const writeSessions = (sessions: readonly StoredSession[]): void => write
 
 /** Throws CommandFailure. */
 export function writePrivateList(path: string, entries: readonly object[]): void {
-  const temporary = `${path}.${process.pid}.tmp`
-  try {
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    writeFileSync(temporary, `${JSON.stringify(entries, null, 2)}\n`, { mode: 0o600, flag: 'wx' })
-    renameSync(temporary, path)
-  } catch (error) {
-    if (existsSync(temporary)) rmSync(temporary)
-    throw new CommandFailure(`${path} cannot be written: ${(error as Error).message}`)
-  }
+  writePrivateFile(path, `${JSON.stringify(entries, null, 2)}\n`)
 }

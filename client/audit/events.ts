@@ -2,6 +2,8 @@
 //
 //   operation ─▶ operation-continued … ─▶ outcome        linked by the node's chain and the first sequence number
 
+import { tryJson } from '../../protocol/json.ts'
+
 export const OUTCOMES = ['success', 'partial', 'failure', 'unknown', 'denied'] as const
 export type AuditOutcome = (typeof OUTCOMES)[number]
 
@@ -119,13 +121,8 @@ export class EventAssembler {
 }
 
 function parse(line: string): AuditRecord | null {
-  try {
-    const record = JSON.parse(line)
-    return typeof record?.event === 'string' && !Number.isNaN(Date.parse(record.time)) ? record : null
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
-  }
+  const record = tryJson(line)
+  return typeof record?.event === 'string' && !Number.isNaN(Date.parse(record.time)) ? record : null
 }
 
 function unreadable(offset: bigint, timestamp: number): AuditRecord {

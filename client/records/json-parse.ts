@@ -2,6 +2,7 @@
 // some 60 bytes, so a text with many values is checked without building anything, and only the values that its schema
 // describes are built.
 
+import { tryJson } from '../../protocol/json.ts'
 import { countValues, isNestedDeeperThan, JsonSource } from './json-source.ts'
 
 /** The keywords of JSON Schema that decide what is built. */
@@ -66,13 +67,9 @@ export function parseJson(text: string, shape: Shape, { maxDepth, maxValues }: J
 const shallow = (source: JsonSource): unknown => (source.isArray ? [] : source.isObject ? {} : JSON.parse(source.text))
 
 function parseWhole(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error
-    // V8's message may quote the text, and with it a password.
-    throw new BadJson(`not valid JSON at position ${faultPosition(text)}`)
-  }
+  const value: unknown = tryJson(text)
+  if (value === undefined) throw new BadJson(`not valid JSON at position ${faultPosition(text)}`)
+  return value
 }
 
 /** Whether JSON.parse would accept the text, and it is nested at most `maxDepth` deep. Builds nothing. */

@@ -6,6 +6,7 @@
 import type { Http, HttpReply, OutgoingRequest } from '../../host/http.ts'
 import { NetworkError } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
+import { tryJson } from '../../protocol/json.ts'
 
 const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -111,10 +112,5 @@ function authorizationOf(login: NonNullable<RegistryTarget['login']>): string {
 
 /** null without content, and undefined if the bytes are not JSON. */
 function jsonOf(bytes: Uint8Array) {
-  try {
-    return bytes.length === 0 ? null : JSON.parse(Buffer.from(bytes).toString())
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined
-    throw error
-  }
+  return bytes.length === 0 ? null : tryJson(Buffer.from(bytes).toString())
 }

@@ -7,6 +7,7 @@ import type { Host, LogFields, Logger } from '../../../host/host.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
+import { tryJson } from '../../../protocol/json.ts'
 import type { Properties } from '../../config/properties.ts'
 
 const RESTART = { firstMs: 250, maxMs: 30_000 }
@@ -137,10 +138,5 @@ type LogEvent = LogFields & { readonly level: 'debug' | 'info' | 'warn' | 'error
 
 /** null for what Node.js itself prints, such as the stack of a crash. */
 function parseEvent(line: string): LogEvent | null {
-  try {
-    return line.startsWith('{"time":') ? JSON.parse(line) : null
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
-  }
+  return line.startsWith('{"time":') ? (tryJson(line) ?? null) : null
 }

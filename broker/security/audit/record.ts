@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto'
 import { printable } from '../../../host/logging/log-line.ts'
+import { tryJson } from '../../../protocol/json.ts'
 
 export const AUDIT_VERSION = 1
 
@@ -47,13 +48,8 @@ export function parseRecord(line: string): Link | string {
   const hash = match[1]!
   const body = `${line.slice(0, match.index)}}`
   if (sha256(body) !== hash) return 'its content does not match its hash'
-  let fields: Record<string, unknown>
-  try {
-    fields = JSON.parse(body)
-  } catch (error) {
-    if (error instanceof SyntaxError) return 'it is not JSON'
-    throw error
-  }
+  const fields: Record<string, unknown> | undefined = tryJson(body)
+  if (fields === undefined) return 'it is not JSON'
   const { version, node, chain, sequence, time, previous } = fields
   if (version !== AUDIT_VERSION) return `its version is not ${AUDIT_VERSION}`
   const hasPlace = typeof node === 'number' && typeof chain === 'string' && typeof sequence === 'number'

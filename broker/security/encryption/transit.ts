@@ -6,6 +6,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
+import { tryJson } from '../../../protocol/json.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { readSmallFile } from './small-file.ts'
@@ -77,7 +78,7 @@ export class Transit {
       }
       response = await send(active.href)
     }
-    const { data, errors } = parsed(Buffer.from(response.body).toString())
+    const { data, errors }: TransitResponse = tryJson(Buffer.from(response.body).toString()) ?? {}
     const value = data?.[field]
     if (response.status === 200 && typeof value === 'string') return value
     const reason = Array.isArray(errors) ? errors.join('; ').replace(/\s+/g, ' ').trim() : `no ${field} in the response`
@@ -101,13 +102,4 @@ function isSafeRedirect(from: URL, to: URL): boolean {
   const isLoopback = ({ hostname }: URL) => /^(127\.[\d.]+|localhost|\[::1\])$/.test(hostname)
   const isSameMachine = to.hostname === from.hostname || (isLoopback(from) && isLoopback(to))
   return from.protocol === 'http:' && to.protocol === 'http:' && isSameMachine
-}
-
-/** A proxy may respond with anything; the caller then reports the status. */
-function parsed(body: string): TransitResponse {
-  try {
-    return JSON.parse(body) ?? {}
-  } catch {
-    return {}
-  }
 }

@@ -2,6 +2,7 @@
 
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import { tryJson } from '../../../protocol/json.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
@@ -97,7 +98,7 @@ function handlesIn(input: string, allowsParts: boolean): string[] {
   const lines = input.split('\n').map((line) => line.trim())
   return lines.flatMap((line, index) => {
     if (!line.startsWith('{')) return line === '' ? [] : line
-    const { handler, message } = parsed(line) ?? {}
+    const { handler, message }: { handler?: unknown; message?: { truncated?: unknown } } = tryJson(line) ?? {}
     if (message?.truncated === true && !allowsParts) {
       const problem = `line ${index + 1} has only a part of its message, so nothing is acknowledged`
       throw new CommandFailure(`${problem}; give its handle instead to acknowledge it all the same`)
@@ -105,13 +106,4 @@ function handlesIn(input: string, allowsParts: boolean): string[] {
     if (typeof handler === 'string') return handler
     throw new CommandFailure(`line ${index + 1} has no handle; it must come from milena queues receive --json`)
   })
-}
-
-function parsed(line: string): { handler?: unknown; message?: { truncated?: unknown } } | null {
-  try {
-    return JSON.parse(line)
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
-  }
 }

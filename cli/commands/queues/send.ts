@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { textOf } from '../../../client/records/record.ts'
+import { tryJson } from '../../../protocol/json.ts'
 import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
 import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import { UsageError } from '../../arguments.ts'
@@ -148,7 +149,8 @@ class Sender {
       await this.flush()
       throw notUtf8(place)
     }
-    const json = `{"body":${!this.#isText && isJson(text) ? text : JSON.stringify(text)},${this.#rest}`
+    const isJson = !this.#isText && tryJson(text) !== undefined
+    const json = `{"body":${isJson ? text : JSON.stringify(text)},${this.#rest}`
     const size = Buffer.byteLength(json)
     if (this.#batch.length === MAX_MESSAGES || this.#size + size > MAX_PAYLOAD_SIZE) await this.flush()
     this.#batch.push({ place, json })
@@ -176,15 +178,5 @@ class Sender {
     if (failed.length === 0) return
     const { error } = results.find(({ state }) => state !== 0)!
     throw new CommandFailure(`${failed.map(({ place }) => place).join(', ')}: ${error}`)
-  }
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch (error) {
-    if (error instanceof SyntaxError) return false
-    throw error
   }
 }

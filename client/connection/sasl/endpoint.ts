@@ -6,6 +6,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { HttpReply, OutgoingRequest } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
+import { tryJson } from '../../../protocol/json.ts'
 
 /** A key set or a token is a few kilobytes. */
 const MAX_SIZE = 1024 * 1024
@@ -114,10 +115,5 @@ export class Endpoint {
 
 /** The members of a JSON object; none if the text is something else. JSON's own error would quote the text. */
 export function jsonObject(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return { ...JSON.parse(text.replace(/^\ufeff/, '')) }
-  } catch (error) {
-    if (error instanceof SyntaxError) return {}
-    throw error
-  }
+  return { ...tryJson(text.replace(/^\ufeff/, '')) }
 }

@@ -5,6 +5,7 @@ import { parseBootstrap } from '../../../../client/connection/bootstrap.ts'
 import { LoginError } from '../../../../client/connection/login-error.ts'
 import { describeLogin, parseStoredLogin } from '../../../../client/connection/stored-login.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { tryJson } from '../../../../protocol/json.ts'
 import { MIRROR_CALLS, MIRROR_ERROR_CODES } from '../../../../protocol/messages/cluster/mirror-calls.ts'
 import { MirrorError, type MirrorRequest } from '../../../../protocol/mirrors.ts'
 import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
@@ -47,13 +48,10 @@ function serve(kind: keyof typeof MIRROR_CALLS, operation: Operation) {
 function parse(json: Uint8Array): Required<MirrorRequest> {
   const invalid = new Refusal(ErrorCode.INVALID_REQUEST, `the request must be a JSON object of at most 1 MiB`)
   if (json.length > MAX_REQUEST_SIZE) throw invalid
-  try {
-    const request = { ...DEFAULTS, ...JSON.parse(new TextDecoder().decode(json)) }
-    if (typeof request.name !== 'string') throw invalid
-    return request
-  } catch (error) {
-    throw error instanceof SyntaxError ? invalid : error
-  }
+  const given = tryJson(new TextDecoder().decode(json))
+  const request = { ...DEFAULTS, ...given }
+  if (given === undefined || typeof request.name !== 'string') throw invalid
+  return request
 }
 
 /** The request is not validated yet. Text that is no address is left out, because it may be a URL with a password. */

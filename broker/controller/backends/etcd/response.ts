@@ -2,6 +2,7 @@
 // gRPC codes differ between releases: a learner's refusal is Unavailable up to 3.5, and FailedPrecondition in 3.6.
 // Source: etcd's api/v3rpc/rpctypes/error.go, and client/v3/retry_interceptor.go for what is retried.
 
+import { tryJson } from '../../../../protocol/json.ts'
 import type { EtcdErrorReason } from './etcd-error.ts'
 
 const MAX_MESSAGE_LENGTH = 300
@@ -56,11 +57,6 @@ export const isObject = (value: unknown): value is Json =>
 
 /** null if the text is not a JSON object. */
 export function parseObject(text: string): Json | null {
-  try {
-    const value: unknown = JSON.parse(text)
-    return isObject(value) ? value : null
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
-  }
+  const value: unknown = tryJson(text)
+  return isObject(value) ? value : null
 }

@@ -4,6 +4,7 @@
 import { type Static, Type } from 'typebox'
 import { Compile } from 'typebox/schema'
 import type { ConfigEntry } from '../../../../../client/admin/configs.ts'
+import { tryJson } from '../../../../../protocol/json.ts'
 
 export const ANNOTATIONS = 'milena.annotations'
 
@@ -25,13 +26,8 @@ export function overrideOf(configs: readonly ConfigEntry[], name: string): strin
 }
 
 export function annotationsOf(configs: readonly ConfigEntry[]): Annotations {
-  try {
-    const value: unknown = JSON.parse(overrideOf(configs, ANNOTATIONS) ?? '{}')
-    return validator.Check(value) ? value : {}
-  } catch (error) {
-    if (error instanceof SyntaxError) return {}
-    throw error
-  }
+  const value: unknown = tryJson(overrideOf(configs, ANNOTATIONS) ?? '{}')
+  return validator.Check(value) ? value : {}
 }
 
 export const annotationsConfig = (annotations: Annotations) => ({ [ANNOTATIONS]: JSON.stringify(annotations) })
