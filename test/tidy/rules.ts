@@ -129,6 +129,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'protocol/records',
   ],
   'node:path': ['storage', 'broker', 'service'],
+  'node:util': ['broker/coordinator/group'],
   'node:vm': ['schemas/json-schema/patterns.ts'],
   'node:url': ['client/connection/sasl'],
   ajv: ['test/schemas'],

@@ -81,28 +81,6 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     return value ?? { timestamp: Number.NEGATIVE_INFINITY, version: 0 }
   }
 
-  /** Adds a member or replaces what is known of it. */
-  update(member: ConsumerMember): void {
-    const old = this.members.get(member.memberId)
-    if (old !== undefined) this.#forget(old)
-    this.put(member)
-    for (const topic of member.subscribedTopicNames) countTopic(this.subscriptions, topic, 1, 0)
-    if (member.serverAssignor !== null) count(this.assignorCounts, member.serverAssignor, 1)
-    const regex = regexOf(member)
-    if (regex !== null) count(this.regexCounts, regex, 1)
-    if (member.classic !== null) this.classicCount++
-    for (const { name } of member.classic?.supportedProtocols ?? []) count(this.classicProtocolCounts, name, 1)
-    this.#occupy(member.assigned, member.memberEpoch)
-    this.#occupy(member.pendingRevocation, member.memberEpoch)
-  }
-
-  remove(memberId: string): void {
-    const member = this.members.get(memberId)
-    if (member === undefined) return
-    this.#forget(member)
-    this.drop(member)
-  }
-
   resolve(regex: string, resolved: ResolvedRegex | null): void {
     for (const topic of this.resolvedRegexes.get(regex)?.topics ?? []) countTopic(this.subscriptions, topic, 0, -1)
     if (resolved === null) {
@@ -163,15 +141,17 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     ]
   }
 
-  #forget(member: ConsumerMember): void {
-    for (const topic of member.subscribedTopicNames) countTopic(this.subscriptions, topic, -1, 0)
-    if (member.serverAssignor !== null) count(this.assignorCounts, member.serverAssignor, -1)
+  protected tally(member: ConsumerMember, sign: 1 | -1): void {
+    for (const topic of member.subscribedTopicNames) countTopic(this.subscriptions, topic, sign, 0)
+    if (member.serverAssignor !== null) count(this.assignorCounts, member.serverAssignor, sign)
     const regex = regexOf(member)
-    if (regex !== null) count(this.regexCounts, regex, -1)
-    if (member.classic !== null) this.classicCount--
-    for (const { name } of member.classic?.supportedProtocols ?? []) count(this.classicProtocolCounts, name, -1)
-    this.#vacate(member.assigned, member.memberEpoch)
-    this.#vacate(member.pendingRevocation, member.memberEpoch)
+    if (regex !== null) count(this.regexCounts, regex, sign)
+    if (member.classic !== null) this.classicCount += sign
+    for (const { name } of member.classic?.supportedProtocols ?? []) count(this.classicProtocolCounts, name, sign)
+    for (const held of [member.assigned, member.pendingRevocation]) {
+      if (sign > 0) this.#occupy(held, member.memberEpoch)
+      else this.#vacate(held, member.memberEpoch)
+    }
   }
 
   #occupy(assignment: EpochAssignment, epoch: number): void {

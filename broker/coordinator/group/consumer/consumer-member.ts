@@ -2,9 +2,9 @@
 // it stands (CurrentMemberAssignment). Never changed, only replaced. A classic member, which speaks JoinGroup and is
 // served as if its group were a classic one, has `classic`.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { ConsumerGroupMemberMetadataValue } from '../../../../protocol/messages/group-state/consumer-groups.ts'
-import { equalSets } from '../modern/assignment.ts'
-import type { ModernMember } from '../modern/modern-group.ts'
+import { type ModernMember, NEW_MEMBER } from '../modern/modern-group.ts'
 
 /**
  * Where a member stands on its way to its target:
@@ -37,13 +37,8 @@ export interface ConsumerMember extends ModernMember {
 
 export function newMember(memberId: string): ConsumerMember {
   return {
+    ...NEW_MEMBER,
     memberId,
-    memberEpoch: 0,
-    previousMemberEpoch: -1,
-    instanceId: null,
-    rackId: null,
-    clientId: '',
-    clientHost: '',
     rebalanceTimeoutMs: -1,
     subscribedTopicNames: new Set(),
     subscribedTopicRegex: '',
@@ -66,31 +61,7 @@ export function isReconciledTo(member: ConsumerMember, epoch: number): boolean {
 
 /** The same request would be stored for both, and both stand at the same place. */
 export function equalMembers(a: ConsumerMember, b: ConsumerMember): boolean {
-  return equalMetadata(a, b) && equalProgress(a, b)
-}
-
-function equalMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
-  return (
-    a.instanceId === b.instanceId &&
-    a.rackId === b.rackId &&
-    a.clientId === b.clientId &&
-    a.clientHost === b.clientHost &&
-    a.rebalanceTimeoutMs === b.rebalanceTimeoutMs &&
-    a.subscribedTopicRegex === b.subscribedTopicRegex &&
-    a.serverAssignor === b.serverAssignor &&
-    equalSets(a.subscribedTopicNames, b.subscribedTopicNames) &&
-    equalClassic(a.classic, b.classic)
-  )
-}
-
-function equalProgress(a: ConsumerMember, b: ConsumerMember): boolean {
-  return (
-    a.memberEpoch === b.memberEpoch &&
-    a.previousMemberEpoch === b.previousMemberEpoch &&
-    a.state === b.state &&
-    equalEpochAssignments(a.assigned, b.assigned) &&
-    equalEpochAssignments(a.pendingRevocation, b.pendingRevocation)
-  )
+  return equalClassic(a.classic, b.classic) && isDeepStrictEqual({ ...a, classic: null }, { ...b, classic: null })
 }
 
 function equalClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata | null): boolean {
@@ -101,15 +72,4 @@ function equalClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata 
     const other = b.supportedProtocols[index]!
     return name === other.name && Buffer.compare(metadata, other.metadata) === 0
   })
-}
-
-export function equalEpochAssignments(a: EpochAssignment, b: EpochAssignment): boolean {
-  if (a === b) return true
-  if (a.size !== b.size) return false
-  for (const [topicId, partitions] of a) {
-    const others = b.get(topicId)
-    if (others === undefined || others.size !== partitions.size) return false
-    for (const [partition, epoch] of partitions) if (others.get(partition) !== epoch) return false
-  }
-  return true
 }

@@ -7,21 +7,11 @@ import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ClassicGroup } from '../classic/classic-group.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
-import { forgetMember } from '../model/member-timers.ts'
 import type { TopicPartitions } from '../modern/assignment.ts'
-import { removalRecords } from '../modern/common-records.ts'
 import type { Draft } from '../modern/draft.ts'
-import {
-  fencedEpoch,
-  fencedInstance,
-  fullError,
-  notAMember,
-  unknownInstance,
-  unreleasedInstance,
-} from '../modern/entry.ts'
-import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
+import { enter, fullError } from '../modern/entry.ts'
 import { ConsumerGroup, consumerGroup } from './consumer-group.ts'
-import { type ConsumerMember, type EpochAssignment, newMember } from './consumer-member.ts'
+import { type EpochAssignment, newMember } from './consumer-member.ts'
 import { currentAssignmentRecord, memberRecord, targetRecord } from './consumer-records.ts'
 import { upgrade } from './upgrade.ts'
 
@@ -51,76 +41,26 @@ export interface EntryRequest {
   readonly isUnknown?: boolean
 }
 
-export interface Entered {
-  /** As the group knows it, or one that nobody knows yet. */
-  readonly before: ConsumerMember
-  readonly replaces: ConsumerMember | null
-}
-
-export function enterMember(
-  machine: GroupMachine,
-  group: ConsumerGroup,
-  request: EntryRequest,
-  draft: Draft,
-): Entered | ApiError {
-  const { instanceId } = request
+export function enterMember(machine: GroupMachine, group: ConsumerGroup, request: EntryRequest, draft: Draft) {
+  const { instanceId, memberEpoch, isClassic } = request
   const memberId = request.memberId === '' ? randomUuid(machine.host.random) : request.memberId
   const limit = machine.config.get('group.consumer.max.size')
   const full = fullError(group, limit, request.memberId, instanceId)
   if (full !== null) return full
-  return instanceId === null
-    ? enterDynamic(group, request, memberId)
-    : enterStatic(machine, group, { ...request, instanceId }, memberId, draft)
-}
-
-function enterDynamic(group: ConsumerGroup, request: EntryRequest, memberId: string): Entered | ApiError {
-  const isJoining = request.isClassic || request.memberEpoch === 0
-  const before = group.members.get(memberId) ?? (isJoining ? newMember(memberId) : null)
-  if (before === null) return notAMember(group.groupId, memberId)
-  return epochError(before, request) ?? { before, replaces: null }
-}
-
-function enterStatic(
-  machine: GroupMachine,
-  group: ConsumerGroup,
-  request: EntryRequest & { readonly instanceId: string },
-  memberId: string,
-  draft: Draft,
-): Entered | ApiError {
-  const { instanceId, isClassic } = request
-  const current = group.staticMember(instanceId)
-  const isJoining = isClassic ? request.isUnknown === true : request.memberEpoch === 0
-  if (!isJoining) {
-    const wrong = current === undefined ? unknownInstance(instanceId) : fencedInstance(current, memberId, instanceId)
-    if (wrong !== null || current === undefined) return wrong ?? unknownInstance(instanceId)
-    return epochError(current, request) ?? { before: current, replaces: null }
-  }
-  if (current === undefined) {
-    return { before: group.members.get(memberId) ?? newMember(memberId), replaces: null }
-  }
-  const isAnother = current.memberId !== memberId
-  // The same member retrying after a lost response is not a conflict.
-  if (isAnother && !isClassic && current.classic === null && current.memberEpoch !== LEAVE_STATIC_EPOCH) {
-    return unreleasedInstance(current, memberId, instanceId)
-  }
-  const before = { ...current, memberId, memberEpoch: 0, previousMemberEpoch: 0 }
-  const { groupId } = group
-  draft.records.push(
-    ...removalRecords('consumer', groupId, current.memberId),
-    memberRecord(groupId, before),
-    targetRecord(groupId, memberId, group.targetOf(current.memberId)),
-    currentAssignmentRecord(groupId, before),
-  )
-  if (isAnother) draft.whenApplied.push(() => forgetMember(machine, groupId, current.memberId))
-  return { before, replaces: current }
-}
-
-/** The last response may have been lost, so the previous epoch is accepted if the member claims no extra partitions. */
-function epochError(member: ConsumerMember, { memberEpoch, owned, isClassic }: EntryRequest): ApiError | null {
-  if (isClassic || memberEpoch === 0 || memberEpoch === member.memberEpoch) return null
-  const isBehind = memberEpoch < member.memberEpoch
-  if (isBehind && memberEpoch === member.previousMemberEpoch && isWithin(owned, member.assigned)) return null
-  return fencedEpoch('consumer', member, memberEpoch)
+  return enter(machine, group, draft, {
+    memberId,
+    instanceId,
+    memberEpoch: isClassic ? 0 : memberEpoch,
+    isJoining: isClassic ? instanceId === null || request.isUnknown === true : memberEpoch === 0,
+    newMember,
+    claimsNoMore: ({ assigned }) => isWithin(request.owned, assigned),
+    givesWay: ({ classic }) => isClassic || classic !== null,
+    recordsOf: (member, target) => [
+      memberRecord(group.groupId, member),
+      targetRecord(group.groupId, memberId, target),
+      currentAssignmentRecord(group.groupId, member),
+    ],
+  })
 }
 
 function isWithin(owned: readonly TopicPartitions[] | null, assigned: EpochAssignment): boolean {

@@ -2,6 +2,7 @@
 // for a static member that will return). The response carries the member's epoch, and its assignment if that has
 // changed. Source: GroupMetadataManager of Apache Kafka.
 
+import { isDeepStrictEqual } from 'node:util'
 import { type ApiError, isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
@@ -10,7 +11,7 @@ import { type Draft, runAll } from '../modern/draft.ts'
 import { membershipConfig } from '../modern/membership-config.ts'
 import { LEAVE_EPOCH, LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { inPiecesByTarget } from '../modern/target-pieces.ts'
-import { type ConsumerMember, equalEpochAssignments } from './consumer-member.ts'
+import type { ConsumerMember } from './consumer-member.ts'
 import { enterGroup, enterMember, findGroup } from './enter.ts'
 import {
   type HeartbeatReply,
@@ -86,7 +87,7 @@ function responseFor(
   const { memberEpoch, rebalanceTimeoutMs, subscribedTopicNames, subscribedTopicRegex, topicPartitions } = request
   const hasSubscription = subscribedTopicNames !== null || subscribedTopicRegex !== null
   const isFull = rebalanceTimeoutMs !== -1 && hasSubscription && topicPartitions !== null
-  const sendsAssignment = memberEpoch === 0 || isFull || !equalEpochAssignments(before.assigned, member.assigned)
+  const sendsAssignment = memberEpoch === 0 || isFull || !isDeepStrictEqual(before.assigned, member.assigned)
   return {
     errorCode: ErrorCode.NONE,
     errorMessage: null,

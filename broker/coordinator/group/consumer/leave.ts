@@ -1,11 +1,12 @@
 // Members leave. A static member that says so is only away.
 
+import { isApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { LeaveReply } from '../classic/leave.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { withEpochZero } from '../modern/assignment.ts'
-import { fencedInstance, notAMember, unknownInstance } from '../modern/entry.ts'
+import { fencedInstance, findMember } from '../modern/entry.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { responded } from '../modern/responding-group.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
@@ -21,13 +22,8 @@ export function leaveConsumerGroup(
   { memberId, memberEpoch, instanceId }: HeartbeatRequest,
   reply: HeartbeatReply,
 ): GroupOutcome {
-  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId)
-  if (member === undefined) {
-    const refusal = instanceId === null ? notAMember(group.groupId, memberId) : unknownInstance(instanceId)
-    return refuseHeartbeat(reply, refusal)
-  }
-  const fenced = instanceId === null ? null : fencedInstance(member, memberId, instanceId)
-  if (fenced !== null) return refuseHeartbeat(reply, fenced)
+  const member = findMember(group, { memberId, instanceId })
+  if (isApiError(member)) return refuseHeartbeat(reply, member)
   const response = { ...heartbeatError(ErrorCode.NONE), memberId: member.memberId, memberEpoch }
   const outcome =
     instanceId !== null && memberEpoch === LEAVE_STATIC_EPOCH

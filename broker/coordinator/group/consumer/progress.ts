@@ -3,10 +3,11 @@
 // decided on the group as it stands, with the member that speaks laid over it; records say what comes of it.
 // Source: GroupMetadataManager.consumerGroupHeartbeat and classicGroupJoinToConsumerGroup of Apache Kafka.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
-import { type Assignment, equalSets, NO_PARTITIONS, type TopicPartitions } from '../modern/assignment.ts'
+import { type Assignment, NO_PARTITIONS, type TopicPartitions } from '../modern/assignment.ts'
 import { count } from '../modern/counts.ts'
 import type { Draft } from '../modern/draft.ts'
 import { membershipConfig } from '../modern/membership-config.ts'
@@ -42,7 +43,7 @@ export function subscribe(
   let haveTopicsChanged = false
   if (!equalMembers(before, after)) {
     draft.records.push(memberRecord(groupId, after))
-    haveTopicsChanged = !equalSets(before.subscribedTopicNames, after.subscribedTopicNames)
+    haveTopicsChanged = !isDeepStrictEqual(before.subscribedTopicNames, after.subscribedTopicNames)
   }
   const regexChange = changeRegex(machine, update, draft)
   if (typeof regexChange === 'object') return regexChange

@@ -3,11 +3,11 @@
 // seconds. Members learn of it with their next heartbeat. As in Kafka, an expression matches only the topics that the
 // member whose heartbeat starts the refresh may describe.
 
+import { isDeepStrictEqual } from 'node:util'
 import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
-import { equalSets } from '../modern/assignment.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { consumerGroup, countTopic } from './consumer-group.ts'
 import { groupEpochRecord, regexRecord } from './consumer-records.ts'
@@ -105,7 +105,7 @@ function conclude(machine: GroupMachine, groupId: string, { results }: Matching)
     const old = group.resolvedRegexes.get(regex)?.topics ?? new Set<string>()
     // Who has come to it from another one has left that one's partitions to the others, also when this one has none.
     if (!group.resolvedRegexes.has(regex) && group.members.size > 1) bump = true
-    if (!equalSets(old, resolved.topics)) {
+    if (!isDeepStrictEqual(old, resolved.topics)) {
       bump = true
       for (const topic of old) countTopic(subscriptions, topic, 0, -1)
       for (const topic of resolved.topics) countTopic(subscriptions, topic, 0, 1)

@@ -1,7 +1,8 @@
 // The target assignment of a consumer group: the assignor is asked, and what has changed is written.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { GroupMachine } from '../model/group-machine.ts'
-import { type Assignment, equalAssignments, NO_PARTITIONS } from '../modern/assignment.ts'
+import { type Assignment, NO_PARTITIONS } from '../modern/assignment.ts'
 import { type Assign, type AssignedMember, draftOf, take } from '../modern/assignor.ts'
 import { targetEpochRecord } from '../modern/common-records.ts'
 import type { Draft } from '../modern/draft.ts'
@@ -50,7 +51,7 @@ export function retarget(
         ? group.targetOf(replaces.memberId)
         : group.targetAssignment.get(memberId)
     const target = targets.get(memberId) ?? NO_PARTITIONS
-    if (old === undefined || !equalAssignments(target, old)) records.push(targetRecord(groupId, memberId, target))
+    if (old === undefined || !isDeepStrictEqual(target, old)) records.push(targetRecord(groupId, memberId, target))
   }
   records.push(targetEpochRecord('consumer', groupId, subscribed.groupEpoch, machine.now()))
   return targets

@@ -35,23 +35,6 @@ export function toNamedPartitions(topics: TopicLookup, assignment: ByTopic) {
   })
 }
 
-export function equalAssignments(a: Assignment, b: Assignment): boolean {
-  if (a === b) return true
-  if (a.size !== b.size) return false
-  for (const [topicId, partitions] of a) {
-    const others = b.get(topicId)
-    if (others === undefined || !equalSets(partitions, others)) return false
-  }
-  return true
-}
-
-export function equalSets<T>(a: ReadonlySet<T>, b: ReadonlySet<T>): boolean {
-  if (a === b) return true
-  if (a.size !== b.size) return false
-  for (const one of a) if (!b.has(one)) return false
-  return true
-}
-
 /**
  * What a static member that is away has, by topic or subtopology, by partition the epoch at which it got it: whoever
  * comes back under the instance begins at epoch 0, and may commit from then on.

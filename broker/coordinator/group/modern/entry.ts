@@ -1,9 +1,14 @@
 // Who a member is that speaks: what is wrong with the ids and epochs that it goes by, and whether there is room for it.
 // Words are Apache Kafka's.
 
-import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, apiError, isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import type { GroupKind, ModernGroup, ModernMember } from './modern-group.ts'
+import type { GroupMachine } from '../model/group-machine.ts'
+import type { GroupRecord } from '../model/group-records.ts'
+import { forgetMember } from '../model/member-timers.ts'
+import { removalRecords } from './common-records.ts'
+import type { Draft } from './draft.ts'
+import { type GroupKind, LEAVE_STATIC_EPOCH, type ModernGroup, type ModernMember } from './modern-group.ts'
 
 export function notAMember(groupId: string, memberId: string): ApiError {
   return apiError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${groupId}.`)
@@ -31,7 +36,7 @@ export function fencedInstance(current: ModernMember, memberId: string, instance
 }
 
 /** The member that has the instance id has not said that it is away. */
-export function unreleasedInstance(current: ModernMember, memberId: string, instanceId: string): ApiError {
+function unreleasedInstance(current: ModernMember, memberId: string, instanceId: string): ApiError {
   return apiError(
     ErrorCode.UNRELEASED_INSTANCE_ID,
     `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is ` +
@@ -50,4 +55,66 @@ export function fullError(
   if (instanceId !== null && group.staticMembers.has(instanceId)) return null
   const words = `The ${group.type} group has reached its maximum capacity of ${limit} members.`
   return apiError(ErrorCode.GROUP_MAX_SIZE_REACHED, words)
+}
+
+/** The member that the ids name. */
+export function findMember<M extends ModernMember>(
+  group: ModernGroup<M, unknown>,
+  { memberId, instanceId }: MemberIds,
+): M | ApiError {
+  if (instanceId === null) return group.members.get(memberId) ?? notAMember(group.groupId, memberId)
+  const member = group.staticMember(instanceId)
+  return member === undefined ? unknownInstance(instanceId) : (fencedInstance(member, memberId, instanceId) ?? member)
+}
+
+type MemberIds = Pick<ModernMember, 'memberId' | 'instanceId'>
+
+interface Entry<M, Target> extends MemberIds {
+  /** 0 is not checked. */
+  readonly memberEpoch: number
+  readonly isJoining: boolean
+  newMember(memberId: string): M
+  /** The request claims nothing beyond the member's assignment. */
+  claimsNoMore(member: M): boolean
+  /** The static member may be replaced even if it has not said that it is away. */
+  givesWay?(member: M): boolean
+  recordsOf(member: M, target: Target): GroupRecord[]
+}
+
+export interface Entered<M> {
+  /** As the group knows it, or one that nobody knows yet. */
+  readonly before: M
+  /** The static member whose place it takes. */
+  readonly replaces: M | null
+}
+
+/** Checks the ids and the epoch of a heartbeat. A static member that joins takes the place of its instance. */
+export function enter<M extends ModernMember, Target>(
+  machine: GroupMachine,
+  group: ModernGroup<M, Target> & { readonly type: GroupKind },
+  draft: Draft,
+  entry: Entry<M, Target>,
+): Entered<M> | ApiError {
+  const { memberId, memberEpoch, instanceId } = entry
+  if (!entry.isJoining) {
+    const before = findMember(group, entry)
+    if (isApiError(before)) return before
+    // The last response may have been lost, so the previous epoch is accepted too.
+    const isPrevious = memberEpoch < before.memberEpoch && memberEpoch === before.previousMemberEpoch
+    const isValid =
+      memberEpoch === 0 || memberEpoch === before.memberEpoch || (isPrevious && entry.claimsNoMore(before))
+    return isValid ? { before, replaces: null } : fencedEpoch(group.type, before, memberEpoch)
+  }
+  const current = instanceId === null ? undefined : group.staticMember(instanceId)
+  if (current === undefined) return { before: group.members.get(memberId) ?? entry.newMember(memberId), replaces: null }
+  // The same member retrying after a lost response is not a conflict.
+  if (current.memberId !== memberId) {
+    const isReleased = current.memberEpoch === LEAVE_STATIC_EPOCH || entry.givesWay?.(current)
+    if (!isReleased) return unreleasedInstance(current, memberId, instanceId!)
+    draft.whenApplied.push(() => forgetMember(machine, group.groupId, current.memberId))
+  }
+  const before = { ...current, memberId, memberEpoch: 0, previousMemberEpoch: 0 }
+  draft.records.push(...removalRecords(group.type, group.groupId, current.memberId))
+  draft.records.push(...entry.recordsOf(before, group.targetOf(current.memberId)))
+  return { before, replaces: current }
 }

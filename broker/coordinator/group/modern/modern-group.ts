@@ -32,6 +32,15 @@ export interface ModernMember {
   readonly previousMemberEpoch: number
 }
 
+export const NEW_MEMBER: Omit<ModernMember, 'memberId'> = {
+  instanceId: null,
+  rackId: null,
+  clientId: '',
+  clientHost: '',
+  memberEpoch: 0,
+  previousMemberEpoch: -1,
+}
+
 export abstract class ModernGroup<M extends ModernMember, Target> {
   readonly groupId: string
   /** The target assignment of a member that has none. */
@@ -115,16 +124,27 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     return now >= this.metadataDeadline.at || this.groupEpoch < this.metadataDeadline.groupEpoch
   }
 
-  protected put(member: M): void {
-    const old = this.members.get(member.memberId)?.instanceId ?? null
-    if (old !== null && old !== member.instanceId) this.staticMembers.delete(old)
+  /** Adds a member or replaces what is known of it. */
+  update(member: M): void {
+    const old = this.members.get(member.memberId)
+    if (old !== undefined) this.tally(old, -1)
+    if (old !== undefined && old.instanceId !== null && old.instanceId !== member.instanceId)
+      this.staticMembers.delete(old.instanceId)
     this.members.set(member.memberId, member)
     if (member.instanceId !== null) this.staticMembers.set(member.instanceId, member.memberId)
+    this.tally(member, 1)
   }
 
-  protected drop({ memberId, instanceId }: M): void {
+  remove(memberId: string): void {
+    const member = this.members.get(memberId)
+    if (member === undefined) return
+    this.tally(member, -1)
     this.members.delete(memberId)
     // A static member that was replaced is dropped after its replacement has come.
+    const { instanceId } = member
     if (instanceId !== null && this.staticMembers.get(instanceId) === memberId) this.staticMembers.delete(instanceId)
   }
+
+  /** Adds the member to the group's sums over its members, or takes it out of them. */
+  protected abstract tally(member: M, sign: 1 | -1): void
 }

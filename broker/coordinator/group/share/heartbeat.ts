@@ -2,13 +2,14 @@
 // A partition is assigned once the share coordinator has initialized its state, which the first heartbeat that names
 // its topic triggers. Source: GroupMetadataManager of Apache Kafka.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
 import type { GroupRecord } from '../model/group-records.ts'
-import { type Assignment, equalAssignments, equalSets, NO_PARTITIONS, toTopicPartitions } from '../modern/assignment.ts'
+import { type Assignment, NO_PARTITIONS, toTopicPartitions } from '../modern/assignment.ts'
 import { targetEpochRecord } from '../modern/common-records.ts'
 import { fencedEpoch, fullError, notAMember } from '../modern/entry.ts'
 import { membershipConfig } from '../modern/membership-config.ts'
@@ -65,7 +66,7 @@ function progress(
     clientId,
     clientHost,
   }
-  const hasSubscriptionChanged = !equalSets(before.subscribedTopicNames, updated.subscribedTopicNames)
+  const hasSubscriptionChanged = !isDeepStrictEqual(before.subscribedTopicNames, updated.subscribedTopicNames)
   if (hasSubscriptionChanged || !isSameMember(before, updated) || !group.members.has(before.memberId)) {
     records.push(memberRecord(groupId, updated))
   }
@@ -172,7 +173,7 @@ function targetOf(
   const assign = isBroadcast ? assignAll : assignSimple
   const targets = assign(assignable(machine, group, update), assignablePartitions(machine, group))
   for (const [memberId, target] of targets) {
-    if (!equalAssignments(group.targetOf(memberId), target) || !group.targetAssignment.has(memberId)) {
+    if (!isDeepStrictEqual(group.targetOf(memberId), target) || !group.targetAssignment.has(memberId)) {
       records.push(targetRecord(groupId, memberId, target))
     }
   }
@@ -199,7 +200,7 @@ function assignablePartitions(machine: GroupMachine, { state }: ShareGroup): Map
 }
 
 function approach(group: ShareGroup, member: ShareMember, target: Target, records: GroupRecord[]): ShareMember {
-  if (member.memberEpoch === target.epoch && equalAssignments(member.assigned, target.assignment)) return member
+  if (member.memberEpoch === target.epoch && isDeepStrictEqual(member.assigned, target.assignment)) return member
   const after = {
     ...member,
     memberEpoch: target.epoch,
@@ -219,7 +220,7 @@ function responseFor(
   const isFull = request.memberEpoch === 0 || request.rackId !== null || request.subscribedTopicNames !== null
   // A member with the previous epoch has missed a response, which may have gone to a request that it had abandoned.
   const hasMissedResponse = request.memberEpoch !== before.memberEpoch
-  const isNews = isFull || hasMissedResponse || !equalAssignments(before.assigned, after.assigned)
+  const isNews = isFull || hasMissedResponse || !isDeepStrictEqual(before.assigned, after.assigned)
   return {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,

@@ -44,21 +44,8 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
     this.refreshIfSubscribed(this.subscriptions, names)
   }
 
-  update(member: ShareMember): void {
-    this.#forget(this.members.get(member.memberId))
-    this.put(member)
-    for (const topic of member.subscribedTopicNames) count(this.subscriptions, topic, 1)
-  }
-
-  remove(memberId: string): void {
-    const member = this.members.get(memberId)
-    if (member === undefined) return
-    this.#forget(member)
-    this.drop(member)
-  }
-
-  #forget(member: ShareMember | undefined): void {
-    for (const topic of member?.subscribedTopicNames ?? []) count(this.subscriptions, topic, -1)
+  protected tally(member: ShareMember, sign: 1 | -1): void {
+    for (const topic of member.subscribedTopicNames) count(this.subscriptions, topic, sign)
   }
 
   /** It has no offsets of the kind that consumers commit. */

@@ -2,7 +2,7 @@
 // nothing from each other, so that a member has its target at once.
 
 import { type Assignment, NO_PARTITIONS } from '../modern/assignment.ts'
-import type { ModernMember } from '../modern/modern-group.ts'
+import { type ModernMember, NEW_MEMBER } from '../modern/modern-group.ts'
 
 export interface ShareMember extends ModernMember {
   readonly subscribedTopicNames: ReadonlySet<string>
@@ -11,13 +11,8 @@ export interface ShareMember extends ModernMember {
 
 export function newShareMember(memberId: string): ShareMember {
   return {
+    ...NEW_MEMBER,
     memberId,
-    instanceId: null,
-    rackId: null,
-    clientId: '',
-    clientHost: '',
-    memberEpoch: 0,
-    previousMemberEpoch: -1,
     subscribedTopicNames: new Set(),
     assigned: NO_PARTITIONS,
   }

@@ -3,6 +3,7 @@
 // group's problems as a list of statuses. If they have changed, it also carries the member's tasks and the partitions
 // of each endpoint. Source: GroupMetadataManager of Apache Kafka.
 
+import { isDeepStrictEqual } from 'node:util'
 import { type ApiError, invalidRequest, isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
@@ -26,7 +27,7 @@ import { assignmentConfigs, rackAwareTags, streamsConfig } from './streams-confi
 import { type StreamsGroup, streamsGroup } from './streams-group.ts'
 import { equalEndpoints, type StreamsMember } from './streams-member.ts'
 import { NO_OFFSETS, reportOffsets } from './task-offsets.ts'
-import { isSame, isSameHeld, type TaskIds, type TaskSets, toTaskIds, toTasks } from './tasks.ts'
+import { isSame, type TaskIds, type TaskSets, toTaskIds, toTasks } from './tasks.ts'
 import { extendSession } from './timers.ts'
 import { Topology } from './topology.ts'
 
@@ -151,7 +152,7 @@ function ownedBy({ activeTasks, standbyTasks, warmupTasks }: HeartbeatRequest): 
 
 function hasEndpointChanged({ before }: MemberUpdate, member: StreamsMember): boolean {
   if (!equalEndpoints(before.userEndpoint, member.userEndpoint)) return true
-  return member.userEndpoint !== null && !isSameHeld(before.assigned, member.assigned)
+  return member.userEndpoint !== null && !isDeepStrictEqual(before.assigned, member.assigned)
 }
 
 function responseFor(
@@ -167,7 +168,9 @@ function responseFor(
   const config = streamsConfig(machine.config, groupId)
   const { active, standby, warmup } = member.assigned
   const sendsAssignment =
-    request.memberEpoch === 0 || !isSameHeld(update.before.assigned, member.assigned) || hasMissedTasks(request, member)
+    request.memberEpoch === 0 ||
+    !isDeepStrictEqual(update.before.assigned, member.assigned) ||
+    hasMissedTasks(request, member)
   if (configured.fault !== null) status.push(configured.fault)
   const shutdownBy = update.group.shutdownRequestedBy ?? (request.shutdownApplication ? request.memberId : null)
   if (shutdownBy !== null) status.push(shutdown(shutdownBy))

@@ -4,7 +4,7 @@ import { isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { withEpochZero } from '../modern/assignment.ts'
-import { fencedInstance, notAMember, unknownInstance } from '../modern/entry.ts'
+import { findMember } from '../modern/entry.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { responded } from '../modern/responding-group.ts'
 import { findGroup } from './enter.ts'
@@ -24,12 +24,8 @@ export function leaveStreamsGroup(
   const group = findGroup(machine, groupId)
   if (isApiError(group)) return refuseHeartbeat(reply, group)
   if (shutdownApplication) group.shutdownRequestedBy ??= memberId
-  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId)
-  if (member === undefined) {
-    return refuseHeartbeat(reply, instanceId === null ? notAMember(groupId, memberId) : unknownInstance(instanceId))
-  }
-  const fenced = instanceId === null ? null : fencedInstance(member, memberId, instanceId)
-  if (fenced !== null) return refuseHeartbeat(reply, fenced)
+  const member = findMember(group, { memberId, instanceId })
+  if (isApiError(member)) return refuseHeartbeat(reply, member)
   const isAway = instanceId !== null && memberEpoch === LEAVE_STATIC_EPOCH
   const outcome = isAway ? goAway(group, member) : fenceMember(machine, group, member)
   const response = { ...heartbeatError(ErrorCode.NONE).response, memberId, memberEpoch, status: [] }

@@ -3,6 +3,7 @@
 // it stands, with the member that speaks laid over it; records say what comes of it. Source:
 // GroupMetadataManager.streamsGroupHeartbeat of Apache Kafka.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
@@ -13,16 +14,9 @@ import { type ConfiguredTopology, configureTopology } from './configured-topolog
 import { STATUS, type TopicStatus } from './partition-counts.ts'
 import { reconcile } from './reconcile.ts'
 import { assignSticky } from './sticky-assignor.ts'
-import { assignmentConfigs, equalEntries, standbyReplicas, streamsConfig } from './streams-config.ts'
+import { assignmentConfigs, standbyReplicas, streamsConfig } from './streams-config.ts'
 import type { StreamsGroup } from './streams-group.ts'
-import {
-  equalMetadata,
-  equalPlace,
-  equalProgress,
-  isReconciledTo,
-  MEMBER_STATE,
-  type StreamsMember,
-} from './streams-member.ts'
+import { equalMetadata, equalPlace, isReconciledTo, MEMBER_STATE, type StreamsMember } from './streams-member.ts'
 import {
   currentAssignmentRecord,
   groupEpochRecord,
@@ -77,7 +71,7 @@ export function prepare(machine: GroupMachine, update: MemberUpdate, draft: Stre
   if ('errorCode' in configured) return configured
   const validatedTopologyEpoch = configured.fault === null ? topology.epoch : -1
   const configs = assignmentConfigs(machine.config, groupId)
-  if (validatedTopologyEpoch !== group.validatedTopologyEpoch || !equalEntries(configs, group.assignmentConfigs)) {
+  if (validatedTopologyEpoch !== group.validatedTopologyEpoch || !isDeepStrictEqual(configs, group.assignmentConfigs)) {
     bump = true
   }
   if (!bump) return { groupEpoch: group.groupEpoch, configured }
@@ -170,7 +164,7 @@ export function approach(
   if (isReconciledTo(after, epoch)) return after
   const { groupId, owners } = group
   const next = reconcile({ member: after, targetEpoch: epoch, target, owners, owned })
-  if (next === null || equalProgress(next, after)) return next
+  if (next === null || isDeepStrictEqual(next, after)) return next
   draft.records.push(currentAssignmentRecord(groupId, next))
   draft.whenApplied.push(() => {
     if (next.state === MEMBER_STATE.unrevokedTasks) awaitRevocation(machine, groupId, next)

@@ -62,9 +62,5 @@ export function rackAwareTags(configs: AssignmentConfigs): string[] {
   return tags === '' ? [] : tags.split(/\s*,\s*/)
 }
 
-export function equalEntries(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
-  return a.size === b.size && [...a].every(([key, value]) => b.get(key) === value)
-}
-
 /** The only one there is; `streams.assignor.name` may name another one, which then counts as this. */
 export const DEFAULT_ASSIGNOR = 'sticky'

@@ -72,19 +72,14 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
   /** Heartbeats look at the topics whenever the metadata has changed. */
   onTopicsChanged(): void {}
 
-  /** Adds a member or replaces what is known of it. */
-  update(member: StreamsMember): void {
-    const old = this.members.get(member.memberId)
-    if (old !== undefined) this.owners.remove(old)
-    this.put(member)
-    this.owners.add(member)
+  protected tally(member: StreamsMember, sign: 1 | -1): void {
+    if (sign > 0) this.owners.add(member)
+    else this.owners.remove(member)
   }
 
-  remove(memberId: string): void {
-    const member = this.members.get(memberId)
-    if (member === undefined) return
-    this.owners.remove(member)
-    this.drop(member)
+  override remove(memberId: string): void {
+    if (!this.members.has(memberId)) return
+    super.remove(memberId)
     this.taskOffsets.delete(memberId)
     if (this.members.size === 0) this.shutdownRequestedBy = null
   }

@@ -1,9 +1,9 @@
 // A member of a streams group: one stream thread of one process. What it asked for (MemberMetadata) and where it stands
 // (CurrentMemberAssignment) are in the log. Never changed, only replaced. Source: StreamsGroupMember of Apache Kafka.
 
-import type { ModernMember } from '../modern/modern-group.ts'
-import { equalEntries } from './streams-config.ts'
-import { type HeldTasks, isSameHeld, NONE_HELD } from './tasks.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { type ModernMember, NEW_MEMBER } from '../modern/modern-group.ts'
+import { type HeldTasks, NONE_HELD } from './tasks.ts'
 
 /**
  * Where a member stands on its way to its target:
@@ -35,13 +35,9 @@ export interface StreamsMember extends ModernMember {
 
 export function newMember(memberId: string): StreamsMember {
   return {
+    ...NEW_MEMBER,
     memberId,
-    memberEpoch: 0,
     previousMemberEpoch: 0,
-    instanceId: null,
-    rackId: null,
-    clientId: '',
-    clientHost: '',
     rebalanceTimeoutMs: -1,
     topologyEpoch: -1,
     processId: '',
@@ -75,20 +71,10 @@ export function equalPlace(a: StreamsMember, b: StreamsMember): boolean {
     a.topologyEpoch === b.topologyEpoch &&
     a.rackId === b.rackId &&
     a.processId === b.processId &&
-    equalEntries(a.clientTags, b.clientTags)
+    isDeepStrictEqual(a.clientTags, b.clientTags)
   )
 }
 
 export function equalEndpoints(a: Endpoint | null, b: Endpoint | null): boolean {
   return a?.host === b?.host && a?.port === b?.port
-}
-
-export function equalProgress(a: StreamsMember, b: StreamsMember): boolean {
-  return (
-    a.memberEpoch === b.memberEpoch &&
-    a.previousMemberEpoch === b.previousMemberEpoch &&
-    a.state === b.state &&
-    isSameHeld(a.assigned, b.assigned) &&
-    isSameHeld(a.pendingRevocation, b.pendingRevocation)
-  )
 }

@@ -72,17 +72,6 @@ export function isSame(a: TaskSets<AnyTasks>, b: TaskSets<AnyTasks>): boolean {
   return isSameTasks(a.active, b.active) && isSameTasks(a.standby, b.standby) && isSameTasks(a.warmup, b.warmup)
 }
 
-/** The epochs count too. */
-export function isSameHeld(a: HeldTasks, b: HeldTasks): boolean {
-  if (!isSameTasks(a.active, b.active) || !isSameTasks(a.standby, b.standby) || !isSameTasks(a.warmup, b.warmup)) {
-    return false
-  }
-  for (const [subtopologyId, epochs] of a.active) {
-    for (const [partition, epoch] of epochs) if (b.active.get(subtopologyId)?.get(partition) !== epoch) return false
-  }
-  return true
-}
-
 function isSameTasks(a: AnyTasks, b: AnyTasks): boolean {
   if (a === b) return true
   if (a.size !== b.size) return false
