@@ -11,6 +11,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { PackageUnavailable } from '../../../protocol/native-package.ts'
+import { CODECS } from '../../../protocol/records/layout.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import {
@@ -78,11 +79,11 @@ export class GroupCoordinator implements GroupShards {
     this.#runtime = new CoordinatorRuntime({
       host,
       topic: GROUP_TOPIC,
-      format: config.servesOldClients ? oldReadersFormat : groupRecordFormat,
+      format: config.get('milena.old.api.versions.enable') ? oldReadersFormat : groupRecordFormat,
       createMachine: (timers) => new GroupStateMachine(host, config, topics, timers),
       partitionCount: () => topics.partitionCount(GROUP_TOPIC),
-      commitTimeoutMs: () => config.offsetsCommitTimeoutMs,
-      compression: () => config.offsetsTopicCompression,
+      commitTimeoutMs: () => config.get('offsets.commit.timeout.ms'),
+      compression: () => CODECS[config.get('offsets.topic.compression.codec')] ?? 'none',
     })
   }
 
@@ -174,9 +175,11 @@ export class GroupCoordinator implements GroupShards {
     const word = (response: ResponseInputOf<'JoinGroup'>): ResponseInputOf<'JoinGroup'> =>
       apiVersion < 7 && response.protocolName === null ? { ...response, protocolName: '' } : response
     const { groupId, memberId, sessionTimeoutMs } = request
-    const { groupMinSessionTimeoutMs, groupMaxSessionTimeoutMs } = this.config
     if (groupId === '') return Promise.resolve(word(joinError(ErrorCode.INVALID_GROUP_ID, memberId)))
-    if (sessionTimeoutMs < groupMinSessionTimeoutMs || sessionTimeoutMs > groupMaxSessionTimeoutMs) {
+    if (
+      sessionTimeoutMs < this.config.get('group.min.session.timeout.ms') ||
+      sessionTimeoutMs > this.config.get('group.max.session.timeout.ms')
+    ) {
       return Promise.resolve(word(joinError(ErrorCode.INVALID_SESSION_TIMEOUT, memberId)))
     }
     const join = {

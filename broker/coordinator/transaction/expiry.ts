@@ -17,7 +17,7 @@ export function scheduleTimeouts(machine: TransactionMachine, seenBefore: FirstS
   const firstSeen: FirstSeen = new Map()
   scheduleSweep(machine, {
     name: 'transaction timeouts',
-    delayMs: machine.config.abortTimedOutIntervalMs,
+    delayMs: machine.config.get('transaction.abort.timed.out.transaction.cleanup.interval.ms'),
     items: machine.transactions,
     check: (transactions) => abortTimedOut(machine, transactions, seenBefore, firstSeen),
     onEnd: () => scheduleTimeouts(machine, firstSeen),
@@ -55,7 +55,7 @@ function abortTimedOut(
 export function scheduleExpiry(machine: TransactionMachine): void {
   scheduleSweep(machine, {
     name: 'expiring transactional ids',
-    delayMs: machine.config.removeExpiredIntervalMs,
+    delayMs: machine.config.get('transaction.remove.expired.transaction.cleanup.interval.ms'),
     items: machine.transactions,
     check: (transactions) => expire(machine, transactions),
     onEnd: () => scheduleExpiry(machine),
@@ -63,7 +63,7 @@ export function scheduleExpiry(machine: TransactionMachine): void {
 }
 
 function expire(machine: TransactionMachine, transactions: Iterable<Transaction>): TransactionOutcome {
-  const since = earliestTime(machine.host.clock) - machine.config.idExpirationMs
+  const since = earliestTime(machine.host.clock) - machine.config.get('transactional.id.expiration.ms')
   const records: TransactionRecord[] = []
   for (const { transactionalId, state, lastUpdateTimestamp } of transactions) {
     if (EXPIRING.has(state) && lastUpdateTimestamp <= since) records.push({ transactionalId, transaction: null })

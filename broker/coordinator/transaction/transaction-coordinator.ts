@@ -64,7 +64,7 @@ export class TransactionCoordinator {
       format: transactionRecordFormat(() => config.transactionVersion),
       createMachine: (timers) => new TransactionStateMachine(dependencies, timers),
       partitionCount,
-      commitTimeoutMs: () => config.commitTimeoutMs,
+      commitTimeoutMs: () => config.get('request.timeout.ms'),
       compression: () => 'none',
     })
   }
@@ -99,7 +99,8 @@ export class TransactionCoordinator {
   async initProducerId(request: InitRequest): Promise<ProducerResponse> {
     const { transactionalId, timeoutMs } = request
     if (transactionalId === '') return failed(ErrorCode.INVALID_REQUEST)
-    if (timeoutMs <= 0 || timeoutMs > this.config.maxTimeoutMs) return failed(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
+    if (timeoutMs <= 0 || timeoutMs > this.config.get('transaction.max.timeout.ms'))
+      return failed(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     return this.#withProducerIds(
       transactionalId,
       (machine, reply) => initProducerId(machine, request, reply),
@@ -164,7 +165,7 @@ export class TransactionCoordinator {
    */
   async addPartitionsWhenIdle(request: AddRequest): Promise<number> {
     const { clock, timers } = this.#options.host
-    const deadline = clock.monotonic() + this.config.addPartitionsWaitMs
+    const deadline = clock.monotonic() + this.config.get('add.partitions.to.txn.retry.backoff.max.ms')
     for (;;) {
       const errorCode = await this.addPartitions(request)
       const left = deadline - clock.monotonic()

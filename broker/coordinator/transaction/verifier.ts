@@ -59,7 +59,8 @@ export class TransactionVerifier {
 
   /** Whether the coordinator has to be asked before this producer may append. */
   isNeeded(partition: Partition, { producerId, producerEpoch }: Participant, mode: VerificationMode): boolean {
-    if (mode !== 'add' && !this.#options.transactions.config.verifiesPartitions) return false
+    if (mode !== 'add' && !this.#options.transactions.config.get('transaction.partition.verification.enable'))
+      return false
     return orOnDiskError(() => !partition.log.producers.hasOpenTransaction(producerId, producerEpoch), true)
   }
 

@@ -75,7 +75,7 @@ function planCommits(machine: GroupMachine, { groupId, topics }: CopiedGroup): P
     .partitionsOf(groupId)
     .filter((at) => !offsets.all(groupId, at.topic, at.partition).every(isCopiedOffset))
   const moved = new Set(own.map(({ topic }) => topic))
-  const renewBeforeMs = machine.now() - RENEWAL_FRACTION * config.offsetsRetentionMs
+  const renewBeforeMs = machine.now() - RENEWAL_FRACTION * config.get('offsets.retention.minutes') * 60_000
   const result = { ...COPIED }
   const records: GroupRecord[] = []
   for (const { name: topic, topicId, partitions } of topics) {

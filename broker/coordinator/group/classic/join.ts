@@ -112,7 +112,8 @@ export function joinClassic(
 }
 
 /** While members join, those that are waiting count, so that a limit which became smaller drops the last to come. */
-function hasRoom({ config: { groupMaxSize } }: GroupMachine, group: ClassicGroup, memberId: string): boolean {
+function hasRoom({ config }: GroupMachine, group: ClassicGroup, memberId: string): boolean {
+  const groupMaxSize = config.get('group.max.size')
   const member = group.members.get(memberId)
   if (group.state === 'Empty') return true
   if (group.state === 'PreparingRebalance') {

@@ -74,7 +74,8 @@ export function resumeClassicGroup(machine: GroupMachine, group: ClassicGroup): 
   // The log does not say which topics existed when the leader assigned.
   group.lateTopics.update(group.subscribedTopics, () => true)
   // The limit may have become smaller; a rebalance keeps those who come first.
-  if (group.members.size > machine.config.groupMaxSize) return prepareRebalance(machine, group, 'over its maximum size')
+  if (group.members.size > machine.config.get('group.max.size'))
+    return prepareRebalance(machine, group, 'over its maximum size')
   const isWithoutLeader = group.members.size > 0 && group.leaderId === null
   if (isWithoutLeader) return prepareRebalance(machine, group, 'it was a consumer group, and has no leader yet')
   return NOTHING
@@ -114,7 +115,7 @@ export function prepareRebalance(machine: GroupMachine, group: ClassicGroup, rea
   group.transitionTo('PreparingRebalance', machine.now())
   machine.host.logger.info('group: rebalance', { group: group.groupId, generation: group.generationId, reason })
   if (isInitial) {
-    const delayMs = machine.config.groupInitialRebalanceDelayMs
+    const delayMs = machine.config.get('group.initial.rebalance.delay.ms')
     scheduleInitialJoin(machine, group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0))
     return NOTHING
   }
@@ -136,7 +137,7 @@ function scheduleInitialJoin(machine: GroupMachine, group: ClassicGroup, delayMs
   machine.timers.schedule(joinTimer(group), delayMs, () => {
     if (!group.newMemberAdded || remainingMs === 0) return completeJoin(machine, group)
     group.newMemberAdded = false
-    const nextDelayMs = Math.min(machine.config.groupInitialRebalanceDelayMs, remainingMs)
+    const nextDelayMs = Math.min(machine.config.get('group.initial.rebalance.delay.ms'), remainingMs)
     scheduleInitialJoin(machine, group, nextDelayMs, Math.max(remainingMs - delayMs, 0))
     return NOTHING
   })

@@ -29,7 +29,7 @@ export function canDowngradeWithout(
   const leavingClassic = leaving.filter(({ classic }) => classic !== null).length
   const left = group.members.size - leaving.length
   if (left === 0 || group.classicCount - leavingClassic !== left) return false
-  return mayMigrate(config, 'downgrade') && left <= config.groupMaxSize
+  return mayMigrate(config, 'downgrade') && left <= config.get('group.max.size')
 }
 
 export function canDowngradeReplacing(
@@ -38,7 +38,7 @@ export function canDowngradeReplacing(
   leaving: ConsumerMember,
 ): boolean {
   if (leaving.classic !== null || group.classicCount !== group.members.size - 1) return false
-  return mayMigrate(config, 'downgrade') && group.members.size <= config.groupMaxSize
+  return mayMigrate(config, 'downgrade') && group.members.size <= config.get('group.max.size')
 }
 
 /** `reason`: why the members must join. */

@@ -14,7 +14,7 @@ import type { CommittedOffset } from '../model/offset-store.ts'
 export function scheduleExpiry(machine: GroupMachine): void {
   scheduleSweep(machine, {
     name: 'expiring offsets',
-    delayMs: machine.config.offsetsRetentionCheckIntervalMs,
+    delayMs: machine.config.get('offsets.retention.check.interval.ms'),
     items: machine.groups,
     check: (groups) => expire(machine, groups),
     onEnd: () => scheduleExpiry(machine),
@@ -69,5 +69,5 @@ function expireOffsets(machine: GroupMachine, group: Group, records: GroupRecord
 function isExpired(machine: GroupMachine, offset: CommittedOffset, since: number): boolean {
   const now = earliestTime(machine.host.clock)
   if (offset.expireTimestamp !== -1n) return BigInt(now) >= offset.expireTimestamp
-  return now - since >= machine.config.offsetsRetentionMs
+  return now - since >= machine.config.get('offsets.retention.minutes') * 60_000
 }

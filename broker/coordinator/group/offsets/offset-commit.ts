@@ -40,7 +40,7 @@ export function commitOffsets(
   const response = request.topics.map((topic) =>
     topic.partitions.map((partition) => {
       const metadata = partition.committedMetadata ?? ''
-      if (metadata.length > machine.config.offsetMetadataMaxBytes) return ErrorCode.OFFSET_METADATA_TOO_LARGE
+      if (metadata.length > machine.config.get('offset.metadata.max.bytes')) return ErrorCode.OFFSET_METADATA_TOO_LARGE
       records.push(offsetRecord(machine.now(), request, topic, partition, metadata))
       return ErrorCode.NONE
     }),

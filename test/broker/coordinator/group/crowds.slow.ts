@@ -10,7 +10,7 @@ import { Consumer, describeConsumers, settle } from './consumer/consumer.ts'
 import { context, form, GroupFixture, Member, TOPIC_IDS, writeLog } from './harness.ts'
 
 async function start(): Promise<GroupFixture> {
-  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs: 100 } })
+  const world = new GroupFixture({ config: { 'group.initial.rebalance.delay.ms': 100 } })
   await world.ready()
   return world
 }
@@ -51,9 +51,8 @@ async function consumerCrowd(
   world: GroupFixture,
   { size, classicCount = 0, idSize = 36 }: CrowdOptions,
 ): Promise<string[]> {
-  const { get } = world.config
   // A target for all at every join is not what this is about.
-  world.config.get = (name) => (name === 'group.consumer.assignment.interval.ms' ? 15_000 : get(name)) as never
+  world.config['group.consumer.assignment.interval.ms'] = 15_000
   const ids = Array.from({ length: size - classicCount }, (_, index) => `${index}`.padStart(idSize, '-'))
   const consumers = ids.map((id) => new Consumer(world, 'g', id))
   await world.complete(Promise.all(consumers.map((one) => one.post())))

@@ -1,9 +1,8 @@
 // A group coordinator on a real log, on a simulated machine: virtual time, a disk that loses on a crash what was not
 // synced.
 
-import { BrokerConfig } from '../../../../broker/config/broker-config.ts'
 import { GroupCoordinator } from '../../../../broker/coordinator/group/group-coordinator.ts'
-import { type GroupConfig, groupConfigOf } from '../../../../broker/coordinator/group/model/group-config.ts'
+import type { GroupConfig } from '../../../../broker/coordinator/group/model/group-config.ts'
 import { ReplicaPartition } from '../../../../broker/coordinator/runtime/replica-partition.ts'
 import type { Partition } from '../../../../broker/replication/partition.ts'
 import type { Host } from '../../../../host/host.ts'
@@ -17,6 +16,7 @@ import { createStorageEnvironment } from '../../../../storage/environment.ts'
 import { Log } from '../../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../../storage/log/log-config.ts'
 import { soleReplica } from '../../replication/sole-replica.ts'
+import { get, type Properties } from '../properties.ts'
 import { TestTopics } from './topics.ts'
 
 /** Topics that exist besides `__consumer_offsets`, with 4 partitions each. */
@@ -28,12 +28,12 @@ const TOPIC_PARTITIONS = 4
 const GROUP_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAADw'
 
 /** Kafka 4.4's defaults. */
-export const DEFAULT_GROUP_CONFIG: GroupConfig = { ...groupConfigOf(new BrokerConfig(), () => new Map()) }
+export const DEFAULT_GROUP_CONFIG: GroupConfig = { get, ownValues: () => new Map(), isSetBack: false }
 
 export interface WorldOptions {
   readonly seed?: number
   readonly partitionCount?: number
-  readonly config?: Partial<GroupConfig>
+  readonly config?: Partial<GroupConfig> & Properties
   /** Prepares the disk before the broker starts. */
   readonly prepare?: (node: SimulatedNode) => void
 }
@@ -42,7 +42,7 @@ export class GroupFixture {
   readonly simulation: Simulation
   readonly node: SimulatedNode
   /** Changes take effect at once. */
-  readonly config: { -readonly [Name in keyof GroupConfig]: GroupConfig[Name] }
+  readonly config: { -readonly [Name in keyof GroupConfig]: GroupConfig[Name] } & Properties
   readonly topics = new TestTopics()
   readonly #partitionCount: number
   /** The log of the first partition. */

@@ -27,8 +27,7 @@ function partitionsOf(bytes: Uint8Array): readonly number[] {
 
 async function start(policy = 'bidirectional'): Promise<GroupFixture> {
   const world = new GroupFixture()
-  const { get } = world.config
-  world.config.get = (name) => (name === 'group.consumer.migration.policy' ? policy : get(name)) as never
+  world.config['group.consumer.migration.policy'] = policy
   await world.ready()
   return world
 }

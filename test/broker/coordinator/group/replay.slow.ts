@@ -30,10 +30,10 @@ const INSTANCES = [null, null, null, 'one', 'two']
 const PROTOCOLS = ['range', 'sticky', 'cooperative']
 const CONFIG = {
   ...DEFAULT_GROUP_CONFIG,
-  groupInitialRebalanceDelayMs: 500,
-  groupMaxSize: 5,
-  offsetsRetentionMs: 60_000,
-  offsetsRetentionCheckIntervalMs: 20_000,
+  'group.initial.rebalance.delay.ms': 500,
+  'group.max.size': 5,
+  'offsets.retention.minutes': 1,
+  'offsets.retention.check.interval.ms': 20_000,
 }
 
 /** What a client believes. */

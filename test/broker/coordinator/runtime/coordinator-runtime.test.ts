@@ -11,7 +11,7 @@ import { MemoryPartition } from './memory-partition.ts'
 function memory(partition = new MemoryPartition()) {
   const simulation = simulate(seed)
   const node = simulation.node('broker')
-  const config = { ...DEFAULT_GROUP_CONFIG, groupInitialRebalanceDelayMs: 20 }
+  const config = { ...DEFAULT_GROUP_CONFIG, 'group.initial.rebalance.delay.ms': 20 }
   const topics = new TestTopics({
     __consumer_offsets: { id: 'AAAAAAAAAAAAAAAAAAAADw', partitionCount: 1 },
     orders: { id: TOPIC_IDS['orders']!, partitionCount: 4 },
@@ -135,7 +135,7 @@ t.test('an append that is refused changes nothing', async (t) => {
 })
 
 t.test('records that are too large are refused without harm to other groups', async (t) => {
-  const world = new GroupFixture({ seed, config: { groupInitialRebalanceDelayMs: 20 } })
+  const world = new GroupFixture({ seed, config: { 'group.initial.rebalance.delay.ms': 20 } })
   await world.ready()
   const other = world.member('other')
   await form(world, other)

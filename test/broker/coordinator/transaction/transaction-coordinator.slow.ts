@@ -2,16 +2,11 @@
 // again. Whole brokers are in test/broker/api/handlers/transactions.slow.ts.
 
 import t from 'tap'
-import { BrokerConfig } from '../../../../broker/config/broker-config.ts'
 import { ProducerIds } from '../../../../broker/coordinator/transaction/producer-ids.ts'
 import type { TopicPartitions } from '../../../../broker/coordinator/transaction/transaction.ts'
-import {
-  type TransactionConfig,
-  transactionConfigOf,
-} from '../../../../broker/coordinator/transaction/transaction-config.ts'
+import type { TransactionConfig } from '../../../../broker/coordinator/transaction/transaction-config.ts'
 import { TransactionCoordinator } from '../../../../broker/coordinator/transaction/transaction-coordinator.ts'
 import type { Marker } from '../../../../broker/coordinator/transaction/transaction-machine.ts'
-import { MetadataImage } from '../../../../broker/metadata/image.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { transactionRecords } from '../../../../protocol/messages/transaction-state/transaction-records.ts'
@@ -19,15 +14,16 @@ import { batchBaseSequence, viewOf } from '../../../../protocol/records/batch.ts
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { readRecords } from '../../../../protocol/records/record.ts'
 import { seed } from '../../../host/implementations.ts'
+import { get, type Properties } from '../properties.ts'
 import { MemoryPartition } from '../runtime/memory-partition.ts'
 
 const ID = 'payments'
 const PARTITIONS: TopicPartitions = new Map([['letters', new Set([0, 1])]])
 const LAST_EPOCH = 0x7fff - 1
 
-const DEFAULTS = { ...transactionConfigOf(new BrokerConfig(), () => MetadataImage.empty), transactionVersion: 2 }
+const DEFAULTS = { get, transactionVersion: 2 }
 
-type Written = { -readonly [Name in keyof TransactionConfig]: TransactionConfig[Name] }
+type Written = { -readonly [Name in keyof TransactionConfig]: TransactionConfig[Name] } & Properties
 
 class TransactionFixture {
   readonly simulation = simulate(seed)
@@ -43,7 +39,7 @@ class TransactionFixture {
   partition: MemoryPartition
   coordinator: TransactionCoordinator
 
-  constructor(partition = new MemoryPartition(), config: Partial<TransactionConfig> = {}) {
+  constructor(partition = new MemoryPartition(), config: Partial<Written> = {}) {
     Object.assign(this.config, config)
     this.partition = partition
     this.coordinator = this.#start()
@@ -134,7 +130,7 @@ function logOf(value: Partial<Parameters<typeof transactionRecords.encode>[0]['v
   return partition
 }
 
-async function start(partition?: MemoryPartition, config?: Partial<TransactionConfig>): Promise<TransactionFixture> {
+async function start(partition?: MemoryPartition, config?: Partial<Written>): Promise<TransactionFixture> {
   const world = new TransactionFixture(partition, config)
   await world.run(10)
   return world
@@ -232,7 +228,9 @@ t.test('the last epoch ends its transaction, and the next one is of a new produc
 
 t.test('a transaction that takes too long is aborted, also in its last epoch', async (t) => {
   for (const producerEpoch of [3, LAST_EPOCH]) {
-    const world = await start(logOf({ producerEpoch, transactionTimeoutMs: 5000 }), { abortTimedOutIntervalMs: 1000 })
+    const world = await start(logOf({ producerEpoch, transactionTimeoutMs: 5000 }), {
+      'transaction.abort.timed.out.transaction.cleanup.interval.ms': 1000,
+    })
     t.equal(await world.add(producer(producerEpoch)), ErrorCode.NONE)
     await world.run(4000)
     t.equal(await world.state(), 'Ongoing')
@@ -393,7 +391,11 @@ t.test('without producer ids the client is told to come again', async (t) => {
 
 t.test('an id that nobody uses is forgotten, one with an open transaction is not', async (t) => {
   const day = 86_400_000
-  const config = { idExpirationMs: 7 * day, removeExpiredIntervalMs: day, maxTimeoutMs: 24 * day }
+  const config = {
+    'transactional.id.expiration.ms': 7 * day,
+    'transaction.remove.expired.transaction.cleanup.interval.ms': day,
+    'transaction.max.timeout.ms': 24 * day,
+  }
   const world = await start(undefined, config)
   const first = await world.init({ timeoutMs: 24 * day })
   await world.add(first)

@@ -5,7 +5,7 @@ import { context, form, GroupFixture, type Member, subscription } from '../harne
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
 async function start(options: ConstructorParameters<typeof GroupFixture>[0] = {}): Promise<GroupFixture> {
-  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs: 20 }, ...options })
+  const world = new GroupFixture({ config: { 'group.initial.rebalance.delay.ms': 20 }, ...options })
   await world.ready()
   return world
 }
@@ -204,7 +204,7 @@ t.test('requests of another generation, of nobody, or during a rebalance are ref
 })
 
 t.test('a group takes group.max.size members', async (t) => {
-  const world = await start({ config: { groupInitialRebalanceDelayMs: 0, groupMaxSize: 2 } })
+  const world = await start({ config: { 'group.initial.rebalance.delay.ms': 0, 'group.max.size': 2 } })
   const [a, b, c] = [world.member('g'), world.member('g'), world.member('g', { version: 3 })]
   await form(world, a, b)
   t.equal((await world.complete(c.sendJoin())).errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED)
@@ -219,7 +219,7 @@ t.test('a group that is over its size after a load lets in those who come first'
   const world = await start()
   const members = [world.member('g'), world.member('g'), world.member('g')]
   await form(world, ...members)
-  world.config.groupMaxSize = 2
+  world.config['group.max.size'] = 2
   world.kill()
   await world.ready()
   t.equal(await world.stateOf('g'), 'PreparingRebalance')

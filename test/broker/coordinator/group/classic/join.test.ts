@@ -4,8 +4,8 @@ import t from 'tap'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { form, GroupFixture, subscription } from '../harness.ts'
 
-async function start(groupInitialRebalanceDelayMs: number): Promise<GroupFixture> {
-  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs } })
+async function start(delayMs: number): Promise<GroupFixture> {
+  const world = new GroupFixture({ config: { 'group.initial.rebalance.delay.ms': delayMs } })
   await world.ready()
   return world
 }
@@ -38,7 +38,7 @@ t.test('a client with the longest name there is joins', async (t) => {
 
 t.test('a static member comes back to its place in a full group', async (t) => {
   const world = await start(20)
-  world.config.groupMaxSize = 2
+  world.config['group.max.size'] = 2
   const [a, b] = [world.member('g', { groupInstanceId: 'one' }), world.member('g')]
   await form(world, a, b)
   t.equal((await world.complete(world.member('g', { groupInstanceId: 'one' }).join())).errorCode, ErrorCode.NONE)

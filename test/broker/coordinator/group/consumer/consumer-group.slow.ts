@@ -125,8 +125,7 @@ t.test('requests that cannot be right are refused with words', async (t) => {
 
 t.test('a group takes as many members as group.consumer.max.size', async (t) => {
   const world = await start()
-  const { get } = world.config
-  world.config.get = (name) => (name === 'group.consumer.max.size' ? 1 : get(name)) as never
+  world.config['group.consumer.max.size'] = 1
   const a = new Consumer(world, 'g', 'a')
   await a.heartbeat()
   t.equal(await new Consumer(world, 'g', 'b').heartbeat(), ErrorCode.GROUP_MAX_SIZE_REACHED)
@@ -270,9 +269,8 @@ t.test('a clock that is set back holds up neither targets nor expressions', asyn
 
 t.test('10,000 members leave at once: one epoch each, and a group of one is left', { timeout: 60_000 }, async (t) => {
   const world = await start()
-  const { get } = world.config
   // Targets for all at every join are not what this is about.
-  world.config.get = (name) => (name === 'group.consumer.assignment.interval.ms' ? 15_000 : get(name)) as never
+  world.config['group.consumer.assignment.interval.ms'] = 15_000
   const members = Array.from({ length: 10_000 }, (_, index) => new Consumer(world, 'g', `m${index}`))
   const joins = members.map((member) => member.post())
   await world.complete(Promise.all(joins))
@@ -304,8 +302,7 @@ t.test('blanks in the ids of groups and members mix up nobody: each session ends
 
 t.test('10,000 sessions that end at once empty the group', { timeout: 60_000 }, async (t) => {
   const world = await start()
-  const { get } = world.config
-  world.config.get = (name) => (name === 'group.consumer.assignment.interval.ms' ? 15_000 : get(name)) as never
+  world.config['group.consumer.assignment.interval.ms'] = 15_000
   const members = Array.from({ length: 10_000 }, (_, index) => new Consumer(world, 'g', `m${index}`))
   await world.complete(Promise.all(members.map((member) => member.post())))
   await world.run(46_000)

@@ -26,7 +26,7 @@ class Life {
   #names = 0
 
   constructor(lifeSeed: number) {
-    this.world = new GroupFixture({ seed: lifeSeed, config: { groupInitialRebalanceDelayMs: 100 } })
+    this.world = new GroupFixture({ seed: lifeSeed, config: { 'group.initial.rebalance.delay.ms': 100 } })
     let state = lifeSeed
     this.random = (below) => {
       state = (Math.imul(state, 1664525) + 1013904223) >>> 0

@@ -12,7 +12,7 @@ const DAY_MS = 86_400_000
 const RETENTION_MS = 7 * DAY_MS
 
 async function start(options: ConstructorParameters<typeof GroupFixture>[0] = {}): Promise<GroupFixture> {
-  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs: 20 }, ...options })
+  const world = new GroupFixture({ config: { 'group.initial.rebalance.delay.ms': 20 }, ...options })
   await world.ready()
   return world
 }
@@ -179,7 +179,7 @@ t.test('offsets expire after the retention: since the commit, or since the last 
       if ((await member.heartbeat()) !== ErrorCode.NONE) throw new Error('the member is gone')
     }
   }
-  world.config.offsetsRetentionMs = DAY_MS / 4
+  world.config['offsets.retention.minutes'] = 6 * 60
   await staysAlive(DAY_MS / 4 + 700_000)
   t.equal(await world.fetch('simple'), -1n)
   t.equal(await world.stateOf('simple'), 'Dead', 'the group goes with its last offset')
@@ -202,7 +202,7 @@ t.test('an offset that is set for a group without members is kept as long as any
   await form(world, member)
   await member.commit(1n)
   await member.leave()
-  world.config.offsetsRetentionMs = DAY_MS / 4
+  world.config['offsets.retention.minutes'] = 6 * 60
   await world.run(DAY_MS / 4 - 1_000_000)
   t.equal(await world.member('g').commit(7n), ErrorCode.NONE)
   await world.run(DAY_MS / 4 - 1_000_000)
@@ -225,7 +225,7 @@ t.test('an expiry that the client chose (v2 to v4) holds instead of the retentio
 
 t.test("an offset keeps its topic id in version 3 for old readers, or in Kafka 4.4's version 4", async (t) => {
   for (const version of [3, 4]) {
-    const world = new GroupFixture({ config: { servesOldClients: version === 3 } })
+    const world = new GroupFixture({ config: { 'milena.old.api.versions.enable': version === 3 } })
     await world.ready()
     const member = world.member('g')
     await form(world, member)
