@@ -3,7 +3,6 @@
 
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { NOTHING } from '../runtime/state-machine.ts'
 import { ClassicGroup } from './classic/classic-group.ts'
 import type { JoinReply, SyncReply } from './classic/classic-member.ts'
 import { heartbeatClassic } from './classic/heartbeat.ts'
@@ -50,11 +49,10 @@ export function leaveGroup(
   const group = machine.groups.get(groupId)
   if (group instanceof ClassicGroup) return leaveClassic(machine, group, leaving, reply)
   if (group instanceof ConsumerGroup) return leaveConsumers(machine, group, leaving, reply)
-  reply.send({
+  return reply.only({
     errorCode: ErrorCode.NONE,
     members: leaving.map(({ memberId, groupInstanceId }) => {
       return { memberId, groupInstanceId, errorCode: ErrorCode.UNKNOWN_MEMBER_ID }
     }),
   })
-  return NOTHING
 }

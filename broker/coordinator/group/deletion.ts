@@ -33,10 +33,7 @@ export function deleteOffsets(
 ): GroupOutcome {
   const group = machine.groups.get(groupId)
   const errorCode = group?.deleteOffsetsError() ?? ErrorCode.GROUP_ID_NOT_FOUND
-  if (group === undefined || errorCode !== ErrorCode.NONE) {
-    reply.send({ errorCode, topics: [] })
-    return NOTHING
-  }
+  if (group === undefined || errorCode !== ErrorCode.NONE) return reply.only({ errorCode, topics: [] })
   const records: GroupRecord[] = []
   /** One tombstone for each partition, however often the request names it. */
   const deleted = new Set<string>()
@@ -62,10 +59,7 @@ export type DeleteGroupResponse = ApiError
 export function deleteGroup(machine: GroupMachine, groupId: string, reply: Reply<DeleteGroupResponse>): GroupOutcome {
   const group = machine.groups.get(groupId)
   const refusal = group === undefined ? MISSING : hasDeliveryState(group) ? NEW_STATE : group.deleteError()
-  if (group === undefined || refusal !== null) {
-    reply.send(refusal ?? MISSING)
-    return NOTHING
-  }
+  if (group === undefined || refusal !== null) return reply.only(refusal ?? MISSING)
   return {
     // The tombstones of a group with many offsets need several batches. The group's own comes last.
     records: groupTombstones(machine, group),

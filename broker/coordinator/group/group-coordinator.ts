@@ -13,7 +13,6 @@ import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { PackageUnavailable } from '../../../protocol/native-package.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
-import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import {
   ADDS_STATE,
   CoordinatorRuntime,
@@ -22,7 +21,6 @@ import {
   type RunOptions,
 } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
-import { NOTHING } from '../runtime/state-machine.ts'
 import { EMPTY_BYTES, type MemberProtocol } from './classic/classic-member.ts'
 import { type DescribedGroup, describeError, describeGroup } from './classic/describe.ts'
 import { joinError } from './classic/join.ts'
@@ -62,21 +60,15 @@ export interface GroupCoordinatorOptions {
 /** Longer requests are not interleaved, because their memory would add up (network/large-requests.ts). */
 const MAX_SLICED_GROUPS = 20_000
 
-export class GroupCoordinator implements GroupShards {
+export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, GroupRecord> implements GroupShards {
   readonly config: GroupConfig
   readonly topics: TopicLookup
   readonly #host: Host
   readonly #confirmLeadership: (index: number) => boolean | Promise<boolean>
   readonly #logLimiter: LogRateLimiter
-  readonly #runtime: CoordinatorRuntime<GroupStateMachine, GroupRecord>
 
   constructor({ host, config, topics, confirmLeadership = () => true }: GroupCoordinatorOptions) {
-    this.config = config
-    this.topics = topics
-    this.#host = host
-    this.#confirmLeadership = confirmLeadership
-    this.#logLimiter = new LogRateLimiter(host.clock)
-    this.#runtime = new CoordinatorRuntime({
+    super({
       host,
       topic: GROUP_TOPIC,
       format: config.get('milena.old.api.versions.enable') ? oldReadersFormat : groupRecordFormat,
@@ -85,11 +77,11 @@ export class GroupCoordinator implements GroupShards {
       commitTimeoutMs: () => config.get('offsets.commit.timeout.ms'),
       compression: () => CODECS[config.get('offsets.topic.compression.codec')] ?? 'none',
     })
-  }
-
-  /** The partition of `__consumer_offsets` that a group belongs to; undefined while the topic does not exist. */
-  partitionOf(groupId: string): number | undefined {
-    return this.#runtime.partitionOf(groupId)
+    this.config = config
+    this.topics = topics
+    this.#host = host
+    this.#confirmLeadership = confirmLeadership
+    this.#logLimiter = new LogRateLimiter(host.clock)
   }
 
   /** As partitionOf, or, while the topic does not exist, the one that it is going to be. */
@@ -97,44 +89,26 @@ export class GroupCoordinator implements GroupShards {
     return this.partitionOf(groupId) ?? coordinatorPartition(groupId, this.config.get('offsets.topic.num.partitions'))
   }
 
-  /** This broker leads a partition of `__consumer_offsets` from now on. */
-  onElected(index: number, partition: CoordinatorPartition): void {
-    this.#runtime.onElected(index, partition)
-  }
-
-  onResigned(index: number): void {
-    this.#runtime.onResigned(index)
-  }
-
   /** Shards that are loading forget their offsets once they are loaded. */
   onTopicsDeleted(names: readonly string[]): void {
-    this.#runtime.runOnAllOnceLoaded((machine) => deleteOffsetsOfTopics(machine, names))
+    this.runOnAllOnceLoaded((machine) => deleteOffsetsOfTopics(machine, names))
   }
 
   onTopicsCreated(names: readonly string[]): void {
-    if (this.config.isSetBack) this.#runtime.runOnAllOnceLoaded((machine) => deleteOffsetsWithoutId(machine, names))
+    if (this.config.isSetBack) this.runOnAllOnceLoaded((machine) => deleteOffsetsWithoutId(machine, names))
   }
 
   onSetBackConfirmed(): void {
-    this.#runtime.runOnAllOnceLoaded(deleteOffsetsOfLostTopics)
+    this.runOnAllOnceLoaded(deleteOffsetsOfLostTopics)
   }
 
   /** These topics were created, deleted or changed: the groups that subscribe to them refresh their metadata. */
   onTopicsChanged(names: readonly string[]): void {
     if (names.length === 0) return
     const changed = new Set(names)
-    this.#runtime.forEachMachine((machine) => {
+    this.forEachMachine((machine) => {
       for (const group of machine.groups.values()) group.onTopicsChanged(changed)
     })
-  }
-
-  /** Looks at every state that is loaded, without changing it. */
-  forEachMachine(look: (machine: GroupMachine, index: number) => void): void {
-    this.#runtime.forEachMachine(look)
-  }
-
-  close(): void {
-    this.#runtime.close()
   }
 
   /** Called before an event runs, because an event that throws makes its shard reload all its groups. */
@@ -156,7 +130,7 @@ export class GroupCoordinator implements GroupShards {
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
     onError: (errorCode: number) => T,
   ): Promise<T> {
-    return this.#runtime.run(partition, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
+    return this.runAt(partition, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
   }
 
   run<T>(
@@ -166,7 +140,7 @@ export class GroupCoordinator implements GroupShards {
     options?: RunOptions,
   ): Promise<T> {
     const fail: OnError<T> = (errorCode, message) => onError(coordinatorErrorOf(errorCode), message)
-    return this.#runtime.run(this.partitionOf(groupId), event, fail, options, ({ groups }) => groups.has(groupId))
+    return this.runAt(this.partitionOf(groupId), event, fail, options, ({ groups }) => groups.has(groupId))
   }
 
   joinGroup(context: GroupRequestContext, request: RequestOf<'JoinGroup'>): Promise<ResponseInputOf<'JoinGroup'>> {
@@ -215,10 +189,7 @@ export class GroupCoordinator implements GroupShards {
     if (request.groupId === '') return Promise.resolve({ errorCode: ErrorCode.INVALID_GROUP_ID })
     return this.run<ResponseInputOf<'Heartbeat'>>(
       request.groupId,
-      (machine, reply) => {
-        reply.send({ errorCode: heartbeat(machine, request) })
-        return NOTHING
-      },
+      (machine, reply) => reply.only({ errorCode: heartbeat(machine, request) }),
       // Session timeouts restart when the load ends, so the member is safe until then.
       (errorCode) => ({ errorCode: errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : errorCode }),
     )
@@ -301,8 +272,7 @@ export class GroupCoordinator implements GroupShards {
       (machine, reply) => {
         const errorCode = machine.groups.get(groupId)?.fetchError(memberId, memberEpoch) ?? ErrorCode.NONE
         const fetched = errorCode === ErrorCode.NONE ? fetchOffsets(machine, groupId, topics, requireStable) : []
-        reply.send({ errorCode, topics: fetched })
-        return NOTHING
+        return reply.only({ errorCode, topics: fetched })
       },
       (errorCode) => {
         // Consumers before 3.9 do not expect the other one here.
@@ -338,9 +308,7 @@ export class GroupCoordinator implements GroupShards {
   }
 
   async listGroups({ statesFilter, typesFilter }: RequestOf<'ListGroups'>): Promise<ResponseInputOf<'ListGroups'>> {
-    const { errorCode, items } = await this.#runtime.listAll((machine) =>
-      listGroups(machine, statesFilter, typesFilter),
-    )
+    const { errorCode, items } = await this.listAll((machine) => listGroups(machine, statesFilter, typesFilter))
     return { errorCode, groups: items }
   }
 
@@ -348,10 +316,7 @@ export class GroupCoordinator implements GroupShards {
     return mapDistinct(groupIds, (groupId) =>
       this.run<DescribedGroup>(
         groupId,
-        (machine, reply) => {
-          reply.send(describeGroup(machine, groupId, apiVersion))
-          return NOTHING
-        },
+        (machine, reply) => reply.only(describeGroup(machine, groupId, apiVersion)),
         (errorCode) => describeError(groupId, errorCode),
       ),
     )
@@ -360,13 +325,13 @@ export class GroupCoordinator implements GroupShards {
   /** False also while the group's shard is loading or is led elsewhere. */
   isShareGroup(groupId: string): boolean {
     const partition = this.partitionOf(groupId)
-    return partition !== undefined && this.#runtime.shard(partition)?.machine?.groups.get(groupId) instanceof ShareGroup
+    return partition !== undefined && this.shard(partition)?.machine?.groups.get(groupId) instanceof ShareGroup
   }
 
   /** Whether the committed state has no such group. False while its shard is loading or has uncommitted records. */
   isKnownAbsent(groupId: string): boolean {
     const partition = this.partitionOf(groupId)
-    const machine = partition === undefined ? undefined : this.#runtime.shard(partition)?.committedMachine
+    const machine = partition === undefined ? undefined : this.shard(partition)?.committedMachine
     return machine !== undefined && !machine.groups.has(groupId)
   }
 

@@ -6,7 +6,7 @@ import { RESOURCE } from '../../metadata/image.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
-import { ReplicaPartition } from '../runtime/replica-partition.ts'
+import { followLeaders } from '../runtime/replica-partition.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
 import { ImageTopics } from './image-topics.ts'
 import { groupConfigOf } from './model/group-config.ts'
@@ -30,12 +30,7 @@ export function createGroupServices(dependencies: CoordinatorDependencies): Grou
       return partition !== undefined && leadership.confirm(partition)
     },
   })
-  replicas.onLeaderChange((topic, index, isLeader) => {
-    if (topic !== GROUP_TOPIC) return
-    const partition = isLeader ? replicas.partition(topic, index) : undefined
-    if (partition === undefined) groups.onResigned(index)
-    else groups.onElected(index, new ReplicaPartition(partition))
-  })
+  followLeaders(replicas, GROUP_TOPIC, groups)
   metadata.subscribe((_image, delta) => {
     if (delta.createdTopics.length > 0) {
       topics.onNewTopics()

@@ -8,7 +8,7 @@ import { coordinatorErrorOf } from './coordinator-errors.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
 import type { Reply } from './reply.ts'
 import { Shard, type ShardTimers } from './shard.ts'
-import { NOTHING, type Outcome, type RecordFormat, type StateMachine } from './state-machine.ts'
+import type { Outcome, RecordFormat, StateMachine } from './state-machine.ts'
 
 export interface CoordinatorRuntimeOptions<M extends StateMachine<R>, R> {
   readonly host: Host
@@ -97,7 +97,7 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
    * An event that `addsState` is refused while the broker has no room. If its group or id `exists`, the error is
    * retriable, since compaction may make room. Otherwise it is the one that producers get for a full storage.
    */
-  run<T>(
+  runAt<T>(
     partition: number | undefined,
     event: (machine: M, reply: Reply<T>) => Outcome<R>,
     onError: OnError<T>,
@@ -118,10 +118,7 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
 
   /** Collects what `list` finds in every shard that this broker still has. One error leaves the result empty. */
   async listAll<T>(list: (machine: M) => readonly T[]): Promise<{ errorCode: number; items: T[] }> {
-    const event = (machine: M, reply: Reply<readonly T[] | number>) => {
-      reply.send(list(machine))
-      return NOTHING
-    }
+    const event = (machine: M, reply: Reply<readonly T[] | number>) => reply.only(list(machine))
     const onError = (errorCode: number): readonly T[] | number =>
       errorCode === ErrorCode.NOT_COORDINATOR ? [] : coordinatorErrorOf(errorCode)
     const lists = await Promise.all([...this.#shards.values()].map((shard) => shard.run(event, onError)))

@@ -1,6 +1,7 @@
 // Adapts a partition of broker/replication to CoordinatorPartition.
 
 import type { Partition } from '../../replication/partition.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import type { CoordinatorAppend, CoordinatorPartition } from './coordinator-partition.ts'
 
 export class ReplicaPartition implements CoordinatorPartition {
@@ -46,4 +47,23 @@ export class ReplicaPartition implements CoordinatorPartition {
     const { log } = this.#partition
     log.read(offset, maxSize, log.logEndOffset, true, done)
   }
+}
+
+interface Elected {
+  onElected(index: number, partition: CoordinatorPartition): void
+  onResigned(index: number): void
+}
+
+/** Gives the coordinator the partitions of its topic that this broker comes to lead from now on. */
+export function followLeaders(
+  replicas: Pick<ReplicaManager, 'onLeaderChange' | 'partition'>,
+  topic: string,
+  coordinator: Elected,
+): void {
+  replicas.onLeaderChange((name, index, isLeader) => {
+    if (name !== topic) return
+    const partition = isLeader ? replicas.partition(name, index) : undefined
+    if (partition === undefined) coordinator.onResigned(index)
+    else coordinator.onElected(index, new ReplicaPartition(partition))
+  })
 }

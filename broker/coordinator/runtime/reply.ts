@@ -3,6 +3,8 @@
 // time, because the response may reflect records that a crash could still lose. The shard tracks all open replies, to
 // fail them when it loses its partition.
 
+import { NOTHING, type Outcome } from './state-machine.ts'
+
 export class Reply<T> {
   readonly #owner: ReplyOwner
   readonly #resolve: (response: T) => void
@@ -16,15 +18,17 @@ export class Reply<T> {
     this.#onError = onError
   }
 
-  get isSent(): boolean {
-    return this.#response !== null
-  }
-
   /** Must be called at most once. */
   send(response: T): void {
     if (this.#response !== null) throw new Error('assertion: a request got two responses')
     this.#response = { value: response }
     this.#owner.onSent(this)
+  }
+
+  /** Sends the response, as the whole outcome of an event that writes nothing. */
+  only(response: T): Outcome<never> {
+    this.send(response)
+    return NOTHING
   }
 
   sendError(errorCode: number): void {
@@ -45,8 +49,6 @@ export class Reply<T> {
 
 /** The shard's view of a reply, independent of the response type. */
 export interface OpenReply {
-  readonly isSent: boolean
-  sendError(errorCode: number): void
   deliver(): void
   refuse(errorCode: number): void
 }

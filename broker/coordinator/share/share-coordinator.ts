@@ -57,17 +57,15 @@ export interface ShareCoordinatorOptions {
 
 type Event<T> = (machine: ShareMachine, reply: Reply<T>) => ShareOutcome
 
-export class ShareCoordinator {
+export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareRecordInput> {
   readonly #options: ShareCoordinatorOptions
-  readonly #runtime: CoordinatorRuntime<ShareMachine, ShareRecordInput>
   #isRefreshing = false
   isClosed = false
   onClose: (() => void) | null = null
 
   constructor(options: ShareCoordinatorOptions) {
-    this.#options = options
     const { host, config, partitionCount, writeTimeoutMs, compression } = options
-    this.#runtime = new CoordinatorRuntime({
+    super({
       host,
       topic: SHARE_TOPIC,
       format: shareRecordFormat,
@@ -76,21 +74,17 @@ export class ShareCoordinator {
       commitTimeoutMs: writeTimeoutMs,
       compression,
     })
+    this.#options = options
   }
 
-  /** `key` has the format of FindCoordinator. */
-  partitionOf(key: string): number | undefined {
-    return this.#runtime.partitionOf(key)
-  }
-
-  onElected(index: number, partition: CoordinatorPartition): void {
-    this.#runtime.onElected(index, partition)
+  override onElected(index: number, partition: CoordinatorPartition): void {
+    super.onElected(index, partition)
     // A crash may have happened between a topic's deletion and that of its share state.
-    this.#runtime.shard(index)?.runOnceLoaded((machine) => this.#deleteUnknown(machine))
+    this.shard(index)?.runOnceLoaded((machine) => this.#deleteUnknown(machine))
   }
 
   onSetBackConfirmed(): void {
-    this.#runtime.runOnAllOnceLoaded((machine) => this.#deleteUnknown(machine))
+    this.runOnAllOnceLoaded((machine) => this.#deleteUnknown(machine))
   }
 
   #deleteUnknown(machine: ShareMachine): ShareOutcome {
@@ -98,13 +92,9 @@ export class ShareCoordinator {
     return deleteStates(machine, ({ topicId, partition }) => !hasPartition(topicId, partition) && !isSetBack())
   }
 
-  onResigned(index: number): void {
-    this.#runtime.onResigned(index)
-  }
-
   /** Deletes the share state of deleted topics. */
   onTopicsDeleted(topicIds: ReadonlySet<string>): void {
-    this.#runtime.runOnAllOnceLoaded((machine) => deleteStates(machine, ({ topicId }) => topicIds.has(topicId)))
+    this.runOnAllOnceLoaded((machine) => deleteStates(machine, ({ topicId }) => topicIds.has(topicId)))
   }
 
   /** The offset below which this state partition can be pruned; null if all of it is needed. */
@@ -114,12 +104,7 @@ export class ShareCoordinator {
 
   /** undefined unless this state partition is loaded here. The caller must not change it. */
   machineOf(index: number): ShareMachine | undefined {
-    return this.#runtime.shard(index)?.machine
-  }
-
-  /** Looks at every state that is loaded, without changing it. */
-  forEachMachine(look: (machine: ShareMachine, index: number) => void): void {
-    this.#runtime.forEachMachine(look)
+    return this.shard(index)?.machine
   }
 
   /** Compares the states that nobody has read since a change of leader with their logs, for `forEachMachine`. */
@@ -136,10 +121,10 @@ export class ShareCoordinator {
     this.#isRefreshing = false
   }
 
-  close(): void {
+  override close(): void {
     this.isClosed = true
     this.onClose?.()
-    this.#runtime.close()
+    super.close()
   }
 
   async initialize(key: ShareKey, { stateEpoch, startOffset }: InitialState): Promise<StateResponse> {
@@ -204,7 +189,7 @@ export class ShareCoordinator {
   ): Promise<T> {
     const index = this.partitionOf(coordinatorKey(key))
     const fail = (errorCode: number) => onError(coordinatorErrorOf(errorCode))
-    return this.#runtime.run(index, event, fail, options, (machine) => machine.get(key) !== undefined)
+    return this.runAt(index, event, fail, options, (machine) => machine.get(key) !== undefined)
   }
 }
 

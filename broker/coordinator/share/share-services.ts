@@ -8,7 +8,7 @@ import { initialFactor, initialMinIsr } from '../../controller/internal-replicat
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
-import { ReplicaPartition } from '../runtime/replica-partition.ts'
+import { followLeaders } from '../runtime/replica-partition.ts'
 import { PartitionEpochs } from './partition-epochs.ts'
 import { isCoordinatorKey, ShareCoordinator } from './share-coordinator.ts'
 import { ShareStateClient } from './share-state-client.ts'
@@ -55,12 +55,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
     writeTimeoutMs: () => config.get('share.coordinator.write.timeout.ms'),
     compression: () => CODECS[config.get('share.coordinator.state.topic.compression.codec')] ?? 'none',
   })
-  replicas.onLeaderChange((name, index, isLeader) => {
-    if (name !== SHARE_TOPIC) return
-    const partition = isLeader ? replicas.partition(name, index) : undefined
-    if (partition === undefined) coordinator.onResigned(index)
-    else coordinator.onElected(index, new ReplicaPartition(partition))
-  })
+  followLeaders(replicas, SHARE_TOPIC, coordinator)
   metadata.subscribe((_image, delta) => {
     if (delta.deletedTopics.length > 0) coordinator.onTopicsDeleted(new Set(delta.deletedTopics.map(({ id }) => id)))
   })

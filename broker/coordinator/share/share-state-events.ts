@@ -5,7 +5,6 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from '../../../protocol/subscribers.ts'
 import type { Reply } from '../runtime/reply.ts'
-import { NOTHING } from '../runtime/state-machine.ts'
 import type { EpochChange } from './partition-epochs.ts'
 import type { ShareKey, ShareMachine, ShareOutcome } from './share-machine.ts'
 import { combine, hasOffsets, type ShareState, truncated, UNKNOWN_EPOCH } from './share-state.ts'
@@ -278,8 +277,7 @@ function changeRecords(
 }
 
 function refuse<T>(reply: Reply<T>, response: T): ShareOutcome {
-  reply.send(response)
-  return NOTHING
+  return reply.only(response)
 }
 
 function write<T>(reply: Reply<T>, records: ShareOutcome['records'], response: T): ShareOutcome {

@@ -3,7 +3,6 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Reply } from '../runtime/reply.ts'
-import { NOTHING } from '../runtime/state-machine.ts'
 import {
   hasPartition,
   includesAll,
@@ -33,14 +32,8 @@ export function addPartitions(
   const transaction = machine.transactions.get(transactionalId)
   const errorCode = participantError(machine, request)
   const isOngoing = transaction?.state === 'Ongoing'
-  if (transaction === undefined || errorCode !== ErrorCode.NONE) {
-    reply.send(errorCode)
-    return NOTHING
-  }
-  if (isOngoing && includesAll(transaction.partitions, partitions)) {
-    reply.send(ErrorCode.NONE)
-    return NOTHING
-  }
+  if (transaction === undefined || errorCode !== ErrorCode.NONE) return reply.only(errorCode)
+  if (isOngoing && includesAll(transaction.partitions, partitions)) return reply.only(ErrorCode.NONE)
   const now = machine.now()
   const ongoing = step(transaction, {
     state: 'Ongoing',

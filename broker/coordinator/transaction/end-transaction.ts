@@ -17,7 +17,6 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import type { Reply } from '../runtime/reply.ts'
-import { NOTHING } from '../runtime/state-machine.ts'
 import { writeMarkers } from './completion.ts'
 import {
   EPOCH_BUMP_VERSION,
@@ -62,21 +61,14 @@ export function endTransaction(
 ): TransactionOutcome {
   const { transactionalId, committed, clientVersion } = request
   const transaction = machine.transactions.get(transactionalId)
-  if (transaction === undefined) {
-    reply.send(failed(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
-    return NOTHING
-  }
+  if (transaction === undefined) return reply.only(failed(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
   const verdictOf = clientVersion >= EPOCH_BUMP_VERSION ? bumpingVerdict : classicVerdict
   const verdict = verdictOf(transaction, request)
   if (verdict !== 'end') {
-    reply.send(verdict === 'done' ? doneResponse(transaction, clientVersion) : failed(verdict))
-    return NOTHING
+    return reply.only(verdict === 'done' ? doneResponse(transaction, clientVersion) : failed(verdict))
   }
   const decided = decide(machine, transaction, committed, clientVersion)
-  if (decided === AWAITS_PRODUCER_ID) {
-    reply.send(AWAITS_PRODUCER_ID)
-    return NOTHING
-  }
+  if (decided === AWAITS_PRODUCER_ID) return reply.only(AWAITS_PRODUCER_ID)
   return {
     ...decision(machine, decided),
     applied: () => reply.send(doneResponse(decided, clientVersion)),

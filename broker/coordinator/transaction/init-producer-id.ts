@@ -6,7 +6,6 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import type { Reply } from '../runtime/reply.ts'
-import { NOTHING } from '../runtime/state-machine.ts'
 import {
   AWAITS_PRODUCER_ID,
   type AwaitsProducerId,
@@ -32,21 +31,14 @@ export function initProducerId(
 ): TransactionOutcome {
   const { transactionalId, current } = request
   const transaction = machine.transactions.get(transactionalId) ?? create(machine, request)
-  if (transaction === undefined) {
-    reply.send(AWAITS_PRODUCER_ID)
-    return NOTHING
-  }
+  if (transaction === undefined) return reply.only(AWAITS_PRODUCER_ID)
   if (current !== null && (!mayBe(transaction, current) || isZombie(transaction, current))) {
-    reply.send(failed(ErrorCode.PRODUCER_FENCED))
-    return NOTHING
+    return reply.only(failed(ErrorCode.PRODUCER_FENCED))
   }
   switch (transaction.state) {
     case 'Ongoing': {
       const fenced = fence(machine, transaction)
-      if (fenced === undefined) {
-        reply.send(AWAITS_PRODUCER_ID)
-        return NOTHING
-      }
+      if (fenced === undefined) return reply.only(AWAITS_PRODUCER_ID)
       return {
         ...decision(machine, fenced),
         // No producer gets the fencing epoch. The new one gets the next epoch once the abort is complete.
@@ -56,8 +48,7 @@ export function initProducerId(
     }
     case 'PrepareCommit':
     case 'PrepareAbort':
-      reply.send(failed(ErrorCode.CONCURRENT_TRANSACTIONS))
-      return NOTHING
+      return reply.only(failed(ErrorCode.CONCURRENT_TRANSACTIONS))
     case 'Empty':
     case 'CompleteCommit':
     case 'CompleteAbort':
@@ -112,8 +103,7 @@ function begin(
 ): TransactionOutcome {
   const producer = nextProducer(machine, transaction, current)
   if (producer === AWAITS_PRODUCER_ID || producer === 'fenced') {
-    reply.send(producer === 'fenced' ? failed(ErrorCode.PRODUCER_FENCED) : producer)
-    return NOTHING
+    return reply.only(producer === 'fenced' ? failed(ErrorCode.PRODUCER_FENCED) : producer)
   }
   const begun = step(transaction, {
     ...producer,

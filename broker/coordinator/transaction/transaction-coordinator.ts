@@ -5,10 +5,8 @@ import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
-import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
-import { NOTHING } from '../runtime/state-machine.ts'
 import { type AddRequest, addPartitions, type VerifyRequest, verifyPartition } from './add-partitions.ts'
 import {
   AWAITS_PRODUCER_ID,
@@ -44,12 +42,10 @@ export interface TransactionCoordinatorOptions {
   readonly partitionCount: () => number
 }
 
-export class TransactionCoordinator {
+export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateMachine, TransactionRecord> {
   readonly #options: TransactionCoordinatorOptions
-  readonly #runtime: CoordinatorRuntime<TransactionStateMachine, TransactionRecord>
 
   constructor(options: TransactionCoordinatorOptions) {
-    this.#options = options
     const { host, config, producerIds, markers, partitionCount } = options
     const dependencies = {
       host,
@@ -58,7 +54,7 @@ export class TransactionCoordinator {
       writeMarker: (marker: Parameters<MarkerSender['writeAll']>[0], partitions: TopicPartitions) =>
         markers.writeAll(marker, partitions),
     }
-    this.#runtime = new CoordinatorRuntime({
+    super({
       host,
       topic: TRANSACTION_TOPIC,
       format: transactionRecordFormat(() => config.transactionVersion),
@@ -67,33 +63,11 @@ export class TransactionCoordinator {
       commitTimeoutMs: () => config.get('request.timeout.ms'),
       compression: () => 'none',
     })
-  }
-
-  /** Looks at every state that is loaded, without changing it. */
-  forEachMachine(look: (machine: TransactionMachine, index: number) => void): void {
-    this.#runtime.forEachMachine(look)
+    this.#options = options
   }
 
   get config(): TransactionConfig {
     return this.#options.config
-  }
-
-  /** The partition of `__transaction_state` that an id belongs to; undefined while the topic does not exist. */
-  partitionOf(transactionalId: string): number | undefined {
-    return this.#runtime.partitionOf(transactionalId)
-  }
-
-  /** This broker leads a partition of `__transaction_state` from now on. */
-  onElected(index: number, partition: CoordinatorPartition): void {
-    this.#runtime.onElected(index, partition)
-  }
-
-  onResigned(index: number): void {
-    this.#runtime.onResigned(index)
-  }
-
-  close(): void {
-    this.#runtime.close()
   }
 
   async initProducerId(request: InitRequest): Promise<ProducerResponse> {
@@ -152,8 +126,7 @@ export class TransactionCoordinator {
             new Map(Array.from(indexes, (index) => [index, verifyPartition(machine, request, topic, index)])),
           )
         }
-        reply.send((topic, index) => codes.get(topic)?.get(index) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
-        return NOTHING
+        return reply.only((topic, index) => codes.get(topic)?.get(index) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
       },
       (errorCode) => () => errorCode,
     )
@@ -188,7 +161,7 @@ export class TransactionCoordinator {
   }
 
   async list(filter: ListFilter): Promise<{ errorCode: number; transactions: readonly ListedTransaction[] }> {
-    const { errorCode, items } = await this.#runtime.listAll((machine) => listTransactions(machine, filter))
+    const { errorCode, items } = await this.listAll((machine) => listTransactions(machine, filter))
     return { errorCode, transactions: items }
   }
 
@@ -196,17 +169,14 @@ export class TransactionCoordinator {
     if (transactionalId === '') return Promise.resolve(describeError(transactionalId, ErrorCode.INVALID_REQUEST))
     return this.#run<DescribedTransaction>(
       transactionalId,
-      (machine, reply) => {
-        reply.send(describeTransaction(machine, transactionalId))
-        return NOTHING
-      },
+      (machine, reply) => reply.only(describeTransaction(machine, transactionalId)),
       (errorCode) => describeError(transactionalId, errorCode),
     )
   }
 
   #machineOf(transactionalId: string): TransactionMachine | undefined {
     const partition = this.partitionOf(transactionalId)
-    return partition === undefined ? undefined : this.#runtime.shard(partition)?.machine
+    return partition === undefined ? undefined : this.shard(partition)?.machine
   }
 
   #run<T>(
@@ -215,7 +185,7 @@ export class TransactionCoordinator {
     onError: (errorCode: number) => T,
     options?: RunOptions,
   ): Promise<T> {
-    return this.#runtime.run(
+    return this.runAt(
       this.partitionOf(transactionalId),
       event,
       (errorCode) => onError(coordinatorErrorOf(errorCode)),

@@ -10,7 +10,7 @@ import { endGroupTransaction } from '../group/offsets/transactional-commit.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
-import { ReplicaPartition } from '../runtime/replica-partition.ts'
+import { followLeaders } from '../runtime/replica-partition.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { MarkerWriter } from './marker-writer.ts'
 import { type AllocateBlock, ProducerIds } from './producer-ids.ts'
@@ -58,12 +58,7 @@ export function createTransactionServices(
     }),
     partitionCount: () => metadata.image.topics.byName(TRANSACTION_TOPIC)?.partitions.length ?? 0,
   })
-  replicas.onLeaderChange((topic, index, isLeader) => {
-    if (topic !== TRANSACTION_TOPIC) return
-    const partition = isLeader ? replicas.partition(topic, index) : undefined
-    if (partition === undefined) transactions.onResigned(index)
-    else transactions.onElected(index, new ReplicaPartition(partition))
-  })
+  followLeaders(replicas, TRANSACTION_TOPIC, transactions)
   const topic = new InternalTopic(
     TRANSACTION_TOPIC,
     host.logger,

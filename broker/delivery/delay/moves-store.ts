@@ -6,7 +6,7 @@ import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { catalogTopicConfig } from '../../coordinator/catalog/catalog.ts'
 import { CoordinatorRuntime } from '../../coordinator/runtime/coordinator-runtime.ts'
 import { InternalTopic } from '../../coordinator/runtime/internal-topic.ts'
-import { ReplicaPartition } from '../../coordinator/runtime/replica-partition.ts'
+import { followLeaders } from '../../coordinator/runtime/replica-partition.ts'
 import type { Reply } from '../../coordinator/runtime/reply.ts'
 import { NOTHING, type Outcome, type RecordFormat, type StateMachine } from '../../coordinator/runtime/state-machine.ts'
 import { ClaimMove, WriteMove } from './calls.ts'
@@ -71,8 +71,7 @@ class Moves implements StateMachine<MoveRecord> {
 }
 
 function respond(reply: Reply<Result>, errorCode: number): Outcome<MoveRecord> {
-  reply.send(resultOf(errorCode))
-  return NOTHING
+  return reply.only(resultOf(errorCode))
 }
 
 function store(record: MoveRecord, reply: Reply<Result>, result: Result): Outcome<MoveRecord> {
@@ -96,22 +95,17 @@ export class MovesStore {
       compression: () => 'none',
     })
     this.#runtime = runtime
-    replicas.onLeaderChange((name, index, isLeader) => {
-      if (name !== MOVES_TOPIC) return
-      const partition = isLeader ? replicas.partition(name, index) : undefined
-      if (partition === undefined) runtime.onResigned(index)
-      else runtime.onElected(index, new ReplicaPartition(partition))
-    })
+    followLeaders(replicas, MOVES_TOPIC, runtime)
     metadata.subscribe((_image, { deletedTopics }) => {
       if (deletedTopics.length === 0) return
       const ids = new Set(deletedTopics.map(({ id }) => id))
       runtime.runOnAllOnceLoaded((moves) => moves.forget(ids))
     })
     calls.serve(ClaimMove, ({ key, leaderEpoch, owner }) =>
-      runtime.run<Result>(0, (moves, reply) => moves.claim(key, leaderEpoch, owner, reply), resultOf),
+      runtime.runAt<Result>(0, (moves, reply) => moves.claim(key, leaderEpoch, owner, reply), resultOf),
     )
     calls.serve(WriteMove, ({ key, progress }) =>
-      runtime.run<Result>(0, (moves, reply) => moves.write(key, decodeProgress(progress), reply), resultOf),
+      runtime.runAt<Result>(0, (moves, reply) => moves.write(key, decodeProgress(progress), reply), resultOf),
     )
   }
 

@@ -9,7 +9,6 @@
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { coordinatorErrorOf } from '../../runtime/coordinator-errors.ts'
-import { NOTHING } from '../../runtime/state-machine.ts'
 import { NEW_MEMBER_JOIN_TIMEOUT_MS } from '../model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
@@ -46,8 +45,7 @@ export function joinError(errorCode: number, memberId: string): ResponseInputOf<
 }
 
 export function refuseJoin(reply: JoinReply, errorCode: number, memberId: string): GroupOutcome {
-  reply.send(joinError(errorCode, memberId))
-  return NOTHING
+  return reply.only(joinError(errorCode, memberId))
 }
 
 /** A new group is in the log before anybody learns of it. `tombstones`: of an empty one of another kind. */
@@ -170,10 +168,7 @@ function rejoin(machine: GroupMachine, group: ClassicGroup, request: JoinRequest
   if (group.state === 'Empty') return refuseJoin(reply, ErrorCode.UNKNOWN_MEMBER_ID, memberId)
   // An unchanged join may be a retry after a lost response. But a leader that rejoins a stable group wants to reassign.
   const isRepeat = member.matches(protocols) && !(group.state === 'Stable' && group.leaderId === memberId)
-  if (isRepeat && group.state !== 'PreparingRebalance') {
-    reply.send(joinResponse(group, member))
-    return NOTHING
-  }
+  if (isRepeat && group.state !== 'PreparingRebalance') return reply.only(joinResponse(group, member))
   updateMember(group, member, request, reply)
   return rebalanceOrCompleteJoin(machine, group, `${memberId} rejoined: ${request.reason ?? 'no reason given'}`)
 }

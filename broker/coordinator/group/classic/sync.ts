@@ -13,8 +13,7 @@ import { groupRecord, noteSync, prepareRebalance, resetAssignments, respondToSyn
 type SyncRequest = RequestOf<'SyncGroup'>
 
 export function refuseSync(reply: SyncReply, errorCode: number): GroupOutcome {
-  reply.send({ errorCode, assignment: EMPTY_BYTES })
-  return NOTHING
+  return reply.only({ errorCode, assignment: EMPTY_BYTES })
 }
 
 export function syncClassic(
@@ -27,10 +26,7 @@ export function syncClassic(
   const member = group.members.get(request.memberId)
   if (member === undefined || errorCode !== ErrorCode.NONE) return refuseSync(reply, errorCode)
   noteSync(machine, group, member.memberId)
-  if (group.state === 'Stable') {
-    reply.send(syncResponse(group, member, ErrorCode.NONE))
-    return NOTHING
-  }
+  if (group.state === 'Stable') return reply.only(syncResponse(group, member, ErrorCode.NONE))
   // The connection of the first, parked request has broken, so nobody will read its response.
   member.sync?.send({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS, assignment: EMPTY_BYTES })
   member.sync = reply

@@ -7,7 +7,6 @@ import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import { isApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { NOTHING } from '../../runtime/state-machine.ts'
 import { EMPTY_BYTES, type JoinReply, type SyncReply } from '../classic/classic-member.ts'
 import { type JoinRequest, joinError } from '../classic/join.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
@@ -34,10 +33,7 @@ export function joinConsumers(
   reply: JoinReply,
 ): GroupOutcome {
   const { groupInstanceId: instanceId, protocols } = request
-  const refuse = (errorCode: number): GroupOutcome => {
-    reply.send(joinError(errorCode, ''))
-    return NOTHING
-  }
+  const refuse = (errorCode: number): GroupOutcome => reply.only(joinError(errorCode, ''))
   const isUnknown = request.memberId === ''
   if (machine.config.get('group.consumer.migration.policy').toLowerCase() === 'disabled') {
     return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
@@ -48,8 +44,7 @@ export function joinConsumers(
   if (!supports(group, request)) return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   const memberId = isUnknown ? randomUuid(machine.host.random) : request.memberId
   if (isUnknown && instanceId === null && request.requiresMemberId) {
-    reply.send(joinError(ErrorCode.MEMBER_ID_REQUIRED, memberId))
-    return NOTHING
+    return reply.only(joinError(ErrorCode.MEMBER_ID_REQUIRED, memberId))
   }
   const draft: Draft = { records: [], whenApplied: [] }
   const entry = { memberId, memberEpoch: -1, instanceId, owned: [], isClassic: true, isUnknown }
@@ -157,8 +152,7 @@ export function syncConsumers(
   request: RequestOf<'SyncGroup'>,
   reply: SyncReply,
 ): GroupOutcome {
-  reply.send(syncResponse(machine, group, request))
-  return NOTHING
+  return reply.only(syncResponse(machine, group, request))
 }
 
 function syncResponse(

@@ -3,7 +3,6 @@
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { Reply } from '../../runtime/reply.ts'
-import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupOutcome } from '../model/group-machine.ts'
 
 export interface HeartbeatRequest extends RequestOf<'ConsumerGroupHeartbeat'> {
@@ -21,6 +20,5 @@ export function heartbeatError(errorCode: number, errorMessage: string | null = 
 }
 
 export function refuseHeartbeat(reply: HeartbeatReply, { errorCode, errorMessage }: ApiError): GroupOutcome {
-  reply.send(heartbeatError(errorCode, errorMessage))
-  return NOTHING
+  return reply.only(heartbeatError(errorCode, errorMessage))
 }

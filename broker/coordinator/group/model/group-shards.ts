@@ -5,7 +5,6 @@ import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { OnError, RunOptions } from '../../runtime/coordinator-runtime.ts'
 import type { Reply } from '../../runtime/reply.ts'
-import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupConfig } from './group-config.ts'
 import type { GroupMachine, GroupOutcome } from './group-machine.ts'
 import type { TopicLookup } from './topic-lookup.ts'
@@ -40,10 +39,7 @@ export function describeEach<T>(
   const ask = (groupId: string) =>
     groups.run<T>(
       groupId,
-      (machine, reply) => {
-        reply.send(describe(machine, groupId))
-        return NOTHING
-      },
+      (machine, reply) => reply.only(describe(machine, groupId)),
       (errorCode) => onError(groupId, errorCode),
     )
   return mapDistinct(groupIds, (groupId) => (groupId === '' ? onError('', ErrorCode.INVALID_GROUP_ID) : ask(groupId)))

@@ -5,7 +5,6 @@
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { Reply } from '../../runtime/reply.ts'
-import { NOTHING } from '../../runtime/state-machine.ts'
 import type { CommitPartition, CommitPartitionCheck, CommitRequest, CommitTopic } from '../model/commit-request.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
@@ -26,16 +25,10 @@ export function commitOffsets(
   const isTransactional = producer !== undefined
   const group = machine.groups.get(request.groupId)
   const errorCode = group === undefined ? missingGroupError(request) : group.commitError(request, isTransactional)
-  if (errorCode !== ErrorCode.NONE) {
-    reply.send(commitError(request.topics, errorCode))
-    return NOTHING
-  }
+  if (errorCode !== ErrorCode.NONE) return reply.only(commitError(request.topics, errorCode))
   if (group !== undefined && !isTransactional) machine.onCommit(group, request.memberId)
   const staleError = stalePartitionError(group?.commitCheck(request) ?? null, request)
-  if (staleError !== ErrorCode.NONE) {
-    reply.send(commitError(request.topics, staleError))
-    return NOTHING
-  }
+  if (staleError !== ErrorCode.NONE) return reply.only(commitError(request.topics, staleError))
   const records: GroupRecord[] = []
   const response = request.topics.map((topic) =>
     topic.partitions.map((partition) => {

@@ -3,7 +3,6 @@
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { Reply } from '../../runtime/reply.ts'
-import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupOutcome } from '../model/group-machine.ts'
 import type { StatePartitions } from './state-topics.ts'
 
@@ -30,6 +29,5 @@ export function shareHeartbeatError(errorCode: number, errorMessage: string | nu
 }
 
 export function shareApiError(reply: Reply<ShareHeartbeat>, { errorCode, errorMessage }: ApiError): GroupOutcome {
-  reply.send(shareHeartbeatError(errorCode, errorMessage))
-  return NOTHING
+  return reply.only(shareHeartbeatError(errorCode, errorMessage))
 }

@@ -6,7 +6,6 @@
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Reply } from '../../runtime/reply.ts'
-import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { groupNotFound } from '../model/group-not-found.ts'
 import type { GroupRecord } from '../model/group-records.ts'
@@ -29,10 +28,7 @@ export function stateInitialized(
   reply: Reply<number>,
 ): GroupOutcome {
   const group = shareGroup(machine, groupId)
-  if (group === undefined) {
-    reply.send(ErrorCode.GROUP_ID_NOT_FOUND)
-    return NOTHING
-  }
+  if (group === undefined) return reply.only(ErrorCode.GROUP_ID_NOT_FOUND)
   const { state } = group
   // The others are asked for with the next heartbeat again.
   const initializing = withoutPartitions(state.initializing, asked)
@@ -51,8 +47,7 @@ function change(group: ShareGroup, state: StateTopics, reply: Reply<number>): Gr
 export type KnownState = { readonly topics: ReadonlyMap<string, StateTopic>; readonly refusal: ApiError | null }
 
 export function knownState(machine: GroupMachine, groupId: string, reply: Reply<KnownState>): GroupOutcome {
-  reply.send({ topics: shareGroup(machine, groupId)?.state.initialized ?? new Map(), refusal: null })
-  return NOTHING
+  return reply.only({ topics: shareGroup(machine, groupId)?.state.initialized ?? new Map(), refusal: null })
 }
 
 /** The epoch at which a group without members has its offsets set. It may be a group that was not there before. */
@@ -69,14 +64,8 @@ export function beginAlteration(
 ): GroupOutcome {
   const group = shareGroup(machine, groupId) ?? newShareGroup(machine, groupId)
   const fault = emptyProblem(machine, groupId, group)
-  if (group === undefined || fault !== null) {
-    reply.send({ refusal: fault, stateEpoch: -1 })
-    return NOTHING
-  }
-  if (topics.length === 0) {
-    reply.send({ refusal: null, stateEpoch: group.groupEpoch })
-    return NOTHING
-  }
+  if (group === undefined || fault !== null) return reply.only({ refusal: fault, stateEpoch: -1 })
+  if (topics.length === 0) return reply.only({ refusal: null, stateEpoch: group.groupEpoch })
   const stateEpoch = group.groupEpoch + 1
   const { state } = group
   const initializing = withPartitions(state.initializing, topics)
@@ -112,10 +101,7 @@ export function beginDeletion(
 ): GroupOutcome {
   const group = shareGroup(machine, groupId)
   const fault = emptyProblem(machine, groupId, group)
-  if (group === undefined || fault !== null) {
-    reply.send({ refusal: fault, topics: new Map(), groupEpoch: -1 })
-    return NOTHING
-  }
+  if (group === undefined || fault !== null) return reply.only({ refusal: fault, topics: new Map(), groupEpoch: -1 })
   const { state, groupEpoch } = group
   const all = [...state.initialized.keys(), ...state.initializing.keys(), ...state.deleting.keys()]
   const topics = new Map<string, StateTopic>()
@@ -130,10 +116,7 @@ export function beginDeletion(
     for (let index = 0; index < count; index++) partitions.add(index)
     topics.set(topicId, { name, partitions })
   }
-  if (topics.size === 0) {
-    reply.send({ refusal: null, topics, groupEpoch })
-    return NOTHING
-  }
+  if (topics.size === 0) return reply.only({ refusal: null, topics, groupEpoch })
   const deleting = new Map(state.deleting)
   for (const [topicId, { name }] of topics) deleting.set(topicId, name)
   const kept = (of: StateTopics['initialized']) => new Map([...of].filter(([topicId]) => !topics.has(topicId)))
@@ -152,10 +135,7 @@ export function endDeletion(
   reply: Reply<number>,
 ): GroupOutcome {
   const group = shareGroup(machine, groupId)
-  if (group === undefined) {
-    reply.send(ErrorCode.GROUP_ID_NOT_FOUND)
-    return NOTHING
-  }
+  if (group === undefined) return reply.only(ErrorCode.GROUP_ID_NOT_FOUND)
   const deleting = new Map([...group.state.deleting].filter(([topicId]) => !topicIds.includes(topicId)))
   return change(group, { ...group.state, deleting }, reply)
 }

@@ -1,4 +1,6 @@
 import t from 'tap'
+import { Reply } from '../../../../broker/coordinator/runtime/reply.ts'
+import { stateError } from '../../../../broker/coordinator/share/share-coordinator.ts'
 import {
   type ShareKey,
   ShareMachine,
@@ -77,7 +79,11 @@ function machineOf(updatesPerSnapshot: number) {
   const machine = make()
   const run = (event: (reply: never) => ShareOutcome): StateResponse => {
     let response: StateResponse | undefined
-    const reply = { send: (value: StateResponse) => (response = value), sendError: () => {} }
+    const reply = new Reply<StateResponse>(
+      { onSent: (sent) => sent.deliver() },
+      (value) => (response = value),
+      stateError,
+    )
     const outcome = event(reply as never)
     for (const record of outcome.records) {
       const entry = shareRecordFormat.encode(record)
