@@ -15,6 +15,7 @@
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
 import { awaitIo, type Disk, withFile } from '../host/disk.ts'
+import { getOrCreate } from '../host/memory/maps.ts'
 import { crc32 } from '../protocol/records/crc32c.ts'
 import { parentOf } from './file-names.ts'
 import { StorageFault } from './storage-fault.ts'
@@ -138,11 +139,7 @@ export function readOffsetCheckpoint(disk: Disk, path: string): OffsetCheckpoint
       throw new StorageFault(path, `has the malformed line '${line}'`)
     }
     const topic = fields[0]!
-    let partitions = offsets.get(topic)
-    if (partitions === undefined) {
-      partitions = new Map()
-      offsets.set(topic, partitions)
-    }
+    const partitions = getOrCreate(offsets, topic, () => new Map())
     partitions.set(partition, offset)
   }
   return offsets

@@ -5,6 +5,7 @@
 //
 // Source: KafkaConfig, DynamicBrokerConfig.
 
+import { getOrCreate } from '../../host/memory/maps.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
@@ -106,11 +107,7 @@ export class BrokerConfig {
   }
 
   get<Name extends BrokerConfigName>(name: Name): BrokerConfigValue<Name> {
-    let value = this.#values.get(name)
-    if (value === undefined) {
-      value = this.#resolve(name)
-      this.#values.set(name, value)
-    }
+    const value = getOrCreate(this.#values, name, () => this.#resolve(name))
     // The row of the table has made the value.
     return value as BrokerConfigValue<Name>
   }

@@ -8,18 +8,13 @@ import { SCHEMA_TYPES, SchemaError } from '../../schemas/schema.ts'
 import { BoundedCache } from './bounded-cache.ts'
 import { type RegistryClient, RegistryError } from './registry-client.ts'
 import type { FoundSchema, SchemaName } from './schema-finder.ts'
+import type { Reference } from './subjects.ts'
 
 /** Characters. */
 const CACHE_SIZE = 8 * 1024 * 1024
 /** An id keeps its schema, unless the registry is emptied, as in tests. */
 const RESPONSE_LIFETIME_MS = 5 * 60_000
 const FAILURE_LIFETIME_MS = 10_000
-
-interface Reference {
-  readonly name: string
-  readonly subject: string
-  readonly version: number
-}
 
 type IdName = Extract<SchemaName, { id: number }>
 

@@ -13,6 +13,7 @@
 // reproduces a run as long as the code under test waits only for its host: libuv's thread pool (asynchronous zlib) does
 // not follow virtual time.
 
+import { getOrCreate } from '../memory/maps.ts'
 import { Heap } from '../scheduling/heap.ts'
 import { SimulatedFabric } from './network.ts'
 import { type NodeOptions, SimulatedNode } from './node.ts'
@@ -60,12 +61,11 @@ export class Simulation implements VirtualTime {
 
   /** The machine of that name, created on first use. The name is also its network address. */
   node(name: string, options: NodeOptions = {}): SimulatedNode {
-    let node = this.#nodes.get(name)
-    if (node === undefined) {
-      node = new SimulatedNode(this, this.network, name, this.#nodeRandom.fork(), { bucket: this.bucket, ...options })
-      this.#nodes.set(name, node)
-    }
-    return node
+    return getOrCreate(
+      this.#nodes,
+      name,
+      () => new SimulatedNode(this, this.network, name, this.#nodeRandom.fork(), { bucket: this.bucket, ...options }),
+    )
   }
 
   /** Runs what is due in the next `durationMs` virtual milliseconds. */

@@ -11,17 +11,10 @@ import * as at from './layout.ts'
 import { CODECS, type Codec, MAX_DECOMPRESSED_SIZE } from './layout.ts'
 import { plainRecords } from './record.ts'
 
-/** A new batch, of magic 2; throws CorruptBatch where the records cannot be decompressed within `maxSize`. */
-export function recompressBatch(
-  bytes: Uint8Array,
-  view: DataView,
-  position: number,
-  codec: Codec,
-  level?: number,
-  maxSize: number = MAX_DECOMPRESSED_SIZE,
-): Uint8Array {
-  const plain = plainRecords(bytes, view, position, maxSize)
-  return withRecords(bytes, position, codec, compress(codec, plain.bytes.subarray(plain.position, plain.end), level))
+/** A new batch, of magic 2; throws CorruptBatch where the records cannot be decompressed. */
+export function recompressBatch(bytes: Uint8Array, view: DataView, position: number, codec: Codec): Uint8Array {
+  const plain = plainRecords(bytes, view, position, MAX_DECOMPRESSED_SIZE)
+  return withRecords(bytes, position, codec, compress(codec, plain.bytes.subarray(plain.position, plain.end)))
 }
 
 /** As recompressBatch, for a batch that has records, without blocking the event loop. */

@@ -33,3 +33,13 @@ export function changedTags(tags: readonly Tag[], { action, tags: asked }: TagAc
   if (values.size > MAX_TAGS) throw new ApiFailure(400, code, `A resource may have ${MAX_TAGS} tags.`)
   return Array.from(values, ([key, value]) => ({ key, value }))
 }
+
+export const TagValues = Type.Object({
+  tags: Type.Array(Type.Object({ key: Type.String(), values: Type.Array(Type.String()) })),
+})
+
+/** The distinct values of each key. */
+export function tagValues(all: readonly Tag[]): Type.Static<typeof TagValues> {
+  const byKey = Map.groupBy(all, ({ key }) => key)
+  return { tags: Array.from(byKey, ([key, same]) => ({ key, values: [...new Set(same.map(({ value }) => value))] })) }
+}

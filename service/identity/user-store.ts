@@ -104,21 +104,4 @@ export class UserStore {
   accessKeysOf(userId: string): Entry<AccessKey>[] {
     return this.#catalog.list(ACCESS_KEYS).filter(({ value }) => value.userId === userId)
   }
-
-  /** The enabled users who have a role in a project; none if the project is disabled or does not exist. */
-  membersOf(projectId: string): { id: string; name: string; principal: string; role: Role }[] {
-    if (this.project(projectId)?.value.isEnabled !== true) return []
-    return this.#catalog.list(USERS).flatMap(({ key: id, value: user }) => {
-      const role = user.isEnabled ? roleOf(user, projectId) : null
-      return role === null ? [] : [{ id, name: user.name, principal: principalOf(user), role }]
-    })
-  }
-
-  /** Calls `listener` when a user, a role or a project may have changed. Returns the function that ends this. */
-  subscribe(listener: () => void): () => void {
-    const subscriptions = [this.#catalog.subscribe(USERS, listener), this.#catalog.subscribe(PROJECTS, listener)]
-    return () => {
-      for (const end of subscriptions) end()
-    }
-  }
 }

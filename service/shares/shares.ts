@@ -1,6 +1,7 @@
 // The pools of one node's REST service (docs/reference/rest.md, "Shares"), and the count of what they have refused.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
+import { getOrCreate } from '../../host/memory/maps.ts'
 import { type Family, family } from '../../host/metrics/exposition.ts'
 import { type Holder, Pool, ShareExceeded } from './pool.ts'
 import { RequestRate } from './request-rate.ts'
@@ -71,12 +72,7 @@ export class Shares {
 
   /** The node's pool of this name. */
   pool(name: PoolName): Pool {
-    let pool = this.#pools.get(name)
-    if (pool === undefined) {
-      pool = this.newPool(name)
-      this.#pools.set(name, pool)
-    }
-    return pool
+    return getOrCreate(this.#pools, name, () => this.newPool(name))
   }
 
   newPool(name: PoolName): Pool {

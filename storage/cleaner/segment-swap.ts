@@ -82,7 +82,7 @@ function isCurrent({ segments, isCleanable }: Log, old: readonly Segment[]): boo
 }
 
 async function sync(disk: Disk, cleaned: Segment): Promise<void> {
-  cleaned.flushIndexes(false)
+  cleaned.flushIndexes()
   const paths = SEGMENT_SUFFIXES.map((suffix) => cleaned.path(suffix)).filter((path) => disk.exists(path))
   let failure: DiskError | null = null
   await syncFiles(disk, paths, (_path, error) => {

@@ -389,7 +389,7 @@ export class LocalLog implements SyncedLog {
       const ended = this.writing
       if (next === undefined || ended.unwrittenSize > 0) return
       ended.writeDeferred()
-      ended.flushIndexes(false)
+      ended.flushIndexes()
       this.sync.ended(ended)
       next.writeSnapshot()
       // This blocks only once, and only for a log that fills a segment within its first minute.
@@ -540,7 +540,7 @@ export class LocalLog implements SyncedLog {
       if (unsynced.has(segment)) paths.push(segment.path(LOG_SUFFIX))
       else if (!segment.hasUnflushedIndexes) continue
       const isSynced = segment !== this.active || !segment.indexes.canBeLost
-      segment.flushIndexes(false)
+      segment.flushIndexes()
       if (!isSynced) continue
       paths.push(...sideFiles(this.#environment.host.disk, segment, this.segments))
       if (!directories.includes(this.directory)) directories.push(this.directory)

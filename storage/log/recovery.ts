@@ -434,8 +434,8 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   next = replayed.nextOffset
   const scanned = kept.slice(first)
   for (const segment of scanned) {
-    if (segment === kept.at(-1)) segment.indexes.transactions.flush(false)
-    else segment.flushIndexes(false)
+    if (segment === kept.at(-1)) segment.indexes.transactions.flush()
+    else segment.flushIndexes()
   }
   const report: RecoveryReport = {
     segments: kept.length - first,

@@ -240,7 +240,7 @@ function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: 
     host.logger.warn('the indexes of a segment are rebuilt', { path, reason })
   }
   // Not synced: an index that a crash damages again is found and rebuilt again.
-  if (segment.unwrittenSize === 0) segment.flushIndexes(false)
+  if (segment.unwrittenSize === 0) segment.flushIndexes()
 }
 
 function installIndexes(segment: Segment, scan: SegmentScan): void {

@@ -96,10 +96,10 @@ export class SegmentIndexes {
   }
 
   /** Brings the index files up to date. */
-  flush(sync: boolean): void {
-    this.offset.flush(sync)
-    this.time.flush(sync)
-    this.transactions.flush(sync)
+  flush(): void {
+    this.offset.flush()
+    this.time.flush()
+    this.transactions.flush()
     this.#files = 'current'
   }
 

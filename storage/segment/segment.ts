@@ -98,7 +98,7 @@ export class Segment {
   create(): void {
     this.begin()
     this.makeFile()
-    this.flushIndexes(false)
+    this.flushIndexes()
   }
 
   path(suffix: string): string {
@@ -240,9 +240,9 @@ export class Segment {
   }
 
   /** Brings the index files up to date, when the segment is rolled or the broker stops. */
-  flushIndexes(sync: boolean): void {
+  flushIndexes(): void {
     if (this.size > 0) this.indexes.time.maybeAppend(this.maxTimestamp, this.offsetOfMaxTimestamp)
-    this.indexes.flush(sync)
+    this.indexes.flush()
   }
 
   get hasUnflushedIndexes(): boolean {

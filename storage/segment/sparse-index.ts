@@ -128,7 +128,7 @@ export abstract class SparseIndex {
   }
 
   /** Brings the file up to date: exactly the entries there are, also when there are none. */
-  flush(sync: boolean): void {
+  flush(): void {
     if (!this.#opened) runBlocking(this.#open())
     withFile(this.#disk, this.#path, 'write', (file) => {
       const from = this.#persisted
@@ -143,14 +143,13 @@ export abstract class SparseIndex {
       if (file.size() !== this.#count * this.entrySize) file.truncate(this.#count * this.entrySize)
       this.#persisted = this.#count
       this.#hasStaleEnd = false
-      if (sync) file.syncSync()
     })
   }
 
   /** Gives the memory back; the entries are read again when needed. */
   unload(): void {
     if (!this.#opened) return
-    if (!this.isFlushed) this.flush(false)
+    if (!this.isFlushed) this.flush()
     this.#buffer = EMPTY
     this.view = NO_VIEW
     this.#bufferStart = this.#count

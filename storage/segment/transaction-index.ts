@@ -95,17 +95,16 @@ export class TransactionIndex {
     this.#isFlushed = false
   }
 
-  flush(sync: boolean): void {
-    if (this.#isFlushed && !sync) return
+  flush(): void {
+    if (this.#isFlushed) return
     const entries = this.load()
     if (entries.length === 0) {
-      if (!this.#isFlushed) this.#disk.remove(this.#path)
+      this.#disk.remove(this.#path)
     } else {
       withFile(this.#disk, this.#path, 'write', (file) => {
         const bytes = encode(entries)
         file.truncate(bytes.length)
         file.writeSync([bytes], 0)
-        if (sync) file.syncSync()
       })
     }
     this.#isFlushed = true

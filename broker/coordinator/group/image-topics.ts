@@ -1,5 +1,6 @@
 // Topics as groups look them up, out of the metadata image.
 
+import { getOrCreate } from '../../../host/memory/maps.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
 import type { TopicLookup } from './model/topic-lookup.ts'
 
@@ -50,11 +51,6 @@ export class ImageTopics implements TopicLookup {
   hashOf(name: string, compute: (topics: TopicLookup, name: string) => bigint): bigint {
     const topic = this.#image().topics.byName(name)
     if (topic === undefined) return 0n
-    let hash = this.#hashes.get(topic)
-    if (hash === undefined) {
-      hash = compute(this, name)
-      this.#hashes.set(topic, hash)
-    }
-    return hash
+    return getOrCreate(this.#hashes, topic, () => compute(this, name))
   }
 }

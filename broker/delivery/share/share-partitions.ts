@@ -1,6 +1,7 @@
 // The share partitions of this broker: made when a member first fetches from them, gone with the leadership, the topic,
 // or the last session of the group. Source: SharePartitionManager, SharePartitionCache.
 
+import { getOrCreate } from '../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../../protocol/subscribers.ts'
 import type { Partition } from '../../replication/partition.ts'
@@ -63,11 +64,7 @@ export class SharePartitions {
   }
 
   get(groupId: string, partition: Partition): SharePartition {
-    let ofGroup = this.#byGroup.get(groupId)
-    if (ofGroup === undefined) {
-      ofGroup = new Map()
-      this.#byGroup.set(groupId, ofGroup)
-    }
+    const ofGroup = getOrCreate(this.#byGroup, groupId, () => new Map())
     const name = `${partition.topicId}:${partition.index}`
     let found = ofGroup.get(name)
     if (found === undefined) {

@@ -6,6 +6,7 @@
 // configs. It counts only the traffic of their new replicas.
 
 import type { Clock } from '../../../host/host.ts'
+import { getOrCreate } from '../../../host/memory/maps.ts'
 import { WindowedRate } from '../../../host/metrics/rate.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { splitList } from '../../config/config-row.ts'
@@ -90,11 +91,9 @@ export class ReplicationThrottle {
 
   #isListed({ topic, index }: PartitionName): boolean {
     const configs = this.#config.topicConfigs(topic)
-    let listed = this.#listed.get(configs)
-    if (listed === undefined) {
-      listed = partitionsOf(configs.get(`${this.#side}.replication.throttled.replicas`) ?? '', this.#config.nodeId)
-      this.#listed.set(configs, listed)
-    }
+    const listed = getOrCreate(this.#listed, configs, () =>
+      partitionsOf(configs.get(`${this.#side}.replication.throttled.replicas`) ?? '', this.#config.nodeId),
+    )
     return listed === 'all' || listed.has(index)
   }
 }

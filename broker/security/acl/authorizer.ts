@@ -6,6 +6,7 @@
 // Every decision reads the current metadata image, so a revocation takes effect at once. Callers use access.ts, which
 // adds the rules for reserved topics and reports denials.
 
+import { getOrCreate } from '../../../host/memory/maps.ts'
 import {
   type Acl,
   BROKER_PRINCIPAL,
@@ -164,12 +165,7 @@ export class Authorizer {
       this.#cachedAcls = acls
       this.#topicPatterns.clear()
     }
-    let patterns = this.#topicPatterns.get(name)
-    if (patterns === undefined) {
-      patterns = acls.applyingTo(RESOURCE_TYPE.topic, name)
-      this.#topicPatterns.set(name, patterns)
-    }
-    return patterns
+    return getOrCreate(this.#topicPatterns, name, () => acls.applyingTo(RESOURCE_TYPE.topic, name))
   }
 }
 

@@ -20,7 +20,7 @@ t.test('an offset index finds the entry at or below, loaded or not', async (t) =
     t.equal(used.lookup(1019), 4096)
     t.equal(used.lookup(5000), 100 * 4096)
     t.match(used, { count: 100, lastOffset: 2000, lastPosition: 100 * 4096 })
-    index.flush(false)
+    index.flush()
     index.unload()
     t.equal(index.memorySize, 0)
   }
@@ -29,7 +29,7 @@ t.test('an offset index finds the entry at or below, loaded or not', async (t) =
   index.truncateTo(1500)
   t.match(index, { count: 49, lastOffset: 1490, isFlushed: false })
   index.append(1501, 50 * 4096)
-  index.flush(true)
+  index.flush()
   t.equal(new OffsetIndex(disk, memory, '/data/0.index', 1000).count, 50, 'cut on disk, too')
 })
 
@@ -38,7 +38,7 @@ t.test('the zeros of a preallocated index are no entries', async (t) => {
   const { disk } = node.host
   const index = new OffsetIndex(disk, new IndexMemory(1 << 20), '/data/0.index', 0)
   for (let entry = 1; entry <= 3; entry++) index.append(entry, entry * 100)
-  index.flush(false)
+  index.flush()
   for (const size of [24, 1000, 10_485_760]) {
     const file = disk.open('/data/0.index', 'write')
     file.truncate(size)
@@ -93,7 +93,7 @@ t.test('aborted transactions are collected until later ones cannot matter', asyn
   })
   const all = [entry(1n, 0, 10, 5), entry(2n, 5, 20, 21), entry(3n, 30, 40, 41)]
   for (const one of all) index.append(one)
-  index.flush(true)
+  index.flush()
   for (const used of [index, new TransactionIndex(disk, '/data/0.txnindex')]) {
     const found: typeof all = []
     t.equal(used.collect(11, 21, found), true)
@@ -101,6 +101,6 @@ t.test('aborted transactions are collected until later ones cannot matter', asyn
     t.equal(used.collect(0, 100, []), false)
   }
   index.truncateTo(20)
-  index.flush(true)
+  index.flush()
   t.same(new TransactionIndex(disk, '/data/0.txnindex').entries, [all[0]])
 })

@@ -7,6 +7,7 @@ import { DiskError } from '../../../../host/disk.ts'
 import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { lastTime } from '../../../../storage/log/retention.ts'
+import type { OffsetAndTimestamp } from '../../../../storage/log/time-search.ts'
 import { KeyUnavailable } from '../../../../storage/log-cipher.ts'
 import type { Partition } from '../../../replication/partition.ts'
 import { handler } from '../handler.ts'
@@ -31,13 +32,7 @@ const CONSUMER = -1
 const DEBUGGING_CONSUMER = -2
 const NOT_AVAILABLE_SINCE = 5
 
-interface Found {
-  readonly offset: number
-  readonly timestamp: number
-  readonly leaderEpoch: number
-}
-
-const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 }
+const NOT_FOUND: OffsetAndTimestamp = { offset: -1, timestamp: -1, leaderEpoch: -1 }
 const NO_OFFSET = { errorCode: ErrorCode.NONE, oldStyleOffsets: [], timestamp: -1n, offset: -1n, leaderEpoch: -1 }
 
 export const listOffsets = handler('ListOffsets', async (services, request, { apiVersion }) => {
@@ -105,7 +100,7 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
  * the log, and the starts of segments. Kafka goes by the times of the files, and lists only segments that ended before
  * the timestamp. Here the records decide, so a segment counts if it began before.
  */
-function oldStyleOffsets({ log }: Partition, timestamp: number, found: Found, now: number): number[] {
+function oldStyleOffsets({ log }: Partition, timestamp: number, found: OffsetAndTimestamp, now: number): number[] {
   const { earliestOffset, highWatermark, segments } = log
   if (timestamp === EARLIEST) return [found.offset]
   const end = found === NOT_FOUND ? highWatermark : found.offset
@@ -124,7 +119,7 @@ const localIf = (isFollower: boolean, timestamp: number): number =>
   isFollower && timestamp === EARLIEST ? EARLIEST_LOCAL : timestamp
 
 /** A new leader's high watermark may be below the one that the leader before it has reported (KIP-207). */
-function mayGoBack({ leader, highWatermark }: Partition, timestamp: number, found: Found): boolean {
+function mayGoBack({ leader, highWatermark }: Partition, timestamp: number, found: OffsetAndTimestamp): boolean {
   if (leader === null || leader.isr.followers.length === 0 || highWatermark >= leader.isr.epochStartOffset) return false
   return timestamp === LATEST || (found === NOT_FOUND && (timestamp >= 0 || timestamp === MAX_TIMESTAMP))
 }
@@ -138,7 +133,7 @@ async function findOrFail(
   timestamp: number,
   readCommitted: boolean,
   isConsumer: boolean,
-): Promise<Found | null> {
+): Promise<OffsetAndTimestamp | null> {
   try {
     return await find(partition, timestamp, readCommitted, isConsumer)
   } catch (error) {
@@ -152,10 +147,14 @@ async function find(
   timestamp: number,
   readCommitted: boolean,
   isConsumer: boolean,
-): Promise<Found> {
+): Promise<OffsetAndTimestamp> {
   const visibleEnd = isConsumer ? log.highWatermark : log.logEndOffset
   const end = isConsumer && readCommitted ? log.lastStableOffset : visibleEnd
-  const at = (offset: number): Found => ({ offset, timestamp: -1, leaderEpoch: log.epochForOffset(offset) })
+  const at = (offset: number): OffsetAndTimestamp => ({
+    offset,
+    timestamp: -1,
+    leaderEpoch: log.epochForOffset(offset),
+  })
   switch (timestamp) {
     case LATEST:
       return { offset: end, timestamp: -1, leaderEpoch }

@@ -3,6 +3,7 @@
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Services } from '../../services.ts'
 import { currentLeader, leaderEndpoints } from '../data/current-leader.ts'
+import { NOT_THROTTLED } from '../handler.ts'
 
 export const NO_LEADER = { leaderId: 0, leaderEpoch: 0 }
 
@@ -27,4 +28,10 @@ export function nameLeaders(services: Services, listener: string, results: reado
     leaderIds.add(one.currentLeader.leaderId)
   }
   return leaderEndpoints(services, listener, leaderIds)
+}
+
+/** A ShareFetch or ShareAcknowledge response for a request that fails as a whole. */
+export function refusal(errorCode: number) {
+  const nothing = { acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] }
+  return { throttleTimeMs: NOT_THROTTLED, errorCode, errorMessage: null, ...nothing }
 }

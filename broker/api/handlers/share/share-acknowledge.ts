@@ -7,21 +7,12 @@ import { Access } from '../../../security/acl/access.ts'
 import { deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
 import { hasShareGroups } from './enabled.ts'
-import { byTopic, NO_LEADER, nameLeaders } from './response.ts'
+import { byTopic, NO_LEADER, nameLeaders, refusal } from './response.ts'
 
 export const shareAcknowledge = deferredHandler('ShareAcknowledge', (services, request, call) => {
   const { shares } = services
   const { groupId, memberId, shareSessionEpoch: epoch } = request
-  const refuse = (errorCode: number) => {
-    call.respond({
-      throttleTimeMs: NOT_THROTTLED,
-      errorCode,
-      errorMessage: null,
-      acquisitionLockTimeoutMs: 0,
-      responses: [],
-      nodeEndpoints: [],
-    })
-  }
+  const refuse = (errorCode: number) => call.respond(refusal(errorCode))
   if (!hasShareGroups(services)) return refuse(ErrorCode.UNSUPPORTED_VERSION)
   if (groupId === null) return refuse(ErrorCode.INVALID_REQUEST)
   const access = new Access(services, call, 'ShareAcknowledge')

@@ -15,7 +15,7 @@ import { checkTopic } from '../authorization/guard.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { type AcknowledgedPartition, acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
 import { hasShareGroups } from './enabled.ts'
-import { byTopic, NO_LEADER, nameLeaders } from './response.ts'
+import { byTopic, NO_LEADER, nameLeaders, refusal } from './response.ts'
 
 type Request = Parameters<Parameters<typeof deferredHandler<'ShareFetch'>>[1]>[1]
 
@@ -26,16 +26,7 @@ const NO_TARGETS: readonly ShareFetchTarget[] = []
 
 export const shareFetch = deferredHandler('ShareFetch', (services, request, call) => {
   const { groupId, memberId } = request
-  const refuse = (errorCode: number, errorMessage: string | null = null) => {
-    call.respond({
-      throttleTimeMs: NOT_THROTTLED,
-      errorCode,
-      errorMessage,
-      acquisitionLockTimeoutMs: 0,
-      responses: [],
-      nodeEndpoints: [],
-    })
-  }
+  const refuse = (errorCode: number) => call.respond(refusal(errorCode))
   if (!hasShareGroups(services)) return refuse(ErrorCode.UNSUPPORTED_VERSION)
   if (groupId === null) return refuse(ErrorCode.INVALID_REQUEST)
   const access = new Access(services, call, 'ShareFetch')

@@ -7,6 +7,7 @@
 // classicCount, classicProtocolCounts; partitionEpochs holds every partition that a member has or has yet to give up.
 // Source: ConsumerGroup of Apache Kafka.
 
+import { getOrCreate } from '../../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { CommitPartitionCheck, CommitRequest } from '../model/commit-request.ts'
 import type { Group } from '../model/group.ts'
@@ -156,11 +157,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
 
   #occupy(assignment: EpochAssignment, epoch: number): void {
     for (const [topicId, partitions] of assignment) {
-      let epochs = this.#partitionEpochs.get(topicId)
-      if (epochs === undefined) {
-        epochs = new Map()
-        this.#partitionEpochs.set(topicId, epochs)
-      }
+      const epochs = getOrCreate(this.#partitionEpochs, topicId, () => new Map())
       // After compaction, a former owner's record may be replayed before its revocation. The newer epoch wins.
       for (const partition of partitions.keys()) {
         epochs.set(partition, Math.max(epoch, epochs.get(partition) ?? epoch))

@@ -2,6 +2,7 @@
 // only when the marker of their producer says so, and then only if nothing later was committed in between. Changed by
 // replay alone.
 
+import { getOrCreate } from '../../../../host/memory/maps.ts'
 import type { OffsetCommitValue } from '../../../../protocol/messages/group-state/offsets.ts'
 
 export interface CommittedOffset extends Readonly<OffsetCommitValue> {
@@ -26,11 +27,7 @@ class OffsetTable {
   }
 
   put(groupId: string, topic: string, partition: number, offset: CommittedOffset): void {
-    let topics = this.groups.get(groupId)
-    if (topics === undefined) {
-      topics = new Map()
-      this.groups.set(groupId, topics)
-    }
+    const topics = getOrCreate(this.groups, groupId, () => new Map())
     let partitions = topics.get(topic)
     if (partitions === undefined) {
       partitions = new Map()
@@ -139,17 +136,9 @@ export class OffsetStore {
       this.#committed.put(groupId, topic, partition, offset)
       return
     }
-    let table = this.#pending.get(producerId)
-    if (table === undefined) {
-      table = new OffsetTable()
-      this.#pending.set(producerId, table)
-    }
+    const table = getOrCreate(this.#pending, producerId, () => new OffsetTable())
     table.put(groupId, topic, partition, offset)
-    let producers = this.#openTransactions.get(groupId)
-    if (producers === undefined) {
-      producers = new Set()
-      this.#openTransactions.set(groupId, producers)
-    }
+    const producers = getOrCreate(this.#openTransactions, groupId, () => new Set())
     producers.add(producerId)
   }
 

@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { type Route, route } from '../../../http/route.ts'
-import { changedTags, tagsSchema } from '../../../http/tags.ts'
+import { changedTags, TagValues, tagsSchema, tagValues } from '../../../http/tags.ts'
 import { updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Instance } from '../../../instances/definition.ts'
@@ -52,18 +52,12 @@ export const tagRoutes = ({ services, store }: InstanceContext): Route[] => [
     paths: paths('/tags'),
     summary: "Lists the tags of all the project's instances",
     access: 'read-only',
-    responses: {
-      200: Type.Object({ tags: Type.Array(Type.Object({ key: Type.String(), values: Type.Array(Type.String()) })) }),
-    },
+    responses: { 200: TagValues },
     audit: null,
     handle: async ({ caller }) => {
       await services.catalog.sync()
       const all = store.ofProject(caller.project.id).flatMap(({ tags }) => tags)
-      const tags = Array.from(
-        Map.groupBy(all, ({ key }) => key),
-        ([key, same]) => ({ key, values: [...new Set(same.map(({ value }) => value))] }),
-      )
-      return jsonResponse(200, { tags })
+      return jsonResponse(200, tagValues(all))
     },
   }),
 ]

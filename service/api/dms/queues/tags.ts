@@ -5,6 +5,7 @@ import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
+import { TagValues, tagValues } from '../../../http/tags.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { listQueues } from '../../../queues/manage-queues.ts'
 import { removeTags, setTags } from '../../../queues/tags.ts'
@@ -77,19 +78,13 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     paths: paths('/queue/tags'),
     summary: "Lists the tags of all the project's queues",
     access: 'read-only',
-    responses: {
-      200: Type.Object({ tags: Type.Array(Type.Object({ key: Type.String(), values: Type.Array(Type.String()) })) }),
-    },
+    responses: { 200: TagValues },
     audit: null,
     handle: async ({ caller }) => {
       const visible = await listQueues(context, caller)
       const queues = visible.filter((queue) => context.access.allows(caller, 'GetSettings', queue))
       const all = queues.flatMap((queue) => queue.tags)
-      const tags = Array.from(
-        Map.groupBy(all, ({ key }) => key),
-        ([key, same]) => ({ key, values: [...new Set(same.map(({ value }) => value))] }),
-      )
-      return jsonResponse(200, { tags })
+      return jsonResponse(200, tagValues(all))
     },
   }),
 ]
