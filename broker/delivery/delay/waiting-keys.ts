@@ -1,6 +1,7 @@
 // The inlet's side of send-order.ts: for each key, the last record with ORDERED_HEADER that has not reached the target.
 // Nothing is persisted. The inlet is read when a sender first asks a leader, and from then on only its new records.
 
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isOrdered, readDueTime } from '../../../protocol/records/delay-headers.ts'
@@ -78,6 +79,7 @@ export class WaitingKeys {
 
   async #read(): Promise<void> {
     const inlet = this.#inlet
+    const budget = new TimeBudget(this.#parts.host, 'bulk', 'waiting keys')
     for (const end = inlet.highWatermark; this.#isLeader; ) {
       this.#readEnd = Math.max(this.#readEnd, inlet.log.earliestOffset)
       if (this.#readEnd >= end) return
@@ -91,6 +93,7 @@ export class WaitingKeys {
         this.#slots.set(slot, { due: before && this.#isWaiting(before) ? Math.max(due, before.due) : due, offset })
         return true
       })
+      if (budget.isOver) await budget.next()
     }
   }
 
