@@ -24,6 +24,7 @@ import { NO_AUDIT } from '../security/audit/audit.ts'
 import type { Restored } from '../tiering/restore/restore.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
+import { holdWhileAlone } from './lone-start.ts'
 import { createRegistry, openRegistry } from './registry.ts'
 import {
   createCatalog,
@@ -111,6 +112,7 @@ export async function assemble(
     return asController(node, storage, ports, control)
   }
   refuseDuringRestore(node, control)
+  holdWhileAlone(node, control)
   await register(storage, control, replication)
   if (restoresState(node, control)) {
     const state = await restoreState(node, storage, control, replication)

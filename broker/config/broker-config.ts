@@ -54,6 +54,7 @@ export class BrokerConfig {
   #dynamicValues: ReadonlyMap<string, string> | undefined
   readonly #logConfigListeners: LogConfigListener[] = []
   #isAdopting = false
+  #isAlone = false
 
   /** `properties` have passed checkProperties. */
   constructor(properties: Properties = {}) {
@@ -194,7 +195,7 @@ export class BrokerConfig {
   /** The settings of a topic's logs. The object stays the same until a change. */
   logConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
-    if (own.size === 0 && topic !== AUDIT_TOPIC && !this.#isAdopting) {
+    if (own.size === 0 && topic !== AUDIT_TOPIC && !this.#isAdopting && !this.#isAlone) {
       this.#defaultLogConfig ??= this.#logConfigOf(own)
       return this.#defaultLogConfig
     }
@@ -205,6 +206,9 @@ export class BrokerConfig {
       const compaction = this.hasOldSettings(topic) && !isInternalTopic(topic) ? 0 : undefined
       if (this.awaitsConfirmation(topic)) config = withHold(config, { reason: 'restore', compaction })
       if (this.hasOldSettings(topic)) config = { ...config, uncleanLeaderElectionEnable: false }
+      if (this.#isAlone) {
+        config = { ...config, holds: [...config.holds, { reason: 'alone', retention: 0, compaction: 0 }] }
+      }
       this.#logConfigs.set(topic, config)
     }
     return config
@@ -237,6 +241,12 @@ export class BrokerConfig {
   /** While this is on, the node acts as after a set-back, whatever the metadata says. */
   setAdopting(isAdopting: boolean): void {
     this.#isAdopting = isAdopting
+    this.#changeBroker()
+  }
+
+  /** While this is on, retention and compaction wait, because no other node has accepted the metadata yet. */
+  setAlone(isAlone: boolean): void {
+    this.#isAlone = isAlone
     this.#changeBroker()
   }
 

@@ -97,6 +97,17 @@ t.test('an empty node on an old or an empty etcd is not ready once a sound node 
   }
 })
 
+t.test('a node that starts alone applies its retention only when a second node has joined', async (t) => {
+  const cluster = await withReplicas([1], { 'retention.ms': '1000' })
+  await killAll(cluster)
+  await cluster.start(1, { 'log.retention.check.interval.ms': '1000' })
+  await cluster.simulation.run(60_000)
+  t.strictSame(await cluster.read(), ['first'])
+  await cluster.start(2)
+  await cluster.simulation.run(10_000)
+  t.equal((await (await cluster.connect(1)).fetch('t', 1)).logStartOffset, 1n)
+})
+
 t.test('the restore property takes the original history, even on the node with the highest offset', async (t) => {
   const cluster = await withOldEtcd()
   await cluster.start(1, EMPTY)
