@@ -303,6 +303,7 @@ class EncoderSource extends Source {
         : `w.${this.method(element, element.type)}(${item})`
     const count = this.flexible ? 'compactCount' : 'count'
     const loop = [`w.${count}(${value}.length)`, `for (let i = 0; i < ${value}.length; i++) ${write}`]
+    if (field.mayBeEncoded) return [`if (!Array.isArray(${value})) w.raw(${value}.bytes); else {`, ...loop, '}']
     if (!this.isNullable(field)) return loop
     return [`if (${value} === null) w.${count}(-1); else {`, ...loop, '}']
   }

@@ -12,6 +12,14 @@ export interface Sized {
   readonly byteLength: number
 }
 
+/** An array of structs in the form that it has on the wire. */
+export interface EncodedArray {
+  readonly bytes: Uint8Array
+  readonly length: number
+  /** Those of the elements that are not NONE, for the metrics. */
+  readonly errorCodes: readonly number[]
+}
+
 export type Records = Uint8Array | readonly Uint8Array[]
 
 export type ScalarType =
@@ -43,6 +51,8 @@ export interface Options<T> {
    * header.
    */
   readonly compact?: false
+  /** The encoder also takes an EncodedArray. */
+  readonly mayBeEncoded?: true
 }
 
 /** `Out`, `In` and `Optional` exist for the compiler only. */
@@ -63,6 +73,7 @@ export class Field<Out = unknown, In = unknown, Optional = unknown> {
   /** Undefined when the type's own zero applies. */
   readonly default: unknown
   readonly compact: boolean
+  readonly mayBeEncoded: boolean
 
   constructor(type: Field['type'], options: Options<unknown> = {}, element?: Field, fields?: Fields) {
     this.type = type
@@ -74,6 +85,7 @@ export class Field<Out = unknown, In = unknown, Optional = unknown> {
     this.tag = options.tag
     this.default = options.default
     this.compact = options.compact ?? true
+    this.mayBeEncoded = options.mayBeEncoded ?? false
   }
 }
 

@@ -15,6 +15,7 @@
 import { compileDecoder, compileEncoder, type Decoder, type Encoder } from './codec.ts'
 import { MalformedRequest } from './errors.ts'
 import {
+  type EncodedArray,
   Field,
   type Fields,
   type Options,
@@ -95,6 +96,25 @@ export function array<E extends Field | Fields, const O extends Options<null> = 
   options?: O,
 ): FieldOf<ElementOut<E>[], readonly ElementIn<E>[], O> {
   return new Field('array', options, element instanceof Field ? element : struct(element))
+}
+
+/** An array of structs that may also be given with the bytes that `arrayEncoder` has made for the same version. */
+export function reusableArray<F extends Fields>(
+  fields: F,
+): Field<Struct<F>[], readonly StructInput<F>[] | EncodedArray, false> {
+  return new Field('array', { mayBeEncoded: true }, struct(fields))
+}
+
+/** Encodes a `reusableArray` of the message, into memory of its own. */
+export function arrayEncoder<F extends Fields>(of: Pick<Message, 'name' | 'maxVersion' | 'flexibleSince'>, fields: F) {
+  const element = record(`${of.name}Element`, -1, versions(0, of.maxVersion, { flexible: of.flexibleSince }), fields)
+  return (values: readonly StructInput<F>[], version: number): Uint8Array => {
+    const writer = new Writer()
+    if (version >= of.flexibleSince) writer.compactCount(values.length)
+    else writer.count(values.length)
+    for (const value of values) element.encodeTo(writer, value, version)
+    return new Uint8Array(writer.toBytes())
+  }
 }
 
 export interface Versions {

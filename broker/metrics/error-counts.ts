@@ -3,7 +3,7 @@
 // the codec makes its own (protocol/codec.ts): 6 ns for a response with one partition. The source is made of declared
 // names only.
 
-import type { Field, Fields } from '../../protocol/field.ts'
+import type { EncodedArray, Field, Fields } from '../../protocol/field.ts'
 import { REFUSING_ERRORS } from '../../protocol/refusal-kinds.ts'
 import type { Message } from '../../protocol/schema.ts'
 
@@ -17,6 +17,11 @@ export class ErrorCounts {
     if (errorCode === 0) this.none++
     else this.others.set(errorCode, (this.others.get(errorCode) ?? 0) + 1)
     if (REFUSING_ERRORS.has(errorCode)) this.refusal = errorCode
+  }
+
+  addAll({ length, errorCodes }: EncodedArray): void {
+    this.none += length - errorCodes.length
+    for (const errorCode of errorCodes) this.add(errorCode)
   }
 
   /** Code and count, of those that there were. */
@@ -51,10 +56,17 @@ function inCode(value: string): string {
   return `{ const code = ${value}; if (code === 0 || code === undefined) counts.none++; else counts.add(code) }\n`
 }
 
-function inField(value: string, { type, element, fields }: Field, version: number, depth: number): string {
+function inField(
+  value: string,
+  { type, element, fields, mayBeEncoded }: Field,
+  version: number,
+  depth: number,
+): string {
   const inside = inStruct((type === 'array' ? element?.fields : fields) ?? {}, version, depth)
   if (inside === '') return ''
   const begin = `{ const f${depth} = ${value}; if (f${depth} !== null && f${depth} !== undefined) `
   if (type === 'struct') return `${begin}{ const v${depth} = f${depth}; ${inside} } }\n`
-  return `${begin}for (let i = 0; i < f${depth}.length; i++) { const v${depth} = f${depth}[i]; ${inside} } }\n`
+  const encoded = mayBeEncoded ? `if (!Array.isArray(f${depth})) counts.addAll(f${depth}); else ` : ''
+  const loop = `for (let i = 0; i < f${depth}.length; i++) { const v${depth} = f${depth}[i]; ${inside} }`
+  return `${begin}${encoded}${loop} }\n`
 }

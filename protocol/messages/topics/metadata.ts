@@ -1,6 +1,6 @@
 // Metadata (3): brokers, topics and who leads which partition: the first thing that every client asks.
 
-import { array, bool, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
+import { array, bool, int16, int32, request, response, reusableArray, string, uuid, versions } from '../../schema.ts'
 
 export const MetadataRequestTopic = {
   topicId: uuid({ since: 10 }),
@@ -29,7 +29,7 @@ export const MetadataResponseTopic = {
   name: string({ nullable: 12 }),
   topicId: uuid({ since: 10 }),
   isInternal: bool({ since: 1 }),
-  partitions: array(MetadataResponsePartition),
+  partitions: reusableArray(MetadataResponsePartition),
   topicAuthorizedOperations: int32({ since: 8, default: -2147483648 }),
 }
 

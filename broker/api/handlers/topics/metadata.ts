@@ -6,8 +6,10 @@
 //
 // A topic needs Describe, whether or not it exists, and its creation needs Create.
 
+import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import type { EncodedArray } from '../../../../protocol/field.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { topicNameError } from '../../../controller/topic-names.ts'
@@ -18,12 +20,16 @@ import { OPERATIONS_NOT_ASKED } from '../authorized-operations.ts'
 import { shownControllerId } from '../cluster/shown-controller.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { autoCreateTopics } from './auto-create.ts'
-import { partitionView, topicHead } from './describe-topic.ts'
+import { topicHead } from './describe-topic.ts'
+import { partitionEncoder } from './encoded-partitions.ts'
 
 type TopicRow = ResponseInputOf<'Metadata'>['topics'][number]
+/** A topic that the caller may see, or the row of an error. */
+type Found = TopicImage | TopicRow
 
 const BY_ID_SINCE = 12
-const LISTENER_ERROR_SINCE = 6
+/** A response with fewer partitions never waits for another turn. */
+const PARTITIONS_AT_ONCE = 200
 const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 
 export const metadata = handler('Metadata', (services, request, context) => {
@@ -34,21 +40,39 @@ export const metadata = handler('Metadata', (services, request, context) => {
   }
   const query = { services, request, context, access: new Access(services, context, 'Metadata') }
   const toCreate: string[] = []
-  const rows = topicRows(query, toCreate)
-  return toCreate.length === 0 ? responseOf(query, rows) : respondAfterCreation(query, rows, toCreate)
+  const found = findTopics(query, toCreate)
+  return toCreate.length === 0 ? respond(query, found) : respondAfterCreation(query, found, toCreate)
 })
 
-async function respondAfterCreation(query: Query, rows: readonly TopicRow[], toCreate: readonly string[]) {
+async function respondAfterCreation(query: Query, found: readonly Found[], toCreate: readonly string[]) {
   const created = await autoCreateTopics(query.services, toCreate, query.context)
   const { topics } = query.services.metadata.image
-  const current = rows.map((row) => {
-    const name = row.name ?? ''
+  const current = found.map((one) => {
     // The other topics are read again, so that their leaders match the list of brokers.
-    const outcome = row.errorCode === ErrorCode.NONE ? topics.byName(name) : created.get(name)
-    if (outcome === undefined) return row
-    return typeof outcome === 'number' ? { ...row, errorCode: outcome } : topicRow(query, outcome)
+    if ('id' in one) return topics.byName(one.name) ?? one
+    const outcome = created.get(one.name ?? '') ?? one
+    return typeof outcome === 'number' ? { ...one, errorCode: outcome } : outcome
   })
-  return responseOf(query, current)
+  return await respond(query, current)
+}
+
+/** After a change of a broker all topics are encoded again, which takes several turns in a large cluster. */
+function respond(query: Query, found: readonly Found[]) {
+  const { services, context } = query
+  const encode = partitionEncoder(services.metadata.image, context.listener, context.apiVersion)
+  const rows: TopicRow[] = []
+  const response = responseOf(query, rows)
+  const budget = new TimeBudget(services.host, 'bulk', 'Metadata')
+  const addRows = (): typeof response | Promise<typeof response> => {
+    for (let partitionCount = 0; rows.length < found.length; ) {
+      if (partitionCount >= PARTITIONS_AT_ONCE && budget.isOver) return budget.next().then(addRows)
+      const one = found[rows.length]!
+      rows.push('id' in one ? topicRow(query, one, encode(one)) : one)
+      partitionCount += one.partitions.length
+    }
+    return response
+  }
+  return addRows()
 }
 
 function responseOf({ services, request, context, access }: Query, topics: readonly TopicRow[]) {
@@ -94,26 +118,24 @@ function requestError({ topics }: RequestOf<'Metadata'>, apiVersion: number): Er
 }
 
 /** Adds the names of the topics that are to be created to `toCreate`. */
-function topicRows(query: Query, toCreate: string[]): TopicRow[] {
+function findTopics(query: Query, toCreate: string[]): Found[] {
   const { services, request, context, access } = query
   const { topics } = services.metadata.image
   const asked = request.topics
   if (asked === null || (context.apiVersion === 0 && asked.length === 0)) {
-    const visible = Array.from(topics.values()).filter(({ name }) => access.allows('describe', 'topic', name))
-    return visible.map((topic) => topicRow(query, topic))
+    return Array.from(topics.values()).filter(({ name }) => access.allows('describe', 'topic', name))
   }
   const ids = new Set(asked.map(({ topicId }) => topicId).filter((id) => id !== ZERO_UUID))
   if (ids.size > 0) {
     return Array.from(ids, (id) => {
       const topic = topics.byId(id)
       if (topic === undefined) return failed(null, id, ErrorCode.UNKNOWN_TOPIC_ID)
-      return access.check('describe', 'topic', topic.name) ? topicRow(query, topic) : failed(null, id, DENIED)
+      return access.check('describe', 'topic', topic.name) ? topic : failed(null, id, DENIED)
     })
   }
   return Array.from(new Set(asked.map(({ name }) => name ?? '')), (name) => {
     if (!access.check('describe', 'topic', name)) return { ...failed(name, ZERO_UUID, DENIED), isInternal: false }
-    const topic = topics.byName(name)
-    return topic === undefined ? missingRow(query, name, toCreate) : topicRow(query, topic)
+    return topics.byName(name) ?? missingRow(query, name, toCreate)
   })
 }
 
@@ -132,29 +154,11 @@ function failed(name: string | null, topicId: string, errorCode: ErrorCode): Top
   return { errorCode, name, topicId, isInternal: name !== null && isInternalTopic(name), partitions: [] }
 }
 
-function topicRow(query: Query, topic: TopicImage): TopicRow {
-  const { services } = query
-  const { apiVersion, listener } = query.context
-  const { image } = services.metadata
-  const reportsMissingListener = apiVersion >= LISTENER_ERROR_SINCE
-  const partitions = topic.partitions.map((partition, index) => {
-    const row = partitionView(image, partition, index, listener, reportsMissingListener)
-    return apiVersion > 0 || row.errorCode !== ErrorCode.NONE ? row : withoutUnreachable(services, row, listener)
-  })
-  return { ...topicHead(topic), partitions, topicAuthorizedOperations: topicOperations(query, topic.name) }
+function topicRow(query: Query, topic: TopicImage, partitions: EncodedArray): TopicRow {
+  return Object.assign(topicHead(topic), { partitions, topicAuthorizedOperations: topicOperations(query, topic.name) })
 }
 
 /** For a topic that is requested by name, whether or not it exists. */
 function topicOperations({ request, access }: Query, name: string): number {
   return request.includeTopicAuthorizedOperations ? access.operationsOn('topic', name) : OPERATIONS_NOT_ASKED
-}
-
-/** Clients of v0 fail on replicas that the list of brokers does not have. */
-function withoutUnreachable(services: Services, row: ReturnType<typeof partitionView>, listener: string) {
-  const { brokers } = services.metadata.image
-  const reachable = (id: number) => brokers.endpoint(id, listener) !== undefined
-  const replicaNodes = row.replicaNodes.filter(reachable)
-  const isrNodes = row.isrNodes.filter(reachable)
-  const isWhole = replicaNodes.length === row.replicaNodes.length && isrNodes.length === row.isrNodes.length
-  return { ...row, replicaNodes, isrNodes, errorCode: isWhole ? ErrorCode.NONE : ErrorCode.REPLICA_NOT_AVAILABLE }
 }
