@@ -56,7 +56,7 @@ export class LogCopies {
       if (waitedMs >= SYNC.limitMs) throw new DiskError('exhausted', log.directory, 'an fsync has not ended')
       await sleep(host.timers, SYNC.pollMs)
     }
-    const error = await placement.requireDirectory(log).persistRecoveryPoints()
+    const error = await placement.requireDirectory(log).persistRecoveryPoint(log)
     if (error !== null) throw error
   }
 

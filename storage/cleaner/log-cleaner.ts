@@ -30,9 +30,9 @@ export interface CleanedDirectory {
   readonly isClosed: boolean
   readonly visits: LogVisits
   logs(): Iterable<Log>
-  /** Resolves to null once the recovery points are durable, or to the error. */
-  persistRecoveryPoints(): Promise<DiskError | null>
-  checkpointCleanedOffsets(): void
+  /** Resolves to null once the log's recovery point is durable, or to the error. */
+  persistRecoveryPoint(log: Log): Promise<DiskError | null>
+  checkpointCleanedOffset(log: Log): void
 }
 
 /** Read at each use, because all settings may change while the broker runs. */
@@ -173,7 +173,7 @@ export class LogCleaner {
     const pace = new Pace(host, () => this.#settings().maxBytesPerSecond, isAborted)
     const startMs = host.clock.monotonic()
     try {
-      const error = await directory.persistRecoveryPoints()
+      const error = await directory.persistRecoveryPoint(log)
       if (error !== null) throw error
       // Retention may have deleted meanwhile what was to be cleaned.
       if (log.segments[0]!.baseOffset > target.firstDirtyOffset) throw new CleaningAborted()
@@ -183,7 +183,7 @@ export class LogCleaner {
       log.wantsPurging = false
       this.#noteHeldBack(log, result.isHeldBack)
       this.#postponed.delete(log)
-      directory.checkpointCleanedOffsets()
+      directory.checkpointCleanedOffset(log)
       this.#report(target, result, host.clock.monotonic() - startMs)
       return true
     } catch (error) {

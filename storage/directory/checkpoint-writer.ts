@@ -30,7 +30,7 @@ export class CheckpointWriter {
   }
 
   /** Writes a checkpoint in the thread pool. Nobody waits for it. Only the lines of `logs` are updated. */
-  writeLater(checkpoint: DirectoryCheckpoint, logs: Iterable<Log> = this.#state.logs()): void {
+  writeLater(checkpoint: DirectoryCheckpoint, logs: Iterable<Log>): void {
     const state = this.#state
     if (state.fault === null) checkpoint.writeLater(logs, (error) => state.reportFailure('checkpoint', error))
   }
@@ -80,8 +80,8 @@ export class CheckpointWriter {
     await Promise.all(outdated.map((checkpoint) => this.#persistAfterTurn(checkpoint)))
   }
 
-  persistRecoveryPoints(): Promise<DiskError | null> {
-    return this.#persist(this.#state.checkpoints.recoveryPoints)
+  persistRecoveryPoint(log: Log): Promise<DiskError | null> {
+    return this.#persist(this.#state.checkpoints.recoveryPoints, this.#state.ifOpen(log))
   }
 
   #writeOf(checkpoint: DirectoryCheckpoint): IoWait {
@@ -97,15 +97,15 @@ export class CheckpointWriter {
     let persisted = this.#scheduled.get(checkpoint)
     persisted ??= new Promise<void>((resolve) => timers.endOfTurn(resolve)).then(() => {
       this.#scheduled.delete(checkpoint)
-      return this.#persist(checkpoint)
+      return this.#persist(checkpoint, this.#state.logs())
     })
     this.#scheduled.set(checkpoint, persisted)
     return persisted
   }
 
-  async #persist(checkpoint: DirectoryCheckpoint): Promise<DiskError | null> {
+  async #persist(checkpoint: DirectoryCheckpoint, logs: Iterable<Log>): Promise<DiskError | null> {
     const state = this.#state
-    const error = await checkpoint.persist(state.logs())
+    const error = await checkpoint.persist(logs)
     if (error !== null) state.reportFailure('checkpoint', error)
     return error
   }

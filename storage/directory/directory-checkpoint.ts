@@ -136,8 +136,8 @@ export class DirectoryCheckpoint {
   }
 
   /** Removes a deleted log's line from the file before a new log takes its name. Throws DiskError. */
-  purge(name: string, logs: Iterable<Log>): void {
-    if (this.#deleted.has(name)) this.write(logs)
+  purge(name: string): void {
+    if (this.#deleted.has(name)) this.write([])
   }
 
   /** Durable at return, if there is anything to write. Throws DiskError. */

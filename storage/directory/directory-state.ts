@@ -59,6 +59,11 @@ export class DirectoryState {
     for (const log of this.partitions.values()) if (log !== null) yield log
   }
 
+  /** For a checkpoint, in which a log that has been deleted or replaced must not get a line again. */
+  ifOpen(log: Log): Log[] {
+    return this.log(log.topic, log.partition) === log ? [log] : []
+  }
+
   uniquePath(topic: string, partition: number, kind: 'delete' | 'stray' | 'future'): string {
     return this.names.suffixedPath(topic, partition, randomHex(this.environment.host.random), kind)
   }

@@ -150,8 +150,8 @@ export class LogCheckpoints {
   }
 
   /** Throws DiskError. */
-  purge(name: string, logs: () => Iterable<Log>): void {
-    for (const each of this.all) each.purge(name, logs())
+  purge(name: string): void {
+    for (const each of this.all) each.purge(name)
   }
 
   forget(topic: string, partition: number): void {

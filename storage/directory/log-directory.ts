@@ -307,14 +307,14 @@ export class LogDirectory {
     return this.#checkpointWriter.persistLogStartOffsets()
   }
 
-  /** Resolves to null once the recovery points are durable, as they must be before compaction leaves gaps. */
-  persistRecoveryPoints(): Promise<DiskError | null> {
-    return this.#checkpointWriter.persistRecoveryPoints()
+  /** Resolves to null once the log's recovery point is durable, as it must be before compaction leaves gaps. */
+  persistRecoveryPoint(log: Log): Promise<DiskError | null> {
+    return this.#checkpointWriter.persistRecoveryPoint(log)
   }
 
   /** Writes in the background: if a crash loses the checkpoint, the logs are only compacted again. */
-  checkpointCleanedOffsets(): void {
-    this.#checkpointWriter.writeLater(this.#state.checkpoints.cleanedOffsets)
+  checkpointCleanedOffset(log: Log): void {
+    this.#checkpointWriter.writeLater(this.#state.checkpoints.cleanedOffsets, this.#state.ifOpen(log))
   }
 
   /** Writes every checkpoint that has changed, on the event loop. */

@@ -36,7 +36,6 @@ type Replication = Pick<LogOptions, 'replicatedEpoch'>
 interface Directory {
   deleteLog(log: Log): void
   openLog(topic: string, topicId: string, partition: number, config: LogConfig, known: Partial<LogOptions>): Log
-  checkpoint(): void
 }
 
 export class StagedLogs {
@@ -143,12 +142,12 @@ export class StagedLogs {
       throw new DiskError('failed', state.path, 'the list of incomplete logs cannot be written')
     }
     staged.close()
-    checkpoints.purge(name, () => state.logs())
+    checkpoints.purge(name)
     let log: Log
     try {
       log = install(staged.directory)
       // Only the source, which is deleted next, knows how far DeleteRecords went into the first segment.
-      if (log.logStartOffset > log.segments[0]!.baseOffset) checkpoints.logStartOffsets.write(state.logs())
+      if (log.logStartOffset > log.segments[0]!.baseOffset) checkpoints.logStartOffsets.write([log])
     } catch (error) {
       if (!partitions.has(name)) throw error
       // The source stays in use, and the next start must not find the partition twice.
@@ -176,7 +175,7 @@ export class StagedLogs {
       old.leaveJournal()
       // With the old log's line, the cleaner would remove tombstones from the copy, but not the deleted records.
       if (old.cleanedOffset !== null) old.cleanedOffset = Math.min(old.logStartOffset, logStartOffset)
-      state.checkpoints.cleanedOffsets.write(state.logs())
+      state.checkpoints.cleanedOffsets.write([old])
     })
     if (failure !== null) throw failure
     const future = staged.directory.replace(/delete$/, 'future')
@@ -187,7 +186,7 @@ export class StagedLogs {
       if (state.partitions.has(name)) throw new DiskError('failed', old.directory, 'cannot be renamed')
       disk.syncDirectory(state.path)
       const log = install(future)
-      directory.checkpoint()
+      for (const checkpoint of state.checkpoints.all) state.attempt('checkpoint', () => checkpoint.write([log]))
       state.checkpoints.writeLists()
       return log
     } catch (error) {
