@@ -15,7 +15,7 @@ import { copiesDeadLetters } from '../../config/group-configs.ts'
 import { coordinatorKey, type ShareCoordinator } from '../../coordinator/share/share-coordinator.ts'
 import { isQueueGroup, isQueueTopic } from '../../metadata/derived-topics.ts'
 import { isKafka } from '../../metadata/features.ts'
-import { RESOURCE } from '../../metadata/image.ts'
+import { RESOURCE, type TopicsImage } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
@@ -67,6 +67,10 @@ export class RetentionHolds {
   /** The groups that have a dead letter topic. Without any, nothing is asked or held. */
   readonly #groupIds = new Set<string>()
   readonly #stored = new WeakMap<Partition, Hold>()
+  /** The replicas whose holds have spans, or that lack a hold of their leader epoch. */
+  readonly #watched = new Set<Partition>()
+  /** The topics when all replicas were last visited. While they stay the same, no leader epoch begins. */
+  #topics: TopicsImage | null = null
   readonly #task: Task
 
   constructor(parts: RetentionHoldsParts) {
@@ -93,7 +97,10 @@ export class RetentionHolds {
     const partition = this.#parts.replicas.partition(topic, index)
     if (partition === undefined) return 0
     const stored = this.#stored.get(partition)
-    if (stored?.leaderEpoch !== partition.leaderEpoch) return 0
+    if (stored?.leaderEpoch !== partition.leaderEpoch) {
+      this.#watched.add(partition)
+      return 0
+    }
     // A letter whose record has been deleted or purged can stay in the state for long, and has nothing left to keep.
     const { earliestOffset } = partition.log
     return stored.spans.reduce(
@@ -116,8 +123,10 @@ export class RetentionHolds {
   async #refresh(): Promise<number | null> {
     const { metadata, replicas, shareCoordinator } = this.#parts
     if (this.#groupIds.size === 0) return null
+    if (this.#topics !== metadata.image.topics) for (const one of replicas.partitions()) this.#watched.add(one)
+    this.#topics = metadata.image.topics
     const holds = new Map<Partition, Hold>(
-      [...replicas.partitions()].map((one) => [one, { leaderEpoch: one.leaderEpoch, spans: [] }]),
+      [...this.#watched].map((one) => [one, { leaderEpoch: one.leaderEpoch, spans: [] }]),
     )
     const states = metadata.image.topics.byName(SHARE_TOPIC)?.partitions ?? []
     const byLeader = Map.groupBy(states.keys(), (index) => states[index]!.leader)
@@ -125,7 +134,11 @@ export class RetentionHolds {
     if (this.#task.isStopped) return null
     for (const { groupId, topicId, partition: index, ...span } of responses.flatMap(({ letters }) => letters)) {
       const partition = replicas.partitionById(topicId, index)
-      if (partition !== undefined && this.#copiesRecords(groupId)) holds.get(partition)?.spans.push(span)
+      if (partition !== undefined && this.#copiesRecords(groupId)) {
+        const hold = holds.get(partition) ?? this.#stored.get(partition)
+        hold?.spans.push(span)
+        this.#watched.add(partition)
+      }
       if (partition?.isLeader) this.shares?.resume(groupId, partition)
     }
     const unknown = new Set<number | undefined>(responses.flatMap((response) => response.unknown))
@@ -135,8 +148,9 @@ export class RetentionHolds {
       const groupIds = isQueueTopic(partition.topic) ? copying : ofAnyTopic
       const keyOf = (groupId: string) =>
         coordinatorKey({ groupId, topicId: partition.topicId, partition: partition.index })
-      if (!groupIds.some((id) => unknown.has(shareCoordinator.partitionOf(keyOf(id)))))
-        this.#stored.set(partition, hold)
+      if (groupIds.some((id) => unknown.has(shareCoordinator.partitionOf(keyOf(id))))) continue
+      this.#stored.set(partition, hold)
+      if (hold.spans.length === 0) this.#watched.delete(partition)
     }
     return INTERVAL_MS
   }
