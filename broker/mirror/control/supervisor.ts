@@ -35,6 +35,8 @@ const IDLE_PROMOTION_MS = 5000
 /** A job rests this many times as long as it has taken, which bounds the load of a large mirror on its source. */
 const REST_FACTOR = 10
 const MAX_REST_MS = 30_000
+/** A source cannot report what has changed, so the jobs that read all its partitions run less often as they grow. */
+const REST_MS_PER_PARTITION = 1
 const RETRY = { firstMs: 100, maxMs: 5000 }
 /** A status waits this long for the source's offsets, and then shows the last ones that were read. */
 const SOURCE_WAIT_MS = 2000
@@ -69,11 +71,31 @@ export class Supervisor {
       await this.#followAcls()
       return endCopy
     })
-    this.#repeat('topics', TOPICS_MS, async () => this.#isFollowing && (await this.#followTopics()))
-    this.#repeat('groups', GROUPS_MS, async () => this.#isFollowing && (await this.#groups.follow()))
-    this.#repeat('ACLs', ACLS_MS, async () => this.#isFollowing && (await this.#followAcls()))
-    this.#repeat('SCRAM users', USERS_MS, () => this.#compareUsers())
-    this.#repeat('status', STATUS_MS, () => this.status())
+    this.#repeat(
+      'topics',
+      () => this.#forSize(TOPICS_MS),
+      async () => this.#isFollowing && (await this.#followTopics()),
+    )
+    this.#repeat(
+      'groups',
+      () => GROUPS_MS,
+      async () => this.#isFollowing && (await this.#groups.follow()),
+    )
+    this.#repeat(
+      'ACLs',
+      () => ACLS_MS,
+      async () => this.#isFollowing && (await this.#followAcls()),
+    )
+    this.#repeat(
+      'SCRAM users',
+      () => USERS_MS,
+      () => this.#compareUsers(),
+    )
+    this.#repeat(
+      'status',
+      () => this.#forSize(STATUS_MS),
+      () => this.status(),
+    )
     this.#add('promotion', () => this.#promote('planned'))
     this.#add('forced promotion', () => this.#promote('forced'))
   }
@@ -130,7 +152,12 @@ export class Supervisor {
     this.#tasks.push(new Task(host, recorded, { retry: RETRY, logFromMs: RETRY.maxMs, log }))
   }
 
-  #repeat(job: string, intervalMs: number, run: () => Promise<unknown>): void {
+  #forSize(intervalMs: number): number {
+    const partitionCount = this.lastStatus?.topics.reduce((sum, { partitions }) => sum + partitions.length, 0) ?? 0
+    return Math.max(intervalMs, partitionCount * REST_MS_PER_PARTITION)
+  }
+
+  #repeat(job: string, intervalMs: () => number, run: () => Promise<unknown>): void {
     const { clock } = this.#context.host
     let lastTookMs = 0
     this.#add(job, async () => {
@@ -140,7 +167,7 @@ export class Supervisor {
       // A single slow run has waited for something, such as a new leader, and says nothing about the load.
       const restMs = REST_FACTOR * Math.min(tookMs, lastTookMs)
       lastTookMs = tookMs
-      return Math.ceil(Math.min(MAX_REST_MS, Math.max(intervalMs, restMs)))
+      return Math.ceil(Math.min(MAX_REST_MS, Math.max(intervalMs(), restMs)))
     })
   }
 
