@@ -7,8 +7,8 @@ import type { MetadataRecord } from '../metadata/records.ts'
 
 /** Kafka reads batches of the metadata log of up to 8 MiB. */
 export const MAX_BATCH_SIZE = 8 * 1024 * 1024
-/** The batch size of divisible appends. */
-const RECORDS_PER_BATCH = 2000
+/** The batch size of divisible appends. A broker applies a whole batch in one turn. */
+const RECORDS_PER_BATCH = 400
 
 /** The records of each batch. */
 export function* batchesOf(records: readonly MetadataRecord[], divisible: boolean): Iterable<RecordInput[]> {

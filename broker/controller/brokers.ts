@@ -12,9 +12,9 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isKafkaInternalTopic } from '../../protocol/internal-topics.ts'
 import { reportedBits, reportedLostPeers } from '../metadata/broker-health.ts'
 import { supports } from '../metadata/features.ts'
-import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
+import type { BrokerImage, EndPoint, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { mirrorLinks } from '../metadata/mirrored-topics.ts'
-import { partitionsWhere } from '../metadata/partition-search.ts'
+import { type PartitionRef, partitionsWhere } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { firstTieredTopic } from '../metadata/unsupported-features.ts'
 import { voidKeyNotes } from './data-key-note.ts'
@@ -207,9 +207,8 @@ function shutDown(state: ControllerState, broker: BrokerImage, isCaughtUp: boole
     })
   const hasSuccessor = (partition: PartitionImage) =>
     partition.isr.some((other) => other !== id && canLead(image.brokers.get(other), partition))
-  if (
-    partitionsWhere(image.topics.values(), (partition) => partition.leader === id && hasSuccessor(partition)).length > 0
-  ) {
+  const isHandedOver = (partition: PartitionImage) => partition.leader === id && hasSuccessor(partition)
+  if ([...image.topics.values()].some(({ partitions }) => partitions.some(isHandedOver))) {
     const stopping = { ...broker, inControlledShutdown: true }
     const moves = leavePartitions(state, stopping, (partition) => (hasSuccessor(partition) ? 'nothing' : null))
     const records = inControlledShutdown ? moves : [change(0), ...moves]
@@ -255,16 +254,15 @@ function unfence(state: ControllerState, broker: BrokerImage): MetadataRecord[] 
   const { image } = state
   const { id, epoch } = broker
   const change = { broker: { ...broker, fenced: false } }
-  const records = [
+  const elections = changeReplicasOf(state, change.broker, (ref) => {
+    const { leader, leaderEpoch } = ref.partition
+    if (leader === id) return recordsFor(image, ref, { ...nextState(state, ref, change), leaderEpoch: leaderEpoch + 1 })
+    return leader === NO_LEADER ? changePartition(state, ref, change) : []
+  })
+  return [
     recordMaker(image)('BrokerRegistrationChangeRecord', { brokerId: id, brokerEpoch: epoch, fenced: NO }),
+    ...elections,
   ]
-  for (const ref of partitionsWhere(image.topics.values(), ({ leader }) => leader === id || leader === NO_LEADER)) {
-    const { leader, leaderEpoch, replicas } = ref.partition
-    if (leader === id) {
-      records.push(...recordsFor(image, ref, { ...nextState(state, ref, change), leaderEpoch: leaderEpoch + 1 }))
-    } else if (replicas.includes(id)) records.push(...changePartition(state, ref, change))
-  }
-  return records
 }
 
 /** Removes a broker for good. One that is still running registers again, with a new epoch. */
@@ -293,10 +291,20 @@ function leavePartitions(
   broker: BrokerImage,
   lossOf: (partition: PartitionImage, topic: string) => Loss | null,
 ): MetadataRecord[] {
-  const records: MetadataRecord[] = []
-  for (const ref of partitionsWhere(state.image.topics.values(), ({ replicas }) => replicas.includes(broker.id))) {
+  return changeReplicasOf(state, broker, (ref) => {
     const lost = lossOf(ref.partition, ref.topic.name)
-    if (lost !== null) records.push(...changePartition(state, ref, { broker, leaving: { brokerId: broker.id, lost } }))
-  }
-  return records
+    return lost === null ? [] : changePartition(state, ref, { broker, leaving: { brokerId: broker.id, lost } })
+  })
+}
+
+/** The broker is given in its new state, which tells the decisions on one request apart. @throws {Interrupted} */
+function changeReplicasOf(
+  { image, draft }: ControllerState,
+  { id, fenced, inControlledShutdown, logDirs }: BrokerImage,
+  change: (ref: PartitionRef) => MetadataRecord[],
+): MetadataRecord[] {
+  const inTopic = (topic: TopicImage) =>
+    partitionsWhere([topic], ({ replicas }) => replicas.includes(id)).flatMap(change)
+  const purpose = [id, fenced, inControlledShutdown, logDirs].join()
+  return draft?.forTopics(image, purpose, inTopic) ?? [...image.topics.values()].flatMap(inTopic)
 }

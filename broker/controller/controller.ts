@@ -9,13 +9,14 @@
 import { earliestTime } from '../../host/earliest-time.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { Starvation } from '../../host/scheduling/starvation.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { heartbeatIntervalMs, sessionTimeoutMs } from '../config/session-timing.ts'
 import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/controller-channel.ts'
 import { termRecords } from '../metadata/history.ts'
-import { MetadataImage } from '../metadata/image.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
 import { UNLIMITED } from '../network/quotas/mutation-quota.ts'
@@ -43,9 +44,11 @@ import {
   renewDelegationToken,
 } from './delegation-tokens.ts'
 import { assignReplicasToDirs } from './directories.ts'
+import { Draft, Interrupted } from './draft.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
 import { HandOverWait } from './hand-overs.ts'
+import { type AppliedMetadata, loadLog } from './log-load.ts'
 import { changeLinks } from './mirrored-topics.ts'
 import { Observers } from './observers.ts'
 import { Probes } from './probes.ts'
@@ -56,7 +59,7 @@ import { listReassignments } from './reassignments.ts'
 import { holdForBucket } from './restore-hold.ts'
 import { alterScramCredentials, bootstrapUserRecords } from './scram.ts'
 import { Sessions } from './sessions.ts'
-import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
+import { Snapshotter } from './snapshotter.ts'
 import { SURVIVOR_INTERVAL_MS, SurvivorElections } from './survivor-elections.ts'
 import { createPartitions, deleteTopics } from './topics.ts'
 import { Relief } from './unhealthy-brokers.ts'
@@ -129,6 +132,8 @@ export interface Tenure {
 export interface ControllerOptions {
   /** Absent for a controller that lives as long as its node. */
   readonly tenure?: Tenure
+  /** What the broker of this node has applied. */
+  readonly applied?: AppliedMetadata
   readonly peers: Peers
   readonly host: Host
   readonly quorum: Quorum
@@ -195,12 +200,14 @@ export class Controller {
     })
     const nowMs = options.host.clock.monotonic()
     this.#ranAtMs = { preferred: nowMs, missing: nowMs, absent: nowMs, survivors: nowMs, relief: nowMs, tokens: nowMs }
-    this.#replay = new MetadataReplay(MetadataImage.empty)
+    const { replay, sizes } = loadLog(this.quorum, options.applied)
+    this.#replay = replay
     this.quorum.listener = {
       onCommit: () => this.#committed(),
       onFailed: (error, final) => this.#failed(error, final),
     }
-    this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, this.#load())
+    this.#activate()
+    this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, sizes)
     this.upkeep = new Upkeep(options.host, options.peers, (decide) => this.#run(decide))
     this.#probes.update(this.image.brokers)
     this.#scheduleTick()
@@ -260,11 +267,21 @@ export class Controller {
   async #run<Response>(
     decide: (state: ControllerState) => Decision<Response>,
     mutations: Mutations = UNLIMITED,
+    mayTakeTurns = true,
   ): Promise<Response> {
+    const budget = new TimeBudget(this.#host, 'cluster', 'controller')
+    const draft = mayTakeTurns ? new Draft(budget) : undefined
     const handOvers = new HandOverWait(this.#host, this.#peers())
     for (;;) {
       if (this.#stopped !== null) throw new NotCommitted(this.#stopped)
-      const decision = decide({ ...this.#state(mutations), isBehind: handOvers.isBehind })
+      let decision: Decision<Response>
+      try {
+        decision = decide({ ...this.#state(mutations), isBehind: handOvers.isBehind, draft })
+      } catch (error) {
+        if (!(error instanceof Interrupted)) throw error
+        await budget.next()
+        continue
+      }
       const wait = handOvers.before(decision, this.image)
       if (wait === null) return await this.#commit(decision)
       decision.onDiscarded?.()
@@ -393,23 +410,9 @@ export class Controller {
     for (const listener of [...this.#commitListeners]) listener()
   }
 
-  /** Loads the newest snapshot and the log after it, and bootstraps a new cluster. */
-  #load(): LoadedSizes {
+  /** Completes the loaded log, and bootstraps a new cluster. */
+  #activate(): void {
     const { quorum } = this
-    const latest = quorum.latestSnapshot
-    const bytes = latest === null ? null : quorum.readSnapshot(latest)
-    let next = quorum.logStartOffset
-    if (latest !== null && bytes !== null) {
-      this.#replay.addSnapshot(bytes, latest)
-      next = Math.max(next, latest.endOffset)
-    } else if (next > 0) {
-      throw new Error(`assertion: the metadata log begins at offset ${next}, without a snapshot of the earlier records`)
-    }
-    let logSize = 0
-    quorum.replay(next, (batches) => {
-      logSize += batches.length
-      this.#replay.addBatches(batches)
-    })
     const { isInTransaction } = this.#replay
     const { metadataVersion } = this.#replay.publish().image
     if (isInTransaction) this.#append([newRecord('AbortTransactionRecord', metadataVersion, {})], false)
@@ -428,7 +431,6 @@ export class Controller {
       const types = [...new Set(unknown.map(({ apiKey, version }) => `${apiKey}v${version}`))].join(' ')
       this.#host.logger.warn('metadata records of unknown types are preserved', { count: unknown.length, types })
     }
-    return { snapshot: bytes?.length ?? 0, log: logSize }
   }
 
   #beginTerm(): void {
@@ -491,7 +493,7 @@ export class Controller {
   #fencePreviousProcess(): void {
     const broker = this.image.brokers.get(this.quorum.nodeId)
     if (this.quorum.isExternal || broker?.fenced !== false || this.image.brokers.size === 1) return
-    this.#fence(broker.id, broker.epoch, 'broker is fenced: its process has ended with the previous controller')
+    this.#fence(broker.id, broker.epoch, 'broker is fenced: its process has ended with the previous controller', false)
   }
 
   #suspectPredecessor(): void {
@@ -504,12 +506,12 @@ export class Controller {
     })
   }
 
-  #fence(brokerId: number, epoch: bigint, message: string): void {
+  #fence(brokerId: number, epoch: bigint, message: string, mayTakeTurns = true): void {
     const broker = this.image.brokers.get(brokerId)
     if (broker?.epoch !== epoch) return
     if (!broker.fenced) this.#host.logger.warn(message, { brokerId })
     this.#sessions.end(brokerId)
-    this.#run((state) => fenceStale(state, brokerId, epoch)).catch((error: unknown) => {
+    this.#run((state) => fenceStale(state, brokerId, epoch), UNLIMITED, mayTakeTurns).catch((error: unknown) => {
       if (!(error instanceof NotCommitted)) throw error
       // The broker is still unfenced: a new session makes the controller try again.
       if (this.image.brokers.get(brokerId)?.epoch === epoch) this.#sessions.touch(brokerId, epoch)

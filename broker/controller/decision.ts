@@ -8,6 +8,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Mutations } from '../metadata/controller-channel.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage, type PartitionImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
+import type { Draft } from './draft.ts'
 import type { Observers } from './observers.ts'
 import type { Quorum } from './quorum.ts'
 import type { Sessions } from './sessions.ts'
@@ -20,6 +21,8 @@ export const URGENT_HAND_OVER_LIMIT_MS = 500
 export type IsBehind = (move: { topicId: string; index: number; leaderEpoch: number; successorId: number }) => boolean
 
 export interface ControllerState {
+  /** Absent if the decision has to be made in this turn. */
+  readonly draft?: Draft | undefined
   /** Includes uncommitted records, so that each decision builds on the previous one. */
   readonly image: MetadataImage
   /** The offset that the decision's first record will get. */

@@ -46,8 +46,15 @@ export function electLeaders(state: ClusterState, request: RequestOf<'ElectLeade
   return responded(records, results)
 }
 
-function responded(records: readonly MetadataRecord[], replicaElectionResults: readonly TopicResult[]) {
-  return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults } }
+function responded(
+  records: readonly MetadataRecord[],
+  replicaElectionResults: readonly TopicResult[],
+): Decision<Response> {
+  return {
+    records,
+    response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults },
+    divisible: true,
+  }
 }
 
 function unknownType(
@@ -124,10 +131,10 @@ export function electMissingLeaders(state: ClusterState): Decision<boolean> {
 function electIn(state: ClusterState, due: readonly PartitionRef[]): Decision<boolean> {
   const records: MetadataRecord[] = []
   for (const ref of due) {
-    if (records.length === MAX_SCHEDULED_ELECTIONS) return { records, response: true }
+    if (records.length === MAX_SCHEDULED_ELECTIONS) return { records, response: true, divisible: true }
     const next = nextState(state, ref, { election: 'preferred' })
     if (next.leader === ref.partition.leader || losesRecords(state, ref, next.leader)) continue
     records.push(...recordsFor(state.image, ref, next))
   }
-  return { records, response: false }
+  return { records, response: false, divisible: true }
 }

@@ -10,8 +10,10 @@ import type { Controller } from './controller.ts'
 import type { Quorum, SnapshotId } from './quorum.ts'
 
 export const MAX_FETCH_WAIT_MS = 60_000
-/** The size limit of a response, which always holds at least one whole batch. */
+/** The size limit of a response. */
 export const MAX_FETCH_BYTES = 8 * 1024 * 1024
+/** A broker applies a response in one turn, so a large change reaches it in parts, each of at least one batch. */
+const MAX_LOG_BYTES = 16 * 1024
 
 type FetchResponse = ResponseInputOf<'Fetch'>
 type PartitionData = FetchResponse['responses'][number]['partitions'][number]
@@ -55,7 +57,7 @@ export async function fetchMetadataLog(
 ): Promise<FetchResponse> {
   await whenReadable(host, controller, offset, Math.min(maxWaitMs, MAX_FETCH_WAIT_MS))
   if (controller.isStopped) return responseOf(controller.quorum, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER })
-  return read(controller.quorum, offset, Math.min(maxBytes, MAX_FETCH_BYTES))
+  return read(controller.quorum, offset, Math.min(maxBytes, MAX_LOG_BYTES))
 }
 
 function leadershipError({ quorum, isStopped }: Controller, leaderEpoch: number): ErrorCode {

@@ -46,7 +46,7 @@ export function healthFeature(bits: number): FeatureRange {
 
 /** Undefined for a broker of Kafka or of a release that does not check its health. */
 export function recordedBits(broker: BrokerImage | undefined): number | undefined {
-  return broker?.features.find(({ name }) => name === HEALTH_FEATURE)?.maxSupportedVersion
+  return broker?.features.findLast(({ name }) => name === HEALTH_FEATURE)?.maxSupportedVersion
 }
 
 /** What a fenced broker has last reported may be long out of date, and is left out. */

@@ -4,6 +4,7 @@
 
 import type { Host } from '../../host/host.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
 import type { MetadataDelta } from './delta.ts'
@@ -152,7 +153,10 @@ export class MetadataLoader {
   }
 
   async #follow(): Promise<void> {
+    const budget = new TimeBudget(this.#host, 'cluster', 'applying metadata')
     while (!this.#isStopped) {
+      // A controller in this process responds without an end of the turn.
+      if (budget.isOver) await budget.next()
       await this.#fetch()
       if (this.#isStopped || this.#observer.offset <= this.#image.offset) continue
       const delta = this.#publish()

@@ -76,5 +76,5 @@ export function decodeRecord(bytes: Uint8Array): MetadataRecord {
   const apiKey = reader.uvarint()
   const version = reader.uvarint()
   if (!(messages.get(apiKey)?.supports(version) ?? false)) return { type: 'unknown', apiKey, version, bytes }
-  return { ...decodeMetadataRecord(bytes), bytes }
+  return Object.assign(decodeMetadataRecord(bytes), { bytes })
 }

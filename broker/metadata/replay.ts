@@ -62,6 +62,7 @@ export class MetadataReplay {
     cursor.reset(bytes, view, 0, bytes.length)
     while (cursor.next()) {
       const { position } = cursor
+      if (cursor.lastOffset <= this.#offset) continue
       // The first batch may begin below what is known already: a read gives whole batches.
       const records = readBatch(bytes, view, position)
       if (isControl(view, position)) this.#addControl(records)

@@ -22,8 +22,8 @@ export interface IsrChangesOptions {
 }
 
 const RETRY_MS = 50
-/** Each becomes one record, and a batch of the metadata log holds 10,000. */
-const MAX_PER_REQUEST = 5000
+/** The controller decides a request in one turn. */
+const MAX_PER_REQUEST = 1000
 const RECOVERED = 0
 
 /** The controller did not apply the proposal, and the partition's state is what the leader knows. */

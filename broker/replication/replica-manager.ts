@@ -44,6 +44,8 @@ export interface ReplicaManagerOptions
 export type LeaderListener = (topic: string, index: number, isLeader: boolean, leaderEpoch: number) => void
 
 const REOPEN_MS = 5_000
+/** The new partitions of one delta beyond this number are opened in the background, or by their first request. */
+const CREATED_AT_ONCE = 200
 const LAG_CHECK_MS = 250
 
 export class ReplicaManager {
@@ -73,6 +75,8 @@ export class ReplicaManager {
   /** The state in which `tiers` has not admitted an elected replica. */
   readonly #heldBack = new Map<Partition, PartitionImage>()
   #lagCheck: Timer | null = null
+  /** The new partitions that have yet to be opened, by topic id. */
+  readonly #toCreate = new Map<string, Set<number>>()
   #reopening: Timer | null = null
   /** Deltas that arrive while logs are opened in the background are applied afterwards. */
   #postponed: [MetadataImage, MetadataDelta][] | null = null
@@ -144,6 +148,7 @@ export class ReplicaManager {
     const topic = byId ? topics.byId(topicId) : topics.byName(name)
     if (topic === undefined && (byId || name === '')) return ErrorCode.UNKNOWN_TOPIC_ID
     if (topic?.partitions[index] === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    if (this.#create(topic.id, index)) return this.find(name, topicId, index)
     return this.isOffline(topic.name, index) ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
@@ -218,16 +223,41 @@ export class ReplicaManager {
     }
     this.#image = image
     this.fetchers.onBrokersChanged(delta.changedBrokers)
+    const isCreating = this.#toCreate.size > 0
+    let createdCount = 0
     for (const [topicId, indexes] of delta.changedPartitions) {
       const topic = image.topics.byId(topicId)
       if (topic === undefined) continue
       const before = delta.from.topics.byId(topicId)?.partitions
       for (const index of indexes) {
         this.#countIsrChange(before?.[index], topic.partitions[index])
-        runBlocking(this.#applyPartition(topic, index))
+        const isNew = before?.[index] === undefined && topic.partitions[index]!.replicas.includes(this.#options.nodeId)
+        if (isNew && ++createdCount > CREATED_AT_ONCE) {
+          this.#toCreate.set(topicId, (this.#toCreate.get(topicId) ?? new Set<number>()).add(index))
+        } else if (!this.#create(topicId, index)) runBlocking(this.#applyPartition(topic, index))
       }
     }
+    if (!isCreating && this.#toCreate.size > 0) void this.#createRest()
     this.#reopenLater()
+  }
+
+  async #createRest(): Promise<void> {
+    const budget = new TimeBudget(this.#options.host, 'cluster', 'creating replicas')
+    for (const [topicId, indexes] of this.#toCreate) {
+      for (const index of indexes) {
+        if (budget.isOver) await budget.next()
+        this.#create(topicId, index)
+      }
+      this.#toCreate.delete(topicId)
+    }
+    if (!this.#isStopped) this.#reopenLater()
+  }
+
+  /** Returns false unless the partition was waiting to be opened. */
+  #create(topicId: string, index: number): boolean {
+    if (this.#isStopped || !this.#toCreate.get(topicId)?.delete(index)) return false
+    runBlocking(this.#applyPartition(this.#image!.topics.byId(topicId)!, index))
+    return true
   }
 
   /** The configuration of these topics has changed; null: of all, because a broker default has. */
@@ -401,6 +431,7 @@ export class ReplicaManager {
   }
 
   #deleteTopic(topic: TopicImage): void {
+    this.#toCreate.get(topic.id)?.clear()
     for (let index = 0; index < topic.partitions.length; index++) {
       this.placement.forget(topic.id, index)
       this.placement.missing.reassigned.delete(topic.id, index)

@@ -98,6 +98,7 @@ function open(
         clusterId,
         config: new BrokerConfig(properties),
         tenure,
+        applied: metadata!,
         starvation,
         peers: () => peers,
       }),
