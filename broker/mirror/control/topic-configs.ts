@@ -1,5 +1,5 @@
-// Decides which configs a mirrored topic takes from its source. Replication, fsyncs, tiering and encryption are this
-// cluster's own choice.
+// Decides which configs a mirrored topic takes from its source. Replication, fsyncs, tiering and backups are this
+// cluster's own choice. An encrypted topic stays encrypted, unless the mirror's own configs say otherwise.
 
 import type { ConfigEntry } from '../../../client/admin/configs.ts'
 import type { MirrorFinding, MirrorSettings } from '../../../protocol/mirrors.ts'
@@ -17,6 +17,9 @@ const LOCAL =
   /^(min\.insync\.replicas|unclean\.|(leader|follower)\.replication\.|flush\.|remote\.|local\.|milena\.|internal\.)/
 /** A queue's topics are copied as plain topics. */
 const QUEUE_CONFIG = /^milena\.(delay\.enable|view\.source)$/
+export const ENCRYPTION = 'milena.encryption.enable'
+/** They need a bucket, which this cluster may not have. */
+const NEEDS_BUCKET = /^(milena\.backup|remote\.storage)\.enable$/
 /** For a topic whose configs may not be read. */
 const KEEP_ALL = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' }
 
@@ -35,8 +38,12 @@ export function configCopier(config: BrokerConfig, settings: MirrorSettings) {
     const warn = (message: string) => findings.push({ level: 'warning', subject: `topic ${topic}`, message })
     const configs: Record<string, string> = { ...KEEP_ALL }
     if (entries === undefined)
-      warn('its configs are not copied without the right DescribeConfigs, so it keeps all records')
+      warn('its configs are not copied without the right DescribeConfigs, so it keeps all records, maybe in the clear')
     for (const { name, value, isOverride } of entries ?? []) {
+      if (name === ENCRYPTION && value === 'true') configs[name] = value
+      if (NEEDS_BUCKET.test(name) && value === 'true' && defaults.get(name) !== value && !(name in settings.configs)) {
+        warn(`${name}=true is not copied: set it with --config`)
+      }
       const isWanted = isOverride || ALWAYS.test(name) || (EFFECTIVE.test(name) && value !== defaults.get(name))
       if (value === null || !isWanted) continue
       const row = topicConfigRow(name)

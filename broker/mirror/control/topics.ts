@@ -16,7 +16,7 @@ import { currentImage, isUnpromoted, type LinkedTopic, linkedTopics } from '../l
 import { isSelected } from '../settings.ts'
 import { isRecreated, type Source, type SourceTopic } from '../source.ts'
 import { readReports } from './survey.ts'
-import { configCopier, followsSource } from './topic-configs.ts'
+import { configCopier, ENCRYPTION, followsSource } from './topic-configs.ts'
 
 /** Clients ignore a leader whose epoch is below one that they have seen, and the source's epochs keep growing. */
 const EPOCH_GAP = 1_000_000
@@ -212,6 +212,8 @@ async function updateTopic(
 function configChanges({ config }: MirrorContext, { source, configs, areConfigsKnown }: PlannedTopic): ConfigChanges {
   const own = config.topicConfigs(source.name)
   const names = areConfigsKnown ? [...own.keys(), ...Object.keys(configs)].filter(followsSource) : []
+  // The source may turn encryption on at any time. It is never turned off, and a choice that was made here stays.
+  if (configs[ENCRYPTION] === 'true' && !own.has(ENCRYPTION)) names.push(ENCRYPTION)
   const differing = names.filter((name) => own.get(name) !== configs[name])
   return Object.fromEntries(differing.map((name) => [name, configs[name] ?? null]))
 }
