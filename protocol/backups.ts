@@ -80,6 +80,8 @@ export interface PendingDeletions {
   readonly points: readonly PointSummary[]
   /** Present if the metadata was set back, or a bucket was adopted. */
   readonly setBack?: SetBackDeletions
+  /** Present if only single topics were restored. */
+  readonly restoredTopics?: readonly string[]
 }
 
 export interface SetBackDeletions {
@@ -98,10 +100,51 @@ export interface SetBackDeletions {
   }[]
 }
 
+export interface TopicRestore {
+  /** Its name in the restore point, and the one that it gets. */
+  readonly topic: string
+  readonly name: string
+  /** An id or a time; null for the newest point that has the topic. */
+  readonly point: string | null
+  readonly acceptsGaps: boolean
+  readonly validateOnly: boolean
+}
+
+export interface RestoredTopic {
+  readonly name: string
+  readonly point: PointSummary
+  readonly partitionCount: number
+  readonly size: number
+}
+
+/** Offsets that a restore has left out, because the bucket lacks their records. */
+export interface RestoreGap {
+  readonly topic: string
+  readonly partition: number
+  readonly firstOffset: number
+  readonly lastOffset: number
+  /** The transactions that were open there. They are aborted, because their markers may be lost. */
+  readonly abortedCount: number
+}
+
+export interface RestoreProgress {
+  /** Those that are not served yet. */
+  readonly topics: readonly {
+    readonly name: string
+    readonly point: string
+    readonly size: number
+    readonly doneSize: number
+    readonly problem: string | null
+  }[]
+  /** For the slowest broker, at its speed so far; null while something is waited for. */
+  readonly leftMs: number | null
+  readonly gaps: readonly RestoreGap[]
+}
+
 export interface BackupRequest {
   /** An id or a time. By default the newest point. */
   readonly point?: string | null
-  /** For `list`: only the points that have this topic. */
+  /** For `list`: only the points that have this topic. For `progress`: only this topic. */
   readonly topic?: string | null
   readonly cursor?: VerifyCursor | null
 }
@@ -116,6 +159,7 @@ export interface BackupResults {
   /** null if no restore awaits its confirmation. */
   pending: PendingDeletions | null
   confirm: null
+  progress: RestoreProgress
 }
 
 export class BackupError extends Error {

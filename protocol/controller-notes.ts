@@ -28,6 +28,19 @@ export interface Caller {
   readonly clientHost: string
 }
 
+/** From where a topic gets its records. */
+export interface Fill {
+  /** The id of a restore point. */
+  readonly point: string
+  /** The topic's id in that point, if it has a new one now. */
+  readonly sourceId?: string
+  readonly acceptsGaps?: true
+  /** How many nodes are to share the partitions. */
+  readonly nodeCount?: number
+  /** Each partition is on the broker that is to download it. */
+  readonly isPlaced?: true
+}
+
 export interface Notes {
   /** On a topic: the moves that the controller has started by itself. */
   readonly moves?: AutomaticMoves | undefined
@@ -37,7 +50,11 @@ export interface Notes {
   readonly hasChosenReplicas?: true | undefined
   /** On a topic: it comes from a restore point. */
   readonly isRestored?: true | undefined
-  /** On a topic: the replication factor that it had before it was restored on one node. */
+  /** On a topic: its records are still being downloaded, so no replica may lead. */
+  readonly fill?: Fill | undefined
+  /** On a topic: it was restored alone, and its retention waits for the operator. */
+  readonly isUnconfirmed?: true | undefined
+  /** On a topic: the replication factor that it had before it was restored with one replica. */
   readonly restoredReplicas?: number | undefined
   /** On a topic: it has been given a data key, and stays encrypted whatever its config says. */
   readonly hasDataKey?: true | undefined

@@ -48,8 +48,8 @@ import type { ListenerLogins } from '../security/logins.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
-import type { Backups } from '../tiering/operations/backups.ts'
 import type { TieringStatus } from '../tiering/status.ts'
+import type { Tiering } from '../tiering/tiering.ts'
 
 export interface ServedApi {
   readonly apiKey: number
@@ -133,5 +133,5 @@ export interface Services extends ControlServices {
   /** The local client, in the name of a caller that this node has authenticated. */
   clientAs(caller: Requester): KafkaClient
   /** null without tiered storage. */
-  readonly tiering: (TieringStatus & { readonly backups: Backups | null }) | null
+  readonly tiering: (TieringStatus & Pick<Tiering, 'backups' | 'restores'>) | null
 }

@@ -58,7 +58,14 @@ import {
   startCleaner,
   startScrubber,
 } from './storage.ts'
-import { refuseDuringRestore, restoreGroups, restoreState, restoresState, startTiering } from './tiering.ts'
+import {
+  refuseDuringRestore,
+  refuseIgnoredRestore,
+  restoreGroups,
+  restoreState,
+  restoresState,
+  startTiering,
+} from './tiering.ts'
 
 /** Stops one part of the broker. */
 export type ShutdownHook = () => void | Promise<void>
@@ -107,6 +114,7 @@ export async function assemble(
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
+  refuseIgnoredRestore(node, control)
   if (isControllerOnly(node)) {
     await expireSetAside(node, storage, control)
     return asController(node, storage, ports, control)

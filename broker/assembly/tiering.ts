@@ -9,8 +9,12 @@ import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
+import { topicNotes } from '../metadata/controller-notes.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import { DISTANT_PRODUCER_IDS } from '../metadata/mirrored-topics.ts'
 import {
   isUnconfirmed,
+  PRODUCER_ID_GAP,
   REHEARSAL,
   RestoreError,
   restoreProgress,
@@ -19,7 +23,7 @@ import {
 import type { Restore, Restored } from '../tiering/restore/restore.ts'
 import type { Tiering } from '../tiering/tiering.ts'
 import { type CatalogAndKeys, type Replication, startReplicas } from './replication.ts'
-import type { NodeSetup } from './setup.ts'
+import { isControllerOnly, type NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 const REMINDER_MS = 3_600_000
@@ -64,6 +68,21 @@ function remindOfConfirmation({ logger, timers }: Host, metadata: ControlPlane['
 const wantsRestore = (config: NodeSetup['config']): boolean =>
   config.get('milena.remote.restore') || config.get('milena.remote.read.only')
 
+/** A node that ignored the request would look like the restored cluster, and have none of its records. */
+export function refuseIgnoredRestore(node: NodeSetup, { metadata: { image } }: ControlPlane): void {
+  if (!node.config.get('milena.remote.restore') || restoreProgress(image) !== null || wasRestored(image)) return
+  if (isControllerOnly(node)) throw new RestoreError('a restore needs a node that is both a broker and the controller')
+  if (image.topics.size === 0) return
+  const advice = 'to restore, empty the directories of all nodes, and etcd; to keep it, remove milena.remote.restore'
+  throw new RestoreError(`this node belongs to a cluster that has topics and was not restored; ${advice}`)
+}
+
+/** Release 0.3 has left no notes, but only the gap in the producer ids. */
+function wasRestored({ topics, configs, nextProducerId }: MetadataImage): boolean {
+  if (nextProducerId >= PRODUCER_ID_GAP && nextProducerId < DISTANT_PRODUCER_IDS) return true
+  return [...topics.values()].some(({ name }) => topicNotes(configs, name).isRestored)
+}
+
 /** Runs before the registration, because a restore cannot go on once a second node has registered. */
 export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, activeController }: ControlPlane): void {
   const { image } = metadata
@@ -86,7 +105,8 @@ export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, a
 export function restoresState({ host, config }: NodeSetup, { metadata: { image } }: ControlPlane): boolean {
   const progress = restoreProgress(image)
   if (progress !== null || !wantsRestore(config)) return progress?.step === 'state'
-  if (image.topics.size > 0) host.logger.info('milena.remote.restore is ignored, because the cluster has topics')
+  if (image.topics.size > 0)
+    host.logger.info('the cluster is restored already; another restore needs empty directories')
   return image.topics.size === 0
 }
 
@@ -139,7 +159,7 @@ async function restoring<Result>(
       clusterId,
       signal: ending.signal,
     })
-    return await startup.wait('the restore', () => null, step(restore))
+    return await startup.wait('the restore', () => restore.progress, step(restore))
   } catch (error) {
     const isExpected = error instanceof StoreError || error instanceof CatalogUnavailable
     throw isExpected ? new RestoreError(error.message) : error

@@ -217,7 +217,8 @@ export class BrokerConfig {
   /** The topic comes from a restore that is not confirmed, so the broker deletes none of its records by itself. */
   awaitsConfirmation(topic: string): boolean {
     if (this.#isAdopting) return true
-    return unconfirmedRestore(this.#configs) !== null && notesIn(this.topicConfigs(topic)).isRestored === true
+    const { isRestored = false, isUnconfirmed = false } = notesIn(this.topicConfigs(topic))
+    return isUnconfirmed || (isRestored && unconfirmedRestore(this.#configs) !== null)
   }
 
   /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */

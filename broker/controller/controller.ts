@@ -47,6 +47,7 @@ import { assignReplicasToDirs } from './directories.ts'
 import { Draft, Interrupted } from './draft.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
+import { changeFill, createFilledTopic } from './filled-topics.ts'
 import { HandOverWait } from './hand-overs.ts'
 import { type AppliedMetadata, loadLog } from './log-load.ts'
 import { changeLinks } from './mirrored-topics.ts'
@@ -76,13 +77,14 @@ type Decide<Name extends ControllerApi> = (
 ) => Decision<ResponseInputOf<Name>>
 
 const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
-  CreateTopics: createTopicsForUser,
+  CreateTopics: (state, request) => createFilledTopic(state, request) ?? createTopicsForUser(state, request),
   DeleteTopics: deleteTopics,
   CreatePartitions: createPartitions,
   AlterConfigs: alterConfigsForUser,
   IncrementalAlterConfigs: (state, request) =>
     noteDataKey(state, request) ??
     changeLinks(state, request) ??
+    changeFill(state, request) ??
     holdForBucket(state, request) ??
     incrementalAlterConfigsForUser(state, request),
   BrokerRegistration: registerBroker,

@@ -50,7 +50,7 @@ export const FEATURES: readonly Feature[] = [
 export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 2 }
 
 /** Listed in the same way by a broker with remote.log.storage.system.enable. */
-export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 2 }
+export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 3 }
 
 /** Listed in the same way by every broker that knows mirrored topics. Its level is the format of their links. */
 export const MIRROR_FEATURE: Feature = { name: 'milena.mirrors', min: 0, max: 1 }
@@ -79,6 +79,7 @@ const CAPABILITIES = {
   restorePoints: { release: '0.4', feature: TIERING_FEATURE, level: 2 },
   mirrors: { release: '0.4', feature: MIRROR_FEATURE, level: 1 },
   dataKeyNotes: { release: '0.4', feature: MASTER_KEY_FEATURE, level: 2 },
+  fills: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

@@ -1,8 +1,11 @@
 // How far a restore from the bucket has come (broker/tiering/restore/). It is a config of the cluster, written before
-// the first restored record and removed after the last, so a half-restored cluster never serves clients.
+// the first restored record and removed after the last, so a half-restored cluster never serves clients. Topics
+// whose records are downloaded later have the note `fill` until then.
 
 import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
-import { type ConfigsImage, type MetadataImage, RESOURCE } from './image.ts'
+import type { Fill, Notes } from '../../protocol/controller-notes.ts'
+import { notesIn } from './controller-notes.ts'
+import { type ConfigsImage, type MetadataImage, RESOURCE, type TopicImage } from './image.ts'
 
 export const RESTORING = 'milena.remote.restoring'
 /**
@@ -21,8 +24,10 @@ export const unconfirmedRestore = (configs: ConfigsImage): string | null =>
   configs.of(RESOURCE.broker, '').get(UNCONFIRMED) ?? null
 
 /** A rehearsal cannot be confirmed, so it does not count. */
-export const isUnconfirmed = (configs: ConfigsImage): boolean =>
-  (unconfirmedRestore(configs) ?? REHEARSAL) !== REHEARSAL
+export function isUnconfirmed(configs: ConfigsImage): boolean {
+  const marker = unconfirmedRestore(configs)
+  return marker === null ? unfinishedTopics(configs).some(([, notes]) => notes.isUnconfirmed) : marker !== REHEARSAL
+}
 
 export const isSetBack = (configs: ConfigsImage): boolean => unconfirmedRestore(configs)?.startsWith(SET_BACK) ?? false
 
@@ -51,4 +56,53 @@ export class RestoreError extends Error {
 export function restoreProgress({ configs }: MetadataImage): { step: RestoreStep; key: string } | null {
   const [, step, key] = /^(state|groups):(.+)$/.exec(configs.of(RESOURCE.broker, '').get(RESTORING) ?? '') ?? []
   return key === undefined ? null : { step: step === 'state' ? 'state' : 'groups', key }
+}
+
+/** No config: a broker gives this name the JSON of a `NewFill` when it creates a topic, and later of a `FillChange`. */
+export const CHANGE_FILL = 'milena.controller.notes.fill'
+
+export interface NewFill {
+  readonly fill: Fill
+  readonly replicationFactor: number
+  readonly leaderEpoch: number
+}
+
+export interface FillChange {
+  readonly topicId: string
+  readonly holders?: readonly (readonly [index: number, brokerId: number])[]
+  readonly isPlaced?: boolean
+  /** All leaders had their records at this `epochSumOf`. */
+  readonly filledAt?: number
+  readonly isConfirmed?: true
+}
+
+/** Grows with every new leader or partition, so a report that names it is about the present leaders. */
+export const epochSumOf = ({ partitions }: TopicImage): number =>
+  partitions.reduce((all, { leaderEpoch }) => all + leaderEpoch + 1, 0)
+
+export function topicsToFill({ configs, topics }: MetadataImage): { topic: TopicImage; fill: Fill }[] {
+  return unfinishedTopics(configs).flatMap(([name, { fill }]) => (fill ? { topic: topics.byName(name)!, fill } : []))
+}
+
+/** The ids of the restore points from which topics are being filled. */
+export const pointsInUse = (configs: ConfigsImage): Set<string> =>
+  new Set(unfinishedTopics(configs).flatMap(([, { fill }]) => fill?.point ?? []))
+
+/** A topic that is being brought back is in no restore point yet, because it would make each of them partial. */
+export const topicsToSave = ({ configs, topics }: MetadataImage): TopicImage[] =>
+  [...topics.values()].filter(({ name }) => notesIn(configs.of(RESOURCE.topic, name)).fill?.sourceId === undefined)
+
+const unfinished = new WeakMap<ConfigsImage, [topic: string, notes: Notes][]>()
+
+/** The configs are searched once after each change. */
+function unfinishedTopics(configs: ConfigsImage): readonly [topic: string, notes: Notes][] {
+  const known = unfinished.get(configs)
+  if (known !== undefined) return known
+  const found: [string, Notes][] = []
+  for (const [{ type, name }, values] of configs) {
+    const notes = notesIn(values)
+    if (type === RESOURCE.topic && (notes.fill || notes.isUnconfirmed)) found.push([name, notes])
+  }
+  unfinished.set(configs, found)
+  return found
 }

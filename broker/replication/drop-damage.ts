@@ -89,8 +89,12 @@ export async function dropDamage(host: Host, { copies, placement }: ReplicaManag
   return log.isCleanable && (await log.integrity.exclusively(replace)) === true
 }
 
+interface Substituted extends Offsets {
+  readonly aborted: readonly Pick<OpenTransaction, 'producerId' | 'lastTimestamp'>[]
+}
+
 /** Each batch takes one offset, because a follower's log or a leader epoch may end at any of them. */
-async function* substitutes(log: Log, { offset, nextOffset, aborted }: Loss) {
+export async function* substitutes(log: Log, { offset, nextOffset, aborted }: Substituted) {
   const firstOffset = log.integrity.mayHaveGaps ? Math.max(offset, nextOffset - Math.max(1, aborted.length)) : offset
   const chunk: Uint8Array[] = []
   for (let baseOffset = firstOffset; baseOffset < nextOffset; baseOffset++) {

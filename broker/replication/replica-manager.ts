@@ -94,7 +94,7 @@ export class ReplicaManager {
     this.copies = options.copies
     this.recovery = options.recovery
     this.recovery.onRecovered = (partition, state) => this.#takeRole(partition, state)
-    this.tiers = withoutTiering(host.logger)
+    this.tiers = withoutTiering(host.logger, metadata)
     this.leaderThrottle = new ReplicationThrottle('leader', host.clock, options.config)
     this.deadlines = new Deadlines(host)
     this.active = new ActivePartitions(host, () => this.partitions())

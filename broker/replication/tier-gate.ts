@@ -1,7 +1,8 @@
 // Where tiered storage takes part in a change of leader. broker/tiering/ implements it.
 
 import type { Logger } from '../../host/host.ts'
-import type { PartitionImage } from '../metadata/image.ts'
+import { topicNotes } from '../metadata/controller-notes.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { Partition } from './partition.ts'
 
 export interface TierGate {
@@ -13,10 +14,10 @@ export interface TierGate {
 }
 
 /** For a broker without tiered storage. As a leader it would hide the records in the bucket from consumers. */
-export function withoutTiering(logger: Logger): TierGate {
+export function withoutTiering(logger: Logger, metadata: { readonly image: MetadataImage }): TierGate {
   return {
     admits({ log, topic, index }) {
-      if (!log.config.isTiered) return true
+      if (!log.config.isTiered && topicNotes(metadata.image.configs, topic).fill === undefined) return true
       const message = 'a tiered partition cannot be led here: set remote.log.storage.system.enable on this broker'
       logger.error(message, { partition: `${topic}-${index}` })
       return false

@@ -25,7 +25,7 @@ export const COPIES = catalogKind<BackupCopy>('backup-copy')
 export interface TieringContext {
   readonly host: Host
   readonly config: BrokerConfig
-  readonly metadata: Pick<MetadataLoader, 'image' | 'catchUp'>
+  readonly metadata: Pick<MetadataLoader, 'image' | 'catchUp' | 'subscribe'>
   readonly calls: PrivateCalls
   readonly catalog: Catalog
   /** As `catalog.sync`, for thousands of callers at once. */

@@ -6,7 +6,7 @@
 //   bucket-keeper.ts     on one node: the claim to the bucket, restore points, and all deletions
 //   points/              takes the cut for a restore point, and copies the records that are not tiered
 //   operations/          what `milena backups` asks for
-//   restore/             brings a cluster back from a restore point
+//   restore/             brings a cluster or a topic back from a restore point
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { LogFields, Timer } from '../../host/host.ts'
@@ -18,6 +18,7 @@ import { queueMicrotask } from '../../host/scheduling/microtask.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { sharedRuns } from '../../host/scheduling/shared-runs.ts'
 import type { Task } from '../../host/scheduling/task.ts'
+import type { RestoredTopic, RestoreProgress, TopicRestore } from '../../protocol/backups.ts'
 import { BucketReader } from '../../storage/remote/bucket-reader.ts'
 import { partitionKey } from '../../storage/remote/manifest.ts'
 import type { PartitionImage } from '../metadata/image.ts'
@@ -34,6 +35,10 @@ import { BackupUploader } from './points/backup-uploader.ts'
 import type { Coordinators } from './points/positions.ts'
 import { serveCuts } from './points/serve-cuts.ts'
 import { type KeyWrapper, SnapshotStore } from './points/snapshot-store.ts'
+import { FillCoordinator } from './restore/fill-coordinator.ts'
+import { FillSources } from './restore/fill-sources.ts'
+import { LocalFills } from './restore/local-fills.ts'
+import { restoreTopic } from './restore/topic-restore.ts'
 import type { PartitionStatus, TieringStatus, WorkKind } from './status.ts'
 import { type Election, TieredLeader } from './tiered-leader.ts'
 
@@ -49,19 +54,26 @@ export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' |
   readonly clusterId: string
   readonly replicas: Pick<
     ReplicaManager,
-    'placement' | 'partition' | 'partitions' | 'partitionById' | 'retakeRole' | 'repairs'
+    'placement' | 'partition' | 'partitions' | 'partitionById' | 'retakeRole' | 'repairs' | 'directories' | 'copies'
   >
+}
+
+interface Restores {
+  begin(request: TopicRestore): Promise<RestoredTopic>
+  progress(topic: string | null): Promise<RestoreProgress>
 }
 
 export class Tiering implements TierGate, TieringStatus {
   readonly counts = { putSize: 0, gotSize: 0 }
   readonly errorCounts = { leading: 0, uploading: 0, retention: 0, reading: 0, maintenance: 0 }
-  /** Both are null until the broker serves. */
+  /** These are null until the broker serves. */
   backups: Backups | null = null
+  restores: Restores | null = null
   #keeper: BucketKeeper | null = null
   readonly #context: TieringContext
   readonly #replicas: TieringOptions['replicas']
   readonly #leaders = new Map<Partition, TieredLeader>()
+  readonly #fills: LocalFills
   readonly #log: RateLimitedLog
   readonly #trimming: Timer
   readonly #adoption: Task | null
@@ -88,6 +100,7 @@ export class Tiering implements TierGate, TieringStatus {
       claims: new Semaphore(PARALLEL_CLAIMS),
     }
     this.#replicas = replicas
+    this.#fills = new LocalFills(this.#context, replicas, this.#requests.signal)
     const adopts = config.get('milena.remote.adopt') !== null && !config.get('milena.remote.read.only')
     this.#adoption = adopts ? holdUntilAdopted(this.#context) : null
     this.#log = new RateLimitedLog(host.logger, host.timers)
@@ -107,6 +120,7 @@ export class Tiering implements TierGate, TieringStatus {
     const context = this.#context
     const { host, config, store } = context
     const snapshots = new SnapshotStore(host, store, master)
+    this.#startFills(snapshots, client, master)
     if (config.get('milena.remote.read.only')) {
       this.backups = new Backups(context, snapshots, null)
       host.logger.warn('restore: this is a rehearsal, and nothing that clients write here is saved in the bucket')
@@ -138,6 +152,7 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   admits(partition: Partition, state: PartitionImage): boolean {
+    if (this.#fills.holds(partition)) return false
     const known = this.#leaders.get(partition)
     if (known?.isAdmitted) return true
     if (known === undefined && !this.#isTiered(partition)) return true
@@ -151,11 +166,13 @@ export class Tiering implements TierGate, TieringStatus {
 
   onReconfigured(partition: Partition): void {
     const known = this.#leaders.get(partition)
-    if (known !== undefined) known.wake()
+    if (this.#fills.has(partition)) this.#replicas.retakeRole(partition)
+    else if (known !== undefined) known.wake()
     else if (partition.isLeader && this.#isTiered(partition)) this.#begin(partition, 'complete')
   }
 
   forget(partition: Partition): void {
+    this.#fills.forget(partition)
     this.#leaders.get(partition)?.end()
     this.#leaders.delete(partition)
   }
@@ -168,6 +185,17 @@ export class Tiering implements TierGate, TieringStatus {
     this.#requests.abort()
     for (const leader of this.#leaders.values()) leader.stop()
     this.#log.flush()
+  }
+
+  #startFills(snapshots: SnapshotStore, client: KafkaClient, master: KeyWrapper): void {
+    const context = this.#context
+    const sources = new FillSources(context, snapshots)
+    this.#fills.start(sources, master)
+    const coordinator = new FillCoordinator(context, sources, client, this.#requests.signal)
+    this.restores = {
+      begin: (request) => restoreTopic({ context, snapshots, master, client }, request),
+      progress: (topic) => coordinator.progress(topic),
+    }
   }
 
   #onFailed(work: WorkKind, error: unknown, fields: LogFields): void {

@@ -1,4 +1,4 @@
-// milena backups: lists, takes and verifies restore points, and confirms a restore. backups/show.ts prints them.
+// milena backups: lists, takes and verifies restore points, and restores from them. backups/show.ts prints them.
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { callBackups } from '../../client/admin/backups.ts'
@@ -8,6 +8,7 @@ import { ExitCode } from '../failure.ts'
 import { examples } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { countOf, sizeText } from '../output/units.ts'
+import { registerRestore } from './backups/restore.ts'
 import { printPoint, printPoints, progressBar } from './backups/show.ts'
 import { type Source, type SourceOptions, sourceOf } from './backups/source.ts'
 import { registerConfirm } from './confirm-restore.ts'
@@ -64,6 +65,7 @@ export function register(backups: Command, context: Context): void {
       if (point.completeMs !== point.timeMs) context.exitCode = ExitCode.FAILED
     })
 
+  registerRestore(backups, context, pointName)
   registerConfirm(backups, context)
 }
 

@@ -23,7 +23,7 @@ async function confirm(context: Context): Promise<void> {
   if (pending === null) return output.result({ is_confirmed: true }, 'No restore awaits a confirmation.')
   if (!output.isJson) printPending(output, pending)
   await context.confirm(
-    pending.setBack
+    pending.setBack || pending.restoredTopics
       ? 'Are all settings up to date, and may the cluster delete that?'
       : 'Is the old cluster gone for good, and may this one delete that?',
   )
@@ -34,7 +34,9 @@ async function confirm(context: Context): Promise<void> {
   )
 }
 
-function printPending(output: Output, { topics, deletedTopics, points, setBack }: PendingDeletions): void {
+function printPending(output: Output, pending: PendingDeletions): void {
+  const { topics, deletedTopics, points, setBack, restoredTopics } = pending
+  if (restoredTopics) output.line(`These topics were restored: ${restoredTopics.join(', ')}.`)
   output.line(topics.length === 0 ? 'Retention would delete no record now.' : 'Retention would delete up to this much:')
   if (topics.length > 0) {
     output.table(topics, [
@@ -47,7 +49,7 @@ function printPending(output: Output, { topics, deletedTopics, points, setBack }
   }
   if (deletedTopics.length > 0) output.line(`These topics were deleted after the restore: ${deletedTopics.join(', ')}.`)
   if (setBack) printSetBack(output, setBack)
-  if (setBack?.hasBucket === false) return
+  if (restoredTopics || setBack?.hasBucket === false) return
   output.line(`${countOf(points.length, 'inherited restore point')} would expire now.`)
   if (points.length > 0) printPoints(output, points)
   output.line(

@@ -1,7 +1,7 @@
 // Runs an operation on a cluster's restore points. Any of its brokers can do that.
 
-import type { BackupRequest, BackupResults } from '../../protocol/backups.ts'
-import { BACKUP_CALLS } from '../../protocol/messages/cluster/backup-calls.ts'
+import type { BackupRequest, BackupResults, RestoredTopic, TopicRestore } from '../../protocol/backups.ts'
+import { BACKUP_CALLS, RestoreTopic } from '../../protocol/messages/cluster/backup-calls.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { callAnyBroker } from './any-broker.ts'
 
@@ -20,5 +20,11 @@ export async function callBackups<Kind extends keyof BackupResults>(
     { point, topic, manifest: 0, offset: 0, ...cursor },
     options,
   )
+  return JSON.parse(new TextDecoder().decode(json))
+}
+
+/** Resolves once the topic exists. It is served when `progress` no longer lists it. */
+export async function restoreTopic(client: KafkaClient, request: TopicRestore): Promise<RestoredTopic> {
+  const { json } = await callAnyBroker(client, RestoreTopic, request, { timeoutMs: STORE_TIMEOUT_MS })
   return JSON.parse(new TextDecoder().decode(json))
 }

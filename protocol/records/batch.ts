@@ -31,7 +31,7 @@ export function batchMagic(view: DataView, position: number): number {
   return view.getInt8(position + at.MAGIC)
 }
 
-function isOldMessage(view: DataView, position: number): boolean {
+export function isOldMessage(view: DataView, position: number): boolean {
   return view.getInt8(position + at.MAGIC) < 2
 }
 

@@ -100,7 +100,8 @@ function open(tail: Tail, piece: Piece, bytes: Uint8Array): Uint8Array | StoreEr
   }
 }
 
-function asLoss(error: unknown): StoreError {
+/** For `catch`: returns the error of an object that is missing or damaged, and throws any other. */
+export function asLoss(error: unknown): StoreError {
   if (error instanceof StoreError && error.reason !== 'failed') return error
   throw error
 }

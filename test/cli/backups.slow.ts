@@ -112,6 +112,19 @@ t.test('a dry run shows what a restored cluster would delete, and confirms nothi
   t.equal(await milena('backups confirm', broker), '0 No restore awaits a confirmation.\n')
 })
 
+t.test('one command brings a topic back, and overwrites none', async (t) => {
+  mkdirSync(join(cwd, 'other'))
+  await using broker = await start({ ...BACKUP, 'milena.remote.url': `file://${join(cwd, 'other')}` })
+  await milena('produce orders', broker, 'a\nb\n')
+  await milena('backups take', broker)
+  t.match(await milena('backups restore orders', broker), /^1 .*never overwritten; choose another name with --as/)
+  t.match(
+    await milena('backups restore orders --as copy', broker),
+    /^0 Restored copy with 1 partition .*retention is off/s,
+  )
+  t.match(await milena('backups confirm', broker), /^0 These topics were restored: copy\..*Confirmed the restore/s)
+})
+
 t.test('the hold of an adoption is shown and confirmed, also once the node has no bucket', async (t) => {
   const own = { 'log.dirs': join(cwd, 'adopter'), 'milena.encryption.key.file': BACKUP['milena.encryption.key.file'] }
   const marker = readdirSync(join(bucket, 'v1/owner')).sort().at(-1)

@@ -121,7 +121,7 @@ export const remoteStorageConfigs = {
     doc: 'After this time the records of a tiered topic are uploaded even if their segment is still active.',
   }),
   'milena.remote.restore': boolean(false, {
-    doc: 'Whether a node that starts a new cluster restores it from the bucket. A cluster that has topics ignores it.',
+    doc: 'Whether a new cluster is restored from the bucket. A restored cluster ignores it; any other refuses it.',
   }),
   'milena.remote.restore.point': string(null, {
     check: (text) => (isPointName(text) ? null : 'Must be an id, or a time such as 2026-01-31T09:00:00Z'),
@@ -131,7 +131,14 @@ export const remoteStorageConfigs = {
     doc: 'The only topics whose records a rehearsal downloads. By default it downloads all.',
   }),
   'milena.remote.restore.skip': list('', {
-    doc: 'Topics whose records a restore does not download, as when the bucket has lost some of them.',
+    doc: 'Topics whose records a restore does not download.',
+  }),
+  'milena.remote.restore.accept.gaps': boolean(false, {
+    doc: 'Whether a restore leaves out the records that the bucket has lost, and names them. By default it stops.',
+  }),
+  'milena.remote.restore.nodes': int(1, {
+    min: 1,
+    doc: 'How many nodes share the download of a restore. With 1, the first node has all records when it is ready.',
   }),
   'milena.remote.read.only': boolean(false, {
     doc: 'Makes an empty node serve a restore point as a rehearsal, without any change to the bucket.',

@@ -49,7 +49,9 @@ export function isMovable(
 ) {
   const partition = image.topics.partition(topic, index)
   if (partition === undefined || partition.leader === NO_LEADER) return false
-  const isAutomatic = topicNotes(image.configs, topic).moves?.[index] !== undefined
+  const { moves, fill } = topicNotes(image.configs, topic)
+  if (fill !== undefined) return false
+  const isAutomatic = moves?.[index] !== undefined
   if (isReassigning(partition) || isAutomatic) return reason === 'rebuild' && (isAutomatic || isStuck(image, partition))
   return reason !== 'balance' || partition.isr.length === partition.replicas.length
 }
@@ -147,6 +149,9 @@ function* planGrowth(state: ClusterState, targets: readonly number[], space: Spa
     yield
     while (slot.to.length < factors.get(slot.topic)!) if (!draft.place(slot, null)) break
   }
+  // After a restore on one node, that node is the preferred leader of every partition.
+  const isRestored = ({ topic }: Slot) => topicNotes(state.image.configs, topic).restoredReplicas !== undefined
+  yield* draft.levelLeaders((slot) => slot.to.length > slot.from.length && isRestored(slot))
   return { moves: draft.moves().map((move) => ({ reason: 'growth', ...move })), unplacedCount: draft.unplacedCount }
 }
 

@@ -111,4 +111,4 @@ export class KeyStore {
   }
 }
 
-const nameOf = (owner: string, version: number): string => `${owner}/${version}`
+export const nameOf = (owner: string, version: number): string => `${owner}/${version}`

@@ -6,7 +6,7 @@ import { retry } from '../../../host/scheduling/retry.ts'
 import { BackupError, type BackupResults, type BackupStatus } from '../../../protocol/backups.ts'
 import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
-import { REHEARSAL, unconfirmedRestore } from '../../metadata/restore-progress.ts'
+import { isUnconfirmed, REHEARSAL, unconfirmedRestore } from '../../metadata/restore-progress.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
 import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
 import { messageOf, type TieringContext } from '../context.ts'
@@ -68,8 +68,8 @@ export class Backups {
   }
 
   get restore(): BackupStatus['restore'] {
-    const marker = unconfirmedRestore(this.#context.metadata.image.configs)
-    return marker === null ? null : marker === REHEARSAL ? 'rehearsal' : 'unconfirmed'
+    const { configs } = this.#context.metadata.image
+    return unconfirmedRestore(configs) === REHEARSAL ? 'rehearsal' : isUnconfirmed(configs) ? 'unconfirmed' : null
   }
 
   async status(): Promise<BackupStatus> {

@@ -24,6 +24,8 @@ export interface Keeping {
   readonly graceMs: number
   /** No point up to this key may go, because a restore is not confirmed. */
   readonly inheritedKey: string
+  /** Topics are being filled from these points. */
+  readonly usedIds?: ReadonlySet<string>
 }
 
 /** `points` are oldest first. A point's age counts from when it ceased to be the newest. */
@@ -31,7 +33,7 @@ export function keptPoints(points: readonly RestorePoint[], keeping: Keeping): R
   const pinned = [...Map.groupBy(points, ({ pin }) => pin)].flatMap(([pin, all]) => (pin ? all.slice(-MAX_PINNED) : []))
   return points.filter((point, at) => {
     const { key, timeMs, replacedMs, isBackup, pin } = point
-    if (replacedMs === null || key <= keeping.inheritedKey) return true
+    if (replacedMs === null || key <= keeping.inheritedKey || keeping.usedIds?.has(point.id)) return true
     const ageMs = keeping.nowMs - replacedMs
     if (ageMs >= (isBackup || pin === 'manual' ? keeping.backupRetentionMs : keeping.graceMs)) return false
     if (pinned.includes(point) || (ageMs < PERIODS[0]![0] && at >= points.length - MAX_RECENT)) return true

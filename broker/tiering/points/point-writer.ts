@@ -3,7 +3,7 @@
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
-import { inheritedMarker } from '../../metadata/restore-progress.ts'
+import { inheritedMarker, pointsInUse } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import { assertRestorable } from './invariants.ts'
 import { type Keeping, keptPoints } from './kept-points.ts'
@@ -133,5 +133,6 @@ export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
     backupRetentionMs: config.get('milena.backup.retention.ms'),
     graceMs: GRACE_INTERVALS * config.get('remote.log.manager.task.interval.ms'),
     inheritedKey: marker === null ? '' : keyOf(marker),
+    usedIds: pointsInUse(metadata.image.configs),
   }
 }

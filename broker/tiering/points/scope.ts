@@ -4,6 +4,7 @@ import { AUDIT_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../../protocol/int
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { TopicImage } from '../../metadata/image.ts'
+import { topicsToSave } from '../../metadata/restore-progress.ts'
 import { MANIFESTS, type TieringContext } from '../context.ts'
 
 const ENABLE = 'milena.backup.enable'
@@ -24,7 +25,7 @@ export function scopeOf({ config, metadata: { image }, catalog }: Context): Scop
     const own = config.topicConfigs(delayTargetOf(image.configs, name) ?? name).get(ENABLE)
     return own === undefined ? config.get(ENABLE) : own.trim().toLowerCase() === 'true'
   }
-  const topics = [...image.topics.values()]
+  const topics = topicsToSave(image)
   const isBackup = config.get(ENABLE) || topics.some(({ name }) => isChosen(name))
   const isCopied = ({ name }: TopicImage): boolean => {
     if (name === MOVES_TOPIC) return isBackup

@@ -14,14 +14,14 @@ import type { ShareProgress } from '../../coordinator/share/share-state.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
 import { isHistory } from '../../metadata/history.ts'
 import { type ConfigResource, type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
-import { UNCONFIRMED } from '../../metadata/restore-progress.ts'
+import { topicsToSave, UNCONFIRMED } from '../../metadata/restore-progress.ts'
 import type { SavedSchemas } from '../restore/saved-schemas.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
 
 /** These describe processes and work in progress, which end with the cluster. */
 const UNRESTORED_KINDS = /^(instance(-.*)?|queue-move-tasks|reassignment-throttle)$/
 /** A snapshot has the manifests as of its cut, and a restored cluster makes its own claim. */
-const BUCKET_KINDS = /^(tiered-bucket|tiered-partition|backup-copy)$/
+const BUCKET_KINDS = /^(tiered-bucket|tiered-partition|backup-copy|restore-gaps)$/
 /** Without a master key only these are kept. They hold no secret but salted hashes of passwords. */
 const CLEAR_KINDS = /^(data-keys|project|project-name|user|user-name|queue|queue-status|schema-ids)$/
 const RESTORED_RECORDS = /^(acl|scram|quota)\//
@@ -149,7 +149,7 @@ export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolea
     if (!isKept) omitted[what] = (omitted[what] ?? 0) + 1
     return isKept
   }
-  const topics = [...image.topics.values()].map(({ name, id, partitions }) => ({
+  const topics = topicsToSave(image).map(({ name, id, partitions }) => ({
     name,
     id,
     replicationFactor: replicationFactorOf(image, name, partitions[0]!),

@@ -1,101 +1,197 @@
-// Fills the logs of a restored node from their backup copies, and ends the transactions that were open at the cut. Each
-// log is filled beside the empty one and then swapped in, so an interrupted restore goes on with the other logs.
+// Fills logs from a restore point, and ends the transactions that were open at the cut. Each log is filled beside the
+// empty one and then swapped in, so it is empty or complete, and an interrupted restore goes on with the other logs.
 
-import type { Host } from '../../../host/host.ts'
 import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
-import { every } from '../../../host/scheduling/every.ts'
-import { retry } from '../../../host/scheduling/retry.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../../protocol/records/gaps.ts'
+import type { Log } from '../../../storage/log/log.ts'
 import { isMirrored } from '../../../storage/log/mirrored-log.ts'
-import { type BackupCopy, copyPrefixOf, openSegment } from '../../../storage/remote/backup-copy.ts'
-import type { Extent } from '../../../storage/remote/manifest.ts'
-import { readSegment, segmentsFrom } from '../../../storage/remote/whole-segments.ts'
-import { RestoreError } from '../../metadata/restore-progress.ts'
+import { type ReadPieces, readTails, tailGroups } from '../../../storage/remote/packs.ts'
+import { substitutes } from '../../replication/drop-damage.ts'
 import { firstOffsetOf, type LogFiller } from '../../replication/log-filler.ts'
+import type { Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
-import { messageOf } from '../context.ts'
-import { figuresOf, type SavedPartition, type Snapshot } from '../points/snapshot.ts'
+import { messageOf, type TieringContext } from '../context.ts'
+import { type Gap, noteGaps } from './gaps.ts'
+import { PRODUCER_ID_SHIFT } from './renewed-batches.ts'
+import { isCommittedInTier, type Source, savedRecords, sizeToRead, startOffsetOf } from './saved-records.ts'
 
 const PARALLEL_LOGS = 4
-const PARALLEL_SEGMENTS = 8
-const PROGRESS_MS = 10_000
-/** A download of hours must outlast a store that fails for a moment. */
-const RETRY = { maxAttempts: 10, firstMs: 3000, maxMs: 3000 }
 
-export interface DownloadOptions {
-  readonly host: Host
+export interface DownloadOptions extends Pick<TieringContext, 'host' | 'catalog' | 'metadata'> {
   readonly store: Pick<ObjectStore, 'get'>
   readonly replicas: Pick<ReplicaManager, 'partitionById' | 'directories' | 'copies'>
   readonly signal: AbortSignal
 }
 
-/** No replica of these partitions may have a role. Rejects with RestoreError. */
-export async function downloadLogs(options: DownloadOptions, snapshot: Snapshot): Promise<void> {
-  const { logger, timers } = options.host
-  const progress = { bytes: 0, of: figuresOf(snapshot).downloadSize }
-  const logging = every(timers, PROGRESS_MS, () => logger.info('restore: downloading records', progress))
-  const store = retrying(options, (size) => (progress.bytes += size))
-  const pending = Object.entries(snapshot.partitions).values()
-  const work = async (): Promise<void> => {
-    for (const [key, saved] of pending) await downloadLog({ ...options, store }, key, saved)
-  }
-  await Promise.all(Array.from({ length: PARALLEL_LOGS }, work)).finally(() => logging.cancel())
+export interface Job extends Source {
+  /** It has no role. */
+  readonly partition: Partition
+  readonly acceptsGaps: boolean
+  /** For a topic with a new id: see renewed-batches.ts. */
+  readonly renewer?: () => Promise<(batch: Uint8Array) => Uint8Array>
 }
 
-async function downloadLog(options: DownloadOptions, key: string, saved: SavedPartition): Promise<void> {
-  const { replicas, signal } = options
-  const [topicId = '', index] = key.split('/')
-  signal.throwIfAborted()
-  const partition = replicas.partitionById(topicId, Number(index))
-  const empty = partition && replicas.directories.map((one) => one.log(partition.topic, partition.index)).find(Boolean)
-  if (!partition || !empty) throw new RestoreError(`the log of partition ${key} cannot be opened`)
-  // A tiered log that has nothing to download goes on after the bucket's records by itself.
-  const tierEnd = empty.config.isTiered ? (saved.tier?.endOffset ?? 0) : 0
-  if (Math.max(empty.logEndOffset, tierEnd) >= saved.endOffset) return
-  const filler = replicas.copies.begin(empty)
-  const { log } = filler
-  try {
-    if (saved.copy === undefined) log.truncateFullyAndStartAt(saved.endOffset)
-    else await fill(options, filler, copyPrefixOf(key, saved.copy), saved.copy, saved.startOffset)
-    if (log.logEndOffset !== saved.endOffset) throw new Error(`its copy ends at offset ${log.logEndOffset}`)
-    // The source of a mirrored topic decides its transactions.
-    if (!isMirrored(log.config)) endTransactions(options.host, filler, saved, partition.leaderEpoch)
-    await filler.synced()
-    log.deleteRecordsBefore(saved.startOffset)
-    await replicas.copies.swap(filler, () => ({ highWatermark: log.logEndOffset, epochs: [] }))
-  } catch (error) {
-    const advice = 'remove the cause and start again, or leave the topic out with milena.remote.restore.skip'
-    throw new RestoreError(`${partition.topic}-${index} cannot be restored: ${messageOf(error)}; ${advice}`)
-  } finally {
-    replicas.copies.discard(filler)
-  }
+/** A tiered log that has nothing to download goes on after the bucket's records by itself. */
+export function isFilled({ partition: { log }, saved, hasNewId }: Job): boolean {
+  const tierEnd = log.config.isTiered && !hasNewId ? (saved.tier?.endOffset ?? 0) : 0
+  return Math.max(log.logEndOffset, tierEnd) >= saved.endOffset
 }
 
-async function fill({ store }: DownloadOptions, filler: LogFiller, prefix: string, copy: BackupCopy, offset: number) {
-  const { log } = filler
-  let isFirst = true
-  const append = async (segments: readonly Extent[]): Promise<void> => {
-    const stored = await Promise.all(segments.map((segment) => readSegment(store, prefix, segment)))
-    for (const [at, segment] of segments.entries()) {
-      for (const batch of batchesFrom(openSegment(copy, segment, stored[at]!), offset)) {
-        if (isFirst) log.truncateFullyAndStartAt(Math.min(offset, firstOffsetOf(batch) ?? offset))
-        isFirst = false
-        // Only compaction explains a gap to recovery, and the topic's policy may have changed since.
-        if (endOfGaps(batch, log.logEndOffset) !== NO_GAP) log.cleanedOffset ??= log.logStartOffset
-        filler.append(batch)
+export function freeSizeOf({ host, replicas }: Pick<DownloadOptions, 'host' | 'replicas'>): number {
+  return replicas.directories
+    .filter(({ isOffline }) => !isOffline)
+    .map(({ space, path }) => space.reserveOf(path)?.recentFreeSize(host.clock.monotonic()))
+    .reduce((all: number, size) => all + (size ?? Number.POSITIVE_INFINITY), 0)
+}
+
+export class Download {
+  readonly #options: DownloadOptions
+  readonly #startMs: number
+  /** Of the logs that are being filled. */
+  readonly #readSizes = new Map<Partition, number>()
+  #readSize = 0
+
+  constructor(options: DownloadOptions) {
+    this.#options = options
+    this.#startMs = options.host.clock.monotonic()
+  }
+
+  get bytesPerMs(): number {
+    return this.#readSize / Math.max(1, this.#options.host.clock.monotonic() - this.#startMs)
+  }
+
+  doneSizeOf(job: Job): number {
+    return isFilled(job) ? sizeToRead(job) : Math.min(sizeToRead(job), this.#readSizes.get(job.partition) ?? 0)
+  }
+
+  /** Goes on after a log that fails, unless `onFailed` throws. Rejects with StoreError if the store fails. */
+  async run(jobs: readonly Job[], onFailed: (job: Job, problem: string) => void): Promise<void> {
+    const { store, signal } = this.#options
+    const due = jobs.filter((job) => !isFilled(job)).map((job) => [job.key, { ...job.saved, job }] as const)
+    for (const group of tailGroups(due)) {
+      const tails = await readTails(store, group)
+      const pending = group.values()
+      const work = async (): Promise<void> => {
+        for (const [, { job }] of pending) {
+          signal.throwIfAborted()
+          const { topic, index } = job.partition
+          await this.#replace(job, tails).catch((error: unknown) =>
+            onFailed(job, `${topic}-${index} cannot be restored: ${messageOf(error)}`),
+          )
+        }
       }
+      await Promise.all(Array.from({ length: PARALLEL_LOGS }, work))
     }
-    await filler.synced()
   }
-  const window: Extent[] = []
-  for await (const segment of segmentsFrom(store, { prefix, extents: copy.extents }, offset)) {
-    if (window.push(segment) === PARALLEL_SEGMENTS) await append(window.splice(0))
+
+  async #replace(job: Job, tails: ReadPieces): Promise<void> {
+    const { directories, copies } = this.#options.replicas
+    const { partition, saved } = job
+    const empty = directories
+      .map((one) => one.log(partition.topic, partition.index))
+      .find((one) => one === partition.log)
+    if (!empty) throw new Error('its log is closed')
+    const filler = copies.begin(empty)
+    const { log } = filler
+    try {
+      const gaps = await this.#fill(job, filler, tails)
+      if (log.logEndOffset !== saved.endOffset) throw new Error(`its copy ends at offset ${log.logEndOffset}`)
+      // The source of a mirrored topic decides its transactions.
+      if (!isMirrored(log.config)) await this.#endTransactions(job, filler)
+      await filler.synced()
+      log.deleteRecordsBefore(startOffsetOf(job))
+      if (gaps.length > 0) await noteGaps(this.#options, partition, gaps)
+      await copies.swap(filler, () => ({ highWatermark: log.logEndOffset, epochs: [] }))
+    } finally {
+      copies.discard(filler)
+      this.#readSizes.delete(partition)
+    }
   }
-  await append(window)
+
+  async #fill(job: Job, filler: LogFiller, tails: ReadPieces): Promise<Gap[]> {
+    const { host, store } = this.#options
+    const { log } = filler
+    const renew = await job.renewer?.()
+    const budget = new TimeBudget(host, 'bulk', 'restore')
+    const gaps: Gap[] = []
+    const startOffset = startOffsetOf(job)
+    const nextOffset = () => Math.max(startOffset, log.logEndOffset)
+    for await (const stretches of savedRecords(store, job, tails)) {
+      for (const { endOffset, batches } of stretches) {
+        if (endOffset <= nextOffset()) continue
+        if (batches instanceof StoreError) {
+          gaps.push(await this.#bridge(job, filler, nextOffset(), endOffset, batches))
+          continue
+        }
+        for (const batch of batchesFrom(batches, nextOffset())) {
+          append(filler, renew?.(batch) ?? batch, startOffset, 'anywhere')
+          if (budget.isOver) await budget.next()
+        }
+        this.#readSize += batches.length
+        this.#readSizes.set(job.partition, (this.#readSizes.get(job.partition) ?? 0) + batches.length)
+      }
+      await filler.synced()
+    }
+    if (log.logEndOffset === 0) log.truncateFullyAndStartAt(startOffset)
+    return gaps
+  }
+
+  /** Lost records are replaced as damaged ones are, so the offsets of all others and the groups' positions hold. */
+  async #bridge(job: Job, filler: LogFiller, offset: number, nextOffset: number, loss: StoreError): Promise<Gap> {
+    const { partition, hasNewId, acceptsGaps } = job
+    const range = { firstOffset: offset, lastOffset: nextOffset - 1 }
+    if (!acceptsGaps) {
+      const advice = hasNewId
+        ? `delete ${partition.topic} and repeat the command with --accept-gaps`
+        : 'start this node with milena.remote.restore.accept.gaps=true'
+      const lack = `the bucket lacks offsets ${offset} to ${range.lastOffset} (${loss.message})`
+      throw new Error(`${lack}; to restore all other records, ${advice}`)
+    }
+    // Each marker takes one of the offsets.
+    const aborted = openTransactions(filler.log).slice(0, nextOffset - offset)
+    for await (const batches of substitutes(filler.log, { offset, nextOffset, aborted })) {
+      append(filler, batches, offset, 'between batches')
+      await filler.synced()
+    }
+    const gap = { ...range, abortedCount: aborted.length }
+    const fields = { partition: `${partition.topic}-${partition.index}`, ...gap, cause: loss.message }
+    this.#options.host.logger.warn('restore: records that the bucket lacks are left out', fields)
+    return gap
+  }
+
+  async #endTransactions(job: Job, filler: LogFiller): Promise<void> {
+    const { host, store } = this.#options
+    const { log } = filler
+    for (const producer of openTransactions(log)) {
+      const savedId = producer.producerId - (job.hasNewId ? PRODUCER_ID_SHIFT : 0n)
+      const isCommitted =
+        job.saved.commits?.includes(String(savedId)) ||
+        (await isCommittedInTier(store, job, savedId, producer.currentTransactionStartOffset))
+      const place = { baseOffset: log.logEndOffset, leaderEpoch: job.partition.leaderEpoch }
+      const marker = buildEndTransactionBatch(
+        { ...producer, ...place, timestamp: host.clock.now() },
+        isCommitted ? 'commit' : 'abort',
+        Math.max(0, producer.coordinatorEpoch),
+      )
+      filler.append(marker)
+    }
+  }
 }
+
+function append(filler: LogFiller, batches: Uint8Array, startOffset: number, gaps: 'anywhere' | 'between batches') {
+  const { log } = filler
+  filler.check()
+  if (log.logEndOffset === 0) log.truncateFullyAndStartAt(Math.min(startOffset, firstOffsetOf(batches) ?? startOffset))
+  // Only compaction explains a gap to recovery, and the topic's policy may have changed since.
+  if (endOfGaps(batches, log.logEndOffset, gaps) !== NO_GAP) log.cleanedOffset ??= log.logStartOffset
+  filler.append(batches)
+}
+
+const openTransactions = (log: Log) => log.producers.active().filter((one) => one.currentTransactionStartOffset >= 0)
 
 /** One by one, so that the log rolls its segments at their configured size. */
 function* batchesFrom(bytes: Uint8Array, offset: number): Generator<Uint8Array> {
@@ -103,28 +199,4 @@ function* batchesFrom(bytes: Uint8Array, offset: number): Generator<Uint8Array> 
   cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
   while (cursor.next())
     if (cursor.lastOffset >= offset) yield bytes.subarray(cursor.position, cursor.position + cursor.size)
-}
-
-function endTransactions({ clock }: Host, filler: LogFiller, { commits }: SavedPartition, leaderEpoch: number): void {
-  const { log } = filler
-  for (const producer of log.producers.state.activeProducers()) {
-    if (producer.currentTransactionStartOffset < 0) continue
-    const type = commits?.includes(String(producer.producerId)) ? 'commit' : 'abort'
-    const marker = buildEndTransactionBatch(
-      { ...producer, timestamp: clock.now(), baseOffset: log.logEndOffset, leaderEpoch },
-      type,
-      Math.max(0, producer.coordinatorEpoch),
-    )
-    filler.append(marker)
-  }
-}
-
-function retrying({ host, store, signal }: DownloadOptions, onRead: (size: number) => void) {
-  const get: ObjectStore['get'] = async (key, position, size) => {
-    const isRetried = (error: unknown) => error instanceof StoreError && error.reason === 'failed'
-    const bytes = await retry(host, { ...RETRY, isRetried, signal }, () => store.get(key, position, size))
-    onRead(size)
-    return bytes
-  }
-  return { get }
 }

@@ -5,12 +5,14 @@
 //   second start                        write the groups' positions ─▶ open the listeners
 //
 // The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart resumes it. A
-// rehearsal neither waits for silence nor takes the bucket over.
+// rehearsal neither waits for silence nor takes the bucket over. With milena.remote.restore.nodes, the users' topics
+// are only marked here, and fill-coordinator.ts has all nodes download them.
 
 import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Host } from '../../../host/host.ts'
 import type { ObjectStore } from '../../../host/object-store.ts'
+import { every } from '../../../host/scheduling/every.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { isMirrored } from '../../../storage/log/mirrored-log.ts'
@@ -22,18 +24,28 @@ import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
-import { REHEARSAL, RESTORING, RestoreError, restoreProgress, UNCONFIRMED } from '../../metadata/restore-progress.ts'
+import {
+  REHEARSAL,
+  RESTORING,
+  RestoreError,
+  restoreProgress,
+  topicsToFill,
+  UNCONFIRMED,
+} from '../../metadata/restore-progress.ts'
 import { openStore } from '../open-store.ts'
 import { CLAIM_KEY, CLAIMS, OWNER_PREFIX, Ownership, RENEWAL_MS } from '../ownership.ts'
 import { patientStore } from '../patient-store.ts'
 import { figuresOf, type Snapshot } from '../points/snapshot.ts'
 import { idOf, type KeyWrapper, markerOf, type RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
-import { type DownloadOptions, downloadLogs } from './download.ts'
+import { Download, type DownloadOptions, freeSizeOf, type Job } from './download.ts'
+import { PROGRESS_MS, progressFields } from './fill-coordinator.ts'
+import { sum } from './fill-survey.ts'
 import { writeCatalog } from './restored-catalog.ts'
 import { inheritedSettings, keptTiers, restoredRecords } from './restored-metadata.ts'
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
+import { type Source, sizeToRead } from './saved-records.ts'
 import { skipIssuedIds, writeSchemas } from './saved-schemas.ts'
-import { chosenPoint, selected } from './selection.ts'
+import { chosenPoint, laterFills, selected } from './selection.ts'
 
 const RECORDS_PER_APPEND = 500
 /** A marker this old is not from a running cluster, even if the clocks differ by minutes. */
@@ -46,7 +58,7 @@ const MAX_NAMES_IN_LOG = 20
 export interface RestoreOptions {
   readonly host: Host
   readonly config: BrokerConfig
-  readonly metadata: Pick<MetadataLoader, 'image' | 'catchUp'>
+  readonly metadata: Pick<MetadataLoader, 'image' | 'catchUp' | 'subscribe'>
   readonly controller: Controller
   readonly catalog: Catalog
   readonly master: KeyWrapper
@@ -61,6 +73,8 @@ export interface Restored {
 }
 
 export class Restore {
+  /** For /readyz; null unless records are being downloaded. */
+  progress: string | null = null
   readonly #options: RestoreOptions
   readonly #store: ObjectStore
   readonly #snapshots: SnapshotStore
@@ -73,7 +87,7 @@ export class Restore {
 
   /** The first start. Nothing is written until the point has been read and the old cluster is silent. */
   async writeState(replicas: DownloadOptions['replicas']): Promise<Restored> {
-    const { host, config, metadata, catalog, controller, signal } = this.#options
+    const { host, config, metadata, catalog, controller } = this.#options
     const isRehearsal = config.get('milena.remote.read.only')
     if (metadata.image.topics.byName(CATALOG_TOPIC)?.partitions.length === 1) await catalog.sync()
     const claim = catalog.get(CLAIMS, CLAIM_KEY)?.value
@@ -88,17 +102,21 @@ export class Restore {
     const { point } = restored
     const snapshot = selected(restored.snapshot, config)
     if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
-    if (restoreProgress(metadata.image) === null) checkSpace(host, replicas, snapshot)
+    const fills = laterFills(point, snapshot, config)
+    const sources = Object.entries(snapshot.partitions)
+      .filter(([key]) => !fills.has(key.split('/')[0]!))
+      .map(([key, saved]) => ({ key, saved, hasNewId: false }))
+    if (restoreProgress(metadata.image) === null) checkSpace(freeSizeOf({ host, replicas }), sources)
     if (isRehearsal) await this.#note(UNCONFIRMED, REHEARSAL)
     await this.#note(RESTORING, `state:${point.key}`)
-    await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId)])
+    await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId, fills)])
     await this.#append([
       ...inheritedSettings(snapshot, controller.image, config),
       ...keptTiers(snapshot, controller.image, config),
     ])
     const markerCount = isRehearsal ? 0 : await this.#takeOver(last?.name ?? null, restored)
     await writeCatalog(catalog, snapshot, { metadataOffset: metadata.image.offset, markerCount })
-    await downloadLogs({ host, store: this.#store, replicas, signal }, snapshot)
+    await this.#download(replicas, sources)
     await this.#note(RESTORING, `groups:${point.key}`)
     return restored
   }
@@ -118,6 +136,28 @@ export class Restore {
     })
     await this.#note(RESTORING, null)
     this.#report(point, snapshot)
+  }
+
+  async #download(replicas: DownloadOptions['replicas'], sources: readonly Source[]): Promise<void> {
+    const { host, config } = this.#options
+    const jobs = sources.map((source): Job => {
+      const [topicId = '', index] = source.key.split('/')
+      const partition = replicas.partitionById(topicId, Number(index))
+      if (partition === undefined) throw new RestoreError(`the log of partition ${source.key} cannot be opened`)
+      return { ...source, partition, acceptsGaps: config.get('milena.remote.restore.accept.gaps') }
+    })
+    const download = new Download({ ...this.#options, store: this.#store, replicas })
+    const size = sum(jobs.map(sizeToRead))
+    const logging = every(host.timers, PROGRESS_MS, () => {
+      const doneSize = sum(jobs.map((job) => download.doneSizeOf(job)))
+      const fields = progressFields(doneSize, size, (size - doneSize) / download.bytesPerMs)
+      this.progress = `${doneSize} of ${size} bytes; seconds left: ${fields.secondsLeft}`
+      host.logger.info('restore: downloading records', fields)
+    })
+    const stop = (_job: Job, problem: string): never => {
+      throw new RestoreError(`${problem}; milena.remote.restore.skip leaves a whole topic out`)
+    }
+    await download.run(jobs, stop).finally(() => logging.cancel())
   }
 
   #ownership(adopted: string | null): Ownership {
@@ -201,6 +241,9 @@ export class Restore {
       .map(({ name }) => name)
     const counts = { point: id, topics: topics.length, groups: groups.length }
     logger.info('restore: the cluster is restored', { ...counts, asOf: new Date(timeMs).toISOString() })
+    if (topicsToFill(this.#options.metadata.image).length > 0) {
+      logger.info('restore: start the other nodes now, which download the records; see milena backups progress')
+    }
     if (completeMs !== timeMs) {
       const completeAsOf = completeMs === null ? 'unknown' : new Date(completeMs).toISOString()
       logger.warn('restore: some records and positions are of an earlier time', { completeAsOf })
@@ -214,10 +257,9 @@ export class Restore {
   }
 }
 
-function checkSpace({ clock }: Host, { directories }: DownloadOptions['replicas'], snapshot: Snapshot): void {
-  const sizes = directories.map(({ space, path }) => space.reserveOf(path)?.recentFreeSize(clock.monotonic()))
-  const freeSize = sizes.reduce((all: number, size) => all + (size ?? Number.POSITIVE_INFINITY), 0)
-  const { downloadSize } = figuresOf(snapshot)
-  if (downloadSize <= freeSize) return
-  throw new RestoreError(`the records that are not tiered take ${downloadSize} bytes, but only ${freeSize} are free`)
+function checkSpace(freeSize: number, sources: readonly Source[]): void {
+  const size = sum(sources.map(sizeToRead))
+  if (size <= freeSize) return
+  const lack = `the records that are not tiered take ${size} bytes, but only ${freeSize} are free`
+  throw new RestoreError(`${lack}; milena.remote.restore.nodes spreads a restore over several nodes`)
 }

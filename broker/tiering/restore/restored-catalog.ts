@@ -6,6 +6,7 @@ import { ANY_REVISION, type Change, put } from '../../coordinator/catalog/entrie
 import { MAX_WRITE_SIZE } from '../../coordinator/catalog/format.ts'
 import { COPIES, MANIFESTS } from '../context.ts'
 import type { Snapshot } from '../points/snapshot.ts'
+import { GAPS } from './gaps.ts'
 
 /** The headers of a catalog record, and of its batch. */
 const ENTRY_OVERHEAD = 256
@@ -25,6 +26,8 @@ export async function writeCatalog(catalog: Catalog, snapshot: Snapshot, origin:
   let changes: Change[] = []
   let size = 0
   for (const change of changesOf(snapshot, origin)) {
+    // An earlier start has given this copy up.
+    if (change.kind === COPIES.name && catalog.get(GAPS, change.key) !== undefined) continue
     const ownSize = Buffer.byteLength(`${change.kind}${change.key}${change.json}`) + ENTRY_OVERHEAD
     if (changes.length > 0 && size + ownSize > MAX_WRITE_SIZE) {
       await catalog.write(changes)

@@ -1,6 +1,6 @@
 // The metadata records that bring a snapshot's topics, configs, ACLs, users and quotas back, on one broker.
 
-import { NOTES, notesText } from '../../../protocol/controller-notes.ts'
+import { type Fill, NOTES, notesText } from '../../../protocol/controller-notes.ts'
 import { AUDIT_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -14,7 +14,12 @@ import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
 
 /** Leaves out what the image has, so an interrupted restore can go on, and the new node's own users stay. */
-export function* restoredRecords(snapshot: Snapshot, image: MetadataImage, nodeId: number): Generator<MetadataRecord> {
+export function* restoredRecords(
+  snapshot: Snapshot,
+  image: MetadataImage,
+  nodeId: number,
+  fills: ReadonlyMap<string, Fill>,
+): Generator<MetadataRecord> {
   const make = recordMaker(image)
   const nextProducerId = BigInt(snapshot.nextProducerId) + PRODUCER_ID_GAP
   if (image.nextProducerId < nextProducerId) {
@@ -36,7 +41,7 @@ export function* restoredRecords(snapshot: Snapshot, image: MetadataImage, nodeI
       if (!(isUnlinked && isMirrorConfig(name))) yield make('ConfigRecord', { resourceType, resourceName, name, value })
     }
   }
-  for (const topic of topics) yield* partitionRecords(topic, image, nodeId)
+  for (const topic of topics) yield* partitionRecords(topic, image, nodeId, fills.get(topic.id))
   for (const [key, bytes] of snapshot.records) {
     if (image.keyedRecords.get(key) === undefined) yield decodeRecord(Buffer.from(bytes, 'base64'))
   }
@@ -64,9 +69,10 @@ export function* keptTiers({ partitions }: Snapshot, image: MetadataImage, confi
   }
 }
 
-function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number): Generator<MetadataRecord> {
+function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number, fill: Fill | undefined) {
   const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
-  const value = notesText({ isRestored: true, restoredReplicas: replicationFactor > 1 ? replicationFactor : undefined })
+  const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
+  const value = notesText({ isRestored: true, restoredReplicas, fill })
   yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: name, name: NOTES, value })
   for (let index = image.topics.byId(id)?.partitions.length ?? 0; index < partitionCount; index++) {
     yield newPartition({ image }, id, index, [nodeId], leaderEpoch + EPOCH_GAP)

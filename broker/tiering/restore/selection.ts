@@ -1,5 +1,7 @@
 // Which restore point a restore takes, and which of its records.
 
+import type { Fill } from '../../../protocol/controller-notes.ts'
+import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { RestoreError } from '../../metadata/restore-progress.ts'
 import { type Snapshot, tierAlone } from '../points/snapshot.ts'
@@ -37,4 +39,15 @@ export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
     return [key, tier === undefined ? { startOffset: endOffset, endOffset } : tierAlone(tier)]
   })
   return { ...snapshot, partitions: Object.fromEntries(partitions) }
+}
+
+/** By id, the topics that are downloaded once the other nodes have joined. The first node needs the rest itself. */
+export function laterFills(point: RestorePoint, snapshot: Snapshot, config: BrokerConfig): Map<string, Fill> {
+  const nodeCount = config.get('milena.remote.restore.nodes')
+  if (nodeCount === 1 || config.get('milena.remote.read.only')) return new Map()
+  const acceptsGaps = config.get('milena.remote.restore.accept.gaps')
+  const fill = { point: point.id, nodeCount, ...(acceptsGaps && { acceptsGaps }) }
+  const first = [snapshot.schemaTopic, snapshot.schemas?.topic, ...config.get('milena.remote.restore.skip')]
+  const later = snapshot.topics.filter(({ name }) => !isInternalTopic(name) && !first.includes(name))
+  return new Map(later.map(({ id }) => [id, fill]))
 }

@@ -76,7 +76,7 @@ bucket:
 backup:
   enabled: false
 
-# Restores the cluster from the bucket onto empty volumes. A cluster that has topics ignores it.
+# Restores the cluster from the bucket onto empty volumes. A cluster that was never restored refuses to start with it.
 restore:
   enabled: false
   # The id of a restore point, or a time such as 2026-01-31T09:00:00Z. By default the newest point.

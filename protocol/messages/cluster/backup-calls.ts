@@ -1,7 +1,7 @@
 // The calls inside MilenaCall with which an operator works with restore points. They carry the JSON of
 // protocol/backups.ts.
 
-import { bytes, float64, int32, string } from '../../schema.ts'
+import { bool, bytes, float64, int32, string } from '../../schema.ts'
 import { call } from './operator-call.ts'
 
 const REQUEST = {
@@ -20,4 +20,11 @@ export const BACKUP_CALLS = {
   take: backupCall('TakeRestorePoint'),
   pending: backupCall('DescribeRestore'),
   confirm: backupCall('ConfirmRestore'),
+  progress: backupCall('DescribeRestoreProgress'),
 }
+
+export const RestoreTopic = call(
+  'RestoreTopic',
+  { topic: string(), name: string(), point: string({ nullable: true }), acceptsGaps: bool(), validateOnly: bool() },
+  { json: bytes() },
+)

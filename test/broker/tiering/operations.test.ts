@@ -11,6 +11,7 @@ import { readRecords } from '../../../client/records/reader.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { BACKUP_CALLS } from '../../../protocol/messages/cluster/backup-calls.ts'
 import { TieredCluster, TOPIC } from './harness.ts'
+import { beginRestore } from './restore-steps.ts'
 
 await loadOperatorCalls()
 
@@ -34,8 +35,8 @@ t.test('the status needs Describe and hides names, the rest needs Alter, and cha
     cluster.nodes.localClient(1).as({ ...BROKER, principal }),
   )
   const call = (kind) => complete(callBackups(ann, kind))
-  const allow = async (operation) => {
-    const resource = { resourceType: 'cluster', resourceName: 'kafka-cluster', patternType: 'literal' } as const
+  const allow = async (operation, resourceType = 'cluster', resourceName = 'kafka-cluster') => {
+    const resource = { resourceType, resourceName, patternType: 'literal' } as const
     await complete(
       createAcls(admin, [{ ...resource, principal: 'User:ann', host: '*', permission: 'allow', operation }]),
     )
@@ -47,16 +48,23 @@ t.test('the status needs Describe and hides names, the rest needs Alter, and cha
   t.strictSame(risksOf(await call('status')), ['warning: a restore lacks the records of 1 topic'])
   const kinds = Object.keys(BACKUP_CALLS).filter((kind) => kind !== 'status')
   for (const kind of kinds) await t.rejects(call(kind), /not authorized to alter/, kind)
+  const restore = () => beginRestore(cluster, 'copy', {}, ann)
+  await t.rejects(restore(), /not authorized to alter/)
   await allow('alter')
   t.strictSame(risksOf(await call('status')), ['warning: a restore lacks the records of 1 topic: cache'])
   for (const kind of kinds) await call(kind)
+  await t.rejects(restore(), /not authorized to create the topic copy/)
+  await allow('create', 'topic', 'copy')
+  await t.rejects(restore(), /not authorized to read the topic events/)
+  await allow('read', 'topic', TOPIC)
+  await restore()
   await cluster.run(2000)
   const records = await complete(Array.fromAsync(readRecords(admin, AUDIT_TOPIC, {})))
   const events = records.map(({ value }) => JSON.parse(Buffer.from(value!).toString()))
   const done = events.filter(({ principal, event }) => principal === 'User:ann' && event === 'operation')
   t.strictSame(
     done.map(({ api }) => api),
-    ['TakeRestorePoint', 'ConfirmRestore'],
+    ['TakeRestorePoint', 'ConfirmRestore', 'RestoreTopic'],
   )
 })
 

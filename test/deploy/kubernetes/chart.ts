@@ -342,6 +342,7 @@ await variant('pod 0 restores a named point, and the other empty pods wait', RES
   assert.deepEqual(args.slice(3), [
     'milena.backup.enable=true',
     'milena.remote.restore=true',
+    'milena.remote.restore.nodes=3',
     'milena.remote.restore.point=12345678',
   ])
   assert.equal(startupProbe.periodSeconds * startupProbe.failureThreshold, 7 * 86_400)

@@ -34,6 +34,7 @@ await step('one installation on empty volumes restores that point, and the other
   await plane.kubectl('default', ['delete', 'pvc', '--selector=app.kubernetes.io/instance=milena'])
   await release.helm('install')
   assert.match(nodes.pod('milena-1').log, /waiting for pod 0/)
+  await retried(() => release.milena(['backups', 'progress', '--wait']))
   await release.untilHealthy([0, 1, 2])
   await release.assertSample()
   await release.logIn()

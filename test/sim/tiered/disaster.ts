@@ -1,6 +1,6 @@
 // All nodes and etcd are lost while a producer writes and the bucket misbehaves. One node restores the cluster, with
-// crashes and with the old cluster's late requests still arriving, and then the others join. The audit sees to it that
-// nothing is deleted until the restore is confirmed.
+// crashes and with the old cluster's late requests still arriving. The others join for the download or after it. The
+// audit sees to it that nothing is deleted until the restore is confirmed.
 
 import { strict as assert } from 'node:assert'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
@@ -79,6 +79,8 @@ export async function restore({ cluster }: TieredStage, healBucket: () => void, 
   cluster.etcd?.start()
   const { simulation } = cluster
   const { random } = simulation
+  const isSpread = random.chance(0.5)
+  const nodes = { 'milena.remote.restore.nodes': String(isSpread ? cluster.nodeIds.length : 1) }
   for (let count = 0; count < MAX_STARTS; count++) {
     if (random.chance(0.6)) healBucket()
     cluster.note('restore on node 1')
@@ -87,7 +89,7 @@ export async function restore({ cluster }: TieredStage, healBucket: () => void, 
       outcome ??= how
     }
     const { put: puts } = simulation.bucket.counts
-    const starting = cluster.launch(1, { 'milena.remote.restore': 'true', ...properties })
+    const starting = cluster.launch(1, { 'milena.remote.restore': 'true', ...nodes, ...properties })
     starting.then(() => end('restored'), end)
     // The first write to the bucket comes in the middle of the restore, after seconds of waiting.
     await cluster.runUntil(() => outcome !== undefined || simulation.bucket.counts.put > puts)
@@ -95,12 +97,25 @@ export async function restore({ cluster }: TieredStage, healBucket: () => void, 
     await cluster.runUntil(() => outcome !== undefined)
     if (outcome === 'restored') {
       cluster.onStarted(1, await starting)
-      return healBucket()
+      return isSpread ? await spread(cluster, healBucket) : healBucket()
     }
     if (outcome instanceof Error && !REFUSALS.test(outcome.message)) throw outcome
     cluster.takeDown(1, 'crash')
   }
   assert.fail(`${MAX_STARTS} starts do not restore the cluster`)
+}
+
+/** The other nodes join, and any node crashes. The checks that follow meet the downloads that are still running. */
+async function spread(cluster: TieredStage['cluster'], healBucket: () => void): Promise<void> {
+  const { simulation } = cluster
+  const { random } = simulation
+  await cluster.startAll()
+  for (let left = random.between(0, 3); left > 0; left--) {
+    await simulation.run(1000 * random.fraction())
+    cluster.takeDown(random.pick(cluster.nodeIds), 'crash')
+    await cluster.startAll()
+  }
+  healBucket()
 }
 
 async function checkServed(stage: TieredStage, expected: readonly Expected[]): Promise<Reading[]> {

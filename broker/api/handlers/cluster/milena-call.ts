@@ -34,6 +34,8 @@ const OPERATOR_CALLS = [
   'TakeRestorePoint',
   'DescribeRestore',
   'ConfirmRestore',
+  'RestoreTopic',
+  'DescribeRestoreProgress',
   'DescribeWaits',
   'DescribeReplicas',
   'EndWaits',

@@ -5,7 +5,7 @@ import { ClientError } from '../../../../client/errors.ts'
 import { StoreError } from '../../../../host/object-store.ts'
 import { BackupError, type BackupRequest, NoSuchPoint, redacted } from '../../../../protocol/backups.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { BACKUP_CALLS } from '../../../../protocol/messages/cluster/backup-calls.ts'
+import { BACKUP_CALLS, RestoreTopic } from '../../../../protocol/messages/cluster/backup-calls.ts'
 import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
 import type { Backups } from '../../../tiering/operations/backups.ts'
 import type { Services } from '../../services.ts'
@@ -26,7 +26,12 @@ function serve(
 }
 
 function backupsOf({ tiering }: Services): Backups {
-  if (tiering?.backups) return tiering.backups
+  return tiering?.backups ?? refuseWithoutBucket()
+}
+
+const restoresOf = ({ tiering }: Services) => tiering?.restores ?? refuseWithoutBucket()
+
+function refuseWithoutBucket(): never {
   throw new Refusal(ErrorCode.INVALID_REQUEST, 'there is no bucket; set milena.backup.enable and milena.remote.url')
 }
 
@@ -37,7 +42,22 @@ function refuse(error: unknown): never {
   throw isExpected ? new Refusal(ErrorCode.KAFKA_STORAGE_ERROR, error.message) : error
 }
 
+/** Under a new name other ACLs apply to the records, so the caller must be one who may read them. */
+const serveRestoreTopic = served(RestoreTopic, async ({ services, access, audited }, request) => {
+  const { topic, name, point, validateOnly } = request
+  requireOnCluster(access, 'alter')
+  const mayCreate = access.allowsCluster('create') || access.check('create', 'topic', name)
+  if (!mayCreate || !access.check('read', 'topic', topic)) {
+    const denied = mayCreate ? `read the topic ${topic}` : `create the topic ${name}`
+    throw new Refusal(ErrorCode.TOPIC_AUTHORIZATION_FAILED, `not authorized to ${denied}`)
+  }
+  const run = () => restoresOf(services).begin(request).catch(refuse)
+  return asJson(await (validateOnly ? run() : audited([{ topic: name, from: topic, point: point ?? 'newest' }], run)))
+})
+
 export const backupCalls = [
+  serveRestoreTopic,
+  serve('progress', (services, { topic = null }) => restoresOf(services).progress(topic)),
   served(BACKUP_CALLS.status, async ({ services, access }) => {
     const status = (await services.tiering?.backups?.status()) ?? null
     return asJson(status === null || access.allowsCluster('alter') ? status : redacted(status, () => false))

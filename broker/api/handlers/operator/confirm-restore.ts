@@ -1,34 +1,49 @@
 // Shows what a cluster would delete if its restore were confirmed now, and confirms it. Neither needs a bucket.
 
-import { alterConfigs } from '../../../../client/admin/configs.ts'
+import { alterConfigs, topicResource } from '../../../../client/admin/configs.ts'
 import { replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { listOffsets, offsetRanges } from '../../../../client/admin/offsets.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { BackupError, type PendingDeletions, type SetBackDeletions } from '../../../../protocol/backups.ts'
 import { heldFrom } from '../../../../storage/log/holds.ts'
 import { keptMs } from '../../../../storage/log/retention.ts'
+import { topicNotes } from '../../../metadata/controller-notes.ts'
 import type { TopicImage } from '../../../metadata/image.ts'
-import { REHEARSAL, UNCONFIRMED, unconfirmedRestore } from '../../../metadata/restore-progress.ts'
+import {
+  CHANGE_FILL,
+  type FillChange,
+  REHEARSAL,
+  topicsToFill,
+  UNCONFIRMED,
+  unconfirmedRestore,
+} from '../../../metadata/restore-progress.ts'
 import { DATA_KEYS, SECRETS } from '../../../security/encryption/key-store.ts'
 import type { InheritedObjects } from '../../../tiering/operations/inherited-objects.ts'
 import { BROKER } from '../../local-client/broker-requester.ts'
 import type { Services } from '../../services.ts'
 
 export async function confirmRestore(services: Services): Promise<null> {
-  refuseInRehearsal(services)
-  await alterConfigs(services.clientAs(BROKER), { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
+  checkConfirmable(services)
+  const client = services.clientAs(BROKER)
+  for (const { id, name } of heldTopics(services)) {
+    if (!topicNotes(services.metadata.image.configs, name).isUnconfirmed) continue
+    const change: FillChange = { topicId: id, isConfirmed: true }
+    await alterConfigs(client, topicResource(name), { [CHANGE_FILL]: JSON.stringify(change) })
+  }
+  await alterConfigs(client, { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
   return null
 }
 
 /** null if no restore awaits its confirmation. Rejects as the methods of Backups. */
 export async function pendingDeletions(services: Services): Promise<PendingDeletions | null> {
   const { config, metadata, catalog, tiering } = services
-  refuseInRehearsal(services)
-  if (unconfirmedRestore(metadata.image.configs) === null) return null
+  checkConfirmable(services)
+  const held = heldTopics(services)
+  const isOfTopics = unconfirmedRestore(metadata.image.configs) === null
+  if (isOfTopics && !held.some(({ name }) => topicNotes(metadata.image.configs, name).isUnconfirmed)) return null
   if (config.isSetBack) await catalog.sync()
   if (tiering?.backups === null) throw new BackupError('the broker is still starting')
   const bucket = await tiering?.backups.inherited()
-  const held = [...metadata.image.topics.values()].filter(({ name }) => config.awaitsConfirmation(name))
   const limitsOf = async (topic: TopicImage) => ({
     name: topic.name,
     ...(await expiryOf(services, topic)),
@@ -39,11 +54,21 @@ export async function pendingDeletions(services: Services): Promise<PendingDelet
     topics: topics.filter(({ expiredCount, excessSize }) => expiredCount !== 0 || excessSize > 0),
     deletedTopics: config.isSetBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
     points: bucket?.points ?? [],
+    ...(isOfTopics && { restoredTopics: held.map(({ name }) => name) }),
     ...(config.isSetBack && { setBack: setBackDeletions(services, held, bucket) }),
   }
 }
 
-function refuseInRehearsal({ metadata }: Services): void {
+/** Nobody can have checked a topic that is not served yet, so it needs a later confirmation. */
+function heldTopics({ config, metadata: { image } }: Services): TopicImage[] {
+  const isHeld = ({ name }: TopicImage) => config.awaitsConfirmation(name) && !topicNotes(image.configs, name).fill
+  return [...image.topics.values()].filter(isHeld)
+}
+
+function checkConfirmable({ metadata }: Services): void {
+  if (topicsToFill(metadata.image).some(({ fill }) => fill.sourceId === undefined)) {
+    throw new BackupError('the restore has not ended; see milena backups progress')
+  }
   if (unconfirmedRestore(metadata.image.configs) !== REHEARSAL) return
   throw new BackupError('this node is a rehearsal, which never changes the bucket')
 }

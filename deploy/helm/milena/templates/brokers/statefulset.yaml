@@ -52,7 +52,7 @@ spec:
       initContainers:
       {{- end }}
       {{- if $restore.enabled }}
-        # A restore needs one node alone. A pod that has data does not wait, so it can restart while pod 0 is down.
+        # A restore begins on one node alone. A pod that has data does not wait, so it can restart while pod 0 is down.
         - name: await-restore
           {{- include "milena.container" .Values.image | nindent 10 }}
           {{- include "milena.commandResources" . | nindent 10 }}
@@ -118,6 +118,7 @@ spec:
             {{- end }}
             {{- if $restore.enabled }}
             - milena.remote.restore=true
+            - milena.remote.restore.nodes={{ .Values.replicas }}
             {{- end }}
             {{- with $restore.point }}
             - milena.remote.restore.point={{ toJson . | trimAll "\"" }}

@@ -1,0 +1,94 @@
+// The controller's rules for topics that are filled from a restore point (tiering/restore/fill-coordinator.ts). For any
+// caller but a broker, CHANGE_FILL is an unknown config.
+
+import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
+import { apiError } from '../../protocol/api-error.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { topicNotes } from '../metadata/controller-notes.ts'
+import { supports } from '../metadata/features.ts'
+import { type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
+import type { MetadataRecord } from '../metadata/records.ts'
+import { CHANGE_FILL, epochSumOf, type FillChange, type NewFill } from '../metadata/restore-progress.ts'
+import { NotesEdit } from './balance/notes-edit.ts'
+import { type ControllerState, type Decision, isActive, NO_ERROR } from './decision.ts'
+import { RECOVERED, recordsFor } from './partition-change.ts'
+import { directoryFor, newPartition } from './placement.ts'
+import { createTopics, refusal } from './topics.ts'
+
+/** Creates the topic and its note in one batch. Returns null for any other request. */
+export function createFilledTopic(
+  state: ControllerState,
+  request: RequestOf<'CreateTopics'>,
+): Decision<ResponseInputOf<'CreateTopics'>> | null {
+  const { image, principal } = state
+  const topic = principal === BROKER_PRINCIPAL && request.topics.length === 1 ? request.topics[0] : undefined
+  const order = topic?.configs.find(({ name }) => name === CHANGE_FILL)
+  if (topic === undefined || !order?.value) return null
+  // Such a broker would lead an empty partition, or let the restore point expire.
+  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'fills'))
+  if (unable !== undefined) {
+    const error = apiError(ErrorCode.POLICY_VIOLATION, `Broker ${unable.id} runs an earlier release, or has no bucket.`)
+    return { records: [], response: { throttleTimeMs: 0, topics: [refusal(topic.name, error)] } }
+  }
+  const { fill, replicationFactor, leaderEpoch }: NewFill = JSON.parse(order.value)
+  const configs = topic.configs.filter((config) => config !== order)
+  const decision = createTopics(state, { ...request, topics: [{ ...topic, configs }] })
+  if (decision.records.length === 0) return decision
+  const records = decision.records.map((record) => {
+    if (record.type !== 'PartitionRecord') return record
+    const { topicId, partitionId, replicas } = record.value
+    return newPartition(state, topicId, partitionId, replicas, leaderEpoch)
+  })
+  const notes = new NotesEdit(image)
+  const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
+  notes.set(RESOURCE.topic, topic.name, { fill, isUnconfirmed: true, restoredReplicas })
+  return { ...decision, records: [...records, ...notes.records()] }
+}
+
+/** A request that is outdated changes nothing, which its sender sees in the metadata. Returns null for any other. */
+export function changeFill(
+  { image, principal }: ControllerState,
+  { resources, validateOnly }: RequestOf<'IncrementalAlterConfigs'>,
+): Decision<ResponseInputOf<'IncrementalAlterConfigs'>> | null {
+  if (principal !== BROKER_PRINCIPAL || validateOnly) return null
+  const [config, ...others] = resources.flatMap(({ configs }) => configs)
+  if (config?.name !== CHANGE_FILL || !config.value || others.length > 0) return null
+  const responses = resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...NO_ERROR }))
+  return { records: recordsOf(image, JSON.parse(config.value)), response: { throttleTimeMs: 0, responses } }
+}
+
+function recordsOf(image: MetadataImage, change: FillChange): MetadataRecord[] {
+  const { topicId, holders = [], isPlaced, filledAt, isConfirmed } = change
+  const topic = image.topics.byId(topicId)
+  if (topic === undefined) return []
+  const { fill } = topicNotes(image.configs, topic.name)
+  const notes = new NotesEdit(image)
+  if (isConfirmed) notes.set(RESOURCE.topic, topic.name, { isUnconfirmed: undefined })
+  if (fill === undefined || !holders.every(([, id]) => isActive(image.brokers.get(id)))) return notes.records()
+  if (isPlaced) notes.set(RESOURCE.topic, topic.name, { fill: { ...fill, isPlaced } })
+  if (filledAt === epochSumOf(topic)) notes.set(RESOURCE.topic, topic.name, { fill: undefined })
+  return [...holders.flatMap(([index, brokerId]) => handOver(image, topic, index, brokerId)), ...notes.records()]
+}
+
+/** Nothing has to be copied, because no client has written to the partition. */
+function handOver(image: MetadataImage, topic: TopicImage, index: number, brokerId: number): MetadataRecord[] {
+  const partition = topic.partitions[index]!
+  if (partition.leader === brokerId) return []
+  const next = {
+    ...partition,
+    replicas: [brokerId],
+    isr: [brokerId],
+    addingReplicas: [],
+    removingReplicas: [],
+    eligibleLeaderReplicas: [],
+    lastKnownElr: [],
+    directories: [
+      partition.directories[partition.replicas.indexOf(brokerId)] ?? directoryFor(image.brokers.get(brokerId)),
+    ],
+    leader: brokerId,
+    leaderEpoch: partition.leaderEpoch + 1,
+    leaderRecoveryState: RECOVERED,
+  }
+  return recordsFor(image, { topic, index, partition }, next)
+}

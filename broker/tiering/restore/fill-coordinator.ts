@@ -1,0 +1,143 @@
+// Leads the filling of topics from a restore point, as the catalog's leader. It serves both a restore that is spread
+// over several nodes and a single topic that is brought back.
+//
+//   the topic has the note `fill` ─▶ each partition gets one broker ─▶ all have downloaded ─▶ the note is removed
+//                                    (fill-placement.ts)               (local-fills.ts)       ─▶ the replicas grow
+//
+// No replica leads while the note exists. So clients see all records or none, and a partition can be given to another
+// broker at any time. All state is in the metadata and in the logs, so any node can take over.
+
+import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
+import { BackupError, type RestoreProgress } from '../../../protocol/backups.ts'
+import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
+import { topicNotes } from '../../metadata/controller-notes.ts'
+import type { PartitionImage } from '../../metadata/image.ts'
+import { CHANGE_FILL, epochSumOf, type FillChange } from '../../metadata/restore-progress.ts'
+import { messageOf, type TieringContext } from '../context.ts'
+import { type Placement, placeFills } from './fill-placement.ts'
+import type { FillSources } from './fill-sources.ts'
+import { awaitedNodes, progressOf, type Survey, type SurveyedTopic, sum, surveyFills } from './fill-survey.ts'
+import { forgetGapsOfDeleted, listGaps } from './gaps.ts'
+
+export const PROGRESS_MS = 10_000
+const POLL_MS = 500
+const CATCH_UP_MS = 5000
+/** Their JSON has to fit into a config's value. */
+const MOVES_PER_REQUEST = 1000
+/** In place of a broker's id: the nodes that have yet to join. */
+const EXPECTED_NODES = -1
+
+export class FillCoordinator {
+  readonly #context: TieringContext
+  readonly #sources: FillSources
+  readonly #client: KafkaClient
+  readonly #task: LeaderTask
+  /** Since when each broker has been waited for, on the monotonic clock. */
+  #waits = new Map<number, number>()
+  /** null while no topic is being filled. */
+  #loggedAtMs: number | null = null
+
+  /** `client` acts as the broker. */
+  constructor(context: TieringContext, sources: FillSources, client: KafkaClient, signal: AbortSignal) {
+    const { host, metadata } = context
+    this.#context = context
+    this.#sources = sources
+    this.#client = client
+    this.#task = new LeaderTask(context, {
+      step: () => this.#step(),
+      onDeposed: () => this.#waits.clear(),
+      retry: { firstMs: POLL_MS, maxMs: PROGRESS_MS },
+      log: (error) => host.logger.warn('restore: a step has failed, and is repeated', { error: messageOf(error) }),
+    })
+    signal.addEventListener('abort', () => this.#task.stop())
+    metadata.subscribe(({ configs }, { changedConfigs, deletedTopics }) => {
+      if (deletedTopics.length > 0 || changedConfigs.some(({ name }) => topicNotes(configs, name).fill))
+        this.#task.wake()
+    })
+  }
+
+  /** On any broker. Of all topics if `only` is null. Rejects with BackupError or CatalogUnavailable. */
+  async progress(only: string | null): Promise<RestoreProgress> {
+    const { catalog, metadata } = this.#context
+    await this.#catchUp()
+    if (only !== null && !metadata.image.topics.byName(only)) throw new BackupError(`the topic ${only} does not exist`)
+    const survey = await surveyFills(this.#context, this.#sources)
+    const { topics, leftMs } = progressOf(survey, (await this.#place(survey, () => false)).unplaced)
+    if (catalog.exists) await catalog.sync()
+    return { topics: topics.filter(({ name }) => name === (only ?? name)), leftMs, gaps: listGaps(this.#context, only) }
+  }
+
+  async #step(): Promise<number | null> {
+    await forgetGapsOfDeleted(this.#context)
+    const survey = await surveyFills(this.#context, this.#sources)
+    const isStranded = ({ leader }: PartitionImage) => !survey.brokers.has(leader)
+    const overdue = this.#overdue(survey, isStranded)
+    const { moves, unplaced } = await this.#place(survey, (one) => isStranded(one) && overdue.has(one.replicas[0]!))
+    this.#log(progressOf(survey, unplaced))
+    if (survey.topics.length === 0) return null
+    const movesOf = Map.groupBy(moves, ({ topic }) => topic)
+    const isDue = ({ topic, fill, isFilled }: SurveyedTopic): boolean => {
+      if (fill.isPlaced) return isFilled || movesOf.has(topic)
+      const hasNodes = awaitedNodes(survey, fill) === null || overdue.has(EXPECTED_NODES)
+      return hasNodes && movesOf.has(topic) && !unplaced.has(topic.id)
+    }
+    const due = survey.topics.filter(isDue)
+    await mapInWindows(due, (one) => this.#advance(one, movesOf.get(one.topic) ?? []), OUTER_WINDOW_SIZE)
+    if (due.length > 0) await this.#catchUp()
+    return POLL_MS
+  }
+
+  #place(survey: Survey, isAbandoned: (partition: PartitionImage) => boolean): Promise<Placement> {
+    return new TimeBudget(this.#context.host, 'background', 'restore placement').run(placeFills(survey, isAbandoned))
+  }
+
+  /** The brokers without which the restore goes on. */
+  #overdue(survey: Survey, isStranded: (partition: PartitionImage) => boolean): Set<number> {
+    const { host, config } = this.#context
+    const nowMs = host.clock.monotonic()
+    const awaited = survey.topics.flatMap(({ topic, fill }) =>
+      awaitedNodes(survey, fill) ? EXPECTED_NODES : topic.partitions.filter(isStranded).map((one) => one.replicas[0]!),
+    )
+    this.#waits = new Map(awaited.map((id) => [id, this.#waits.get(id) ?? nowMs]))
+    const latestMs = nowMs - config.get('milena.auto.balance.delay.ms')
+    return new Set(awaited.filter((id) => this.#waits.get(id)! <= latestMs))
+  }
+
+  async #advance({ topic, isFilled }: SurveyedTopic, moves: Placement['moves']): Promise<void> {
+    const send = (change: Omit<FillChange, 'topicId'>) =>
+      alterConfigs(this.#client, topicResource(topic.name), {
+        [CHANGE_FILL]: JSON.stringify({ topicId: topic.id, ...change }),
+      })
+    if (isFilled) return await send({ filledAt: epochSumOf(topic) })
+    const left = moves.map(({ index, brokerId }) => [index, brokerId] as const)
+    while (left.length > 0 && this.#task.isActive) {
+      const holders = left.splice(0, MOVES_PER_REQUEST)
+      await send({ holders, isPlaced: left.length === 0 })
+    }
+  }
+
+  async #catchUp(): Promise<void> {
+    if (!(await this.#context.metadata.catchUp(CATCH_UP_MS))) throw new BackupError('the controller does not respond')
+  }
+
+  #log({ topics, leftMs }: Omit<RestoreProgress, 'gaps'>): void {
+    const { logger, clock } = this.#context.host
+    if (topics.length === 0) {
+      if (this.#loggedAtMs !== null) logger.info('restore: all topics are served')
+      this.#loggedAtMs = null
+      return
+    }
+    if (this.#loggedAtMs !== null && clock.monotonic() - this.#loggedAtMs < PROGRESS_MS) return
+    this.#loggedAtMs = clock.monotonic()
+    const problem = topics.find((one) => one.problem !== null)?.problem
+    const fields = progressFields(sum(topics.map((one) => one.doneSize)), sum(topics.map((one) => one.size)), leftMs)
+    logger.info('restore: downloading records', { ...fields, topics: topics.length, ...(problem && { problem }) })
+  }
+}
+
+export function progressFields(doneSize: number, size: number, leftMs: number | null) {
+  return { bytes: doneSize, of: size, secondsLeft: Number.isFinite(leftMs) ? Math.ceil(leftMs! / 1000) : 'unknown' }
+}

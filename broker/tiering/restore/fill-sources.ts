@@ -1,0 +1,47 @@
+// The restore points from which topics are being filled. Each is read once, and kept in memory while a topic needs it.
+
+import { NoSuchPoint } from '../../../protocol/backups.ts'
+import type { Fill } from '../../../protocol/controller-notes.ts'
+import { partitionKey } from '../../../storage/remote/manifest.ts'
+import { pointsInUse } from '../../metadata/restore-progress.ts'
+import type { TieringContext } from '../context.ts'
+import type { Snapshot } from '../points/snapshot.ts'
+import type { SnapshotStore } from '../points/snapshot-store.ts'
+import type { Source } from './saved-records.ts'
+import { findPoint } from './selection.ts'
+
+const EMPTY = { startOffset: 0, endOffset: 0 }
+
+export function sourceOf({ partitions }: Snapshot, { sourceId }: Fill, topicId: string, index: number): Source {
+  const key = partitionKey(sourceId ?? topicId, index)
+  return { key, saved: partitions[key] ?? EMPTY, hasNewId: sourceId !== undefined }
+}
+
+export class FillSources {
+  readonly #snapshots: SnapshotStore
+  readonly #read = new Map<string, Promise<Snapshot>>()
+
+  constructor({ metadata }: TieringContext, snapshots: SnapshotStore) {
+    this.#snapshots = snapshots
+    metadata.subscribe(({ configs }) => {
+      for (const id of this.#read.keys()) if (!pointsInUse(configs).has(id)) this.#read.delete(id)
+    })
+  }
+
+  /** Rejects with NoSuchPoint, StoreError or KeyUnavailable. */
+  async snapshot(id: string): Promise<Snapshot> {
+    if (!this.#read.has(id)) this.#read.set(id, this.#load(id))
+    try {
+      return await this.#read.get(id)!
+    } catch (error) {
+      this.#read.delete(id)
+      throw error
+    }
+  }
+
+  async #load(id: string): Promise<Snapshot> {
+    const point = findPoint(await this.#snapshots.points(), id)
+    if (point === undefined) throw new NoSuchPoint(`restore point ${id} is gone; delete the topics that wait for it`)
+    return await this.#snapshots.read(point)
+  }
+}

@@ -1,0 +1,108 @@
+// What all brokers have done so far for the topics that are being filled.
+
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import type { RestoreProgress } from '../../../protocol/backups.ts'
+import { countNodes } from '../../../protocol/broker-ids.ts'
+import type { Fill } from '../../../protocol/controller-notes.ts'
+import { eligibleBrokers } from '../../controller/balance/assignments.ts'
+import { supports } from '../../metadata/features.ts'
+import type { BrokerImage, MetadataImage, TopicImage } from '../../metadata/image.ts'
+import { epochSumOf, topicsToFill } from '../../metadata/restore-progress.ts'
+import { messageOf, type TieringContext } from '../context.ts'
+import { type FillSources, sourceOf } from './fill-sources.ts'
+import { ReportFills } from './local-fills.ts'
+import { sizeToRead } from './saved-records.ts'
+
+const CALL_TIMEOUT_MS = 3000
+
+export interface SurveyedTopic {
+  readonly topic: TopicImage
+  readonly fill: Fill
+  /** The bytes of each partition; null if the restore point cannot be read. */
+  readonly sizes: readonly number[] | null
+  readonly doneSize: number
+  readonly isFilled: boolean
+  readonly problem: string | null
+}
+
+export interface Survey {
+  readonly image: MetadataImage
+  readonly topics: readonly SurveyedTopic[]
+  /** Those that have responded. */
+  readonly brokers: ReadonlyMap<number, { readonly freeSize: number; readonly bytesPerMs: number; leftSize: number }>
+  /** Those of them that may be given partitions. */
+  readonly targets: readonly number[]
+}
+
+export const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0)
+
+export async function surveyFills(context: TieringContext, sources: FillSources): Promise<Survey> {
+  const { image } = context.metadata
+  const budget = new TimeBudget(context.host, 'background', 'restore survey')
+  const marked = topicsToFill(image)
+  const brokers = await askBrokers(context, marked.length === 0 ? [] : [...image.brokers.values()])
+  const topics: SurveyedTopic[] = []
+  for (const [point, some] of Map.groupBy(marked, ({ fill }) => fill.point)) {
+    const snapshot = await sources.snapshot(point).catch(messageOf)
+    for (const { topic, fill } of some) {
+      if (budget.isOver) await budget.next()
+      const untouched = { topic, fill, doneSize: 0, isFilled: false }
+      if (typeof snapshot === 'string') {
+        topics.push({ ...untouched, sizes: null, problem: snapshot })
+        continue
+      }
+      const sizes = topic.partitions.map((_, index) => sizeToRead(sourceOf(snapshot, fill, topic.id, index)))
+      topics.push({ ...untouched, sizes, problem: null, ...(fill.isPlaced && addUp(topic, sizes, brokers)) })
+    }
+  }
+  return { image, topics, brokers, targets: eligibleBrokers(image).filter((id) => brokers.has(id)) }
+}
+
+async function askBrokers({ calls }: TieringContext, brokers: readonly BrokerImage[]) {
+  const ask = async ({ id }: BrokerImage) => {
+    const report = await calls.toBroker(id, ReportFills, {}, CALL_TIMEOUT_MS)
+    if (report === null) return []
+    const known = { ...report, leftSize: 0, topics: new Map(report.topics.map((one) => [one.topicId, one])) }
+    return [[id, known] as const]
+  }
+  const able = brokers.filter((broker) => !broker.fenced && supports(broker, 'fills'))
+  return new Map((await Promise.all(able.map(ask))).flat())
+}
+
+/** Also adds the topic to each broker's `leftSize`. */
+function addUp(topic: TopicImage, sizes: readonly number[], brokers: Awaited<ReturnType<typeof askBrokers>>) {
+  const { id, name, partitions } = topic
+  const epochSum = epochSumOf(topic)
+  let doneSize = 0
+  let isFilled = true
+  let problem: string | null = null
+  for (const [leader, indexes] of Map.groupBy(partitions.keys(), (index) => partitions[index]!.leader)) {
+    const broker = brokers.get(leader)
+    const report = broker?.topics.get(id)
+    if (broker === undefined) problem ??= `${name}-${indexes[0]} waits for broker ${partitions[indexes[0]!]!.replicas}`
+    else broker.leftSize += sum(indexes.map((index) => sizes[index]!)) - (report?.doneSize ?? 0)
+    if (report?.problem) problem = `broker ${leader}: ${report.problem}`
+    doneSize += report?.doneSize ?? 0
+    isFilled &&= report?.filledAt === epochSum
+  }
+  return { doneSize, isFilled, problem }
+}
+
+/** Why the topic's partitions are not given to nodes yet; null if all expected nodes have joined. */
+export function awaitedNodes({ targets }: Survey, { nodeCount = 1, isPlaced }: Fill): string | null {
+  const count = countNodes(targets)
+  return isPlaced || count >= nodeCount ? null : `only ${count} of ${nodeCount} nodes have joined`
+}
+
+/** `unplaced` has the ids of the topics for which no node has the space. */
+export function progressOf(survey: Survey, unplaced: ReadonlySet<string>): Omit<RestoreProgress, 'gaps'> {
+  const topics = survey.topics.map(({ topic, fill, sizes, doneSize, problem }) => {
+    const lack = unplaced.has(topic.id) ? `no node has the disk space for ${topic.name}; add disks or nodes` : null
+    const known = { name: topic.name, point: fill.point, size: sum(sizes ?? []), doneSize }
+    return { ...known, problem: problem ?? awaitedNodes(survey, fill) ?? lack }
+  })
+  const busy = [...survey.brokers.values()].filter(({ leftSize }) => leftSize > 0)
+  const leftMs = Math.ceil(Math.max(0, ...busy.map(({ leftSize, bytesPerMs }) => leftSize / bytesPerMs)))
+  const isRunning = survey.topics.every(({ fill, problem }) => fill.isPlaced && problem === null)
+  return { topics, leftMs: isRunning && Number.isFinite(leftMs) ? leftMs : null }
+}

@@ -1,0 +1,93 @@
+// Brings one topic back into the running cluster. It is created like any other, with a new id, so it can neither
+// replace a topic nor share objects or keys with the saved one. fill-coordinator.ts then has it filled.
+
+import { createTopic } from '../../../client/admin/topics.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { StoreError } from '../../../host/object-store.ts'
+import { BackupError, NoSuchPoint, type RestoredTopic, type TopicRestore } from '../../../protocol/backups.ts'
+import { isInternalTopic } from '../../../protocol/internal-topics.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { topicConfigRow } from '../../config/log-configs.ts'
+import { isFixedConfig } from '../../controller/derived-topics.ts'
+import { isQueueTopic } from '../../metadata/derived-topics.ts'
+import { RESOURCE } from '../../metadata/image.ts'
+import { CHANGE_FILL, EPOCH_GAP, type NewFill } from '../../metadata/restore-progress.ts'
+import type { TieringContext } from '../context.ts'
+import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
+import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
+import type { KeyWrapper, SnapshotStore } from '../points/snapshot-store.ts'
+import { differingDefaults } from '../points/topic-defaults.ts'
+import { sum } from './fill-survey.ts'
+import { savedKeysOf, unwrapSavedKeys } from './renewed-batches.ts'
+import { findPoint } from './selection.ts'
+
+export interface TopicRestoreParts {
+  readonly context: TieringContext
+  readonly snapshots: SnapshotStore
+  readonly master: KeyWrapper
+  /** Acts as the broker. */
+  readonly client: KafkaClient
+}
+
+/** Resolves once the topic exists. Rejects with BackupError, StoreError, KeyUnavailable or ClientError. */
+export async function restoreTopic(parts: TopicRestoreParts, request: TopicRestore): Promise<RestoredTopic> {
+  const { context, snapshots, master, client } = parts
+  const { name, acceptsGaps, validateOnly } = request
+  checkNames(context, request)
+  const { point, snapshot, topic } = await findTopic(snapshots, request)
+  const { id: sourceId, partitionCount, replicationFactor, leaderEpoch } = topic
+  const saved = savedPartitionsOf(snapshot, topic)
+  if (saved.length < partitionCount && !acceptsGaps) {
+    const lack = `restore point ${point.id} has only ${saved.length} of the topic's ${partitionCount} partitions`
+    throw new BackupError(`${lack}; choose another point, or add --accept-gaps`)
+  }
+  // A master key that is missing is reported now, and not by a download that cannot end.
+  await unwrapSavedKeys(master, snapshot, sourceId)
+  const fill = { point: point.id, sourceId, ...(acceptsGaps && { acceptsGaps }) }
+  const order: NewFill = { fill, replicationFactor, leaderEpoch: leaderEpoch + EPOCH_GAP }
+  const configs = { ...configsOf(snapshot, topic, context.config), [CHANGE_FILL]: JSON.stringify(order) }
+  // The catalog's leader has the topic filled.
+  if (!context.catalog.exists && !validateOnly) await context.catalog.write([])
+  await createTopic(client, { name, partitions: partitionCount, replicationFactor: 1, configs }, { validateOnly })
+  return { name, point: summaryOf(point), partitionCount, size: sum(saved.map(({ size }) => size)) }
+}
+
+function checkNames({ config, metadata }: TieringContext, { topic, name }: TopicRestore): void {
+  const advice = 'choose another name with --as'
+  if (isInternalTopic(topic)) throw new BackupError(`${topic} is internal, and is restored only with its cluster`)
+  if (metadata.image.topics.byName(name) !== undefined) {
+    throw new BackupError(`the topic ${name} exists, and is never overwritten; ${advice}`)
+  }
+  if (isInternalTopic(name) || isQueueTopic(name) || name === config.get('milena.registry.topic')) {
+    throw new BackupError(`the cluster itself manages a topic named ${name}; ${advice}`)
+  }
+}
+
+/** Without a point's name, it takes the newest point that has records of the topic. */
+async function findTopic(snapshots: SnapshotStore, { topic: name, point: pointName }: TopicRestore) {
+  const points = await snapshots.points()
+  const named = findPoint(points, pointName)
+  if (pointName !== null && named === undefined) throw new NoSuchPoint(`the bucket has no restore point ${pointName}`)
+  for (const point of pointName === null ? points.toReversed() : [named!]) {
+    const snapshot = await snapshots.read(point).catch((error: unknown) => {
+      // The cluster has dropped the point since it was listed.
+      if (pointName === null && error instanceof StoreError && error.reason === 'missing') return null
+      throw error
+    })
+    const topic = snapshot?.topics.find((one) => one.name === name)
+    if (snapshot && topic && savedPartitionsOf(snapshot, topic).length > 0) return { point, snapshot, topic }
+  }
+  const lack = pointName === null ? 'no restore point has' : `restore point ${named!.id} has no`
+  throw new NoSuchPoint(`${lack} records of the topic ${name}`)
+}
+
+/** The links of an inlet, a view or a mirror are left out, so those come back as plain topics. */
+function configsOf(snapshot: Snapshot, { id, name }: SavedTopic, config: BrokerConfig): Record<string, string> {
+  const defaults = snapshot.defaults.find(({ topicIds }) => topicIds.includes(id))?.values ?? {}
+  const own = snapshot.configs.find((one) => one.type === RESOURCE.topic && one.name === name)?.values ?? []
+  return {
+    ...Object.fromEntries(differingDefaults(defaults, config)),
+    ...Object.fromEntries(own.filter(([key]) => topicConfigRow(key) !== undefined && !isFixedConfig(key))),
+    ...(savedKeysOf(snapshot, id) && { 'milena.encryption.enable': 'true' }),
+  }
+}

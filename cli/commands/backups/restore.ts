@@ -1,0 +1,119 @@
+// The subcommands `restore`, which brings a topic back, and `progress`, which shows how far a restore has come.
+
+import type { Command } from 'commander'
+import { callBackups, restoreTopic } from '../../../client/admin/backups.ts'
+import { ClientError } from '../../../client/errors.ts'
+import { retry } from '../../../host/scheduling/retry.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import type { RestoreProgress } from '../../../protocol/backups.ts'
+import type { Context } from '../../context.ts'
+import { CommandFailure, ExitCode } from '../../failure.ts'
+import { examples } from '../../options.ts'
+import { snakeCase } from '../../output/json.ts'
+import type { Output } from '../../output/output.ts'
+import { countOf, sizeText } from '../../output/units.ts'
+import { progressBar } from './show.ts'
+
+const POLL_MS = 500
+/** The command outlasts a problem or an election for so long without any progress. The restore itself goes on. */
+const PATIENCE_MS = 30_000
+
+interface RestoreOptions {
+  readonly point?: string
+  readonly as?: string
+  readonly acceptGaps?: true
+  readonly dryRun?: true
+  readonly wait: boolean
+}
+
+export function registerRestore(backups: Command, context: Context, pointName: (text: string) => string): void {
+  const lines = ['orders', 'orders --point 2026-01-31T09:00:00Z --as orders-before']
+  examples(backups.command('restore'), ...lines.map((line) => `milena backups restore ${line}`))
+    .description('Bring a topic back from a restore point, with its settings and its encryption')
+    .argument('<topic>', 'Its name in the restore point')
+    .option('--point <point>', 'An id or a time. Default: the newest point that has the topic', pointName)
+    .option('--as <name>', 'A new name. An existing topic is never overwritten')
+    .option('--accept-gaps', 'Leave out the records that the bucket has lost')
+    .option('--dry-run', 'Show what would be restored, and change nothing')
+    .option('--no-wait', 'Return once the restore has begun')
+    .action((topic: string, options: RestoreOptions) => restore(context, topic, options))
+
+  examples(backups.command('progress'), 'milena backups progress --wait')
+    .description('Show the topics that are being restored, the time left, and the records that were left out')
+    .option('--wait', 'Wait until all topics are served, and exit with 1 if the restore is stuck')
+    .action(async ({ wait }: { wait?: true }) => {
+      const progress = wait ? await follow(context, null) : await callBackups(await context.kafka(), 'progress')
+      context.output.result(snakeCase(progress), () => printProgress(context.output, progress))
+    })
+}
+
+async function restore(context: Context, topic: string, options: RestoreOptions): Promise<void> {
+  const { output } = context
+  const { point = null, as: name = topic, acceptGaps: acceptsGaps = false, dryRun: validateOnly = false } = options
+  const restored = await restoreTopic(await context.kafka(), { topic, name, point, acceptsGaps, validateOnly })
+  const isServed = options.wait && !validateOnly
+  const gaps = isServed ? (await follow(context, name)).gaps : []
+  output.result(snakeCase({ ...restored, isServed, gaps }), () => {
+    const verb = validateOnly ? 'Would restore' : isServed ? 'Restored' : 'Restoring'
+    const contents = `${countOf(restored.partitionCount, 'partition')} and ${sizeText(restored.size)}`
+    const time = new Date(restored.point.timeMs).toISOString()
+    output.line(`${verb} ${name} with ${contents} from point ${restored.point.id} of ${time}.`)
+    printGaps(output, gaps)
+    if (!validateOnly) output.line('Its retention is off until you run milena backups confirm.')
+  })
+}
+
+/** Resolves when the topic is served, or all of them. */
+async function follow(context: Context, topic: string | null): Promise<RestoreProgress> {
+  const held = (await context.host()).hold?.()
+  return await poll(context, topic).finally(() => held?.cancel())
+}
+
+async function poll(context: Context, topic: string | null): Promise<RestoreProgress> {
+  const [host, client] = [await context.host(), await context.kafka()]
+  const pauses = { firstMs: POLL_MS, maxMs: POLL_MS, isRetried: (error: unknown) => error instanceof ClientError }
+  // A topic that is served leaves the list, so the largest total stands for the whole.
+  let [size, lastLeftSize, deadlineMs] = [0, -1, 0]
+  for (; ; await sleep(host.timers, POLL_MS)) {
+    const progress = await retry(host, { ...pauses, deadlineMs }, () => callBackups(client, 'progress', { topic }))
+    const { topics, leftMs } = progress
+    if (topics.length === 0) return progress
+    const leftSize = topics.reduce((all, one) => all + one.size - one.doneSize, 0)
+    size = Math.max(size, leftSize + topics.reduce((all, { doneSize }) => all + doneSize, 0))
+    const problem = topics.find((one) => one.problem !== null)?.problem
+    if (!problem || leftSize !== lastLeftSize) deadlineMs = host.clock.monotonic() + PATIENCE_MS
+    else if (host.clock.monotonic() >= deadlineMs) {
+      throw new CommandFailure(`the restore is stuck, and keeps trying: ${problem}`, ExitCode.FAILED)
+    }
+    lastLeftSize = leftSize
+    context.output.progress(`${progressBar(size - leftSize, size)}; time left: ${timeLeft(leftMs)}`)
+  }
+}
+
+function timeLeft(leftMs: number | null): string {
+  if (leftMs === null) return 'unknown'
+  return leftMs < 120_000 ? `${Math.ceil(leftMs / 1000)} s` : `${Math.ceil(leftMs / 60_000)} min`
+}
+
+function printProgress(output: Output, { topics, leftMs, gaps }: RestoreProgress): void {
+  output.table(
+    topics,
+    [
+      ['TOPIC', ({ name }) => name],
+      ['POINT', ({ point }) => point],
+      ['DOWNLOADED', ({ doneSize }) => sizeText(doneSize), 'right'],
+      ['OF', ({ size }) => sizeText(size), 'right'],
+      ['PROBLEM', ({ problem }) => problem],
+    ],
+    'No topic is being restored.',
+  )
+  if (topics.length > 0) output.line(`Time left: ${timeLeft(leftMs)}.`)
+  printGaps(output, gaps)
+}
+
+function printGaps(output: Output, gaps: RestoreProgress['gaps']): void {
+  for (const { topic, partition, firstOffset, lastOffset, abortedCount } of gaps) {
+    const aborted = abortedCount === 0 ? '' : `, which aborted ${countOf(abortedCount, 'open transaction')}`
+    output.line(`${topic}-${partition} lacks offsets ${firstOffset} to ${lastOffset}${aborted}.`)
+  }
+}
