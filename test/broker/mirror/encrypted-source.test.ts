@@ -9,7 +9,7 @@ const ENABLE = 'milena.encryption.enable'
 const KEY = { 'milena.encryption.key': masterKey(1) }
 
 const encryptionOf = async (side, topic: string) =>
-  (await side.run(describeConfigs, topicResource(topic), { keys: [ENABLE] }))[0].value
+  (await side.run(describeConfigs, topicResource(topic), { keys: [ENABLE] }))[0]?.value ?? 'false'
 
 t.test('the copy is encrypted from the start, or from when its source is', async (t) => {
   const world = await Mirrored.with({ properties: KEY, sourceProperties: KEY })
