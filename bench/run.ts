@@ -27,6 +27,8 @@ npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --
                                      --against DIR: beside another checkout instead of ElasticMQ
 npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
 npm run bench -- backups             what backups lose and cost, in virtual time
+npm run bench -- backup-growth       their requests and bytes with 1,200 partitions and 2,000 points
+npm run bench -- backup-stalls       how long a restore point holds requests
 npm run bench -- mirror …            a mirror beside MirrorMaker 2, and with 1,000 partitions: --rounds N --scale X
 npm run bench -- registry            look-ups by id beside a bare node:http server, and the load of 10,000 schemas
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
@@ -121,6 +123,8 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'detail') await detail(args)
   else if (command === 'tiering') await (await import('./tiering/run.ts')).tiering(args)
   else if (command === 'backups') await (await import('./tiering/backups.ts')).backups()
+  else if (command === 'backup-growth') await (await import('./tiering/backup-growth.ts')).backupGrowth()
+  else if (command === 'backup-stalls') await (await import('./tiering/backup-stalls.ts')).backupStalls()
   else if (command === 'mirror') await (await import('./mirror/run.ts')).mirror(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'readers') await (await import('./readers.ts')).readers(args)

@@ -111,7 +111,7 @@ export class TieredNode {
   }
 }
 
-async function connect({ bootstrap }: Broker): Promise<WireClient> {
+export async function connect({ bootstrap }: Broker): Promise<WireClient> {
   const port = Number(bootstrap.split(':')[1])
   return new WireClient(await realHost().network.connect({ host: '127.0.0.1', port }), 'bench')
 }

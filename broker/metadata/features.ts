@@ -77,6 +77,7 @@ const CAPABILITIES = {
   tieredQueues: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
   tiering: { release: '0.3', feature: TIERING_FEATURE, level: 1 },
   restorePoints: { release: '0.4', feature: TIERING_FEATURE, level: 2 },
+  packs: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
   mirrors: { release: '0.4', feature: MIRROR_FEATURE, level: 1 },
   dataKeyNotes: { release: '0.4', feature: MASTER_KEY_FEATURE, level: 2 },
   fills: { release: '0.5', feature: TIERING_FEATURE, level: 3 },

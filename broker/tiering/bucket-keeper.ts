@@ -9,19 +9,24 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
+import { awaitsUpgrade } from '../metadata/features.ts'
 import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { Deletions } from './deletions.ts'
 import { holdForAdoption, limitInherited } from './holds.ts'
 import { CLAIM_KEY, CLAIMS, isOutdatedMarker, NotOwner, OWNER_PREFIX, renewalMs } from './ownership.ts'
+import { KeptPacks } from './packs/kept-packs.ts'
 import { announce, takeCut } from './points/cluster-cut.ts'
 import { compose } from './points/compose.ts'
 import { PointWriter } from './points/point-writer.ts'
 import { References } from './points/references.ts'
 import { scopeOf } from './points/scope.ts'
+import { gatherPacks } from './points/snapshot.ts'
 import { keyOf, type RestorePoint, type SnapshotStore } from './points/snapshot-store.ts'
 import { topicDefaultsOf } from './points/topic-defaults.ts'
+import type { KnownReport } from './state/reports.ts'
+import { pointBudget } from './state/tables.ts'
 
 /** Within these bounds, the uploads of a cut may take twice as long as the last ones did. */
 const UPLOAD_LIMIT = { minMs: 5000, maxMs: 600_000 }
@@ -30,6 +35,13 @@ const MAX_NAMED_PROBLEMS = 3
 /** The time between two cuts. */
 export const intervalOf = (config: TieringContext['config'], isBackup: boolean): number =>
   (isBackup && config.get('milena.backup.interval.ms')) || config.get('remote.log.manager.task.interval.ms')
+
+interface Term {
+  readonly writer: PointWriter
+  readonly references: References
+  readonly packs: KeptPacks
+  readonly lastReports: Map<number, KnownReport>
+}
 
 export class BucketKeeper {
   /** Why the last round has failed or left partitions out; null if it has not, or if another node is the keeper. */
@@ -44,7 +56,7 @@ export class BucketKeeper {
   readonly #task: LeaderTask
   readonly #creation: Task
   /** Since this node's markers have followed each other without a break. */
-  #term: { readonly writer: PointWriter; readonly references: References } | null = null
+  #term: Term | null = null
   #marker: string | null = null
   #requests: PromiseWithResolvers<RestorePoint> | null = null
   #lastingProblem: string | null = null
@@ -107,6 +119,15 @@ export class BucketKeeper {
     return promise
   }
 
+  /** For the keys of packs and layers that the bucket has lost. The next complete point does without them. */
+  uploadAgain(keys: readonly string[]): void {
+    if (this.#term === null) return
+    const { writer, packs } = this.#term
+    const { layers } = writer
+    packs.onLost(keys)
+    if (keys.some((key) => layers.has(key))) writer.writeAgain()
+  }
+
   stop(): void {
     this.#task.stop()
     this.#creation.stop()
@@ -153,19 +174,24 @@ export class BucketKeeper {
     this.#activeSinceMs ??= host.clock.now()
     const census = censusOf(this.#context)
     await this.#renew()
-    const { writer, references } = this.#term ?? (await this.#beginTerm())
+    const term = this.#term ?? (await this.#beginTerm())
+    const { writer, references, packs } = term
     const intervalMs = intervalOf(config, isBackup)
     const dueInMs = () => Math.ceil(this.#cutAtMs + intervalMs - host.clock.monotonic())
     if (requests !== null || !writer.isSettled || dueInMs() <= 0) {
       // A controller of 0.4 refuses this, which only keeps more points.
       await limitInherited(this.#context, this.#client, writer.points).catch((error) => this.#task.report(error))
-      await this.#save(writer, isBackup, requests !== null)
+      await this.#save(term, isBackup, requests !== null)
       requests?.resolve(writer.points.at(-1)!)
       this.#hasDeletionsLeft = true
       await this.deletions.sweep(OWNER_PREFIX, (key) => isOutdatedMarker(key, this.#marker!))
       await this.deletions.sweep(keyOf(''), (key) => writer.isDropped(key))
     }
     if (unconfirmedRestore(metadata.image.configs) !== null) this.#hasDeletionsLeft = false
+    if (this.#hasDeletionsLeft) {
+      const referred = await references.referred()
+      await packs.collect(this.#marker!, referred.packs, this.deletions)
+    }
     this.#hasDeletionsLeft &&= await this.#collector.collect(census, references)
     return this.#hasDeletionsLeft ? 0 : Math.max(0, Math.min(renewalMs(config), dueInMs()))
   }
@@ -174,14 +200,19 @@ export class BucketKeeper {
     const writer = await PointWriter.open(this.#context, this.#snapshots)
     this.deletions.sweepAgain()
     if (writer.isAdopted) await this.#collector.abandonCopies()
-    this.#term = { writer, references: new References(writer, this.#snapshots, () => this.#keepAlive()) }
+    const references = new References(writer, this.#snapshots, pointBudget(this.#context.host), () => this.#keepAlive())
+    this.#term = { writer, references, packs: new KeptPacks(), lastReports: new Map() }
     return this.#term
   }
 
-  async #save(writer: PointWriter, isBackup: boolean, isManual: boolean): Promise<void> {
-    const { host, config, catalog } = this.#context
+  async #save({ writer, packs, lastReports }: Term, isBackup: boolean, isManual: boolean): Promise<void> {
+    const { host, config, catalog, metadata } = this.#context
     // A complete cut needs no earlier point, so one that cannot be read, as after a change of keys, does not stop it.
     const unreadable = await writer.loadNewest().catch((error: unknown) => error)
+    const budget = pointBudget(host)
+    const marker = this.#marker!
+    const offered = packs.offer(writer.newest === null ? [] : (await budget.run(gatherPacks(writer.newest))).keys())
+    const usesPacks = !awaitsUpgrade(metadata.image.brokers, 'packs')
     const isForced = isBackup || isManual || unreadable !== undefined || this.#areUploadsLeftOut
     // Records that are uploaded after the cut may need a data key or a schema that the cut lacks.
     const tiers = new Map(catalog.list(MANIFESTS).map(({ key, value }) => [key, value]))
@@ -194,8 +225,11 @@ export class BucketKeeper {
       waitedMs: isForced ? null : this.ageMs,
       limitMs: isManual ? UPLOAD_LIMIT.maxMs : limitMs,
       isSealed: this.#snapshots.isSealed,
+      packing: usesPacks ? { marker, offered, isBackup } : null,
+      lastReports,
     }
     const cut = await takeCut(this.#context, plan, () => this.#keepAlive())
+    packs.onCut(marker, cut.reports.values())
     this.#cutDurationMs = host.clock.monotonic() - this.#cutAtMs
     const tierOf = (key: string) => [tiers.get(key)].find((one) => !one?.isDisabled)
     const expires = (topic: string): boolean => {
@@ -203,7 +237,9 @@ export class BucketKeeper {
       return retentionMs >= 0 || retentionBytes >= 0
     }
     const settings = { defaults: topicDefaultsOf(config), schemaTopic: config.get('milena.registry.topic') }
-    const { snapshot, isComplete, problems } = compose(cut, { previous: writer.newest, tierOf, expires, ...settings })
+    const { snapshot, isComplete, problems } = await budget.run(
+      compose(cut, { previous: writer.newest, tierOf, expires, ...settings }),
+    )
     if (unreadable !== undefined && !isComplete) {
       this.#noteLacking(problems)
       throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions`)
@@ -213,6 +249,7 @@ export class BucketKeeper {
       isComplete,
       isBackup,
       isManual,
+      usesPacks,
       timeMs: cut.timeMs,
     })
     if (isWritten) await this.#renewTerm()

@@ -1,5 +1,5 @@
 // Deletes the objects that no manifest and no kept restore point refers to: expired segments, those of deleted topics
-// and replaced copies, and what failed or deposed uploaders have left. Nothing else deletes records from the bucket.
+// and replaced copies, and what failed or deposed uploaders have left. Packs are left to packs/kept-packs.ts.
 //
 // storage/remote/manifest.ts says why an object that is dead by one manifest is dead by all later ones. A new restore
 // point takes its objects from later manifests or from a kept point. So a collector with outdated manifests, and a
@@ -62,7 +62,7 @@ export class Collector {
   /** Resolves to whether work is left. Rejects with StoreError, KeyUnavailable or CatalogUnavailable. */
   async collect(census: Trees, references: References): Promise<boolean> {
     const { host, config } = this.#context
-    const floors = await references.floors()
+    const { floors } = await references.referred()
     this.#steps = 0
     this.#roundEndMs = host.clock.monotonic() + Math.max(MIN_ROUND_MS, renewalMs(config) / 2)
     for (const prefix of [...census.keys(), ...floors.keys()]) this.#note(prefix)
@@ -77,7 +77,10 @@ export class Collector {
         this.#collected.delete(prefix)
       }
     }
-    if (this.#searchedTo === null && ++this.#roundCount % ROUNDS_PER_SEARCH === 0) this.#searchedTo = ''
+    if (this.#searchedTo === null && ++this.#roundCount % ROUNDS_PER_SEARCH === 0) {
+      this.#searchedTo = ''
+      this.#deletions.sweepAgain()
+    }
     if (this.#searchedTo !== null) await this.#deleteOrphans(await this.#search(census, floors), references)
     return false
   }
@@ -181,9 +184,11 @@ export class Collector {
 
   /** After the restore of an older point, the later points refer to other objects at the same offsets. */
   async #deleteOrphans(keys: readonly string[], references: References): Promise<void> {
+    if (keys.length === 0) return
     const orphans = new Set(keys)
-    for await (const [, trees] of references.trees(() => orphans.size > 0)) {
+    for await (const trees of references.trees()) {
       for (const key of orphans) if (await this.#refersTo(trees, key)) orphans.delete(key)
+      if (orphans.size === 0) return
     }
     await this.#delete([...orphans])
   }

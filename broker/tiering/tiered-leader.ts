@@ -51,8 +51,9 @@ export interface TierCut {
   readonly isPostponed: boolean
   /** Resolves to false if records are left, because they may wait longer than `waitedMs`. With null, none may. */
   upload(waitedMs: number | null, signal: AbortSignal): Promise<boolean>
-  /** Returns the manifest as of the cut. */
-  end(): Entry<Manifest> | undefined
+  /** As of the cut. */
+  manifest(): Entry<Manifest>
+  end(): void
 }
 
 export class TieredLeader {
@@ -145,10 +146,10 @@ export class TieredLeader {
         while (isForced && !isDone() && (await this.#uploadTo(offset, signal)));
         return isForced || isDone()
       },
+      // Whoever deletes records may have processed them after the cut, so the restore point must still have them.
+      manifest: () => (tier.deletionCount === deletionCount ? (this.#writer.entry ?? first) : first),
       end: () => {
         if (this.#cut === cut) this.#cut = null
-        // Whoever deletes records may have processed them after the cut, so the restore point must still have them.
-        return tier.deletionCount === deletionCount ? (this.#writer.entry ?? first) : first
       },
     }
   }

@@ -5,6 +5,8 @@
 //   partition-tier.ts    reads for that partition's log
 //   bucket-keeper.ts     on one node: the claim to the bucket, restore points, and all deletions
 //   points/              takes the cut for a restore point, and copies the records that are not tiered
+//   packs/               puts the last records of many partitions into one object, and merges them
+//   state/               sends and stores only the changes of the cluster's state
 //   operations/          what `milena backups` asks for
 //   restore/             brings a cluster or a topic back from a restore point
 

@@ -5,7 +5,6 @@
 // A failure before the last step leaves an orphan, which is collected.
 
 import { releaseAll } from '../../host/memory/slab.ts'
-import { StoreError } from '../../host/object-store.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { crcBefore } from '../../storage/log/read-once.ts'
@@ -21,13 +20,12 @@ import {
   summaryOf,
 } from '../../storage/remote/manifest.ts'
 import { type BuiltSegment, buildSegment } from '../../storage/remote/segment-builder.ts'
+import { putVerified } from '../../storage/remote/verified-put.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 import { buildAroundDamage } from './damage.ts'
 
-/** So much of an object's end is read back, which shows that the store has it at its full length. */
-const VERIFIED_SIZE = 4096
 const UNIQUE_BYTES = 8
 
 /** Below this offset the records are committed, fsynced and outside open transactions. Throws DiskError. */
@@ -137,11 +135,6 @@ async function putObject(
   parts: Parts,
 ): Promise<Extent> {
   const name = objectName(summary.level, summary.endOffset, generation, host.random.fill(new Uint8Array(UNIQUE_BYTES)))
-  const key = prefix + name
-  const size = parts.reduce((all, { length }) => all + length, 0)
-  await store.put(key, parts)
-  const end = parts.at(-1)!.subarray(-VERIFIED_SIZE)
-  const stored = await store.get(key, size - end.length, end.length)
-  if (Buffer.compare(stored, end) !== 0) throw new StoreError('damaged', `the store has changed ${key}`)
+  await putVerified(store, prefix + name, parts)
   return { name, ...summary, headSize: parts[0].length, headCrc: crc32c(parts[0]) }
 }

@@ -5,13 +5,15 @@
 //                                             │        │       │
 //   packs                                 [▒▒███▒▒] [▒▒█▒▒] [▒█▒▒▒]
 
+import type { Random } from '../../host/host.ts'
 import { type ObjectStore, StoreError } from '../../host/object-store.ts'
 import { mapInWindows } from '../../host/scheduling/in-windows.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { openSegment } from './backup-copy.ts'
 
 export const PACKS_PREFIX = 'v1/packs/'
-const NAME = /^(\d+)-(\d+)-[0-9a-f]+\.(?:pack|layer)$/
+const NAME = /^(\d+)-(\d+|state)-[0-9a-f]+\.pack$/
+const UNIQUE_BYTES = 8
 /** The tails of a group are held in memory together. */
 const GROUP_SIZE = 32 * 1024 * 1024
 const PARALLEL_PACKS = 8
@@ -46,10 +48,16 @@ export type ReadPieces = ReadonlyMap<Piece, Uint8Array | StoreError>
 
 export const packKey = (name: string): string => PACKS_PREFIX + name
 
-/** `sequence` is that of the marker of the cut for which it was uploaded. null for a name of a later release. */
-export function parsePackName(name: string): { readonly sequence: number; readonly brokerId: number } | null {
+/** `marker` is that of the cut. The writer is a broker, or `state` for a layer of snapshots. */
+export function newPackName(marker: string, writer: number | 'state', random: Random): string {
+  const unique = Buffer.from(random.fill(new Uint8Array(UNIQUE_BYTES))).toString('hex')
+  return `${marker.split('-')[0]}-${writer}-${unique}.pack`
+}
+
+/** null for a name that this release does not write. */
+export function parsePackName(name: string): { readonly sequence: number; readonly writer: string } | null {
   const found = NAME.exec(name)
-  return found && { sequence: Number(found[1]), brokerId: Number(found[2]) }
+  return found && { sequence: Number(found[1]), writer: found[2]! }
 }
 
 export const tailSize = (tail: Pick<Tail, 'pieces'> | undefined): number =>
@@ -57,7 +65,7 @@ export const tailSize = (tail: Pick<Tail, 'pieces'> | undefined): number =>
 
 /** Divides partitions, with or without a tail, into groups whose pieces lie side by side in the same packs. */
 export function tailGroups<Entry extends TailEntry>(entries: readonly Entry[]): Entry[][] {
-  const brokerOf = ([, { tail }]: Entry) => tail && parsePackName(tail.pieces[0]!.pack)?.brokerId
+  const brokerOf = ([, { tail }]: Entry) => tail && parsePackName(tail.pieces[0]!.pack)?.writer
   const sorted = entries.toSorted(([a], [b]) => (a < b ? -1 : 1))
   const groups: Entry[][] = []
   let room = -1

@@ -15,6 +15,7 @@ import { type Side, sideAt } from '../clients/mirror/clusters.ts'
 import { recordsOf } from '../clients/mirror/contents.ts'
 import { eventually } from '../harness/until.ts'
 import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
+import { checkMixedBackup } from './mixed-backup.ts'
 
 const GROUPS = [
   { id: 'readers', type: 'classic' },
@@ -94,4 +95,5 @@ await runAndExit('released bucket', async ({ root, step }) => {
     })
   }
   await step('a restore has the records of both releases', () => restore('late'))
+  if (release === 'latest') await step('a backup goes on in a mixed cluster', () => checkMixedBackup(root, released))
 })

@@ -14,8 +14,9 @@ import {
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { type BackupCopy, copyPrefixOf, openSegment } from '../../../storage/remote/backup-copy.ts'
 import { type Extent, type Manifest, partitionKey, prefixOf } from '../../../storage/remote/manifest.ts'
+import { readTails, tailGroups, tailSize } from '../../../storage/remote/packs.ts'
 import { readSegment, segmentsFrom } from '../../../storage/remote/whole-segments.ts'
-import { figuresOf, type SavedTopic, type Snapshot } from '../points/snapshot.ts'
+import { downloadSizeOf, figuresOf, type SavedTopic, type Snapshot } from '../points/snapshot.ts'
 import type { RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
 import { findPoint } from '../restore/selection.ts'
 
@@ -79,14 +80,25 @@ export class PointBrowser {
     timers.after(CACHE_MS, () => {
       if (this.#verified === read) this.#verified = null
     })
-    const all = manifestsOf(read.snapshot)
+    const all = [...manifestsOf(read.snapshot), ...tailGroups(tailsOf(read.snapshot))]
     const faults: VerifyStep['faults'][number][] = []
     let { manifest: at, offset } = cursor ?? { manifest: 0, offset: 0 }
     let size = 0
     for (const endMs = clock.monotonic() + STEP_MS; all[at] !== undefined && clock.monotonic() < endMs; ) {
-      const { topic, partition, manifest } = all[at]!
+      const checked = all[at]!
+      if (Array.isArray(checked)) {
+        const pieces = await readTails(this.#store, checked)
+        for (const [, { topic, partition, tail }] of checked) {
+          const lost = tail.pieces.map((piece) => pieces.get(piece)).find((one) => one instanceof StoreError)
+          if (lost !== undefined) faults.push({ topic, partition, fault: lost.message })
+          size += tailSize(tail)
+        }
+        at++
+        continue
+      }
+      const { topic, partition, manifest } = checked
       const onFault = (fault: string) => faults.push({ topic, partition, fault })
-      const segments = await this.#check(all[at]!, Math.max(offset, manifest.startOffset), onFault)
+      const segments = await this.#check(checked, Math.max(offset, manifest.startOffset), onFault)
       for (const segment of segments) size += segment.size
       offset = segments.at(-1)?.endOffset ?? manifest.endOffset
       if (offset >= manifest.endOffset) [at, offset] = [at + 1, 0]
@@ -147,7 +159,7 @@ export function savedPartitionsOf({ partitions }: Snapshot, { id, partitionCount
   return Array.from({ length: partitionCount }).flatMap((_, partition) => {
     const key = partitionKey(id, partition)
     const saved = partitions[key]
-    return saved ? { ...saved, key, partition, size: (saved.tier?.size ?? 0) + (saved.copy?.size ?? 0) } : []
+    return saved ? { ...saved, key, partition, size: (saved.tier?.size ?? 0) + downloadSizeOf(saved) } : []
   })
 }
 
@@ -158,6 +170,14 @@ function describeTopic(snapshot: Snapshot, topic: SavedTopic): PointTopic {
   })
   const size = saved.reduce((all, one) => all + one.size, 0)
   return { name: topic.name, partitionCount: topic.partitionCount, size, partitions }
+}
+
+function tailsOf(snapshot: Snapshot) {
+  return snapshot.topics.flatMap((topic) =>
+    savedPartitionsOf(snapshot, topic).flatMap(({ key, partition, tail }) =>
+      tail ? [[key, { topic: topic.name, partition, tail }] as const] : [],
+    ),
+  )
 }
 
 function manifestsOf(snapshot: Snapshot): Checked[] {

@@ -4,6 +4,7 @@
 // leader whose log continues the copy extends it, and any other begins a new one. Restore points keep the old copy.
 
 import { KEY_SIZE } from '../../../host/aes-gcm.ts'
+import type { Host } from '../../../host/host.ts'
 import { releaseAll } from '../../../host/memory/slab.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
@@ -16,7 +17,7 @@ import type { Partition, ReadableLog } from '../../replication/partition.ts'
 import { COPIES, type TieringContext } from '../context.ts'
 import { putSegment } from '../upload.ts'
 
-/** Most copies grow by little, so more of them upload at once than tiered partitions do, in smaller segments. */
+/** More copies upload at once than tiered partitions do, in smaller segments. */
 const PARALLEL_UPLOADS = 16
 const SEGMENT_SIZE = 4 * 1024 * 1024
 /** A compacted log is copied again when its copy is larger than twice the log by this much. */
@@ -55,9 +56,18 @@ export class BackupUploader {
     const turns = this.#turns.get(partition) ?? new Semaphore(1)
     this.#turns.set(partition, turns)
     return await turns.run(async () => {
-      while (!(await this.#uploads.run(() => this.#step(request))));
+      while (!(await this.#uploads.run(() => this.#step(request, true))));
       return startOffset < endOffset ? this.stored(partition) : undefined
     })
+  }
+
+  /** Drops what the log no longer has, and uploads nothing. Resolves to the copy if it has the start of the range. */
+  async trim(request: CopyRequest): Promise<Entry<BackupCopy> | undefined> {
+    for (;;) {
+      const entry = this.stored(request.partition)
+      if (await this.#step(request, false))
+        return entry?.value.extents.length && request.startOffset < request.endOffset ? entry : undefined
+    }
   }
 
   stored({ topicId, index }: Partition): Entry<BackupCopy> | undefined {
@@ -65,19 +75,19 @@ export class BackupUploader {
   }
 
   /** Makes one write to the catalog, or resolves to true if the copy is complete. */
-  async #step(request: CopyRequest): Promise<boolean> {
+  async #step(request: CopyRequest, isExtending: boolean): Promise<boolean> {
     const { partition, startOffset, endOffset, signal } = request
     signal.throwIfAborted()
     request.checkLeader()
     const entry = this.stored(partition)
     if (entry !== undefined && entry.value.format !== FORMAT) throw new Error('a later release has written the copy')
     const isEmpty = startOffset >= endOffset
-    if (isEmpty && !entry?.value.extents.length) return true
+    if ((isEmpty || !isExtending) && !entry?.value.extents.length) return true
     let copy = entry && withStart(entry.value, startOffset)
     if (!isEmpty) {
       if (copy === undefined || !this.#serves(copy, request) || !(await this.#hasLastBatch(copy, request)))
         copy = this.#begin(request)
-      else if (copy.endOffset < endOffset) copy = await this.#extended(copy, request)
+      else if (isExtending && copy.endOffset < endOffset) copy = await this.#extended(copy, request)
     }
     // A next leader may have changed the copy during the comparison.
     if (copy === undefined || copy === entry?.value) return this.stored(partition)?.revision === entry?.revision
@@ -134,7 +144,7 @@ export class BackupUploader {
     const { host, ownership } = this.#context
     const { log, topicId, index } = request.partition
     await ownership.verify()
-    const segment = await this.#read(log, copy.endOffset, request.endOffset)
+    const segment = await readForBackup(host, log, copy.endOffset, request.endOffset)
     const lastCrc =
       segment !== null && segment.lastEpoch < 0 ? await this.#crcBefore(log, segment.endOffset) : undefined
     request.checkLeader()
@@ -147,25 +157,34 @@ export class BackupUploader {
 
   /** The checksum of the batch that ends at this offset, if there is one. */
   async #crcBefore(log: ReadableLog, endOffset: number): Promise<number | undefined> {
-    const segment = await this.#read(log, endOffset - 1, endOffset)
+    const segment = await readForBackup(this.#context.host, log, endOffset - 1, endOffset)
     if (segment === null) return undefined
     const crc = crc32c(segment.blocks[0]!)
     releaseAll(segment.blocks)
     return crc
   }
-
-  #read(log: ReadableLog, startOffset: number, endOffset: number) {
-    const { host } = this.#context
-    // A restore replays the markers, so the copy lists no aborted transactions.
-    const source: SourceLog = {
-      readStored: (...read) => log.readUndeleted(...read),
-      abortedTransactions: () => [],
-      epochForOffset: (offset) => log.epochForOffset(offset),
-    }
-    const nextTurn = new TimeBudget(host, 'background', 'building a remote segment').next
-    return buildSegment(source, host.slabs, startOffset, endOffset, nextTurn, SEGMENT_SIZE)
-  }
 }
 
-const isCompacted = ({ config, cleanedOffset }: ReadableLog): boolean =>
+/** As `buildSegment`. */
+export function readForBackup(
+  host: Host,
+  log: ReadableLog,
+  startOffset: number,
+  endOffset: number,
+  maxSize = SEGMENT_SIZE,
+) {
+  // A restore replays the markers, so a backup lists no aborted transactions.
+  const source: SourceLog = {
+    readStored: (...read) => log.readUndeleted(...read),
+    abortedTransactions: () => [],
+    epochForOffset: (offset) => log.epochForOffset(offset),
+  }
+  const budget = new TimeBudget(host, 'bulk', 'backup upload')
+  const pause = async (): Promise<void> => {
+    if (budget.isOver) await budget.next()
+  }
+  return buildSegment(source, host.slabs, startOffset, endOffset, pause, maxSize)
+}
+
+export const isCompacted = ({ config, cleanedOffset }: ReadableLog): boolean =>
   cleanedOffset !== null || config.cleanupPolicy.includes('compact')

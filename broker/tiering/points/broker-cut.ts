@@ -8,14 +8,20 @@
 // cut, because its markers follow the commit of its decision. Appends to topics never wait.
 
 import type { Timer } from '../../../host/host.ts'
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
+import { packKey } from '../../../storage/remote/packs.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { messageOf, type TieringContext } from '../context.ts'
+import type { Tails } from '../packs/tails.ts'
+import { type ReportEncoder, reportAsJson } from '../state/reports.ts'
+import { pointBudget } from '../state/tables.ts'
 import type { TieredLeader } from '../tiered-leader.ts'
 import type { BackupUploader } from './backup-uploader.ts'
 import { CUT_STEPS, type CutPlan, type CutReport, type PartitionReport } from './calls.ts'
+import { CutUpload } from './cut-upload.ts'
 import { PartitionCut } from './partition-cut.ts'
 import { type Coordinators, type CutPositions, readPositions } from './positions.ts'
 import { topicDefaultsOf } from './topic-defaults.ts'
@@ -26,6 +32,8 @@ export const MAX_HOLD_MS = 2000
 export interface BrokerParts {
   readonly context: TieringContext
   readonly uploader: BackupUploader
+  readonly tails: Tails
+  readonly reports: ReportEncoder
   readonly coordinators: Coordinators
   readonly replicas: Pick<ReplicaManager, 'partition' | 'partitionById' | 'partitions'>
   readonly tieredLeaders: ReadonlyMap<Partition, TieredLeader>
@@ -33,6 +41,7 @@ export interface BrokerParts {
 
 export class BrokerCut {
   readonly #parts: BrokerParts
+  readonly #id: string
   readonly #plan: CutPlan
   readonly #copied: ReadonlySet<string>
   /** The partitions of the plan that this broker leads. They are selected before anything is held. */
@@ -41,13 +50,14 @@ export class BrokerCut {
   readonly #report = Promise.withResolvers<Uint8Array | null>()
   readonly #releases: (() => void)[] = []
   readonly #cuts: PartitionCut[] = []
-  readonly #partitions: Record<string, PartitionReport> = {}
+  readonly #partitions = new Map<string, PartitionReport>()
   #positions: CutPositions | null = null
   #stepCount = 0
   #timer: Timer | null = null
 
-  constructor(parts: BrokerParts, plan: CutPlan) {
+  constructor(parts: BrokerParts, id: string, plan: CutPlan) {
     this.#parts = parts
+    this.#id = id
     this.#plan = plan
     this.#copied = new Set(plan.copied)
     const ids = new Set([...plan.copied, ...plan.tiered])
@@ -93,7 +103,7 @@ export class BrokerCut {
       const partition = replicas.partition(topic, index)
       if (!partition?.leader) return
       this.#releases.push(partition.leader.holdCommits())
-      if (isKafkaInternalTopic(topic)) this.#partitions[keyOf(partition)] = { leaderEpoch: partition.leaderEpoch }
+      if (isKafkaInternalTopic(topic)) this.#partitions.set(keyOf(partition), { leaderEpoch: partition.leaderEpoch })
     }
     hold(MOVES_TOPIC, 0)
     this.#positions = readPositions(coordinators, hold)
@@ -104,12 +114,18 @@ export class BrokerCut {
     const { context, uploader, tieredLeaders } = this.#parts
     let problem = 'its uploads have not caught up'
     try {
-      const parts = { context, uploader, plan: this.#plan, signal: this.#ending.signal }
+      const parts = {
+        context,
+        uploader,
+        plan: this.#plan,
+        signal: this.#ending.signal,
+        isCopied: this.#copied.has(partition.topicId),
+      }
       this.#cuts.push(new PartitionCut(parts, partition, tieredLeaders.get(partition)))
     } catch (error) {
       problem = messageOf(error)
     }
-    this.#partitions[keyOf(partition)] = { leaderEpoch: partition.leaderEpoch, problem }
+    this.#partitions.set(keyOf(partition), { leaderEpoch: partition.leaderEpoch, problem })
   }
 
   #release(): void {
@@ -118,33 +134,31 @@ export class BrokerCut {
   }
 
   async #upload(): Promise<void> {
-    const { context, uploader } = this.#parts
-    const { host, config, metadata, syncCatalog } = context
+    const { host, config, metadata } = this.#parts.context
+    const { signal } = this.#ending
     const known = { metadataOffset: metadata.image.offset, defaults: topicDefaultsOf(config) }
     const finish = (): void => {
-      if (this.#ending.signal.aborted) return
-      const report: CutReport = { ...known, positions: this.#positions!, partitions: this.#partitions }
-      this.#report.resolve(Buffer.from(JSON.stringify(report)))
+      if (signal.aborted) return
+      const report = { ...known, positions: this.#positions!, partitions: this.#partitions, packs: [] }
+      this.#report.resolve(pointBudget(host).run(this.#encode(report)))
       this.end()
     }
     this.#timer = host.timers.after(this.#plan.limitMs, finish)
-    // If the time does not suffice for all, the copies that have waited longest come first.
-    const revisionOf = ({ partition }: PartitionCut) => uploader.stored(partition)?.revision ?? -1
-    const cuts = this.#cuts.toSorted((a, b) => revisionOf(a) - revisionOf(b))
-    await Promise.all(cuts.map((cut) => this.#save(cut, syncCatalog())))
+    const upload = new CutUpload({ ...this.#parts, plan: this.#plan, signal }, (cut, outcome) => {
+      const { leaderEpoch } = this.#partitions.get(cut.key)!
+      if (!signal.aborted) this.#partitions.set(cut.key, { leaderEpoch, ...outcome })
+      cut.end()
+    })
+    await upload.run(this.#cuts)
     finish()
   }
 
-  async #save(cut: PartitionCut, catalogSync: Promise<void>): Promise<void> {
-    const key = keyOf(cut.partition)
-    const { leaderEpoch } = this.#partitions[key]!
-    try {
-      await catalogSync
-      this.#partitions[key] = { leaderEpoch, ...(await cut.save(this.#copied.has(cut.partition.topicId))) }
-    } catch (error) {
-      this.#partitions[key] = { leaderEpoch, problem: messageOf(error) }
-    }
-    cut.end()
+  *#encode(report: CutReport): Coroutine<Uint8Array> {
+    const { context, tails, reports } = this.#parts
+    const { packing } = this.#plan
+    if (packing === undefined) return reportAsJson(report)
+    const packs = Array.from((yield* tails.usedSizes()).keys(), packKey).sort()
+    return yield* reports.encode(this.#id, { ...report, packs }, packing.knownIds[context.config.nodeId])
   }
 }
 

@@ -1,4 +1,4 @@
-// The calls with which the keeper of the bucket takes a cut through all brokers. Plans and reports are UTF-8 JSON.
+// The calls with which the keeper of the bucket takes a cut through all brokers. A plan is UTF-8 JSON.
 
 import { array, bool, bytes, float64, int32, string, uuid, versions } from '../../../protocol/schema.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
@@ -18,6 +18,19 @@ export interface CutPlan {
   readonly isSealed: boolean
   /** How long the uploads may take. */
   readonly limitMs: number
+  /** Absent while a broker of release 0.4 is registered, which could not read or collect packs as the keeper. */
+  readonly packing?: Packing
+}
+
+export interface Packing {
+  /** The keeper's marker, after which this cut's packs are named. */
+  readonly marker: string
+  /** The keys of the earlier packs to which a report may refer. */
+  readonly offered: readonly string[]
+  /** As in `Scope`. Every cut then needs the tiered topics' last records too. */
+  readonly isBackup: boolean
+  /** By broker, the id of the last cut whose report the keeper has. */
+  readonly knownIds: Readonly<Record<number, string>>
 }
 
 export interface PartitionReport {
@@ -35,7 +48,9 @@ export interface CutReport {
   readonly defaults: TopicDefaults
   readonly positions: CutPositions
   /** By `partitionKey`. */
-  readonly partitions: Readonly<Record<string, PartitionReport>>
+  readonly partitions: ReadonlyMap<string, PartitionReport>
+  /** The keys of the packs that the broker's tails use, also those of partitions that are not saved. */
+  readonly packs: readonly string[]
 }
 
 export const CUT_STEPS = ['positions', 'records', 'release'] as const

@@ -7,8 +7,19 @@ import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { supports } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { COPIES, MANIFESTS, type TieringContext } from '../context.ts'
+import { decodeReport, type KnownReport } from '../state/reports.ts'
+import { pointBudget } from '../state/tables.ts'
 import { MAX_HOLD_MS } from './broker-cut.ts'
-import { AdvanceCut, CUT_STEPS, type CutPlan, type CutReport, NoteSaved, PrepareCut, ReadCut } from './calls.ts'
+import {
+  AdvanceCut,
+  CUT_STEPS,
+  type CutPlan,
+  type CutReport,
+  NoteSaved,
+  type Packing,
+  PrepareCut,
+  ReadCut,
+} from './calls.ts'
 import { type Scope, scopeOf } from './scope.ts'
 import { type ClusterState, type Snapshot, stateOf } from './snapshot.ts'
 
@@ -29,10 +40,16 @@ export interface ClusterCut {
   readonly minRevisions: Readonly<Record<'tier' | 'copy', ReadonlyMap<string, number>>>
 }
 
+export interface CutOptions extends Omit<CutPlan, 'copied' | 'tiered' | 'packing'> {
+  readonly packing: Omit<Packing, 'knownIds'> | null
+  /** By broker. The cut replaces them with its own. */
+  readonly lastReports: Map<number, KnownReport>
+}
+
 /** `keepAlive` is called while the uploads last. Rejects as it does, and with CatalogUnavailable. */
 export async function takeCut(
   context: TieringContext,
-  options: Omit<CutPlan, 'copied' | 'tiered'>,
+  { packing, lastReports, ...options }: CutOptions,
   keepAlive: () => Promise<void>,
 ): Promise<ClusterCut> {
   const { host, calls, catalog, metadata } = context
@@ -40,7 +57,15 @@ export async function takeCut(
     new Map(entries.map(({ key, revision }) => [key, revision]))
   const minRevisions = { tier: revisionsOf(catalog.list(MANIFESTS)), copy: revisionsOf(catalog.list(COPIES)) }
   const { copied, tiered } = scopeOf(context)
-  const plan: CutPlan = { ...options, copied: copied.map(({ id }) => id), tiered: tiered.map(({ id }) => id) }
+  const earlier = new Map(lastReports)
+  lastReports.clear()
+  const knownIds = Object.fromEntries(Array.from(earlier, ([brokerId, { cutId }]) => [brokerId, cutId]))
+  const plan: CutPlan = {
+    ...options,
+    ...(packing && { packing: { ...packing, knownIds } }),
+    copied: copied.map(({ id }) => id),
+    tiered: tiered.map(({ id }) => id),
+  }
   const id = randomUuid(host.random)
   const running = [...metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
   let brokerIds = running.filter((one) => supports(one, 'restorePoints')).map((broker) => broker.id)
@@ -57,22 +82,27 @@ export async function takeCut(
   const { image } = metadata
   const known = { timeMs, image, scope: scopeOf(context), state: stateOf(image, catalog, plan.isSealed), minRevisions }
   const reports = new Map<number, CutReport>()
-  const reading = Promise.all(brokerIds.map((from) => readReport(context, from, id)))
+  const reading = Promise.all(brokerIds.map((from) => readReport(context, from, id, earlier.get(from))))
   while ((await within(host.timers, POLL_MS, reading, undefined)) === undefined) await keepAlive()
-  for (const [at, report] of (await reading).entries()) if (report !== null) reports.set(brokerIds[at]!, report)
+  for (const [at, read] of (await reading).entries()) {
+    if (read !== null) reports.set(brokerIds[at]!, read.report)
+    if (read?.tables !== undefined) lastReports.set(brokerIds[at]!, { cutId: id, tables: read.tables })
+  }
   // The image must show every election that came before the cut. Without a controller, the brokers vouch for that.
   const agreeing = [...reports.values()].filter(({ metadataOffset }) => metadataOffset <= image.offset)
   return { ...known, reports: isCurrent || agreeing.length === running.length ? reports : new Map() }
 }
 
-async function readReport({ calls }: TieringContext, brokerId: number, id: string): Promise<CutReport | null> {
+async function readReport({ host, calls }: TieringContext, brokerId: number, id: string, known?: KnownReport) {
   const parts: Buffer[] = []
   for (let position = 0; ; ) {
     const response = await calls.toBroker(brokerId, ReadCut, { id, position }, CALL_TIMEOUT_MS)
     if (!response?.isValid) return null
     parts.push(Buffer.from(response.part))
     position += response.part.length
-    if (position > 0 && position === response.size) return JSON.parse(Buffer.concat(parts).toString())
+    if (position > 0 && position === response.size) {
+      return await pointBudget(host).run(decodeReport(Buffer.concat(parts), known))
+    }
   }
 }
 

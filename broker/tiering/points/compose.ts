@@ -7,6 +7,7 @@
 //
 // So every snapshot has the transactions of one complete cut, and no position that is ahead of its records.
 
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
@@ -14,7 +15,7 @@ import { supports } from '../../metadata/features.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
 import type { ClusterCut } from './cluster-cut.ts'
 import { mergedPositions, type Positions, settledPositions } from './positions.ts'
-import { type SavedPartition, type Snapshot, tierAlone } from './snapshot.ts'
+import { type SavedGroup, type SavedPartition, type Snapshot, tierAlone } from './snapshot.ts'
 import { longestKeeping, type TopicDefaults } from './topic-defaults.ts'
 
 export interface Composed {
@@ -43,15 +44,16 @@ export interface Known {
   readonly schemaTopic: string
 }
 
-export function compose(cut: ClusterCut, known: Known): Composed {
+export function* compose(cut: ClusterCut, known: Known): Coroutine<Composed> {
   const { image, scope, state } = cut
   const { previous, schemaTopic } = known
-  const partsOf = (topics: readonly TopicImage[]) =>
-    topics.flatMap((topic) => topic.partitions.map((partition, index) => partOf(cut, topic, index, partition)))
-  const logs = partsOf([...scope.copied, ...scope.tiered])
-  const coordinators = partsOf([...image.topics.values()].filter(({ name }) => isKafkaInternalTopic(name)))
+  const logs = yield* partsOf(cut, [...scope.copied, ...scope.tiered])
+  const coordinators = yield* partsOf(
+    cut,
+    [...image.topics.values()].filter(({ name }) => isKafkaInternalTopic(name)),
+  )
   const missing = [...logs, ...coordinators].filter(({ isMissing }) => isMissing)
-  const saved = missing.length === 0 ? complete(cut, logs) : partial(cut, logs, known)
+  const saved = yield* missing.length === 0 ? complete(cut, logs) : partial(cut, logs, known)
   const hasSchemas = logs.every(({ topic, key }) => topic !== schemaTopic || key in saved.partitions)
   const schemas = hasSchemas ? null : (previous?.schemas ?? null)
   return {
@@ -61,13 +63,24 @@ export function compose(cut: ClusterCut, known: Known): Composed {
   }
 }
 
+function* partsOf(cut: ClusterCut, topics: readonly TopicImage[]): Coroutine<Part[]> {
+  const parts: Part[] = []
+  for (const topic of topics) {
+    for (const [index, partition] of topic.partitions.entries()) {
+      parts.push(partOf(cut, topic, index, partition))
+      yield
+    }
+  }
+  return parts
+}
+
 function partOf(cut: ClusterCut, { id, name: topic }: TopicImage, index: number, state: PartitionImage): Part {
   const key = partitionKey(id, index)
   const failed = (problem: string | undefined): Part => ({ topic, index, key, isMissing: true, problem })
   const broker = cut.image.brokers.get(state.leader)
   if (broker === undefined) return failed('it has no leader')
   if (!supports(broker, 'restorePoints')) return failed(`broker ${broker.id} runs an earlier release, or has no bucket`)
-  const report = cut.reports.get(broker.id)?.partitions[key]
+  const report = cut.reports.get(broker.id)?.partitions.get(key)
   if (report?.leaderEpoch !== state.leaderEpoch) return failed(`broker ${broker.id} has not responded for it`)
   const { saved, revisions, problem } = report
   if (saved === undefined && !isKafkaInternalTopic(topic)) return failed(problem)
@@ -79,20 +92,22 @@ function partOf(cut: ClusterCut, { id, name: topic }: TopicImage, index: number,
 
 type Saved = Positions & Pick<Snapshot, 'partitions'>
 
-function complete({ reports }: ClusterCut, logs: readonly Part[]): Saved {
+function* complete({ reports }: ClusterCut, logs: readonly Part[]): Coroutine<Saved> {
   const positions = Array.from(reports.values(), (report) => report.positions)
   const decided = Map.groupBy(
     positions.flatMap(({ commits }) => commits),
     ([, topic, index]) => `${topic}/${index}`,
   )
-  const entries = logs.map(({ topic, index, key, saved }) => {
+  const partitions: Record<string, SavedPartition> = {}
+  for (const { topic, index, key, saved } of logs) {
     const commits = decided.get(`${topic}/${index}`)?.map(([producerId]) => producerId)
-    return [key, { ...saved!, ...(commits && { commits }) }] as const
-  })
-  return { partitions: Object.fromEntries(entries), ...settledPositions(positions) }
+    partitions[key] = commits === undefined ? saved! : { ...saved!, commits }
+    yield
+  }
+  return { partitions, ...(yield* settledPositions(positions)) }
 }
 
-function partial({ image, reports }: ClusterCut, logs: readonly Part[], known: Known): Saved {
+function* partial({ image, reports }: ClusterCut, logs: readonly Part[], known: Known): Coroutine<Saved> {
   const { previous, tierOf } = known
   // While a broker of an earlier release is registered, records leave the disk as soon as they are uploaded.
   const takesAllUploads = ![...image.brokers.values()].every((one) => supports(one, 'restorePoints'))
@@ -100,34 +115,39 @@ function partial({ image, reports }: ClusterCut, logs: readonly Part[], known: K
   let hasAllRecords = true
   // An inlet drops the records that have moved on, so its start is a position too.
   const isPosition = ({ topic }: Part) => topic === MOVES_TOPIC || delayTargetOf(image.configs, topic) !== null
-  const candidates = logs.map((part) => {
+  const candidates = []
+  for (const part of logs) {
     const before = previous?.partitions[part.key]
     const tier = tierOf(part.key)
     const newer = part.saved ?? (tier && tier.endOffset >= (before?.endOffset ?? 0) ? tierAlone(tier) : undefined)
-    const transactionalEnd = Math.max(newer?.tier?.transactionalEnd ?? 0, newer?.copy?.transactionalEnd ?? 0)
+    const transactionalEnd = Math.max(
+      ...[newer?.tier, newer?.copy, newer?.tail].map((one) => one?.transactionalEnd ?? 0),
+    )
     const hasTransactions = before?.hasOpenTransaction || transactionalEnd > (before?.endOffset ?? 0)
     const isNewer = newer !== undefined && (!hasTransactions || (takesAllUploads && tier !== undefined))
     hasAllRecords &&= isNewer && !part.isMissing
-    return { part, before, next: isNewer ? newer : before }
-  })
-  const dropsUnread = unreadTest(known)
+    candidates.push({ part, before, next: isNewer ? newer : before })
+    yield
+  }
+  const dropsUnread = yield* unreadTest(known)
   for (const { part, before, next } of candidates) {
     const isAhead = isPosition(part) || (!takesAllUploads && before !== undefined && dropsUnread(part, before, next!))
     const chosen = hasAllRecords || !isAhead ? next : before
     if (chosen !== undefined) partitions[part.key] = chosen
+    yield
   }
   const isSame = new Set(
     previous?.topics.filter(({ id }) => image.topics.byId(id)).flatMap(({ id, name }) => [id, name]),
   )
-  const earlier: Positions = {
-    groups: (previous?.groups ?? []).map((one) => ({
-      ...one,
-      offsets: one.offsets.filter(([name]) => isSame.has(name)),
-    })),
-    shares: (previous?.shares ?? []).filter(({ topicId }) => isSame.has(topicId)),
+  const groups: SavedGroup[] = []
+  for (const group of previous?.groups ?? []) {
+    const offsets = group.offsets.filter(([name]) => isSame.has(name))
+    groups.push(offsets.length === group.offsets.length ? group : { ...group, offsets })
+    yield
   }
+  const earlier: Positions = { groups, shares: (previous?.shares ?? []).filter(({ topicId }) => isSame.has(topicId)) }
   const later = hasAllRecords ? Array.from(reports.values(), ({ positions }) => positions) : []
-  return { partitions, ...mergedPositions([earlier, ...later]) }
+  return { partitions, ...(yield* mergedPositions([earlier, ...later])) }
 }
 
 /**
@@ -135,17 +155,21 @@ function partial({ image, reports }: ClusterCut, logs: readonly Part[], known: K
  * processed, as Kafka Streams does in a repartition topic, and its output may be among the records that stay. Without
  * retention only an application moves the start, so that counts even if its group had no position yet.
  */
-function unreadTest({ previous, expires }: Known) {
-  const offsets = Map.groupBy(
-    previous?.groups.flatMap((group) => group.offsets) ?? [],
-    ([topic, index]) => `${topic}/${index}`,
-  )
+function* unreadTest({ previous, expires }: Known) {
+  const offsets = new Map<string, Set<number>>()
+  for (const group of previous?.groups ?? []) {
+    for (const [topic, index, offset] of group.offsets) {
+      const name = `${topic}/${index}`
+      offsets.set(name, (offsets.get(name) ?? new Set<number>()).add(offset))
+    }
+    yield
+  }
   const shares = Map.groupBy(previous?.shares ?? [], ({ topicId, partition }) => partitionKey(topicId, partition))
   return ({ topic, index, key }: Part, before: SavedPartition, next: SavedPartition): boolean => {
     const [from, to] = [(before.tier ?? before).startOffset, (next.tier ?? next).startOffset]
     if (to <= from) return false
     const positions = [
-      ...(offsets.get(`${topic}/${index}`) ?? []).map(([, , offset]) => offset),
+      ...(offsets.get(`${topic}/${index}`) ?? []),
       ...(shares.get(key) ?? []).map(({ startOffset }) => startOffset),
     ]
     return !expires(topic) || positions.some((offset) => offset >= from && offset < to)

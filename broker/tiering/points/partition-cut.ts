@@ -1,22 +1,24 @@
 // One partition's part of a cut: its offsets at one moment, and the uploads that put those records into the bucket.
 //
-//   tiered         ├── the tier's objects ──┼── copy: open transactions ──┤
-//   not tiered                              ├──────────── copy ───────────┤
+//   tiered         ├── the tier's objects ──┼───── copy ─────┼─── tail ───┤
+//   not tiered                              ├───── copy ─────┼─── tail ───┤
 //                                      startOffset                    endOffset
 //
 // Until the uploads end, the log neither deletes those records nor compacts them against later ones.
 
-import { sleep } from '../../../host/scheduling/sleep.ts'
+import { releaseAll } from '../../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { ABSENT } from '../../coordinator/catalog/entries.ts'
+import type { BackupCopy } from '../../../storage/remote/backup-copy.ts'
+import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
+import { ABSENT, type Entry } from '../../coordinator/catalog/entries.ts'
 import type { Leader } from '../../replication/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { TieringContext } from '../context.ts'
+import type { Draft, Packer } from '../packs/packer.ts'
 import type { TierCut, TieredLeader } from '../tiered-leader.ts'
-import type { BackupUploader } from './backup-uploader.ts'
+import { type BackupUploader, type CopyRequest, isCompacted } from './backup-uploader.ts'
 import type { CutPlan, PartitionReport } from './calls.ts'
 
-const COMMIT_WAIT_MS = 3000
 /** A copy that takes several cuts must find the tombstones still there after the pause between two of them. */
 const PURGE_HOLD_MS = 600_000
 
@@ -29,10 +31,15 @@ export interface CutParts {
   readonly plan: CutPlan
   /** Aborts when the cut ends. */
   readonly signal: AbortSignal
+  /** As in `Scope`. */
+  readonly isCopied: boolean
 }
+
+type Saved = Required<Pick<PartitionReport, 'saved' | 'revisions'>>
 
 export class PartitionCut {
   readonly partition: Partition
+  readonly key: string
   readonly #parts: CutParts
   readonly #leader: Leader
   readonly #startOffset: number
@@ -49,6 +56,7 @@ export class PartitionCut {
     const stableOffset = Math.min(cutOffset, this.#unstableOffset)
     this.#parts = parts
     this.partition = partition
+    this.key = partitionKey(partition.topicId, partition.index)
     this.#leader = partition.leader!
     this.#startOffset = log.logStartOffset
     this.#endOffset = cutOffset
@@ -57,25 +65,55 @@ export class PartitionCut {
     this.#release = partition.hold({ reason: 'backup', files: this.#startOffset, compaction: stableOffset })
   }
 
-  /** `isCopied`: as in `Scope`. Resolves to nothing saved if the partition's uploads are not due. */
-  async save(isCopied: boolean): Promise<Pick<PartitionReport, 'saved' | 'revisions'>> {
-    const { plan, signal } = this.#parts
-    await this.#whenCommitted()
-    if (this.#tier !== undefined && !(await this.#tier.upload(plan.waitedMs, signal))) return {}
-    const tier = this.#tier?.end()
-    const startOffset = Math.max(this.#startOffset, tier?.value.endOffset ?? 0)
-    const isWhole = isCopied || (tier !== undefined && !this.#tier!.isPostponed)
-    const endOffset = isWhole ? Math.max(startOffset, this.#endOffset) : startOffset
-    const copy = await this.#copy(startOffset, endOffset)
-    const open = copy && this.#unstableOffset < endOffset ? { hasOpenTransaction: true as const } : {}
-    const saved = {
-      startOffset,
-      endOffset,
-      ...open,
-      ...(tier && { tier: tier.value }),
-      ...(copy && { copy: copy.value }),
+  requestSync(): void {
+    const { partition } = this
+    if (partition.leader === this.#leader && partition.log.durableEndOffset < this.#endOffset) partition.requestSync()
+  }
+
+  /**
+   * Reads the records that follow the tier and the copy, for a pack. Resolves to null if the partition needs `save`
+   * instead. Both wait for uncommitted records until `late` resolves.
+   */
+  async draft(packer: Packer, late: Promise<void>): Promise<(Saved & { draft: Draft }) | null> {
+    const { uploader, plan, isCopied } = this.#parts
+    if (!isCopied && !(plan.packing?.isBackup && this.#tier?.isPostponed === false)) return null
+    await this.#whenCommitted(late)
+    const tier = this.#tier?.manifest()
+    const request = this.#requestAfter(tier)
+    const purgedOffset = () => (isCompacted(this.partition.log) ? this.partition.log.purgedOffset : 0)
+    for (;;) {
+      const purgedBefore = purgedOffset()
+      const copy = await uploader.trim(request)
+      const startOffset = copy?.value.endOffset ?? request.startOffset
+      const draft = await packer.draft({
+        ...request,
+        startOffset,
+        leader: this.#leader,
+        followsCopy: copy !== undefined,
+      })
+      request.checkLeader()
+      if (draft === null) return null
+      if (purgedOffset() === purgedBefore) return { ...this.#saved(request, tier, copy), draft }
+      // The cleaner may have removed a tombstone just before it was to be read.
+      releaseAll(draft.segment?.blocks ?? [])
     }
-    return { saved, revisions: { tier: tier?.revision ?? ABSENT, copy: copy?.revision ?? ABSENT } }
+  }
+
+  /** Extends the tier and the copy to the cut. Resolves to nothing saved if the partition's uploads are not due. */
+  async save(late: Promise<void>): Promise<Partial<Saved>> {
+    const { context, uploader, plan, signal } = this.#parts
+    await this.#whenCommitted(late)
+    if (this.#tier !== undefined && !(await this.#tier.upload(plan.waitedMs, signal))) return {}
+    const tier = this.#tier?.manifest()
+    this.#tier?.end()
+    const request = this.#requestAfter(tier)
+    try {
+      return this.#saved(request, tier, await uploader.copy(request))
+    } catch (error) {
+      if (signal.aborted)
+        context.host.timers.after(PURGE_HOLD_MS, this.partition.hold({ reason: 'backup', purging: 0 }))
+      throw error
+    }
   }
 
   end(): void {
@@ -83,28 +121,35 @@ export class PartitionCut {
     this.#release()
   }
 
-  async #copy(startOffset: number, endOffset: number) {
-    const { context, uploader, plan, signal } = this.#parts
+  #requestAfter(tier: Entry<Manifest> | undefined): CopyRequest {
+    const { plan, signal, isCopied } = this.#parts
     const { partition } = this
+    const startOffset = Math.max(this.#startOffset, tier?.value.endOffset ?? 0)
+    const isWhole = isCopied || (tier !== undefined && !this.#tier!.isPostponed)
+    const endOffset = isWhole ? Math.max(startOffset, this.#endOffset) : startOffset
     const checkLeader = (): void => {
       if (partition.leader !== this.#leader) throw new Error('its leader has changed')
     }
-    try {
-      return await uploader.copy({ partition, startOffset, endOffset, isSealed: plan.isSealed, checkLeader, signal })
-    } catch (error) {
-      if (signal.aborted) context.host.timers.after(PURGE_HOLD_MS, partition.hold({ reason: 'backup', purging: 0 }))
-      throw error
-    }
+    return { partition, startOffset, endOffset, isSealed: plan.isSealed, checkLeader, signal }
   }
 
-  async #whenCommitted(): Promise<void> {
-    const { context, signal } = this.#parts
+  #saved({ startOffset, endOffset }: CopyRequest, tier?: Entry<Manifest>, copy?: Entry<BackupCopy>): Saved {
+    const saved = {
+      startOffset,
+      endOffset,
+      ...(Math.max(startOffset, this.#unstableOffset) < endOffset && { hasOpenTransaction: true as const }),
+      ...(tier && { tier: tier.value }),
+      ...(copy && { copy: copy.value }),
+    }
+    return { saved, revisions: { tier: tier?.revision ?? ABSENT, copy: copy?.revision ?? ABSENT } }
+  }
+
+  async #whenCommitted(late: Promise<void>): Promise<void> {
+    const { signal } = this.#parts
     const { partition } = this
-    if (partition.log.durableEndOffset < this.#endOffset) partition.requestSync()
     if (partition.committedOffset >= this.#endOffset) return
     const committed = new Promise<number>((onOffset) => partition.whenCommitted(this.#endOffset, { onOffset }))
-    const late = sleep(context.host.timers, COMMIT_WAIT_MS).then(() => ErrorCode.REQUEST_TIMED_OUT)
-    const errorCode = await Promise.race([committed, late])
+    const errorCode = await Promise.race([committed, late.then(() => ErrorCode.REQUEST_TIMED_OUT)])
     signal.throwIfAborted()
     if (errorCode !== ErrorCode.NONE) throw new Error(`its last records are not committed: ${errorName(errorCode)}`)
   }

@@ -5,6 +5,9 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
 import { inheritedMarker, pointsInUse } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
+import { type LayerSizes, LayerWriter } from '../state/layers.ts'
+import { type SnapshotTables, tablesOf } from '../state/snapshot-tables.ts'
+import { pointBudget } from '../state/tables.ts'
 import { assertRestorable } from './invariants.ts'
 import { type Keeping, keptPoints } from './kept-points.ts'
 import { withPurges } from './purges.ts'
@@ -18,6 +21,8 @@ export interface NewPoint extends Pick<RestorePoint, 'timeMs' | 'isBackup'> {
   readonly snapshot: Snapshot
   readonly isComplete: boolean
   readonly isManual: boolean
+  /** Every registered broker can read packs. */
+  readonly usesPacks: boolean
 }
 
 export class PointWriter {
@@ -32,7 +37,10 @@ export class PointWriter {
   /** The keys of the kept and of the recent snapshots, oldest first. */
   #keys: string[] = []
   /** null unless the newest object is known to be this keeper's. */
-  #written: { readonly json: string; readonly keyVersion: string } | null = null
+  #written: SnapshotTables | null = null
+  /** That of the master key at the last write; null if the next write has to begin new layers. */
+  #keyVersion: string | null = null
+  #layers: LayerWriter | null = null
 
   private constructor(context: TieringContext, snapshots: SnapshotStore) {
     this.#context = context
@@ -52,6 +60,16 @@ export class PointWriter {
   /** Objects may be deleted only then: a write whose outcome is unknown may yet become the newest point. */
   get isSettled(): boolean {
     return this.#written !== null
+  }
+
+  /** Those of the newest point, once it is settled. */
+  get layers(): LayerSizes {
+    return this.#layers?.layers ?? new Map()
+  }
+
+  /** The next cut writes a point even if nothing has changed, and that point uses none of the present layers. */
+  writeAgain(): void {
+    this.#keyVersion = null
   }
 
   /** The newest point is from before milena.remote.adopt, so it may have another cluster's records and positions. */
@@ -76,25 +94,32 @@ export class PointWriter {
   /** Resolves to false if the bucket has that state already. Rejects as `open`. */
   async write(marker: string, point: NewPoint): Promise<boolean> {
     const { snapshot, timeMs, isComplete } = point
-    const json = JSON.stringify(snapshot)
+    const { host, store } = this.#context
+    const budget = pointBudget(host)
+    const tables = await budget.run(tablesOf(snapshot))
+    const isEqual = this.#written !== null && (await budget.run(tables.equals(this.#written)))
     // After a rotation the old master key is given up, so an unchanged state is written again too.
     const keyVersion = await this.#snapshots.keyVersion()
     const last = this.points.at(-1)
-    const isSame = json === this.#written?.json && !point.isManual && point.isBackup === last?.isBackup
+    const isSame = isEqual && !point.isManual && point.isBackup === last?.isBackup
     const isWhole = !isComplete || last?.completeMs === last?.timeMs
     const points = keptPoints(
       isSame && isWhole ? this.points : this.#followedBy(marker, point),
       keepingOf(this.#context),
     )
-    const isNeeded =
-      points.at(-1) !== last || points.length < this.points.length || keyVersion !== this.#written?.keyVersion
+    const isNeeded = points.at(-1) !== last || points.length < this.points.length || keyVersion !== this.#keyVersion
     if (isNeeded) {
-      assertRestorable(snapshot)
+      await budget.run(assertRestorable(snapshot))
+      // Release 0.4 would overlook a tail, which a partial point may have from before a rollback.
+      const isLayered = point.usesPacks || Object.values(snapshot.partitions).some(({ tail }) => tail !== undefined)
+      const earlier = keyVersion === this.#keyVersion ? this.#layers : null
+      this.#layers = isLayered ? (earlier ?? new LayerWriter(host, store)) : null
+      this.#keyVersion = keyVersion
       this.#written = null
       this.#keys.push(keyOf(marker))
-      this.points = await this.#snapshots.write(marker, points, json)
-      this.#written = { json, keyVersion }
+      this.points = await this.#snapshots.write(marker, points, snapshot, this.#layers)
     }
+    this.#written = tables
     this.newest = snapshot
     if (isComplete) this.completeMs = timeMs
     return isNeeded

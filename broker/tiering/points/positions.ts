@@ -1,13 +1,15 @@
 // What the coordinators know at a cut: the groups' offsets, the share groups' acknowledgements, and the transactions
 // whose commit is decided but not complete.
 
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
 import { isCopiedOffset, isCopiedShareGroup } from '../../coordinator/group/copy-marks.ts'
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts'
+import type { GroupMachine } from '../../coordinator/group/model/group-machine.ts'
 import type { CommittedOffset } from '../../coordinator/group/model/offset-store.ts'
 import type { ShareCoordinator } from '../../coordinator/share/share-coordinator.ts'
 import type { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.ts'
-import type { SavedGroup, SavedOffset, SavedShare, Snapshot } from './snapshot.ts'
+import { type SavedGroup, type SavedOffset, type SavedShare, type Snapshot, shareKeyOf } from './snapshot.ts'
 
 export interface Coordinators {
   readonly groups: Pick<GroupCoordinator, 'forEachMachine'>
@@ -24,6 +26,21 @@ export interface CutPositions extends Positions {
   readonly commits: readonly (readonly [producerId: string, topic: string, index: number])[]
 }
 
+/** By `OffsetStore.revisionOf`. Since unchanged offsets stay the same array, nothing has to compare them either. */
+const savedOffsets = new WeakMap<object, readonly SavedOffset[]>()
+
+/** Leaves to `readPositions` only the offsets of the groups that commit in between. */
+export function* readOffsetsAhead({ groups }: Coordinators): Coroutine {
+  const machines: GroupMachine[] = []
+  groups.forEachMachine((machine) => machines.push(machine))
+  for (const machine of machines) {
+    for (const id of [...machine.groups.keys()]) {
+      offsetsOf(machine, id)
+      yield
+    }
+  }
+}
+
 /** Reads them within this call. `onLoaded` is called for each coordinator's partition that is included. */
 export function readPositions(parts: Coordinators, onLoaded: (topic: string, index: number) => void): CutPositions {
   const groups: SavedGroup[] = []
@@ -33,12 +50,11 @@ export function readPositions(parts: Coordinators, onLoaded: (topic: string, ind
   parts.groups.forEachMachine((machine, index) => {
     onLoaded(GROUP_TOPIC, index)
     for (const [id, { type }] of machine.groups) {
-      const offsets = [...machine.offsets.of(id)].flatMap(([topic, partitions]) =>
-        Array.from(partitions, ([partition, value]) => savedOffset(topic, partition, value)),
-      )
+      const offsets = offsetsOf(machine, id)
       if (isCopiedShareGroup(machine, id)) groups.push({ id, type, offsets, isCopy: true })
       // Any other share group is listed too, because it may have had the mark in the previous point.
       else if (offsets.length > 0 || type === 'share') groups.push({ id, type, offsets })
+      if (!machine.offsets.hasOpenTransaction(id)) continue
       for (const { producerId, topic, partition, value } of machine.offsets.pendingOf(id)) {
         pending.push({ id, type, producerId: String(producerId), offsets: [savedOffset(topic, partition, value)] })
       }
@@ -61,30 +77,50 @@ export function readPositions(parts: Coordinators, onLoaded: (topic: string, ind
   return { groups, pending, commits, shares }
 }
 
+function offsetsOf({ offsets }: GroupMachine, groupId: string): readonly SavedOffset[] {
+  const revision = offsets.revisionOf(groupId)
+  const known = savedOffsets.get(revision)
+  if (known !== undefined) return known
+  const saved: SavedOffset[] = []
+  for (const [topic, partitions] of offsets.of(groupId)) {
+    for (const [partition, value] of partitions) saved.push(savedOffset(topic, partition, value))
+  }
+  savedOffsets.set(revision, saved)
+  return saved
+}
+
 function savedOffset(topic: string, partition: number, value: CommittedOffset): SavedOffset {
   const saved = [topic, partition, Number(value.offset), value.metadata] as const
   return isCopiedOffset(value) ? [...saved, true] : saved
 }
 
 /** The positions of all brokers, as if the decided transactions were complete and all others aborted. */
-export function settledPositions(all: readonly CutPositions[]): Positions {
+export function settledPositions(all: readonly CutPositions[]): Coroutine<Positions> {
   const committing = new Set(all.flatMap(({ commits }) => commits.map(([producerId]) => producerId)))
   const decided = all.flatMap(({ pending }) => pending.filter(({ producerId }) => committing.has(producerId)))
   return mergedPositions([...all, { groups: decided, shares: [] }])
 }
 
 /** Where two have a position of the same group and partition, the later one counts. */
-export function mergedPositions(all: readonly Positions[]): Positions {
-  const groups = new Map<string, { group: SavedGroup; offsets: Map<string, SavedOffset> }>()
-  for (const group of all.flatMap((one) => one.groups)) {
-    const known = groups.get(group.id)?.offsets ?? new Map<string, SavedOffset>()
-    for (const offset of group.offsets) known.set(`${offset[0]}/${offset[1]}`, offset)
-    groups.set(group.id, { group, offsets: known })
+export function* mergedPositions(all: readonly Positions[]): Coroutine<Positions> {
+  const groups: SavedGroup[] = []
+  for (const same of Map.groupBy(
+    all.flatMap((one) => one.groups),
+    ({ id }) => id,
+  ).values()) {
+    const group = same.every(({ offsets }) => offsets === same[0]!.offsets) ? same.at(-1)! : mergedGroup(same)
+    if (group.type !== 'share' || group.offsets.length > 0 || group.isCopy) groups.push(group)
+    yield
   }
-  const merged = Array.from(groups.values(), ({ group, offsets }) => ({ ...group, offsets: [...offsets.values()] }))
-  const shares = all.flatMap((one) => one.shares)
-  return {
-    groups: merged.filter(({ type, offsets, isCopy }) => type !== 'share' || offsets.length > 0 || isCopy),
-    shares: [...new Map(shares.map((one) => [`${one.topicId}/${one.partition}/${one.groupId}`, one])).values()],
+  const shares = new Map<string, SavedShare>()
+  for (const share of all.flatMap((one) => one.shares)) {
+    shares.set(shareKeyOf(share), share)
+    yield
   }
+  return { groups, shares: [...shares.values()] }
+}
+
+function mergedGroup(same: readonly SavedGroup[]): SavedGroup {
+  const offsets = new Map(same.flatMap((group) => group.offsets).map((one) => [`${one[0]}/${one[1]}`, one]))
+  return { ...same.at(-1)!, offsets: [...offsets.values()] }
 }

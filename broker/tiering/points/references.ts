@@ -1,55 +1,103 @@
-// Which objects the kept restore points refer to. The collector deletes none of those.
+// Which objects the kept restore points refer to. The keeper deletes none of those.
 
 import { StoreError } from '../../../host/object-store.ts'
+import type { Coroutine, TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import type { Manifest } from '../../../storage/remote/manifest.ts'
 import type { PointWriter } from './point-writer.ts'
-import { treesOf } from './snapshot.ts'
-import type { SnapshotStore } from './snapshot-store.ts'
+import { gatherPacks, treesOf } from './snapshot.ts'
+import type { OpenedPoint, RestorePoint, SnapshotStore } from './snapshot-store.ts'
 
 /** Manifests by the prefix of their objects. */
 export type Trees = ReadonlyMap<string, Manifest>
+
+export interface Referred {
+  /** By prefix, an offset below which no kept point has records. No point refers to a prefix that is absent. */
+  readonly floors: ReadonlyMap<string, number>
+  /** The keys of packs and layers. */
+  readonly packs: ReadonlySet<string>
+}
+
+/** A prefix from an offset on, or a pack, and the keys of the first and the last point that refer to it. */
+interface Use {
+  readonly name: string
+  readonly startOffset: number | null
+  readonly firstKey: string
+  lastKey: string
+}
 
 /** Its methods reject with StoreError or KeyUnavailable, so a point that cannot be read stops all deletions. */
 export class References {
   readonly #writer: PointWriter
   readonly #snapshots: SnapshotStore
+  readonly #budget: TimeBudget
   readonly #keepAlive: () => Promise<void>
-  /** The lowest start offsets of the points with these ids. */
-  #known = { ids: new Set<string>(), floors: new Map<string, number>() }
+  /** Of all points up to `#readKey`, so that a keeper reads each point once. */
+  readonly #uses = new Map<string, Use>()
+  #readKey = ''
+  #known: { readonly points: readonly RestorePoint[]; readonly referred: Referred } | null = null
 
-  constructor(writer: PointWriter, snapshots: SnapshotStore, keepAlive: () => Promise<void>) {
+  constructor(writer: PointWriter, snapshots: SnapshotStore, budget: TimeBudget, keepAlive: () => Promise<void>) {
     this.#writer = writer
     this.#snapshots = snapshots
+    this.#budget = budget
     this.#keepAlive = keepAlive
   }
 
-  /** By prefix, an offset below which no kept point has records. No point refers to a prefix that is absent. */
-  async floors(): Promise<ReadonlyMap<string, number>> {
+  async referred(): Promise<Referred> {
     const { points } = this.#writer
-    const [oldestId] = this.#known.ids
-    // Reading all points is costly, so those that were thinned out count until the oldest has expired.
-    if (oldestId !== points[0]?.id) this.#known = { ids: new Set(), floors: new Map() }
-    const { ids, floors } = this.#known
-    for await (const [id, trees] of this.trees((id) => !ids.has(id))) {
-      for (const [prefix, { startOffset }] of trees)
-        floors.set(prefix, Math.min(startOffset, floors.get(prefix) ?? startOffset))
-      ids.add(id)
+    if (this.#known?.points === points) return this.#known.referred
+    for (const point of points.filter(({ key }) => key > this.#readKey)) {
+      const opened = await this.#open(point)
+      if (opened !== null) await this.#budget.run(this.#note(point.key, opened))
+      this.#readKey = point.key
     }
-    this.#known.ids = new Set(points.map(({ id }) => id))
-    return floors
+    this.#known = { points, referred: await this.#budget.run(this.#referredBy(points)) }
+    return this.#known.referred
   }
 
   /** One point at a time, oldest first. */
-  async *trees(isWanted: (id: string) => boolean = () => true): AsyncGenerator<[id: string, trees: Trees]> {
-    const { points, newest } = this.#writer
-    for (const point of points.filter(({ id }) => isWanted(id))) {
-      await this.#keepAlive()
-      try {
-        yield [point.id, treesOf(point === points.at(-1) ? newest! : await this.#snapshots.read(point, 'any-writer'))]
-      } catch (error) {
-        // A point whose own object is gone cannot be restored, so it needs no others.
-        if (!(error instanceof StoreError && error.reason === 'missing')) throw error
-      }
+  async *trees(): AsyncGenerator<Trees> {
+    for (const point of this.#writer.points) {
+      const opened = await this.#open(point)
+      if (opened !== null) yield treesOf(opened.snapshot)
     }
+  }
+
+  async #open(point: RestorePoint): Promise<OpenedPoint | null> {
+    const { points, newest, layers } = this.#writer
+    await this.#keepAlive()
+    try {
+      return point === points.at(-1) ? { snapshot: newest!, layers } : await this.#snapshots.open(point, 'any-writer')
+    } catch (error) {
+      // A point whose state is gone cannot be restored, so it needs no other objects.
+      if (error instanceof StoreError && error.reason === 'missing') return null
+      throw error
+    }
+  }
+
+  *#note(key: string, { snapshot, layers }: OpenedPoint): Coroutine {
+    const note = (name: string, startOffset: number | null): void => {
+      const id = `${name} ${startOffset}`
+      const use = this.#uses.get(id)
+      if (use === undefined) this.#uses.set(id, { name, startOffset, firstKey: key, lastKey: key })
+      else use.lastKey = key
+    }
+    for (const pack of [...layers.keys(), ...(yield* gatherPacks(snapshot)).keys()]) note(pack, null)
+    for (const [prefix, { startOffset }] of treesOf(snapshot)) {
+      note(prefix, startOffset)
+      yield
+    }
+  }
+
+  *#referredBy(points: readonly RestorePoint[]): Coroutine<Referred> {
+    const floors = new Map<string, number>()
+    const packs = new Set<string>()
+    for (const [id, { name, startOffset, firstKey, lastKey }] of this.#uses) {
+      if (!points.findLast(({ key }) => firstKey <= key && key <= lastKey)) this.#uses.delete(id)
+      else if (startOffset === null) packs.add(name)
+      else floors.set(name, Math.min(startOffset, floors.get(name) ?? startOffset))
+      yield
+    }
+    return { floors, packs }
   }
 }

@@ -1,6 +1,9 @@
 // Restore points in the bucket, as `v1/snapshots/MARKER`: each is named after the marker with which its writer had just
 // proved that it owned the bucket, so the newest sorts last whenever it arrives. An object is a line of JSON, which
-// lists all kept points, and the compressed snapshot, which is encrypted if the cluster has a master key.
+// lists all kept points, and a body (state/layers.ts), which is encrypted if the cluster has a master key.
+//
+// The line is that of release 0.4, whose body is gzipped JSON. So a keeper of that release goes on with the list of
+// points, and since it cannot read a newer body, it deletes no records while such a point is kept.
 
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { decrypt, decryptBytes, encryptBytes, KEY_SIZE } from '../../../host/aes-gcm.ts'
@@ -8,14 +11,16 @@ import type { Host } from '../../../host/host.ts'
 import { type ObjectStore, type StoredObject, StoreError } from '../../../host/object-store.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { newestObjects } from '../newest-objects.ts'
+import { type LayerSizes, LayerWriter, readBody } from '../state/layers.ts'
 import { type Figures, fromFormat1, type Snapshot } from './snapshot.ts'
 
 const PREFIX = 'v1/snapshots/'
 const FORMAT = 2
 const KEY_NAME = 'tiered-snapshot'
-/** The JSON has to fit into a string. */
+/** The JSON of release 0.4 has to fit into a string. */
 const MAX_SIZE = 256 * 1024 * 1024
 const NEWLINE = 0x0a
+const GZIP_MAGIC = 0x1f
 
 /** What security/encryption/master-key.ts offers. */
 export interface KeyWrapper {
@@ -41,6 +46,11 @@ export interface RestorePoint extends StoredObject, Partial<Figures> {
   /** Why it is not thinned out: an operator has taken it, or it is the last before a topic's deletion or purge. */
   readonly pin: 'manual' | 'deletion' | 'purge' | null
   readonly purges?: readonly Purge[]
+}
+
+export interface OpenedPoint {
+  readonly snapshot: Snapshot
+  readonly layers: LayerSizes
 }
 
 interface Header {
@@ -104,13 +114,16 @@ export class SnapshotStore {
     return []
   }
 
-  /** Writes the last of `points`. Resolves to them with that one's key and size. */
-  async write(marker: string, points: readonly RestorePoint[], json: string): Promise<RestorePoint[]> {
+  /** Writes the last of `points`. Resolves to them with that one's key and size. null writes for release 0.4. */
+  async write(
+    marker: string,
+    points: readonly RestorePoint[],
+    snapshot: Snapshot,
+    layers: LayerWriter | null = new LayerWriter(this.#host, this.#store),
+  ): Promise<RestorePoint[]> {
     const { random, clock } = this.#host
     const key = keyOf(marker)
-    const clear = Buffer.from(json)
-    if (clear.length > MAX_SIZE) throw new StoreError('failed', `the cluster's snapshot exceeds ${MAX_SIZE} bytes`)
-    const packed = gzipSync(clear, { level: 1 })
+    const packed = layers === null ? gzipped(snapshot) : await layers.bodyOf(marker, snapshot, this.isSealed)
     const secret = this.isSealed ? random.fill(new Uint8Array(KEY_SIZE)) : null
     const body = secret === null ? packed : encryptBytes(secret, [packed], key, random)
     const wrapped = secret && (await this.#master.wrap(secret, KEY_NAME))
@@ -128,6 +141,10 @@ export class SnapshotStore {
 
   /** `any-writer` also takes a snapshot that is not encrypted, for a caller that merely looks at it. */
   async read(object: StoredObject, writer: 'proven-writer' | 'any-writer' = 'proven-writer'): Promise<Snapshot> {
+    return (await this.open(object, writer)).snapshot
+  }
+
+  async open(object: StoredObject, writer: 'proven-writer' | 'any-writer'): Promise<OpenedPoint> {
     const { key } = object
     const { header, body } = await this.#get(object)
     if (header.key === null && this.isSealed && writer === 'proven-writer') {
@@ -140,8 +157,9 @@ export class SnapshotStore {
       header.format === 1 ? decrypt(using, body.toString(), key) : decryptBytes(using, body, key)
     const clear = secret === null ? body : open(secret)
     if (clear === null) throw damaged(key)
-    if (header.format === 1) return fromFormat1(JSON.parse(clear.toString()))
-    return JSON.parse(gunzipSync(clear, { maxOutputLength: MAX_SIZE }).toString())
+    if (header.format === 1) return { snapshot: fromFormat1(JSON.parse(clear.toString())), layers: new Map() }
+    if (clear[0] !== GZIP_MAGIC) return await readBody(this.#host, this.#store, clear)
+    return { snapshot: JSON.parse(gunzipSync(clear, { maxOutputLength: MAX_SIZE }).toString()), layers: new Map() }
   }
 
   async #get({ key, size }: StoredObject): Promise<{ header: Header; body: Buffer }> {
@@ -159,6 +177,12 @@ export class SnapshotStore {
 }
 
 const damaged = (key: string) => new StoreError('damaged', `${key} is damaged`)
+
+function gzipped(snapshot: Snapshot): Buffer {
+  const json = Buffer.from(JSON.stringify(snapshot))
+  if (json.length > MAX_SIZE) throw new StoreError('failed', `the cluster's snapshot exceeds ${MAX_SIZE} bytes`)
+  return gzipSync(json, { level: 1 })
+}
 
 function headerOf(line: Buffer): Header | null {
   try {

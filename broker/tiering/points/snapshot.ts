@@ -1,6 +1,7 @@
 // The contents of a restore point: topics, configs, ACLs, users, the catalog with its keys, the groups' positions, and
 // where the bucket has each partition's records.
 
+import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { NOTES } from '../../../protocol/controller-notes.ts'
 import type { GroupType } from '../../../protocol/group-types.ts'
 import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
@@ -47,6 +48,8 @@ export interface SavedGroup {
 }
 
 export type SavedShare = ShareKey & ShareProgress
+
+export const shareKeyOf = ({ topicId, partition, groupId }: ShareKey): string => `${topicId}/${partition}/${groupId}`
 
 export interface SavedPartition {
   /** The bounds of the restored log on disk. */
@@ -116,13 +119,18 @@ export function treesOf({ partitions }: Snapshot): Map<string, Manifest> {
 }
 
 /** The keys of the packs that hold the snapshot's tails, each with the size that it must at least have. */
-export function packsOf({ partitions }: Pick<Snapshot, 'partitions'>): Map<string, number> {
+export function* gatherPacks({ partitions }: Pick<Snapshot, 'partitions'>): Coroutine<Map<string, number>> {
   const sizes = new Map<string, number>()
-  for (const { pack, position, size } of Object.values(partitions).flatMap(({ tail }) => tail?.pieces ?? [])) {
-    sizes.set(pack, Math.max(position + size, sizes.get(pack) ?? 0))
+  for (const { tail } of Object.values(partitions)) {
+    for (const { pack, position, size } of tail?.pieces ?? []) {
+      sizes.set(pack, Math.max(position + size, sizes.get(pack) ?? 0))
+    }
+    yield
   }
   return new Map(Array.from(sizes, ([pack, size]) => [packKey(pack), size]))
 }
+
+export const packsOf = (snapshot: Pick<Snapshot, 'partitions'>) => runBlocking(gatherPacks(snapshot))
 
 export const downloadSizeOf = ({ copy, tail }: SavedPartition): number => (copy?.size ?? 0) + tailSize(tail)
 

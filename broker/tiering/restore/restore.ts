@@ -184,7 +184,7 @@ export class Restore {
       ...inherited.map((one) => ({ ...one, replacedMs: one.replacedMs ?? timeMs })),
       { ...point, ...figuresOf(snapshot), id: idOf(marker), timeMs, replacedMs: null, pin: null },
     ]
-    await this.#snapshots.write(marker, points, JSON.stringify(snapshot))
+    await this.#snapshots.write(marker, points, snapshot)
     await this.#note(UNCONFIRMED, marker)
     return Number(idOf(marker))
   }

@@ -5,6 +5,7 @@ import { type GroupRef, type NewGroupOffset, setGroupOffsets } from '../../../cl
 import { ClientError, checked } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Host } from '../../../host/host.ts'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
 import { retry } from '../../../host/scheduling/retry.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -60,7 +61,7 @@ export async function writePositions(options: PositionsOptions): Promise<void> {
         offsets: [[image.topics.byId(topicId)!.name, partition, startOffset]],
       }
     })
-  const { groups } = mergedPositions([snapshot, { groups: starts, shares: [] }])
+  const { groups } = runBlocking(mergedPositions([snapshot, { groups: starts, shares: [] }]))
   await mapInWindows(groups, (group) => writeGroup(options, group), OUTER_WINDOW_SIZE)
   for (const ofSubscribers of [true, false]) {
     const states = shares.filter(({ groupId }) => isSubscriber(groupId) === ofSubscribers)

@@ -4,6 +4,7 @@ import t from 'tap'
 import { loadTiering } from '../../../broker/assembly/tiering.ts'
 import { mergedPositions } from '../../../broker/tiering/points/positions.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { masterKey } from '../../harness/nodes.ts'
 import { TIERING } from '../tiering/harness.ts'
 import { commit, offsetsOf, withOrders } from './consumers.ts'
@@ -45,6 +46,6 @@ t.test('after a restore, copied positions follow the source, and those written h
 t.test('a partial point drops the mark of a share group that has moved since the point before', async (t) => {
   const group = { id: 'workers', type: 'share', offsets: [] }
   const earlier = { groups: [{ ...group, isCopy: true }], shares: [] }
-  t.strictSame(mergedPositions([earlier, { groups: [], shares: [] }]), earlier)
-  t.strictSame(mergedPositions([earlier, { groups: [group], shares: [] }]).groups, [])
+  t.strictSame(runBlocking(mergedPositions([earlier, { groups: [], shares: [] }])), earlier)
+  t.strictSame(runBlocking(mergedPositions([earlier, { groups: [group], shares: [] }])).groups, [])
 })

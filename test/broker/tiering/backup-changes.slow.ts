@@ -45,8 +45,12 @@ t.test('the live cluster refuses the tokens of a rehearsal', async (t) => {
 
 t.test('a cluster that adopts the bucket does not rely on copies that the other has deleted', async (t) => {
   const live = await backedUp()
+  for (const size of [MIB / 2, MIB / 2, 1]) {
+    await live.produce(1, { size })
+    await live.run(1000)
+  }
   const other = await restored(live, RESTORE)
-  await other.deleteRecords(3)
+  await other.deleteRecords(6)
   await configureCluster(other, { [UNCONFIRMED]: null, 'milena.backup.retention.ms': '0' })
   await other.until(() => other.keys.length === 0)
   await adopt(live, other, BACKUP)
@@ -82,10 +86,10 @@ t.test('a backup that has lost its markers can be restored, and no new cluster t
 })
 
 t.test('a topic keeps its tier in a restore if no copy had replaced that yet', async (t) => {
-  const lost = await TieredCluster.start({}, [1], BACKUP)
+  const lost = await TieredCluster.start({ 'milena.remote.max.delay.ms': '0' }, [1], BACKUP)
   await lost.produce(3)
   await lost.run(2000)
-  stallUploads(lost, '/copies/')
+  stallUploads(lost, '/packs/')
   await lost.configure({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
   await lost.run(8000)
   const cluster = await restored(lost, RESTORE)

@@ -11,7 +11,7 @@ const MONTH_MS = 30 * 86_400_000
 const deleteTopic = async (cluster: TieredCluster) =>
   (await cluster.client(1)).request('DeleteTopics', 5, { topicNames: [TOPIC], timeoutMs: 5000 })
 
-t.test('the records come back from an encrypted copy, which the restored cluster goes on with', async (t) => {
+t.test('the records come back from an encrypted pack, and the restored cluster goes on with the backup', async (t) => {
   const lost = await backedUp()
   await lost.deleteRecords(1)
   await lost.run(2000)
@@ -20,7 +20,7 @@ t.test('the records come back from an encrypted copy, which the restored cluster
   t.equal(cluster.partition?.log.logStartOffset, 1)
   await cluster.produce(2)
   await cluster.run(2000)
-  t.equal(cluster.keys.length, 2)
+  t.equal(cluster.keys.length, 3, 'a new leader uploads its tail again')
   t.strictSame(await (await restored(cluster, RESTORE)).consume(1), cluster.written.slice(1))
 })
 

@@ -76,9 +76,11 @@ export class TieredCluster {
     return this.nodes.services(1).catalog.get(MANIFESTS, `${this.topicId}/0`)?.value
   }
 
-  /** The keys of the topic's objects. */
+  /** The keys of the topic's objects, and of the packs of records. */
   get keys(): string[] {
-    return [...this.bucket.objects.keys()].filter((key) => key.includes(this.topicId)).sort()
+    return [...this.bucket.objects.keys()]
+      .filter((key) => key.includes(this.topicId) || /^v1\/packs\/\d+-\d/.test(key))
+      .sort()
   }
 
   run(durationMs: number): Promise<void> {

@@ -62,13 +62,17 @@ function schemasOf({ nodes }: TieredCluster) {
   return nodes.simulation.complete(read())
 }
 
+/** The object, and the contents of each frame in it that is compressed but not encrypted. */
+function* contentsOf(bytes: Buffer): Generator<Buffer> {
+  yield bytes
+  const gzipStart = Buffer.from('1f8b080000000000', 'hex')
+  for (let at = bytes.indexOf(gzipStart); at >= 0; at = bytes.indexOf(gzipStart, at + 1)) {
+    yield gunzipSync(bytes.subarray(at, at + bytes.readUInt32BE(at - 4)))
+  }
+}
+
 const hasInBucket = ({ bucket }: TieredCluster, text: string) =>
-  [...bucket.objects.values()]
-    .map((bytes) => Buffer.from(bytes))
-    .some((bytes) => {
-      const isPlainSnapshot = bytes.includes('"key":null')
-      return (isPlainSnapshot ? gunzipSync(bytes.subarray(bytes.indexOf('\n') + 1)) : bytes).includes(text)
-    })
+  bucket.objects.values().some((bytes) => contentsOf(Buffer.from(bytes)).some((one) => one.includes(text)))
 
 t.test('topics, keys, users and offsets come back, and the replicas grow again as nodes join', async (t) => {
   const properties = { 'offsets.topic.replication.factor': '3' }

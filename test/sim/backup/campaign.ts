@@ -29,6 +29,7 @@ import { awaitNoOrphans, EXPLAINED, faultsWithBucket, NO_KEYS, tieringProperties
 import { confirm, destroy, restore } from '../tiered/disaster.ts'
 import { configure } from '../tiered/topics.ts'
 import { ARCHIVE, checkArchive, EXPIRY_MS, hasExpired, startArchive } from './archive.ts'
+import { crashedMerge, withFrequentMerges } from './merges.ts'
 import { startPipeline } from './pipelines.ts'
 import { startJobs } from './queue.ts'
 import { Rehearsals } from './rehearsals.ts'
@@ -51,6 +52,7 @@ const ENDINGS: Choices<boolean> = { confirmed: [19, false], collected: [1, true]
 const faultsOf = (hasEtcd: boolean): Choices<Fault> => ({
   ...faultsWithBucket(hasEtcd),
   refusedTopics: [10, refusedTopics],
+  crashedMerge: [10, crashedMerge],
 })
 
 /** The names that `only` may have. */
@@ -87,7 +89,7 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
   const cluster = new FaultyCluster(properties, seed, { etcdMembers })
   const pace = new BurstPace(cluster.simulation)
   const endSlowCuts = slowCuts(cluster, pace)
-  return withCluster(cluster, onLog, async () => {
+  const play = async () => {
     cluster.note(`${backend}, workload ${name}`, { isBackup, keepsPoints })
     const stage = { ...(await startCluster(cluster, key, random)), pace, isBackup }
     const workloads = [await startArchive(stage), await start(stage)]
@@ -107,7 +109,8 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
       // What a client has found says more than the timeout that it causes.
       for (const workload of workloads) workload.check()
     }
-  }).finally(endSlowCuts)
+  }
+  return withFrequentMerges(seed, () => withCluster(cluster, onLog, play)).finally(endSlowCuts)
 }
 
 function backupProperties(random: SeededRandom, isBackup: boolean, keepsPoints: boolean): Record<string, string> {

@@ -15,8 +15,8 @@ export const BACKUP_MUTATIONS = {
   },
   'backup: a restore commits the transactions that were decided': {
     file: 'broker/tiering/points/compose.ts',
-    original: '...(commits && { commits })',
-    broken: '',
+    original: '{ ...saved!, commits }',
+    broken: 'saved!',
     ...backup(['exactlyOnce'], ['slowDisk']),
   },
   'backup: compaction stays below a cut until it is uploaded': {
@@ -30,6 +30,18 @@ export const BACKUP_MUTATIONS = {
     original: '!isCompacted(log) || log.purgedOffset <= endOffset',
     broken: 'true',
     ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['refusedTopics']),
+  },
+  'backup: a tail that lacks a tombstone is replaced': {
+    file: 'broker/tiering/packs/packer.ts',
+    original: 'const kept = isCompacted(log) &&',
+    broken: 'const kept = false &&',
+    ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['refusedTopics']),
+  },
+  'backup: a merge leaves the packs of the older kept points': {
+    file: 'broker/tiering/points/references.ts',
+    original: '(startOffset === null) packs.add(name)',
+    broken: '(startOffset === null) lastKey === this.#readKey && packs.add(name)',
+    ...backup(['atLeastOnce', 'backups'], ['crashedMerge']),
   },
   'backup: records leave the disk only when a point has them': {
     file: 'broker/tiering/partition-tier.ts',

@@ -6,6 +6,7 @@
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResume } from '../backup/campaign.ts'
+import { withFrequentMerges } from '../backup/merges.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
 import { slowCuts } from '../backup/slow-cuts.ts'
 import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
@@ -64,7 +65,8 @@ export async function runCombined(seed: number, { only = [], onLog, meetings }: 
   const random = new SeededRandom(-seed).fork()
   const stage = createStage(seed, drawFeatures(random, only), random, only)
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
-  const counts = await withCluster(stage.cluster, onLog, () => play(stage, only)).catch((cause: Error) => {
+  const run = () => withFrequentMerges(seed, () => play(stage, only))
+  const counts = await withCluster(stage.cluster, onLog, run).catch((cause: Error) => {
     throw new Error(`with ${features}: ${cause.stack}`, { cause })
   })
   meetings?.add(features.filter((name) => !(name in EVIDENCE) || counts[EVIDENCE[name]!]! > 0))

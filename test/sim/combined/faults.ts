@@ -1,5 +1,6 @@
 // The faults that apply to a run's features. Most of them strike while an operator's command is under way.
 
+import { crashedMerge } from '../backup/merges.ts'
 import { type Choices, FAULTS, FAULTS_WITH_ETCD, narrowed } from '../cluster/campaign.ts'
 import type { Fault } from '../cluster/faults.ts'
 import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
@@ -29,6 +30,7 @@ export const FAULT_ROWS = {
   ...faultsWithBucket(true),
   ...COMMANDS,
   refusedTopics,
+  crashedMerge,
   failedDisk,
   uncleanElection,
   separation: null,
@@ -42,7 +44,7 @@ export function drawFaults(stage: CombinedStage, mirror: Mirror | null, only: re
     // The unclean stream commits records that have one copy, so its files must not be damaged.
     ...(stage.startStream === startUnclean ? { uncleanElection: [30, uncleanElection] } : ofCluster),
     ...(hasBucket(has) && faultsWithBucket(has.etcd)),
-    ...(has.backups && { refusedTopics: [4, refusedTopics] }),
+    ...(has.backups && { refusedTopics: [4, refusedTopics], crashedMerge: [8, crashedMerge] }),
     ...(has.severalDisks && { failedDisk: [6, failedDisk] }),
     ...mirror?.faults,
   }

@@ -7,8 +7,8 @@ import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import { MasterKey } from '../../../broker/security/encryption/master-key.ts'
 import { COPIES, MANIFESTS } from '../../../broker/tiering/context.ts'
 import { OWNER_PREFIX } from '../../../broker/tiering/ownership.ts'
-import { type Snapshot, treesOf } from '../../../broker/tiering/points/snapshot.ts'
-import { type RestorePoint, SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
+import { packsOf, type Snapshot, treesOf } from '../../../broker/tiering/points/snapshot.ts'
+import { type OpenedPoint, type RestorePoint, SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
 import { type BackupCopy, COPIES_PREFIX, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import {
   decodeHead,
@@ -18,11 +18,13 @@ import {
   prefixOf,
   TOPICS_PREFIX,
 } from '../../../storage/remote/manifest.ts'
+import { PACKS_PREFIX } from '../../../storage/remote/packs.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 
 const SNAPSHOTS_PREFIX = 'v1/snapshots/'
 
-const hasRecords = (key: string): boolean => key.startsWith(TOPICS_PREFIX) || key.startsWith(COPIES_PREFIX)
+const hasRecords = (key: string): boolean =>
+  [TOPICS_PREFIX, COPIES_PREFIX, PACKS_PREFIX].some((prefix) => key.startsWith(prefix))
 
 /** Clients cannot read the catalog, so the audit listens wherever a broker does. Runs do not overlap. */
 let onEntry: (entry: Entry<Manifest | BackupCopy>) => void = () => {}
@@ -62,7 +64,7 @@ export class BucketAudit {
   /** The catalog's latest, for the tier and for the copy of each partition. */
   readonly #trees = new Map<string, Tree>()
   /** By key. `keys` is set once the snapshot is a kept point. */
-  readonly #snapshots = new Map<string, { readonly snapshot: Snapshot; keys?: ReadonlySet<string> }>()
+  readonly #snapshots = new Map<string, OpenedPoint & { keys?: ReadonlySet<string> }>()
   readonly #cluster: FaultyCluster
   readonly #objects: Map<string, Uint8Array>
   readonly #master: MasterKey
@@ -127,6 +129,7 @@ export class BucketAudit {
     const generations = new Map(Array.from(this.#trees.values(), (one) => [one.prefix, one.entry.value.generation]))
     return [...this.#objects.keys()].filter((key) => {
       if (!hasRecords(key) || this.#userOf(key) !== undefined) return false
+      if (key.startsWith(PACKS_PREFIX)) return true
       const split = key.lastIndexOf('/') + 1
       return parseObjectName(key.slice(split))!.generation !== generations.get(key.slice(0, split))
     })
@@ -143,20 +146,25 @@ export class BucketAudit {
   }
 
   async #onSnapshot(key: string, bytes: Uint8Array): Promise<void> {
-    if (this.#snapshots.has(key)) return
+    // A point that arrives after a later one does not count.
+    if (this.#snapshots.has(key) || key < (this.points.at(-1)?.key ?? '')) return
     const object = { key, size: bytes.length }
-    const alone = { get: async () => bytes, list: async () => ({ objects: [object], isLast: true }) }
+    const get = async (wanted: string) => (wanted === key ? bytes : this.#bytesOf(key, wanted))
+    const alone = { get, list: async () => ({ objects: [object], isLast: true }) }
     const store = new SnapshotStore(this.#cluster.clientHost, alone, this.#master)
-    const [snapshot, points] = [await store.read(object), await store.points()]
+    const [{ snapshot, layers }, points] = [await store.open(object, 'proven-writer'), await store.points()]
     const { timeMs, completeMs } = points.at(-1)!
     this.#cluster.note(`the bucket gets ${key}`, { isComplete: timeMs === completeMs, ...rangesOf(snapshot) })
-    this.#snapshots.set(key, { snapshot })
+    this.#snapshots.set(key, { snapshot, layers })
     if (key < (this.points.at(-1)?.key ?? '')) return
     const checked = new Set(this.points.map((point) => point.key))
     for (const { key: kept } of points.filter((point) => !checked.has(point.key))) {
       assert.ok(this.#objects.has(kept), `${key} keeps ${kept}, which is deleted`)
       const known = this.#snapshots.get(kept)!
-      known.keys = new Set([kept, ...[...treesOf(known.snapshot)].flatMap((tree) => this.#keysOf(kept, ...tree))])
+      const packs = new Map([...known.layers, ...packsOf(known.snapshot)])
+      for (const [pack, size] of packs) assert.ok(this.#bytesOf(kept, pack).length >= size, `${pack} is too short`)
+      const ofTrees = [...treesOf(known.snapshot)].flatMap((tree) => this.#keysOf(kept, ...tree))
+      known.keys = new Set([kept, ...packs.keys(), ...ofTrees])
     }
     this.points = points
     this.onPoint(points.at(-1)!, snapshot)
@@ -175,13 +183,16 @@ export class BucketAudit {
     return this.points.find((point) => this.#snapshots.get(point.key)!.keys!.has(key))?.key
   }
 
+  #bytesOf(owner: string, key: string): Uint8Array {
+    return this.#objects.get(key) ?? assert.fail(`${owner} refers to ${key}, which is deleted`)
+  }
+
   /** The objects to which a manifest refers. Throws if one is missing. */
   #keysOf(owner: string, prefix: string, { extents, startOffset }: Manifest): string[] {
     const keysBelow = (extent: Extent): string[] => {
       if (extent.endOffset <= startOffset) return []
       const key = prefix + extent.name
-      const bytes = this.#objects.get(key)
-      assert.ok(bytes !== undefined, `${owner} refers to ${key}, which is deleted`)
+      const bytes = this.#bytesOf(owner, key)
       return [key, ...(extent.level === 0 ? [] : decodeHead(extent, bytes).extents.flatMap(keysBelow))]
     }
     return extents.flatMap(keysBelow)

@@ -42,14 +42,15 @@ export const bucketOutage: Fault = async (target) => {
   return end
 }
 
-/** Some topics cannot be uploaded while all clients work on, which makes the restore points partial. */
+/** Some topics, or a broker's packs, cannot be uploaded while all clients work on, which makes the points partial. */
 export const refusedTopics: Fault = async (target) => {
   const { cluster, random } = target
   const { bucket } = cluster.simulation
   const ids = new Set([...bucket.objects.keys()].flatMap((key) => /^v1\/\w+\/([^/]+)\//.exec(key)?.[1] ?? []))
-  const refused = [random.pick([...ids]), random.pick([...ids])]
-  cluster.note(`the bucket refuses the uploads of the topics ${refused}`)
-  bucket.refusesPut = (key) => refused.some((id) => key.includes(id))
+  const refused = ids.size === 0 ? [] : [random.pick([...ids]), random.pick([...ids])]
+  const packs = new RegExp(`^v1/packs/\\d+-${random.pick(cluster.nodeIds)}-`)
+  cluster.note(`the bucket refuses the uploads of the topics ${refused}, and ${packs}`)
+  bucket.refusesPut = (key) => packs.test(key) || refused.some((id) => key.includes(id))
   await work(target)
   return () => {
     bucket.refusesPut = () => false

@@ -21,6 +21,8 @@ class OffsetTable {
   readonly groups = new Map<string, Topics>()
   /** The groups that have offsets of each topic, so that deleting a topic does not visit every group. */
   readonly groupsByTopic = new Map<string, Set<string>>()
+  /** By group, until its offsets change. */
+  readonly revisions = new Map<string, object>()
 
   get(groupId: string, topic: string, partition: number): CommittedOffset | undefined {
     return this.groups.get(groupId)?.get(topic)?.get(partition)
@@ -35,6 +37,7 @@ class OffsetTable {
       this.groupsByTopic.set(topic, (this.groupsByTopic.get(topic) ?? new Set<string>()).add(groupId))
     }
     partitions.set(partition, offset)
+    this.revisions.delete(groupId)
   }
 
   delete(groupId: string, topic: string, partition: number): void {
@@ -42,6 +45,7 @@ class OffsetTable {
     const partitions = topics?.get(topic)
     if (topics === undefined || partitions === undefined) return
     partitions.delete(partition)
+    this.revisions.delete(groupId)
     if (partitions.size > 0) return
     topics.delete(topic)
     if (topics.size === 0) this.groups.delete(groupId)
@@ -65,6 +69,13 @@ export class OffsetStore {
 
   get(groupId: string, topic: string, partition: number): CommittedOffset | undefined {
     return this.#committed.get(groupId, topic, partition)
+  }
+
+  /** The same object for as long as the group's committed offsets stay the same, as the key of a cache. */
+  revisionOf(groupId: string): object {
+    const { groups, revisions } = this.#committed
+    if (groups.has(groupId) && !revisions.has(groupId)) revisions.set(groupId, {})
+    return revisions.get(groupId) ?? NO_OFFSETS
   }
 
   hasOpenTransaction(groupId: string): boolean {

@@ -3,6 +3,7 @@
 
 import t from 'tap'
 import { COPIES } from '../../../../broker/tiering/context.ts'
+import { PACKING } from '../../../../broker/tiering/packs/tails.ts'
 import { StoppedDisk } from '../../../sim/stopped-disk.ts'
 import { BACKUP, RESTORE, restored } from '../../tiering/backup-steps.ts'
 import { EAGER, TOPIC } from '../../tiering/harness.ts'
@@ -20,6 +21,9 @@ const CASES = {
 
 for (const [name, [format, entries]] of Object.entries(CASES)) {
   await t.test(name, async (t) => {
+    const { maxTailSize } = PACKING
+    t.teardown(() => Object.assign(PACKING, { maxTailSize }))
+    PACKING.maxTailSize = 0
     const lost = await tieredMovedIn({ format, entries: ALL.slice(0, 21) }, BACKUP)
     const copyId = () => lost.nodes.services(1).catalog.list(COPIES)[0]!.value.id
     await lost.run(3000)

@@ -1,0 +1,58 @@
+// A broker's report of a cut on its way to the keeper. If the keeper still has the broker's last report, only the
+// changes travel. The first byte says which it is; a keeper or a broker of release 0.4 uses plain JSON.
+
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
+import type { CutReport, PartitionReport } from '../points/calls.ts'
+import { type SavedGroup, type SavedShare, shareKeyOf } from '../points/snapshot.ts'
+import { Tables } from './tables.ts'
+
+const FIRST_BYTE = { whole: 0, changes: 1, json: 0x7b }
+
+type ReportTables = Tables<{
+  groups: SavedGroup
+  shares: SavedShare
+  partitions: PartitionReport
+  rest: Omit<CutReport, 'partitions'>
+}>
+
+export interface KnownReport {
+  readonly cutId: string
+  readonly tables: ReportTables
+}
+
+export class ReportEncoder {
+  #last: KnownReport | null = null;
+
+  /** `knownId` is the last cut of which the keeper has this broker's report. */
+  *encode(cutId: string, { partitions, ...report }: CutReport, knownId: string | undefined): Coroutine<Uint8Array> {
+    const { positions } = report
+    const tables: ReportTables = new Tables()
+    tables.rows('rest').set('', { ...report, positions: { ...positions, groups: [], shares: [] } })
+    for (const [key, row] of partitions) tables.rows('partitions').set(key, row)
+    yield* tables.fill('groups', positions.groups, ({ id }) => id)
+    yield* tables.fill('shares', positions.shares, shareKeyOf)
+    const earlier = this.#last?.cutId === knownId ? this.#last?.tables : undefined
+    this.#last = { cutId, tables }
+    const frames = yield* tables.encode(earlier)
+    return Buffer.concat([Uint8Array.of(earlier === undefined ? FIRST_BYTE.whole : FIRST_BYTE.changes), ...frames])
+  }
+}
+
+export const reportAsJson = (report: CutReport): Uint8Array =>
+  Buffer.from(JSON.stringify({ ...report, partitions: Object.fromEntries(report.partitions) }))
+
+/** It modifies the tables of `known`, and with them the partitions of that earlier report. */
+export function* decodeReport(
+  bytes: Buffer,
+  known: KnownReport | undefined,
+): Coroutine<{ report: CutReport; tables?: ReportTables }> {
+  if (bytes[0] === FIRST_BYTE.json) {
+    const report = JSON.parse(bytes.toString())
+    return { report: { ...report, packs: [], partitions: new Map(Object.entries(report.partitions)) } }
+  }
+  const tables: ReportTables = bytes[0] === FIRST_BYTE.changes ? known!.tables : new Tables()
+  yield* tables.apply(bytes.subarray(1))
+  const rest = tables.rows('rest').get('')!
+  const positions = { ...rest.positions, groups: tables.list('groups'), shares: tables.list('shares') }
+  return { report: { ...rest, positions, partitions: tables.rows('partitions') }, tables }
+}

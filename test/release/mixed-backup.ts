@@ -1,0 +1,81 @@
+// A backup of the latest release goes on while its two nodes are upgraded and rolled back, one at a time. Every
+// combination takes a complete point, and this checkout rehearses each of those in the end.
+
+import assert from 'node:assert/strict'
+import { existsSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { callBackups } from '../../client/admin/backups.ts'
+import { createTopic } from '../../client/admin/topics.ts'
+import { produceRecords } from '../../client/records/producer.ts'
+import { reservePorts } from '../clients/brokers.ts'
+import { sideAt } from '../clients/mirror/clusters.ts'
+import { recordsOf } from '../clients/mirror/contents.ts'
+import { eventually } from '../harness/until.ts'
+import { CURRENT, serve, stop } from './builds.ts'
+
+/** `root` has the master key in its file `key`. */
+export async function checkMixedBackup(root: string, released: string): Promise<void> {
+  const bucket = join(root, 'mixed-bucket')
+  mkdirSync(bucket)
+  const port = await reservePorts(3)
+  const common = [
+    'milena.backup.enable=true',
+    `milena.remote.url=${pathToFileURL(bucket)}`,
+    `milena.encryption.key.file=${join(root, 'key')}`,
+    'remote.log.manager.task.interval.ms=500',
+  ]
+  const controller = `127.0.0.1:${port + 2}`
+  const roles = [
+    [`listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`],
+    [
+      `listeners=PLAINTEXT://127.0.0.1:${port + 1}`,
+      'process.roles=broker',
+      `controller.quorum.bootstrap.servers=${controller}`,
+    ],
+  ]
+  const start = (index: number, checkout: string) =>
+    serve(checkout, ['--data', `mixed-${index}`, `node.id=${index + 1}`, ...roles[index]!, ...common], root)
+  const nodes = [await start(0, released), await start(1, released)]
+  const { client } = sideAt(`127.0.0.1:${port}`)
+  await createTopic(client, { name: 'orders', partitions: 2, replicationFactor: 1 })
+  const written: string[] = []
+  const points = new Map<string, string[]>()
+  const save = async (): Promise<void> => {
+    const values = [0, 1].map((partition) => `order ${points.size} of ${partition}`)
+    await produceRecords(
+      client,
+      'orders',
+      values.map((value, partition) => ({ partition, key: null, value: Buffer.from(value) })),
+    )
+    written.push(...values)
+    await eventually('a complete point', async () => {
+      const { id, timeMs, completeMs } = await callBackups(client, 'take')
+      return timeMs === completeMs && points.set(id, [...written])
+    })
+  }
+  const replace = async (index: number, checkout: string): Promise<void> => {
+    await stop(nodes[index]!)
+    nodes[index] = await start(index, checkout)
+    await save()
+  }
+  await save()
+  await replace(1, CURRENT)
+  assert.ok(!existsSync(join(bucket, 'v1/packs')), 'nothing is packed beside a node of the release')
+  await replace(0, CURRENT)
+  assert.ok(existsSync(join(bucket, 'v1/packs')), 'the upgraded cluster packs')
+  await replace(1, released)
+  await replace(0, released)
+  for (const node of nodes.toReversed()) await stop(node)
+  for (const [id, values] of points) {
+    const rehearsal = ['milena.remote.read.only=true', `milena.remote.restore.point=${id}`]
+    const node = await serve(
+      CURRENT,
+      ['--data', `point-${id}`, '--listen', '127.0.0.1:0', ...common, ...rehearsal],
+      root,
+    )
+    const records = await recordsOf(sideAt(`127.0.0.1:${node.port}`), 'orders')
+    assert.deepEqual(records.map(({ payload }) => payload).sort(), values, `point ${id}`)
+    await stop(node)
+  }
+}
