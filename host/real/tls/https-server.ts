@@ -1,15 +1,39 @@
 // The server of an HTTPS listener, which follows the renewals of its TLS options. Loaded on first use.
 
 import type { Server, ServerOptions } from 'node:http'
+import type { Socket } from 'node:net'
 import type { HttpService } from '../../http.ts'
 import type { TlsServerOptions } from '../../tls.ts'
+import { realTimers } from '../time.ts'
 import { contextOptions } from './context.ts'
+import { HelloQueue, readHello } from './hello-queue.ts'
 import { trustClientsDirectly } from './internals.ts'
 
 const clientChecks = ({ clientAuth }: TlsServerOptions) => ({
   requestCert: clientAuth !== 'none',
   rejectUnauthorized: clientAuth === 'required',
 })
+
+/** The server's own listener for connections begins a handshake, so it is called from the queue instead. */
+function scheduleHandshakes(server: Server, service: HttpService): void {
+  const listeners = server.listeners('connection')
+  let hellos: HelloQueue | null = null
+  server.removeAllListeners('connection').on('connection', (transport: Socket) => {
+    const { localPort = 0, remoteAddress = '' } = transport
+    transport.on('error', () => transport.destroy())
+    readHello(transport, (putBack) => {
+      hellos ??= new HelloQueue(realTimers.scheduler, localPort)
+      const isQueued = hellos.add(remoteAddress, () => {
+        if (!transport.readable) return
+        putBack()
+        for (const listener of listeners) listener.call(server, transport)
+      })
+      if (isQueued) return
+      service.onDropped(null, 'too many TLS handshakes are waiting')
+      transport.destroy()
+    })
+  })
+}
 
 export function createHttpsServer(
   options: ServerOptions,
@@ -20,6 +44,7 @@ export function createHttpsServer(
   const { createServer } = process.getBuiltinModule('node:https')
   const server = createServer({ ...options, ...contextOptions(inUse), ...clientChecks(inUse) })
   trustClientsDirectly(server, inUse)
+  scheduleHandshakes(server, service)
   // Runs before Node's own listener, which begins the handshake.
   server.prependListener('connection', () => {
     if (current() === inUse) return
