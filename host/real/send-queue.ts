@@ -3,13 +3,18 @@
 
 import type { Writable } from 'node:stream'
 import { release, releaseAll } from '../memory/slab.ts'
+import type { FairScheduler, ScheduledTask } from './fair-scheduler.ts'
 
+/** Encrypting and sending this takes about half a millisecond. */
 const PIECE_SIZE = 256 * 1024
+/** A rest up to this size is sent without asking the scheduler. */
+const SMALL_SIZE = 32 * 1024
 
-export class SendQueue {
+export class SendQueue implements ScheduledTask {
   /** Bytes that are queued or being written. */
   size = 0
   readonly #socket: Writable
+  readonly #scheduler: FairScheduler
   readonly #onEmpty: () => void
   #chunks: Uint8Array[] = []
   /** How much of the first chunk has been written. */
@@ -17,8 +22,9 @@ export class SendQueue {
   /** The size of the write in flight; 0 if there is none. */
   #pieceSize = 0
 
-  constructor(socket: Writable, onEmpty: () => void) {
+  constructor(socket: Writable, scheduler: FairScheduler, onEmpty: () => void) {
     this.#socket = socket
+    this.#scheduler = scheduler
     this.#onEmpty = onEmpty
   }
 
@@ -29,7 +35,13 @@ export class SendQueue {
       else this.#chunks.push(chunk)
       this.size += chunk.length
     }
-    if (this.#pieceSize === 0 && this.size > 0) this.#writePiece()
+    this.proceed()
+  }
+
+  /** libuv completes up to eight writes of a socket in one turn, so large output has to be paced here. */
+  proceed(): void {
+    if (this.#pieceSize > 0 || this.size === 0 || this.#socket.destroyed || this.#scheduler.isInterrupted(this)) return
+    if (this.size <= SMALL_SIZE || this.#scheduler.mayProceed(this)) this.#writePiece()
   }
 
   /** To be called once the socket has closed. */
@@ -64,7 +76,7 @@ export class SendQueue {
       this.#position -= this.#chunks[count]!.length
     }
     releaseAll(this.#chunks.splice(0, count))
-    if (this.size > 0) this.#writePiece()
+    if (this.size > 0) this.proceed()
     else this.#onEmpty()
   }
 }

@@ -55,7 +55,7 @@ export class StreamConnection implements Connection, OutboxOwner {
   /** `socket` is the transport itself, or a TLSSocket whose handshake has succeeded with this verified certificate. */
   open(socket: Socket, peerCertificate: Uint8Array | null): void {
     this.#socket = socket
-    this.#queue = new SendQueue(socket, () => this.#onQueueEmpty())
+    this.#queue = new SendQueue(socket, this.#sends, () => this.#onQueueEmpty())
     this.peerCertificate = peerCertificate
     if (socket !== this.#transport) socket.on('error', this.#onError)
     socket.on('end', () => this.end())
