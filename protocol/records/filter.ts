@@ -15,6 +15,7 @@ import { buildBatch } from './builder.ts'
 import { compress } from './compression.ts'
 import { crc32c } from './crc32c.ts'
 import { CorruptBatch } from './errors.ts'
+import { freeCopy } from './free-copy.ts'
 import * as at from './layout.ts'
 import { CODECS, MAX_DECOMPRESSED_SIZE } from './layout.ts'
 import { readLegacyRecords } from './legacy.ts'
@@ -70,6 +71,7 @@ export function walkBatch(
     if (!visit(walked)) return false
     reader.position = end
   }
+  if (reader.bytes !== bytes) freeCopy(reader.bytes)
   return true
 }
 
@@ -115,11 +117,15 @@ export function filterBatch(
     }
     reader.position = end
   }
-  if (kept.length === 0) return options.keepsEmpty ? emptied(bytes, view, position) : 'nothing'
   const needsHorizon = (hasTombstone || options.wantsHorizon) && !batch.hasDeleteHorizon(view, position)
   const newHorizon = needsHorizon ? options.newDeleteHorizon : null
-  if (kept.length === count * 2 && newHorizon === null) return 'same'
-  return rewritten(bytes, view, position, reader.bytes, newHorizon)
+  let filtered: Filtered = 'same'
+  if (kept.length === 0) filtered = options.keepsEmpty ? emptied(bytes, view, position) : 'nothing'
+  else if (kept.length < count * 2 || newHorizon !== null) {
+    filtered = rewritten(bytes, view, position, reader.bytes, newHorizon)
+  }
+  if (reader.bytes !== bytes) freeCopy(reader.bytes)
+  return filtered
 }
 
 function countOf(view: DataView, position: number, reader: RecordReader): number {
@@ -191,7 +197,11 @@ function rewritten(
   const codec = batch.batchCodec(view, position) ?? 'none'
   const records = compress(codec, target.subarray(at.RECORDS, next))
   const changed = codec === 'none' ? target.subarray(0, next) : new Uint8Array(at.RECORDS + records.length)
-  if (codec !== 'none') changed.set(records, at.RECORDS)
+  if (codec !== 'none') {
+    changed.set(records, at.RECORDS)
+    freeCopy(records)
+    freeCopy(target)
+  }
   const attributes = batch.batchAttributes(view, position) & at.KNOWN_ATTRIBUTES
   writeHeader(changed, bytes, position, {
     attributes: newHorizon === null ? attributes : attributes | at.DELETE_HORIZON_FLAG,

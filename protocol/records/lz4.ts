@@ -11,6 +11,7 @@
 
 import { lz4Package } from './codec-packages.ts'
 import { CorruptBatch } from './errors.ts'
+import { freeCopy } from './free-copy.ts'
 import type { OutputLimit } from './output-limit.ts'
 
 const FRAME_MAGIC = 0x184d2204
@@ -73,11 +74,6 @@ function decode(frame: Uint8Array, blocks: Blocks): Uint8Array {
     }
   }
   return decodeAs(declared)
-}
-
-/** Lets the next copy reuse the memory instead of touching fresh pages, unless it is from Node's buffer pool. */
-function freeCopy({ buffer, length }: Uint8Array): void {
-  if (buffer instanceof ArrayBuffer && length === buffer.byteLength) buffer.transfer(0)
 }
 
 const blockMaxSizeOf = (descriptor: number): number => 1 << (8 + 2 * (descriptor >> 4))
