@@ -1,5 +1,5 @@
-// A node that starts as its own controller cannot tell whether the other nodes have seen newer metadata, such as a longer
-// retention. They would refuse its metadata then, so it deletes no records until one of them runs on it.
+// A node that starts as its own controller cannot tell whether the other nodes have seen newer metadata, such as a
+// longer retention. They would refuse its metadata then, so it deletes no records until one of them runs on it.
 
 import { every } from '../../host/scheduling/every.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
