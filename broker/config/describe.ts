@@ -126,6 +126,14 @@ export function describeNotes(own: ReadonlyMap<string, string>): DescribedConfig
     : [described(NOTES, row, value, [{ name: NOTES, value, source: CONFIG_SOURCE.topic }], true)]
 }
 
+export const ENCRYPTION = 'milena.encryption.enable'
+
+/** For a client that asks for it by name, as a mirror does. Empty unless the topic is encrypted by default. */
+export function describeInheritedEncryption(config: BrokerConfig, topic: string): DescribedConfig[] {
+  if (config.topicConfigs(topic).has(ENCRYPTION) || !config.logConfigFor(topic).isEncrypted) return []
+  return [described(ENCRYPTION, topicConfigs[ENCRYPTION], 'true', serverSources(config, ENCRYPTION), false)]
+}
+
 /** What a topic without values of its own has, including Milena's configs, which DescribeConfigs leaves out. */
 export function describeTopicDefaults(config: BrokerConfig): DescribedConfig[] {
   return Object.entries<ConfigRow>(topicConfigs).map(([name, row]) => {

@@ -1,11 +1,13 @@
 // Decides which configs a mirrored topic takes from its source. Replication, fsyncs, tiering and backups are this
 // cluster's own choice. An encrypted topic stays encrypted, unless the mirror's own configs say otherwise.
 
-import type { ConfigEntry } from '../../../client/admin/configs.ts'
+import { type ConfigEntry, describeTopicConfigs } from '../../../client/admin/configs.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { NOTES, parseNotes } from '../../../protocol/controller-notes.ts'
 import type { MirrorFinding, MirrorSettings } from '../../../protocol/mirrors.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { configFault } from '../../config/config-row.ts'
-import { describeTopicValues } from '../../config/describe.ts'
+import { describeTopicDefaults, ENCRYPTION } from '../../config/describe.ts'
 import { topicConfigRow } from '../../config/log-configs.ts'
 
 /** These are set even where both clusters have the same default, because a later change of ours would delete data. */
@@ -17,7 +19,6 @@ const LOCAL =
   /^(min\.insync\.replicas|unclean\.|(leader|follower)\.replication\.|flush\.|remote\.|local\.|milena\.|internal\.)/
 /** A queue's topics are copied as plain topics. */
 const QUEUE_CONFIG = /^milena\.(delay\.enable|view\.source)$/
-export const ENCRYPTION = 'milena.encryption.enable'
 /** They need a bucket, which this cluster may not have. */
 const NEEDS_BUCKET = /^(milena\.backup|remote\.storage)\.enable$/
 /** For a topic whose configs may not be read. */
@@ -30,17 +31,24 @@ export interface CopiedConfigs {
   readonly findings: readonly MirrorFinding[]
 }
 
+/** Milena shows encryption that a topic inherits only if it is asked by name, and release 0.4 only in the notes. */
+export async function encryptedTopics(source: KafkaClient, names: readonly string[]): Promise<Set<string>> {
+  const entries = await describeTopicConfigs(source, names, { keys: [ENCRYPTION, NOTES] })
+  const proves = ({ name, value }: ConfigEntry) =>
+    name === NOTES ? parseNotes(value).hasDataKey : name === ENCRYPTION && value === 'true'
+  return new Set(names.filter((name) => entries.get(name)?.some(proves)))
+}
+
 /** Returns the function for one topic. Its `entries` are undefined if the source does not show them. */
-export function configCopier(config: BrokerConfig, settings: MirrorSettings) {
-  const defaults = new Map(describeTopicValues(config, new Map()).map(({ name, value }) => [name, value]))
+export function configCopier(config: BrokerConfig, settings: MirrorSettings, encrypted: ReadonlySet<string>) {
+  const defaults = new Map(describeTopicDefaults(config).map(({ name, value }) => [name, value]))
   return (topic: string, entries: readonly ConfigEntry[] | undefined): CopiedConfigs => {
     const findings: MirrorFinding[] = []
     const warn = (message: string) => findings.push({ level: 'warning', subject: `topic ${topic}`, message })
-    const configs: Record<string, string> = { ...KEEP_ALL }
+    const configs: Record<string, string> = { ...KEEP_ALL, ...(encrypted.has(topic) && { [ENCRYPTION]: 'true' }) }
     if (entries === undefined)
       warn('its configs are not copied without the right DescribeConfigs, so it keeps all records, maybe in the clear')
     for (const { name, value, isOverride } of entries ?? []) {
-      if (name === ENCRYPTION && value === 'true') configs[name] = value
       if (NEEDS_BUCKET.test(name) && value === 'true' && defaults.get(name) !== value && !(name in settings.configs)) {
         warn(`${name}=true is not copied: set it with --config`)
       }

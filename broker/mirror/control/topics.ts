@@ -9,6 +9,7 @@ import { isFurtherCore } from '../../../protocol/broker-ids.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import type { MirrorFinding } from '../../../protocol/mirrors.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
+import { ENCRYPTION } from '../../config/describe.ts'
 import { LINK_FORMAT, linkConfigs, type MirrorLink, mirrorLinks, mirrorOf } from '../../metadata/mirrored-topics.ts'
 import type { MirrorContext } from '../context.ts'
 import { type Definition, PROMOTIONS, promotionKey } from '../entries.ts'
@@ -16,7 +17,7 @@ import { currentImage, isUnpromoted, type LinkedTopic, linkedTopics } from '../l
 import { isSelected } from '../settings.ts'
 import { isRecreated, type Source, type SourceTopic } from '../source.ts'
 import { readReports } from './survey.ts'
-import { configCopier, ENCRYPTION, followsSource } from './topic-configs.ts'
+import { configCopier, encryptedTopics, followsSource } from './topic-configs.ts'
 
 /** Clients ignore a leader whose epoch is below one that they have seen, and the source's epochs keep growing. */
 const EPOCH_GAP = 1_000_000
@@ -77,7 +78,7 @@ export async function planTopics(
     client,
     wanted.map(({ name }) => name),
   )
-  const copyConfigs = configCopier(config, mirror.settings)
+  const copyConfigs = configCopier(config, mirror.settings, await encryptedTopics(client, [...entries.keys()]))
   const topics = wanted.map((source) => {
     const { name } = source
     const { configs, findings: own } = copyConfigs(name, entries.get(name))

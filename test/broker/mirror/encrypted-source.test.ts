@@ -24,11 +24,14 @@ t.test('the copy is encrypted from the start, or from when its source is', async
   t.equal(await encryptionOf(target, 'later'), 'true')
 })
 
-t.test('a cluster without a master key refuses the topic until the operator chooses', async (t) => {
-  const world = await Mirrored.with({ sourceProperties: KEY })
-  await world.source.create('cards', { [ENABLE]: 'true' })
-  await t.rejects(world.mirror(), /needs a master key/)
-  await world.mirror({ configs: { [ENABLE]: 'false' } })
-  await world.caughtUp()
-  t.equal(await encryptionOf(world.target, 'cards'), 'false')
-})
+t.test(
+  'a cluster without a master key refuses a topic that is encrypted by default, unless told otherwise',
+  async (t) => {
+    const world = await Mirrored.with({ sourceProperties: { ...KEY, [ENABLE]: 'true' } })
+    await world.source.create('cards')
+    await t.rejects(world.mirror(), /needs a master key/)
+    await world.mirror({ configs: { [ENABLE]: 'false' } })
+    await world.caughtUp()
+    t.equal(await encryptionOf(world.target, 'cards'), 'false')
+  },
+)

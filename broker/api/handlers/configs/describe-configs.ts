@@ -17,8 +17,10 @@ import {
   describeBrokerDefault,
   describeClientMetricsValues,
   describeGroupValues,
+  describeInheritedEncryption,
   describeNotes,
   describeTopicValues,
+  ENCRYPTION,
 } from '../../../config/describe.ts'
 import { topicNameError } from '../../../controller/topic-names.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
@@ -48,7 +50,9 @@ export const describeConfigs = controlHandler('DescribeConfigs', async (services
     const keys = (configurationKeys?.length ?? 0) === 0 ? null : new Set(configurationKeys)
     const asksForNotes = resourceType === RESOURCE.topic && keys?.has(NOTES) === true
     const notes = asksForNotes ? describeNotes(services.metadata.image.configs.of(resourceType, resourceName)) : []
-    const configs = [...found, ...notes]
+    const asksForEncryption = resourceType === RESOURCE.topic && keys?.has(ENCRYPTION) === true
+    const encryption = asksForEncryption ? describeInheritedEncryption(services.config, resourceName) : []
+    const configs = [...found, ...notes, ...encryption]
       .filter(({ name }) => keys === null || keys.has(name))
       .map((config) => ({
         ...config,
