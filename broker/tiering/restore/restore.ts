@@ -11,12 +11,13 @@
 import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Host } from '../../../host/host.ts'
-import type { ObjectStore } from '../../../host/object-store.ts'
+import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
+import { asLoss } from '../../../storage/remote/packs.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Controller } from '../../controller/controller.ts'
 import { recordMaker } from '../../controller/decision.ts'
@@ -166,12 +167,20 @@ export class Restore {
   }
 
   async #read(): Promise<Restored> {
-    const { config, metadata } = this.#options
+    const { host, config, metadata } = this.#options
     const points = await this.#snapshots.points()
     const begun = restoreProgress(metadata.image)
     const point = begun === null ? chosenPoint(points, config) : points.find(({ key }) => key === begun.key)
     if (point === undefined) throw new RestoreError(`${begun?.key} is gone; begin anew with empty directories`)
-    return { point, snapshot: await this.#snapshots.read(point) }
+    const mayGoBack = begun === null && config.get('milena.remote.restore.accept.gaps')
+    for (let at = points.indexOf(point); ; at--) {
+      const snapshot = await this.#snapshots.read(points[at]!).catch(asLoss)
+      if (!(snapshot instanceof StoreError)) return { point: points[at]!, snapshot }
+      const problem = `restore point ${points[at]!.id} cannot be read: ${snapshot.message}`
+      if (at === 0 || begun !== null) throw new RestoreError(problem)
+      if (!mayGoBack) throw new RestoreError(`${problem}; milena.remote.restore.accept.gaps=true takes an older one`)
+      host.logger.warn('restore: an older point is tried', { problem })
+    }
   }
 
   /** Makes the restored state the newest point, on which the next ones build. Resolves to the number of markers. */

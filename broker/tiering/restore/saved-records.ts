@@ -96,7 +96,8 @@ async function* segmentsOf(
     if (extent.baseOffset > offset) yield neverUploaded(extent.baseOffset)
     const page = extent.level === 0 ? null : await readHead(store, prefix, extent).catch(asLoss)
     if (page instanceof StoreError) yield { endOffset: extent.endOffset, batches: page }
-    else if (page !== null && 'extents' in page) yield* segmentsOf(store, prefix, page.extents, offset)
+    else if (page !== null && 'extents' in page)
+      yield* segmentsOf(store, prefix, page.extents, Math.max(offset, extent.baseOffset))
     else yield extent
     offset = extent.endOffset
   }

@@ -6,7 +6,7 @@ import { viewOf } from '../../../protocol/records/batch.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
 import { batchOf } from '../../harness/broker.ts'
-import { BACKUP, backedUp, configureCluster, RESTORE, restored } from './backup-steps.ts'
+import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
 import { ask, beginRestore, recordsOf, stallDownloads, transact, untilServed } from './restore-steps.ts'
 
@@ -135,6 +135,20 @@ t.test('each lost object is a named gap, and a lost marker commits nothing', asy
   await untilServed(lost)
   t.strictSame(await recordsOf(lost, 'copy'), kept)
   t.strictSame((await ask(lost, 'progress')).gaps, gapsOf('copy'))
+})
+
+t.test('a restore that accepts gaps goes back from a point that is lost', async (t) => {
+  const lost = await backedUp()
+  const take = () => lost.nodes.simulation.complete(keeperOf(lost).takePoint())
+  const { id, key } = await take()
+  await lost.produce(1)
+  await take()
+  const cluster = lost.afterDisaster()
+  cluster.bucket.objects.delete(key)
+  const properties = { ...RESTORE, 'milena.remote.restore.point': id }
+  await t.rejects(cluster.restart(1, properties), /cannot be read: .*accept.gaps=true takes an older one/)
+  await cluster.restart(1, { ...properties, 'milena.remote.restore.accept.gaps': 'true' })
+  t.strictSame(await recordsOf(cluster, TOPIC), THREE)
 })
 
 t.test('a node that was never restored refuses the request, and keeps its data', async (t) => {
