@@ -3,9 +3,8 @@
 
 import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
-import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
-import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { eachBatch } from '../../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../../protocol/records/gaps.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { isMirrored } from '../../../storage/log/mirrored-log.ts'
@@ -127,7 +126,9 @@ export class Download {
           gaps.push(await this.#bridge(job, filler, nextOffset(), endOffset, batches))
           continue
         }
-        for (const batch of batchesFrom(batches, nextOffset())) {
+        // One by one, so that the log rolls its segments at their configured size.
+        for (const { batch, lastOffset } of eachBatch([batches])) {
+          if (lastOffset < nextOffset()) continue
           append(filler, renew?.(batch) ?? batch, startOffset, 'anywhere')
           if (budget.isOver) await budget.next()
         }
@@ -192,11 +193,3 @@ function append(filler: LogFiller, batches: Uint8Array, startOffset: number, gap
 }
 
 const openTransactions = (log: Log) => log.producers.active().filter((one) => one.currentTransactionStartOffset >= 0)
-
-/** One by one, so that the log rolls its segments at their configured size. */
-function* batchesFrom(bytes: Uint8Array, offset: number): Generator<Uint8Array> {
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
-  while (cursor.next())
-    if (cursor.lastOffset >= offset) yield bytes.subarray(cursor.position, cursor.position + cursor.size)
-}
