@@ -56,7 +56,15 @@ export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' |
   readonly clusterId: string
   readonly replicas: Pick<
     ReplicaManager,
-    'placement' | 'partition' | 'partitions' | 'partitionById' | 'retakeRole' | 'repairs' | 'directories' | 'copies'
+    | 'placement'
+    | 'partition'
+    | 'partitions'
+    | 'partitionById'
+    | 'retakeRole'
+    | 'repairs'
+    | 'directories'
+    | 'copies'
+    | 'find'
   >
 }
 

@@ -22,7 +22,7 @@ const PARALLEL_LOGS = 4
 
 export interface DownloadOptions extends Pick<TieringContext, 'host' | 'catalog' | 'metadata'> {
   readonly store: Pick<ObjectStore, 'get'>
-  readonly replicas: Pick<ReplicaManager, 'partitionById' | 'directories' | 'copies'>
+  readonly replicas: Pick<ReplicaManager, 'find' | 'partitionById' | 'directories' | 'copies'>
   readonly signal: AbortSignal
 }
 

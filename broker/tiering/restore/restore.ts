@@ -143,8 +143,9 @@ export class Restore {
     const { host, config } = this.#options
     const jobs = sources.map((source): Job => {
       const [topicId = '', index] = source.key.split('/')
-      const partition = replicas.partitionById(topicId, Number(index))
-      if (partition === undefined) throw new RestoreError(`the log of partition ${source.key} cannot be opened`)
+      // Many new replicas are created over several turns, unless they are asked for in this way.
+      const partition = replicas.find('', topicId, Number(index))
+      if (typeof partition === 'number') throw new RestoreError(`the log of partition ${source.key} cannot be opened`)
       return { ...source, partition, acceptsGaps: config.get('milena.remote.restore.accept.gaps') }
     })
     const download = new Download({ ...this.#options, store: this.#store, replicas })
