@@ -44,7 +44,7 @@ export interface ReplicaManagerOptions
 export type LeaderListener = (topic: string, index: number, isLeader: boolean, leaderEpoch: number) => void
 
 const REOPEN_MS = 5_000
-/** The new partitions of one delta beyond this number are opened in the background, or by their first request. */
+/** The new partitions of one delta beyond this number are opened in the background, or by their first lookup. */
 const CREATED_AT_ONCE = 200
 const LAG_CHECK_MS = 250
 
@@ -132,10 +132,13 @@ export class ReplicaManager {
   }
 
   partition(topic: string, index: number): Partition | undefined {
-    return this.#byName.get(topic)?.[index]
+    const partition = this.#byName.get(topic)?.[index]
+    if (partition !== undefined || this.#toCreate.size === 0) return partition
+    return this.partitionById(this.#image?.topics.byName(topic)?.id ?? ZERO_UUID, index)
   }
 
   partitionById(topicId: string, index: number): Partition | undefined {
+    if (this.#toCreate.size > 0) this.#create(topicId, index)
     return this.#byId.get(topicId)?.[index]
   }
 
@@ -148,7 +151,6 @@ export class ReplicaManager {
     const topic = byId ? topics.byId(topicId) : topics.byName(name)
     if (topic === undefined && (byId || name === '')) return ErrorCode.UNKNOWN_TOPIC_ID
     if (topic?.partitions[index] === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    if (this.#create(topic.id, index)) return this.find(name, topicId, index)
     return this.isOffline(topic.name, index) ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
