@@ -14,7 +14,7 @@ import { reportedBits, reportedLostPeers } from '../metadata/broker-health.ts'
 import { supports } from '../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { mirrorLinks } from '../metadata/mirrored-topics.ts'
-import { type PartitionRef, partitionsWhere } from '../metadata/partition-search.ts'
+import { type PartitionRef, partitionsLedBy, partitionsWhere } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { firstTieredTopic } from '../metadata/unsupported-features.ts'
 import { voidKeyNotes } from './data-key-note.ts'
@@ -207,8 +207,7 @@ function shutDown(state: ControllerState, broker: BrokerImage, isCaughtUp: boole
     })
   const hasSuccessor = (partition: PartitionImage) =>
     partition.isr.some((other) => other !== id && canLead(image.brokers.get(other), partition))
-  const isHandedOver = (partition: PartitionImage) => partition.leader === id && hasSuccessor(partition)
-  if ([...image.topics.values()].some(({ partitions }) => partitions.some(isHandedOver))) {
+  if (partitionsLedBy(image, broker).some(({ partition }) => hasSuccessor(partition))) {
     const stopping = { ...broker, inControlledShutdown: true }
     const moves = leavePartitions(state, stopping, (partition) => (hasSuccessor(partition) ? 'nothing' : null))
     const records = inControlledShutdown ? moves : [change(0), ...moves]

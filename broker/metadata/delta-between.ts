@@ -1,7 +1,7 @@
 // The delta between two images that no records connect: the one a broker has, and that of a snapshot it had to load.
 
 import { MetadataDelta } from './delta.ts'
-import type { MetadataImage } from './image.ts'
+import type { MetadataImage, PartitionImage } from './image.ts'
 import { quotasOf } from './keyed-records.ts'
 
 export function deltaBetween(from: MetadataImage, to: MetadataImage): MetadataDelta {
@@ -13,7 +13,7 @@ export function deltaBetween(from: MetadataImage, to: MetadataImage): MetadataDe
     const before = from.topics.byId(topic.id)
     if (before === undefined) delta.createdTopics.push(topic)
     const changed = [...topic.partitions.keys()].filter(
-      (index) => !isEqual(topic.partitions[index], before?.partitions[index]),
+      (index) => !isSamePartition(topic.partitions[index]!, before?.partitions[index]),
     )
     if (changed.length > 0) delta.changedPartitions.set(topic.id, new Set(changed))
   }
@@ -30,6 +30,16 @@ export function deltaBetween(from: MetadataImage, to: MetadataImage): MetadataDe
   delta.quotasChanged = !isEqual(quotasOf(from), quotasOf(to))
   delta.unknownCount = Math.max(0, to.unknown.length - from.unknown.length)
   return delta
+}
+
+/** One image continues the other, and every change raises the partition epoch except for the clearing of the ELR. */
+function isSamePartition(after: PartitionImage, before: PartitionImage | undefined): boolean {
+  return (
+    after.partitionEpoch === before?.partitionEpoch &&
+    after.leaderEpoch === before.leaderEpoch &&
+    after.eligibleLeaderReplicas.length === before.eligibleLeaderReplicas.length &&
+    after.lastKnownElr.length === before.lastKnownElr.length
+  )
 }
 
 /** Compares plain data. Two maps that differ only in their order count as changed, which subscribers tolerate. */

@@ -1,7 +1,7 @@
 // Finds partitions in the metadata. Images share the topics that have not changed, so a repeated search has to look
 // only at the others.
 
-import type { MetadataImage, PartitionImage, TopicImage, TopicsImage } from './image.ts'
+import type { BrokerImage, MetadataImage, PartitionImage, TopicImage, TopicsImage } from './image.ts'
 
 export interface PartitionRef {
   readonly topic: TopicImage
@@ -40,3 +40,11 @@ export function partitionIndex(matches: Matches): (image: Pick<MetadataImage, 't
 export const leaderlessPartitions = partitionIndex(({ leader }) => leader < 0)
 
 export const underReplicatedPartitions = partitionIndex(({ isr, replicas }) => isr.length < replicas.length)
+
+const ledIndexes = new WeakMap<BrokerImage, typeof leaderlessPartitions>()
+
+export function partitionsLedBy(image: MetadataImage, broker: BrokerImage): readonly PartitionRef[] {
+  const index = ledIndexes.get(broker) ?? partitionIndex(({ leader }) => leader === broker.id)
+  ledIndexes.set(broker, index)
+  return index(image)
+}
