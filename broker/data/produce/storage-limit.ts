@@ -139,7 +139,9 @@ export class StorageLimit {
     const { configs } = this.#options.metadata.image
     const isDeletable = ({ topic, config }: Log) =>
       config.cleanupPolicy.includes('delete') && !isInternalTopic(topic) && delayTargetOf(configs, topic) === null
-    const isHeld = ({ topic, config }: Log) => !config.isTiered && this.#options.config.awaitsConfirmation(topic)
+    // Under these holds, the limit and its policy may come from old metadata.
+    const isHeld = ({ config }: Log) =>
+      !config.isTiered && config.holds.some(({ reason }) => reason === 'restore' || reason === 'alone')
     const pieces = logs.filter((log) => isDeletable(log) && !isHeld(log)).flatMap(piecesOf)
     const endOffsets = new Map<Log, number>()
     let size = 0

@@ -108,6 +108,19 @@ t.test('a node that starts alone applies its retention only when a second node h
   t.equal((await (await cluster.connect(1)).fetch('t', 1)).logStartOffset, 1n)
 })
 
+t.test('a node that starts alone deletes at its storage limit only when a second node has joined', async (t) => {
+  const cluster = await withReplicas([1])
+  const startOffset = async () => (await (await cluster.connect(1)).fetch('t', 2)).logStartOffset
+  await cluster.write('x'.repeat(100_000))
+  await killAll(cluster)
+  await cluster.start(1, { 'milena.limit.storage.bytes': '65536', 'milena.limit.storage.policy': 'delete' })
+  await cluster.simulation.run(30_000)
+  t.equal(await startOffset(), 0n)
+  await cluster.start(2)
+  await cluster.simulation.run(10_000)
+  t.equal(await startOffset(), 2n)
+})
+
 t.test('the restore property takes the original history, even on the node with the highest offset', async (t) => {
   const cluster = await withOldEtcd()
   await cluster.start(1, EMPTY)
