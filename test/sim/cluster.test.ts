@@ -6,9 +6,8 @@ import { seed } from '../host/implementations.ts'
 import { BACKUP_ROWS } from './backup/campaign.ts'
 import { FAULTS, runCampaign, WORKLOADS } from './cluster/campaign.ts'
 import { MUTATIONS, mutate } from './cluster/mutations.ts'
-import { MIRROR_ROWS } from './mirror/campaign.ts'
+import { COMBINED_ROWS } from './combined/campaign.ts'
 import { RECOVERY_ROWS } from './recovery/campaign.ts'
-import { TIERED_ROWS } from './tiered/campaign.ts'
 
 t.setTimeout(180_000)
 
@@ -41,9 +40,7 @@ await t.test('every mutation of break-rules.ts still applies, and names rows of 
   for (const [rule, mutation] of Object.entries(MUTATIONS)) {
     const source = readFileSync(new URL(`../../${mutation.file}`, import.meta.url), 'utf8')
     t.not(mutate(source, mutation), source, rule)
-    const rows =
-      { tiered: TIERED_ROWS, backup: BACKUP_ROWS, recovery: RECOVERY_ROWS, mirror: MIRROR_ROWS }[mutation.campaign] ??
-      null
+    const rows = { backup: BACKUP_ROWS, recovery: RECOVERY_ROWS, combined: COMBINED_ROWS }[mutation.campaign] ?? null
     const [workloads, faults] = [rows ?? WORKLOADS, rows ?? FAULTS]
     t.ok(mutation.workloads.every((name) => name in workloads) && mutation.faults.every((name) => name in faults))
   }

@@ -7,7 +7,6 @@ import { runBrokerCrash } from './broker-crash.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runRecovery } from './recovery/campaign.ts'
-import { runTiered } from './tiered/campaign.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
 
 t.setTimeout(300_000)
@@ -31,7 +30,6 @@ await holds('a log keeps what was durable through every crash', 100, runLogCrash
 await holds('a compacted log keeps the last value of each key through every crash', 3, runCompactionCrash)
 await holds('a broker keeps what was acknowledged through every crash', 8, runBrokerCrash)
 await holds('what is consumed, transformed and produced in transactions is there exactly once', 4, runTransactionCrash)
-await holds('a tiered topic keeps its records through faults of the brokers and the bucket', 3, runTiered)
 await holds('a restore after the loss of all nodes brings a consistent point', 3, runBackup)
 await holds('a committed record stays on some disk while replicas recover', 5, runRecovery)
 

@@ -3,8 +3,8 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 1000             seeds 1 to 1000, of logs and of brokers
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
-//   … --kind log|compaction|broker|txn|cluster|tiered|backup|recovery|mirror|combined     without it, the first five
-//   … --only share,rot,blackout                  only these workloads and faults of the last six kinds
+//   … --kind log|compaction|broker|txn|cluster|backup|recovery|combined     without it, the first five
+//   … --only share,rot,blackout                  only these workloads and faults of the last four kinds
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
@@ -16,9 +16,7 @@ import { runCombined } from './combined/campaign.ts'
 import { Meetings } from './combined/meetings.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
-import { runMirror } from './mirror/campaign.ts'
 import { runRecovery } from './recovery/campaign.ts'
-import { runTiered } from './tiered/campaign.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
 
 const { values } = parseArgs({
@@ -48,9 +46,7 @@ const kinds: Record<string, Run> = {
   broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
   txn: runTransactionCrash,
   cluster: (seed, onLog) => runCampaign(seed, { onLog, ...onlyRows(only) }),
-  tiered: (seed, onLog) => runTiered(seed, only, onLog),
   backup: (seed, onLog) => runBackup(seed, only, onLog),
-  mirror: (seed, onLog) => runMirror(seed, only, onLog),
   recovery: (seed, onLog) => runRecovery(seed, only, onLog),
   combined: (seed, onLog) => runCombined(seed, { only, onLog, meetings }),
 }

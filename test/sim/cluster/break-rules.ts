@@ -36,13 +36,11 @@ function breakOnLoad(mutation: Mutation): void {
 async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search): Promise<Failure> {
   if (isBroken) breakOnLoad(mutation)
   const { onlyRows, runCampaign } = await import('./campaign.ts')
-  const { runTiered } = await import('../tiered/campaign.ts')
   const { runBackup } = await import('../backup/campaign.ts')
   const { runRecovery } = await import('../recovery/campaign.ts')
-  const { runMirror } = await import('../mirror/campaign.ts')
-  const runOther =
-    mutation.campaign &&
-    { tiered: runTiered, backup: runBackup, recovery: runRecovery, mirror: runMirror }[mutation.campaign]
+  const { runCombined } = await import('../combined/campaign.ts')
+  const combined = (seed: number, only: string[]) => runCombined(seed, { only })
+  const runOther = mutation.campaign && { backup: runBackup, recovery: runRecovery, combined }[mutation.campaign]
   const names = [...mutation.workloads, ...mutation.faults, ...(mutation.isBalanced ? ['balanced'] : [])]
   // A broker's assertion may fail in a promise that nobody awaits.
   const crash = new Promise((_resolve, reject) => process.on('unhandledRejection', reject))

@@ -196,8 +196,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         newCopies,
         ...directCounts(cluster.nodeIds.map((id) => cluster.node(id))),
       }
-      const verified = { ...workload.verify(logs), ...(await workload.conclude?.()) }
-      return { [backend]: 1, ...injected, ...counts, ...verified, events: simulation.eventCount }
+      return { [backend]: 1, ...injected, ...counts, ...workload.verify(logs), events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()

@@ -1,6 +1,10 @@
 // The safety rules of mirrors, for mutations.ts.
 
-const mirror = (workloads: string[], faults: string[]) => ({ workloads, faults, campaign: 'mirror' as const })
+const mirror = (workloads: string[], faults: string[]) => ({
+  workloads: ['mirror', 'singleSource', ...workloads],
+  faults,
+  campaign: 'combined' as const,
+})
 
 export const MIRROR_MUTATIONS = {
   'mirror: copied producer ids are far from the local ones': {
@@ -19,7 +23,7 @@ export const MIRROR_MUTATIONS = {
     file: 'broker/mirror/copy/partition-copy.ts',
     original: 'partition.deleteRecordsBefore(offset)',
     broken: 'partition.deleteRecordsBefore(partition.highWatermark)',
-    ...mirror(['planned', 'plain'], ['pause']),
+    ...mirror(['planned'], ['pause']),
   },
   'mirror: a forced promotion lists its aborts': {
     file: 'broker/mirror/control/promotion.ts',

@@ -1,25 +1,29 @@
 // The safety rules of tiered storage, for mutations.ts.
 
-const tiered = (workloads: string[], faults: string[]) => ({ workloads, faults, campaign: 'tiered' as const })
+const tiered = (workloads: string[], faults: string[]) => ({
+  workloads: ['tiering', ...workloads],
+  faults,
+  campaign: 'combined' as const,
+})
 
 export const TIERING_MUTATIONS = {
   'tiering: an object stays while it has a record that is not deleted': {
     file: 'broker/tiering/collector.ts',
     original: '=> endOffset <= offset,',
     broken: '=> endOffset <= offset + 1,',
-    ...tiered(['trimmed', 'surviving'], ['outage']),
+    ...tiered(['trimmedStream', 'survivingTiers'], ['outage']),
   },
   'tiering: an object stays while a kept point refers to it': {
     file: 'broker/tiering/collector.ts',
     original: 'Math.min(startOf(manifest), floor)',
     broken: 'startOf(manifest)',
-    ...tiered(['trimmed', 'surviving'], ['slowBucket']),
+    ...tiered(['trimmedStream', 'survivingTiers'], ['slowBucket']),
   },
   'tiering: orphans are deleted': {
     file: 'broker/tiering/collector.ts',
     original: 'await this.#delete([...orphans])',
     broken: 'await this.#delete([])',
-    ...tiered(['plain'], ['flakyBucket']),
+    ...tiered(['keptStream', 'collected'], ['flakyBucket']),
   },
   'tiering: a read from the bucket names the aborted transactions': {
     file: 'broker/tiering/partition-tier.ts',
@@ -31,6 +35,6 @@ export const TIERING_MUTATIONS = {
     file: 'broker/tiering/alignment.ts',
     original: "if (log.logEndOffset < endOffset) return 'restarts'",
     broken: "if (log.logEndOffset < endOffset) return 'continues'",
-    ...tiered(['plain', 'restored'], ['outage']),
+    ...tiered(['keptStream', 'restoredTiers'], ['outage']),
   },
 }

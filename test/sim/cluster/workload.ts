@@ -24,8 +24,6 @@ export interface Workload {
   verify(logs: CommittedLogs): Record<string, number>
   /** Offsets of this topic below the one returned may have been deleted. With Infinity, the topic is not read. */
   keptOffset?(topic: string): number
-  /** Runs last, and may destroy the cluster. Returns more counts. */
-  conclude?(): Promise<Record<string, number>>
 }
 
 /** Creates its topics on a healthy cluster, and starts its clients. */

@@ -5,7 +5,7 @@ import { type Choices, FAULTS, FAULTS_WITH_ETCD, narrowed } from '../cluster/cam
 import type { Fault } from '../cluster/faults.ts'
 import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
 import { refusedTopics } from '../tiered/bucket-faults.ts'
-import { faultsWithBucket } from '../tiered/campaign.ts'
+import { faultsWithBucket } from '../tiered/setting.ts'
 import { startUnclean, uncleanElection } from '../tiered/unclean.ts'
 import { COMMANDS } from './commands.ts'
 import { hasBucket } from './features.ts'

@@ -6,7 +6,7 @@ import { brokerProperties } from '../cluster/campaign.ts'
 import { startCompacted } from '../cluster/compacted.ts'
 import { startQueue } from '../cluster/queue.ts'
 import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
-import { tieringProperties } from '../tiered/campaign.ts'
+import { tieringProperties } from '../tiered/setting.ts'
 
 /** The chance of each. Those that cost the most CPU time are the rarest. Every pair of them is supported. */
 export const FEATURES = {

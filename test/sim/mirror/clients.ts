@@ -1,4 +1,4 @@
-// The applications of the mirror campaign. They note what they were told, and checks.ts judges it.
+// The applications of a simulated move. They note what they were told, and checks.ts judges it.
 
 import { strict as assert } from 'node:assert'
 import { checked } from '../../../client/errors.ts'

@@ -1,4 +1,4 @@
-// What happens to the mirror in one run, while campaign.ts injects faults.
+// What happens to the mirror in one run, while the combined campaign injects faults.
 //
 //   a backlog ──▶ create ──▶ a few changes on both sides ──▶ perhaps the source diverges ──▶ an ending ──▶ new writes
 

@@ -1,4 +1,4 @@
-// The operator of the mirror campaign, who repeats each command until it succeeds, and sometimes once more.
+// The operator of a simulated move, who repeats each command until it succeeds, and sometimes once more.
 
 import { callMirrors } from '../../../client/admin/mirrors.ts'
 import type { MirrorRequest, MirrorResults, MirrorSettings, MirrorStatus } from '../../../protocol/mirrors.ts'

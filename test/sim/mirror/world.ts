@@ -1,4 +1,4 @@
-// The two clusters of the mirror campaign, their topics, and how its clients outlast faults.
+// The two clusters of a simulated move, their topics, and how its clients outlast faults.
 
 import { strict as assert } from 'node:assert'
 import { WireClient } from '../../../client/connection/wire-client.ts'
