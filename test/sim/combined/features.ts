@@ -16,7 +16,7 @@ export const FEATURES = {
   queues: 0.25,
   delay: 0.3,
   encryption: 0.4,
-  tiering: 0.35,
+  tiering: 0.3,
   backups: 0.15,
   restore: 0.3,
   mirror: 0.3,

@@ -13,7 +13,7 @@ import type { CombinedStage } from './stage.ts'
 await loadMirrors()
 await loadOperatorCalls()
 
-const SOURCES: Choices<number[]> = { singleSource: [1, [1]], replicatedSource: [1, [1, 2, 3]] }
+const SOURCES: Choices<number[]> = { singleSource: [2, [1]], replicatedSource: [1, [1, 2, 3]] }
 const ROLES: Choices<boolean> = { standby: [3, true], moved: [1, false] }
 
 export const MOVE_ROWS = { ...SOURCES, ...ROLES, ...DIVERGENCES, ...ENDINGS }

@@ -19,7 +19,7 @@ const SIZES: Choices<number[]> = { threeNodes: [9, [1, 2, 3]], fourNodes: [1, [1
 const REPLICAS: Choices<number> = { threeReplicas: [6, 3], twoReplicas: [3, 2], oneReplica: [1, 1] }
 /** An unclean election may truncate the log of this topic below its high watermark. */
 const UNCLEAN = /unclean/
-/** Twenty times those of an average run. */
+/** About fifteen times those of an average run. */
 const MAX_EVENTS = 600_000
 
 /** With tiering, each takes the place of the run's basic workload. */

@@ -16,6 +16,8 @@ import { configure, type Reading, readWhole, type TieredPartition, type TieredSt
 
 const TOPIC = 'last'
 const MAX_STARTS = 30
+/** A restore retries for minutes, so its progress is demanded only once the bucket is healthy. */
+const MAX_FLAKY_MS = 30_000
 /** A restore stops at a request that fails, and at a marker that arrives late. The operator starts it again. */
 const REFUSALS = /the restore has failed: .*(responds with 503|no response within|still uses the bucket)/
 
@@ -81,6 +83,7 @@ export async function restore({ cluster }: TieredStage, healBucket: () => void, 
   const { random } = simulation
   const isSpread = random.chance(0.5)
   const nodes = { 'milena.remote.restore.nodes': String(isSpread ? cluster.nodeIds.length : 1) }
+  const healing = cluster.clientHost.timers.after(MAX_FLAKY_MS, healBucket)
   for (let count = 0; count < MAX_STARTS; count++) {
     if (random.chance(0.6)) healBucket()
     cluster.note('restore on node 1')
@@ -96,6 +99,7 @@ export async function restore({ cluster }: TieredStage, healBucket: () => void, 
     if (random.chance(0.3)) simulation.schedule(random.pick([100, 400]) * random.fraction(), () => end('crashed'))
     await cluster.runUntil(() => outcome !== undefined)
     if (outcome === 'restored') {
+      healing.cancel()
       cluster.onStarted(1, await starting)
       return isSpread ? await spread(cluster, healBucket) : healBucket()
     }
