@@ -5,8 +5,8 @@
 //   source   a b c x y z …      After each difference it looks further back, until a stretch is equal.
 //                  └ endOffset
 //
-// Only an equal record confirms the ones before it. An end that the source has compacted counts as different. A damaged
-// end is decided by the records before it, because the other log may have its only sound copy.
+// Only an equal record confirms its batch and those before it. An end that the source has compacted counts as
+// different. A damaged end is decided by the records before it, because the other log may have its only sound copy.
 
 import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -44,7 +44,7 @@ export class EndComparison {
   readonly #log: Log
   #stepBack = FIRST_STEP_BACK
   /** `lackedOffset`: the source has none of the records that were compared from this batch on. */
-  #stretch: { readonly offset: number; hasEqual?: true; lackedOffset?: number }
+  #stretch: { readonly offset: number; equalBatch?: Item['batch']; lackedOffset?: number }
 
   constructor({ log, isInSync }: Replica, { epochs, endOffset }: FollowedLog) {
     const { logStartOffset, highWatermark, logEndOffset } = log
@@ -88,7 +88,7 @@ export class EndComparison {
     const others = itemsOf(batches)
     let other = others.next().value
     for (const own of itemsOf(stored)) {
-      if (own.lastOffset < this.offset) continue
+      if (own.batch.lastOffset < this.offset) continue
       this.offset = Math.max(this.offset, own.offset)
       while (other && other.lastOffset < own.offset) other = others.next().value
       if (!other || this.isDone) return
@@ -97,10 +97,10 @@ export class EndComparison {
         this.#lookBackFrom(own.batch.baseOffset)
         return
       }
-      if (verdict === 'equal') this.#stretch = { offset: this.#stretch.offset, hasEqual: true }
-      else if (own.identity !== null && own.offset >= this.#trustedEndOffset)
+      if (verdict === 'equal') this.#stretch = { offset: this.#stretch.offset, equalBatch: own.batch }
+      else if (own.identity !== null && own.batch !== this.#stretch.equalBatch && own.offset >= this.#trustedEndOffset)
         this.#stretch.lackedOffset ??= own.batch.baseOffset
-      this.offset = own.lastOffset + 1
+      this.offset = Math.max(this.offset, own.lastOffset + 1)
     }
   }
 
@@ -114,9 +114,9 @@ export class EndComparison {
 
   /** At the end of a stretch, begins a longer one unless this one has decided. */
   #conclude(): void {
-    const { offset, hasEqual, lackedOffset } = this.#stretch
+    const { offset, equalBatch, lackedOffset } = this.#stretch
     const isDecided =
-      lackedOffset === undefined && (hasEqual || offset <= Math.max(this.#log.logStartOffset, this.#trustedEndOffset))
+      lackedOffset === undefined && (equalBatch || offset <= Math.max(this.#log.logStartOffset, this.#trustedEndOffset))
     if (this.isDone && !isDecided) this.#lookBackFrom(lackedOffset ?? this.endOffset)
   }
 
