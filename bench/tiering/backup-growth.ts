@@ -38,7 +38,7 @@ export async function measure({ partitions, pointCount, batchCount = 1, batchSiz
   const { simulation } = nodes
   const client = nodes.localClient(1).as(BROKER)
   await simulation.complete(createTopic(client, { name: TOPIC, partitions, replicationFactor: 1 }))
-  await simulation.run(60_000)
+  await simulation.run(2 * intervalMs)
   const tierings = IDS.map((id) => nodes.services(id).tiering!)
   const value = simulation.random.fill(new Uint8Array(batchSize - BATCH_OVERHEAD))
   const records = Array.from({ length: partitions }, (_, partition) => ({ partition, key: null, value }))

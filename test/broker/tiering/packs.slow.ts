@@ -1,6 +1,7 @@
 // What restore points cost in objects, bytes and writes to the catalog, and when packs leave the bucket.
 
 import t from 'tap'
+import { measure } from '../../../bench/tiering/backup-growth.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { COPIES } from '../../../broker/tiering/context.ts'
 import { PACKING } from '../../../broker/tiering/packs/tails.ts'
@@ -54,6 +55,11 @@ t.test('the partitions of a point share one pack, and merged packs leave the buc
   const read = await run(trial, (client) => Array.fromAsync(readRecords(client, 'wide', {})))
   t.equal(read.length, pointCount * INDEXES.length)
   t.ok(trial.bucket.counts.get < 20, `${trial.bucket.counts.get} requests`)
+})
+
+t.test('three brokers need few requests for their points, and upload each record about twice', async (t) => {
+  const costs = await measure({ partitions: 120, pointCount: PACKING.fanout + 1, batchSize: 1000, intervalMs: 1000 })
+  t.ok(costs.requests < 10 && costs.uploadRatio < 2.5 && costs.restoreRequests < 30, JSON.stringify(costs))
 })
 
 t.test('a point from before a merge and a restart keeps its packs', async (t) => {

@@ -51,7 +51,7 @@ export const BACKUP_MUTATIONS = {
   },
   'backup: the collector spares the older kept points': {
     file: 'broker/tiering/points/references.ts',
-    original: 'Math.min(startOffset, floors.get(prefix) ?? startOffset)',
+    original: 'Math.min(startOffset, floors.get(name) ?? startOffset)',
     broken: 'startOffset',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },
