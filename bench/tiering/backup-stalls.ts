@@ -1,5 +1,6 @@
 // npm run bench -- backup-stalls: how long a restore point holds the requests of a real node with 200,000 committed
-// offsets and 1,200 partitions. It counts the CPU time of the node's main thread, so other load does not add to it.
+// offsets and 1,200 partitions. It counts the CPU time of the node's main thread during each request.
+// It needs an idle machine, because the node goes on with the point while this process waits for a core.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -8,8 +8,8 @@ import { BrokerCut, type BrokerParts } from './broker-cut.ts'
 import { AdvanceCut, NoteSaved, PrepareCut, ReadCut } from './calls.ts'
 import { readOffsetsAhead } from './positions.ts'
 
-/** The keeper waits three times as long. */
-const PREPARE_WAIT_MS = 1000
+/** The keeper waits a second longer. Offsets that are not read by then are read in one turn. */
+const PREPARE_WAIT_MS = 2000
 const READ_WAIT_MS = 500
 const PART_SIZE = 1024 * 1024
 const NOT_YET = new Uint8Array(0)
