@@ -89,21 +89,33 @@ export class Ledger {
   /** A new leader may still hide committed records, so each partition first gets one more. */
   async verify(): Promise<void> {
     await this.write()
+    // A fetch ends at the end of a segment.
+    const positions = new Map<Account, number>()
     await this.#atLeaders(this.accounts, async (leaderId, some) => {
       const topics = byTopic(some).map(([topic, ofTopic]) => ({
         topic,
-        partitions: ofTopic.map(({ index }) => ({ partition: index, fetchOffset: 0n, partitionMaxBytes: 1_000_000 })),
+        partitions: ofTopic.map((one) => ({
+          partition: one.index,
+          fetchOffset: BigInt(positions.get(one) ?? 0),
+          partitionMaxBytes: 1_000_000,
+        })),
       }))
       const response = await this.send(leaderId, 'Fetch', 12, { maxWaitMs: 0, minBytes: 0, topics })
-      return some.filter(({ topic, index, acknowledged }) => {
+      return some.filter((account) => {
+        const { topic, index, acknowledged } = account
         const rows = response?.responses.find((one) => one.topic === topic)?.partitions
         const row = rows?.find(({ partitionIndex }) => partitionIndex === index)
         if (row?.errorCode !== ErrorCode.NONE) return true
         const read = new Map(fetchedRecords(row.records).map((one) => [one.offset, Buffer.from(one.value!).toString()]))
+        const position = positions.get(account) ?? 0
+        const next = Math.max(position - 1, ...read.keys()) + 1
+        const hasMore = next < row.highWatermark
+        positions.set(account, next)
         for (const [offset, value] of acknowledged) {
+          if (offset < position || (hasMore && offset >= next)) continue
           assert.equal(read.get(offset), value, `the acknowledged offset ${offset} of ${topic}-${index} is lost`)
         }
-        return false
+        return hasMore
       })
     })
   }
