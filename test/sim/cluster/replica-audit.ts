@@ -11,6 +11,7 @@ import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 import { fetchedRecords } from '../fetched.ts'
 import { connectTo, type Requester } from '../routing-client.ts'
 import { committedBatches, contentsOf, differenceOf, ServedRecords } from './compacted-log.ts'
+import { TailSession } from './tail-session.ts'
 
 /** The batches of each partition, by `topic-partition`. Of a compacted log, only the committed data batches. */
 export type CommittedLogs = ReadonlyMap<string, Uint8Array>
@@ -38,6 +39,7 @@ export class ReplicaAudit {
   readonly #servedRecords = new Map<string, ServedRecords>()
   /** By node id. */
   readonly #samples = new Map<number, Reading[]>()
+  readonly #tails = new Map<number, TailSession>()
 
   constructor(
     cluster: FaultyCluster,
@@ -50,6 +52,7 @@ export class ReplicaAudit {
     for (const partition of partitions) this.#served.set(nameOf(partition), new Map())
     for (const partition of compacted) this.#servedRecords.set(nameOf(partition), new ServedRecords())
     for (const id of cluster.nodeIds) this.#samples.set(id, this.#readingsOf(partitions))
+    for (const id of cluster.nodeIds) this.#tails.set(id, new TailSession())
   }
 
   /** Begins to read what a node has added since its last sample. The node may be in any state. */
@@ -122,6 +125,7 @@ export class ReplicaAudit {
         return reading.offset > offsets[index]! && reading.offset < fetched.highWatermark
       })
     }
+    if (client !== null && isolationLevel === READ_UNCOMMITTED) await this.#tails.get(nodeId)!.poll(client, readings)
     client?.close()
   }
 
