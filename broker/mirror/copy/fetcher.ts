@@ -8,23 +8,26 @@ import type { Host } from '../../../host/host.ts'
 import { release } from '../../../host/memory/slab.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
+import type { ResponseOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { upConvertStored } from '../../../protocol/records/up-convert.ts'
-import { ZERO_UUID } from '../../../protocol/wire.ts'
+import { FINAL_EPOCH, INITIAL_EPOCH } from '../../data/fetch/session-epochs.ts'
+import type { SessionRequest } from '../../replication/follower-session.ts'
 import type { Source } from '../source.ts'
 import { checkedBatches, hasOldFormat } from './batches.ts'
+import { type Asked, inTopics, isCurrent, requestedPartition, resultsOf } from './fetch-messages.ts'
 import type { Fetched, PartitionCopy, Route } from './partition-copy.ts'
+import { SourceSession } from './source-session.ts'
 
 const MAX_WAIT_MS = 500
 /** How often a partition that waits for this cluster is looked at. The delay grows while nothing is fetched. */
 const LOCAL_WAIT = { firstMs: 1, maxMs: 100 }
-/** Each listed partition costs both sides CPU time. After a small response, this pause keeps that below a core. */
+/** Kafka visits all partitions of a session in each fetch. After a small response, this pause limits its CPU time. */
 const PAUSE_MS_PER_PARTITION = 0.1
 const SMALL_RESPONSE_SIZE = 256 * 1024
-/** A few partitions with a backlog fill a response. Only so many are listed, until the pause for all has passed. */
+/** A few partitions with a backlog fill a response. So many are fetched outside the session during its pause. */
 const MAX_BEHIND = 32
-const PARTITION_SIZE = 1024 * 1024
 /** The versions before this one do not tell the log start offset. */
 export const MIN_VERSION = 5
 export const LAST_VERSION_BY_NAME = 12
@@ -40,29 +43,21 @@ export interface FetcherOptions {
   readonly onFetched: (size: number) => void
 }
 
-interface Asked {
-  readonly copy: PartitionCopy
-  readonly route: Route
-  readonly offset: number
-}
-
-const isCurrent = ({ copy, route }: Omit<Asked, 'offset'>): boolean => copy.route === route && copy.isLeading
-
-const pauseFor = ({ length }: readonly Asked[]): number => Math.min(length * PAUSE_MS_PER_PARTITION, MAX_WAIT_MS)
+const pauseFor = (partitionCount: number): number => Math.min(partitionCount * PAUSE_MS_PER_PARTITION, MAX_WAIT_MS)
 
 export class Fetcher {
   readonly #options: FetcherOptions
-  /** A partition that got records moves to the end, because the source fills a response in the order of its request. */
-  readonly #routes = new Map<PartitionCopy, Route>()
+  readonly #session: SourceSession
   readonly #localWait = new Backoff(LOCAL_WAIT)
-  /** The source has more records of these than it has sent. */
-  readonly #behind = new Set<PartitionCopy>()
+  /** The source has more records of these than it has sent. One that got records moves to the end of the order. */
+  readonly #behind = new Map<PartitionCopy, Route>()
   #allDueAtMs = 0
   #written: Promise<unknown> | null = null
   #isRunning = false
 
   constructor(options: FetcherOptions) {
     this.#options = options
+    this.#session = new SourceSession(options.host.clock)
   }
 
   get isRunning(): boolean {
@@ -72,90 +67,111 @@ export class Fetcher {
   /** The partition is fetched for as long as it has this route. */
   add(copy: PartitionCopy, route: Route): void {
     copy.setRoute(route)
-    this.#routes.set(copy, route)
+    this.#session.add(copy, route)
     if (!this.#isRunning) this.#options.host.timers.endOfTurn(() => void this.#run())
     this.#isRunning = true
   }
 
   async #run(): Promise<void> {
-    const { host, limits } = this.#options
-    while (this.#routes.size > 0) {
-      const { maxSize, delayMs } = limits()
-      const asksAll = this.#behind.size === 0 || host.clock.monotonic() >= this.#allDueAtMs
-      const asked = this.#due(asksAll)
-      const waitMs = asksAll && asked.length === this.#routes.size ? MAX_WAIT_MS : this.#localWait.next()
-      try {
-        const isIdle = asked.length === 0 || delayMs > 0
-        const pauseMs = isIdle ? Math.min(delayMs || waitMs, MAX_WAIT_MS) : await this.#fetch(asked, maxSize, waitMs)
-        if (asksAll && !isIdle) this.#allDueAtMs = host.clock.monotonic() + pauseFor(asked)
-        if (pauseMs > 0 && this.#routes.size > 0) await sleep(host.timers, pauseMs)
-      } catch (error) {
-        for (const { copy } of asked.filter(isCurrent)) copy.fail(error)
-      }
+    while (this.#session.size > 0) {
+      const pauseMs = await this.#round()
+      if (pauseMs > 0 && this.#session.size > 0) await sleep(this.#options.host.timers, pauseMs)
     }
     this.#isRunning = false
   }
 
-  #due(asksAll: boolean): Asked[] {
+  /** Resolves to the pause before the next round. */
+  async #round(): Promise<number> {
+    const { host, limits } = this.#options
+    const session = this.#session
+    const { maxSize, delayMs } = limits()
+    host.verify?.(() => session.verify())
+    const asksAll = this.#behind.size === 0 || host.clock.monotonic() >= this.#allDueAtMs
+    if (asksAll) session.update()
+    const behind = asksAll ? [] : this.#dueBehind()
+    const count = asksAll ? session.askedCount : behind.length
+    const waitMs = asksAll && count === session.size ? MAX_WAIT_MS : this.#localWait.next()
+    if (count === 0 || delayMs > 0) return Math.min(delayMs || waitMs, MAX_WAIT_MS)
+    const request = asksAll
+      ? session.nextRequest()
+      : { sessionId: 0, sessionEpoch: FINAL_EPOCH, listed: behind, forgotten: [] }
+    try {
+      const { size, throttleTimeMs } = await this.#fetch(request, maxSize, waitMs)
+      if (asksAll) this.#allDueAtMs = host.clock.monotonic() + pauseFor(count)
+      const pauseMs = size < SMALL_RESPONSE_SIZE ? pauseFor(count) : 0
+      return Math.ceil(Math.max(pauseMs, Math.min(throttleTimeMs, MAX_QUOTA_WAIT_MS)))
+    } catch (error) {
+      for (const { copy } of (asksAll ? session.abandon() : behind).filter(isCurrent)) copy.fail(error)
+      return 0
+    }
+  }
+
+  #dueBehind(): Asked[] {
     const nowMs = this.#options.host.clock.monotonic()
     const asked: Asked[] = []
-    for (const [copy, route] of this.#routes) {
+    for (const [copy, route] of this.#behind) {
       if (!isCurrent({ copy, route })) {
-        this.#routes.delete(copy)
         this.#behind.delete(copy)
-      } else if (asksAll || (asked.length < MAX_BEHIND && this.#behind.has(copy))) {
-        const offset = copy.nextOffset(nowMs)
-        if (offset !== null) asked.push({ copy, route, offset })
+        continue
       }
+      const offset = copy.nextOffset(nowMs)
+      if (offset !== null) asked.push({ copy, route, offset })
+      if (asked.length === MAX_BEHIND) break
     }
     return asked
   }
 
-  /** Resolves to the pause before the next fetch. */
-  async #fetch(asked: readonly Asked[], maxBytes: number, maxWaitMs: number): Promise<number> {
+  async #fetch(request: SessionRequest<Asked>, maxBytes: number, maxWaitMs: number) {
     const { client, brokerId } = this.#options
-    const request = { maxWaitMs, minBytes: 1, maxBytes, isolationLevel: 0, topics: requestedTopics(asked) }
-    const lacksIds = asked.some(({ route }) => route.topicId === ZERO_UUID)
-    const versions = { minVersion: MIN_VERSION, ...(lacksIds && { maxVersion: LAST_VERSION_BY_NAME }) }
-    const { response, frame } = await client.peerOf(brokerId).sendPooled('Fetch', request, versions)
-    const isByName = response.responses[0]?.topicId === ZERO_UUID
-    const keyOf = ({ copy: { partition }, route }: Asked) =>
-      `${isByName ? partition.topic : route.topicId}/${partition.index}`
-    const byKey = new Map(asked.map((one) => [keyOf(one), one]))
+    const { sessionId, sessionEpoch, listed, forgotten } = request
+    const topics = inTopics(listed, requestedPartition)
+    const forgottenTopicsData = inTopics(forgotten, ({ copy }) => copy.partition.index)
+    const limits = { maxWaitMs, minBytes: 1, maxBytes, isolationLevel: 0 }
+    const body = { ...limits, sessionId, sessionEpoch, topics, forgottenTopicsData }
+    const versions = { minVersion: MIN_VERSION, ...(this.#session.lacksIds && { maxVersion: LAST_VERSION_BY_NAME }) }
+    const { response, frame } = await client.peerOf(brokerId).sendPooled('Fetch', body, versions)
+    try {
+      if (response.errorCode === ErrorCode.NONE) await this.#takeAll(request, response)
+      // The source has evicted the session. Any other cause makes the full fetch fail too.
+      else if (sessionEpoch > INITIAL_EPOCH) this.#session.abandon()
+      else throw responseError(response, 'the source')
+      return { size: frame.length, throttleTimeMs: response.throttleTimeMs }
+    } finally {
+      release(frame)
+    }
+  }
+
+  async #takeAll(request: SessionRequest<Asked>, response: ResponseOf<'Fetch'>): Promise<void> {
+    const session = request.sessionEpoch === FINAL_EPOCH ? null : this.#session
+    const results = session?.take(request, response) ?? resultsOf(request.listed, response)
     const outOfRange: Asked[] = []
     const firstFilled = response.responses
       .flatMap(({ partitions }) => partitions)
       .find(({ records }) => records?.length)
-    try {
-      if (response.errorCode !== ErrorCode.NONE) throw responseError(response, 'the source')
-      await this.#written
-      for (const { topic, topicId, partitions } of response.responses) {
-        for (const fetched of partitions) {
-          const key = `${isByName ? topic : topicId}/${fetched.partitionIndex}`
-          const one = byKey.get(key)
-          if (one === undefined || !byKey.delete(key) || !isCurrent(one)) continue
-          if (isOutOfRange(one, fetched)) outOfRange.push(one)
-          else if (fetched.errorCode !== ErrorCode.NONE) one.copy.takeError(fetched.errorCode)
-          else if (!firstFilled && fetched.highWatermark > one.offset) one.copy.takeSilence()
-          else await this.#take(one, fetched, fetched === firstFilled).catch((error) => one.copy.fail(error))
-          if (firstFilled && fetched.highWatermark > one.copy.partition.log.logEndOffset) this.#behind.add(one.copy)
-          else this.#behind.delete(one.copy)
-        }
+    await this.#written
+    for (const [one, fetched] of results) {
+      const { copy, route, offset } = one
+      if (!isCurrent(one)) continue
+      if (fetched === null) {
+        // Kafka leaves all partitions out of a response that exceeds a quota.
+        if (response.throttleTimeMs <= 0) copy.takeSilence()
+        continue
       }
-    } finally {
-      release(frame)
+      if (isOutOfRange(one, fetched)) outOfRange.push(one)
+      else if (fetched.errorCode !== ErrorCode.NONE) copy.takeError(fetched.errorCode)
+      else if (!firstFilled && fetched.highWatermark > offset) copy.takeSilence()
+      else await this.#take(one, fetched, fetched === firstFilled).catch((error) => copy.fail(error))
+      if (firstFilled && fetched.highWatermark > copy.partition.log.logEndOffset) this.#behind.set(copy, route)
+      else this.#behind.delete(copy)
+      session?.onTaken(one)
     }
-    // Kafka leaves all partitions out of a response that exceeds a quota.
-    if (response.throttleTimeMs <= 0) for (const { copy } of [...byKey.values()].filter(isCurrent)) copy.takeSilence()
-    this.#written = whenWritten(asked)
+    this.#written = whenWritten([...results.keys()])
     if (outOfRange.length > 0) this.#askRanges(outOfRange)
-    const pauseMs = frame.length < SMALL_RESPONSE_SIZE ? pauseFor(asked) : 0
-    return Math.ceil(Math.max(pauseMs, Math.min(response.throttleTimeMs, MAX_QUOTA_WAIT_MS)))
   }
 
   /** The source may cut any batch short, except the first of its response. */
   async #take(asked: Asked, fetched: Fetched, isFirst: boolean): Promise<void> {
-    const { copy, route, offset } = asked
+    const { copy, offset } = asked
     const { host, onFetched } = this.#options
     const { records, highWatermark } = fetched
     if (records === null || records.length === 0) return copy.take(offset, fetched, [])
@@ -175,8 +191,7 @@ export class Fetcher {
     copy.take(offset, fetched, batches)
     if (batches.length === 0) return
     this.#localWait.reset()
-    this.#routes.delete(copy)
-    this.#routes.set(copy, route)
+    this.#behind.delete(copy)
   }
 
   /** An end below the copy's is stored as a divergence, so it must not come from a leader that has been replaced. */
@@ -213,28 +228,6 @@ export class Fetcher {
 function isOutOfRange({ copy }: Asked, { errorCode, highWatermark }: Fetched): boolean {
   if (errorCode === ErrorCode.NONE) return highWatermark < copy.partition.log.logEndOffset
   return errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
-}
-
-/** Keeps the order of the partitions, so a topic may have several entries. Java's consumer does the same. */
-function requestedTopics(asked: readonly Asked[]) {
-  const topics: { topic: string; topicId: string; partitions: ReturnType<typeof requestedPartition>[] }[] = []
-  for (const one of asked) {
-    const { topic } = one.copy.partition
-    if (topics.at(-1)?.topic !== topic) topics.push({ topic, topicId: one.route.topicId, partitions: [] })
-    topics.at(-1)!.partitions.push(requestedPartition(one))
-  }
-  return topics
-}
-
-function requestedPartition({ copy, route: { leaderEpoch }, offset }: Asked) {
-  // During a reassignment, the metadata of Kafka 2.3 keeps an old epoch (KAFKA-9212).
-  const currentLeaderEpoch = leaderEpoch === copy.fencedEpoch ? -1 : leaderEpoch
-  return {
-    partition: copy.partition.index,
-    currentLeaderEpoch,
-    fetchOffset: BigInt(offset),
-    partitionMaxBytes: PARTITION_SIZE,
-  }
 }
 
 /** A failed write needs no handling here: it moves the log's end back, and the next fetch begins there. */

@@ -28,7 +28,7 @@ const RETRY = { firstMs: 20, maxMs: 2000 }
 const MAX_SILENCES = 20
 const JOINED_SIZE = 256 * 1024
 /** A topic without an id may be replaced while nothing is fetched, so it is compared again after this long. */
-const UNWATCHED_MS = 10_000
+export const UNWATCHED_MS = 10_000
 
 export type Fetched = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
 
@@ -109,9 +109,23 @@ export class PartitionCopy {
   }
 
   setRoute(route: Route | null): void {
+    this.partition.idleWatchers.notify()
     this.route = route
     this.#comparison = 'due'
     this.#sourceStartOffset = 0
+  }
+
+  /** There is nothing to do while the source ends at this offset, until the partition's `idleWatchers` are notified. */
+  isIdleAt(offset: number): boolean {
+    const { logEndOffset, highWatermark, earliestOffset } = this.partition.log
+    const isWhole = logEndOffset === offset && highWatermark === offset && earliestOffset >= this.#sourceStartOffset
+    return isWhole && !this.#isBusy && !this.isComparing && this.problem === null
+  }
+
+  /** Stands for the responses that the partition has not taken while it was idle. */
+  wasCaughtUpAt({ monotonicMs, wallMs }: { readonly monotonicMs: number; readonly wallMs: number }): void {
+    this.#respondedAtMs = Math.max(this.#respondedAtMs, monotonicMs)
+    this.#caughtUpAtMs = Math.max(this.#caughtUpAtMs, wallMs)
   }
 
   /** The offset to fetch, or null while the partition waits for this cluster. */
@@ -174,6 +188,7 @@ export class PartitionCopy {
   /** The partition takes no part in fetches until the work has ended. */
   whileBusy(work: Promise<void>): void {
     this.#isBusy = true
+    this.partition.idleWatchers.notify()
     void work
       .catch((error) => this.fail(error))
       .finally(() => {

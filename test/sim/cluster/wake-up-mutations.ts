@@ -53,6 +53,13 @@ export const WAKE_UP_MUTATIONS = {
     broken: 'continue',
     ...IN_CAMPAIGN,
   },
+  "a mirror's new route wakes an idle partition": {
+    file: 'broker/mirror/copy/partition-copy.ts',
+    original: 'this.partition.idleWatchers.notify()\n    this.route = route',
+    broken: 'this.route = route',
+    ...BY_TEST,
+    test: 'test/broker/mirror/fetcher.test.ts',
+  },
   "a follower's late fetch wakes an idle partition": {
     file: 'broker/replication/leader.ts',
     original: '?.hasSession) this.#replica.wake()',
