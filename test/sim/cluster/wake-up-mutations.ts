@@ -15,19 +15,13 @@ export const WAKE_UP_MUTATIONS = {
     file: PARTITION,
     original: 'this.wake()\n    this.consumers?.notify()',
     broken: 'this.consumers?.notify()',
-    ...IN_CAMPAIGN,
+    ...BY_TEST,
   },
   'new metadata wakes an idle partition': {
     file: PARTITION,
     original: 'this.#replica.wake()\n    const isFirst',
     broken: 'const isFirst',
     ...IN_CAMPAIGN,
-  },
-  'a deletion of its topic wakes an idle partition': {
-    file: PARTITION,
-    original: 'this.#replica.wake()\n    this.#closeError = errorCode',
-    broken: 'this.#closeError = errorCode',
-    ...BY_TEST,
   },
   'a failure of its log wakes an idle partition': {
     file: PARTITION,

@@ -118,6 +118,16 @@ for (const [index, [what, { change, expected }]] of Object.entries(CHANGES).entr
   })
 }
 
+await t.test('a record that is committed only after a further fetch has begun reaches an idle session', async (t) => {
+  const fetch = await idleSession('slow')
+  nodes.node(3).pause()
+  await admin.produce('slow', batchOf(['next']), { acks: 1 })
+  const waiting = fetch([], 1000)
+  await simulation.run(100)
+  nodes.node(3).resume()
+  t.has(await simulation.complete(waiting), [{ highWatermark: 2n }])
+})
+
 await t.test("a follower's session states its offset again after a late fetch from a lower one", async (t) => {
   await idleSession('late')
   const [follower] = replicaOf('late').leader!.isr.followers
