@@ -32,6 +32,9 @@ export interface BackupStatus {
   readonly problem: string | null
   readonly unsavedTopicCount: number
   readonly unsavedTopics: readonly string[]
+  /** When the cluster last finished checking its backup. Absent before that, and at a keeper of release 0.4. */
+  readonly checkedMs?: number | undefined
+  /** The dedicated instances that a restore would lack. */
   readonly instanceCount: number
   readonly hasMasterKey: boolean
   readonly restore: 'unconfirmed' | 'rehearsal' | null

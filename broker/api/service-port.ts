@@ -8,7 +8,7 @@
 // service may import.
 
 import type { Host } from '../../host/host.ts'
-import type { BackupStatus } from '../../protocol/backups.ts'
+import type { BackupStatus, PointSummary } from '../../protocol/backups.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
@@ -36,6 +36,7 @@ export { segmentSizeWithin } from '../config/limited-log-config.ts'
 export { parsePortRange } from '../config/tables/instances.ts'
 export { parseRoleMapping } from '../config/tables/oidc.ts'
 export { parseServiceListener } from '../config/tables/service.ts'
+export { INSTANCE_BACKUPS, isEnding, toBeRestored } from '../coordinator/catalog/instance-backups.ts'
 export { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 export { loadOnDemand } from '../coordinator/catalog/on-demand.ts'
 export type { Term } from '../coordinator/catalog/term.ts'
@@ -49,6 +50,7 @@ export { automaticMoves, brokerNotes } from '../metadata/controller-notes.ts'
 export { awaitsUpgrade, isMilena } from '../metadata/features.ts'
 export { scramKey } from '../metadata/keyed-records.ts'
 export { mirrorOf } from '../metadata/mirrored-topics.ts'
+export { isUnconfirmed } from '../metadata/restore-progress.ts'
 export { fencedClientId } from '../metadata/sender-fence.ts'
 export { FirstGroups, MAX_LISTED_ID_LENGTH, UNKNOWN_LAG } from '../metrics/instance-report.ts'
 export { DescribeNode, MeasureNode, type NodeMeasurement, type NodeReport } from '../metrics/node-report.ts'
@@ -58,7 +60,7 @@ export { fetchEpochEnd } from '../replication/epoch-end.ts'
 export { Access } from '../security/acl/access.ts'
 export type { AccessDecision, AclSource } from '../security/acl/authorizer.ts'
 export type { AuditedResource, Denial, Outcome, Requester } from '../security/audit/audit.ts'
-export { isSealed, readSecret, storeSecret } from '../security/encryption/stored-secrets.ts'
+export { hasMasterKey, isSealed, readSecret, storeSecret } from '../security/encryption/stored-secrets.ts'
 export type { IdentityProvider, TokenClaims } from '../security/identity-provider.ts'
 export type { HttpLogins } from '../security/sasl/http-logins.ts'
 export type { Identity as SaslIdentity } from '../security/sasl/mechanism.ts'
@@ -86,7 +88,12 @@ export interface ServicePort {
   /** The logs on this node, for their sizes and leader epochs only. */
   readonly replicas: Pick<ReplicaManager, 'partition'>
   /** Tells what a restore would lack; null without a bucket. */
-  readonly tiering: { readonly backups: { status(): Promise<BackupStatus> } | null } | null
+  readonly tiering: {
+    readonly backups: {
+      status(): Promise<BackupStatus>
+      pointsOfInstance(id: string): Promise<readonly PointSummary[]>
+    } | null
+  } | null
 
   /** Writes records to any partition, and resolves when they are replicated. */
   readonly producer: Pick<BrokerProducer, 'send'>

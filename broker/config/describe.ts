@@ -186,8 +186,8 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
   const entries: DescribedConfig[] = []
   const hasTenants = config.get('milena.operator.listener') !== null
   for (const name of names) {
-    // The etcd of an instance also holds the metadata of other projects.
-    if (hasTenants && name.startsWith('milena.etcd.')) continue
+    // The etcd and the bucket of an instance also hold the data of other projects.
+    if (hasTenants && /^milena\.(etcd|remote)\./.test(name)) continue
     const row = dynamicConfigRow(name)
     const synonyms = serverSources(config, name)
     const isSet = synonyms.some((synonym) => synonym.source !== CONFIG_SOURCE.default)

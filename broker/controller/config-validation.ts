@@ -63,10 +63,10 @@ export function topicConfigError(state: ControllerState, topic: string, values: 
     const message = `conflict topic config setting ${conflict}`
     return invalid(message)
   }
-  const isEncryptionOrdered =
-    state.config.get('milena.operator.listener') !== null && state.config.get('milena.encryption.enable')
-  if (isEncryptionOrdered && !config['milena.encryption.enable']) {
-    return invalid('All topics of this instance are encrypted.')
+  // Any other instance has a master key only while the operator backs it up.
+  const isOrdered = state.config.get('milena.encryption.enable')
+  if (state.config.get('milena.operator.listener') !== null && config['milena.encryption.enable'] !== isOrdered) {
+    return invalid(isOrdered ? 'All topics of this instance are encrypted.' : 'This instance has no disk encryption.')
   }
   if (own.has('milena.encryption.enable') && config['milena.encryption.enable']) {
     const sources = ['milena.encryption.key.file', 'milena.encryption.transit.url'] as const

@@ -29,6 +29,8 @@ export function tieringFault({ image, config }: ControllerState, topic: string, 
       'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.'
     return without.length === image.brokers.size ? disabled : `${disabled} It is off on broker ${without.join(', ')}.`
   }
+  // Records in the bucket would escape the limit of its storage.
+  if (config.get('milena.remote.instance') !== null) return 'The topics of a dedicated instance cannot be tiered.'
   if (isInternalTopic(topic) || delayTargetOf(image.configs, topic) !== null) return `${topic} cannot be tiered.`
   if (values['cleanup.policy'].includes('compact')) {
     return 'Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.'

@@ -15,6 +15,7 @@ import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { Deletions } from './deletions.ts'
 import { holdForAdoption, limitInherited } from './holds.ts'
+import { EndedInstances } from './instance-prefixes.ts'
 import { CLAIM_KEY, CLAIMS, isOutdatedMarker, NotOwner, OWNER_PREFIX, renewalMs } from './ownership.ts'
 import { KeptPacks } from './packs/kept-packs.ts'
 import { announce, takeCut } from './points/cluster-cut.ts'
@@ -53,6 +54,7 @@ export class BucketKeeper {
   readonly #snapshots: SnapshotStore
   readonly #client: KafkaClient
   readonly #collector: Collector
+  readonly #endedInstances: EndedInstances
   readonly #task: LeaderTask
   readonly #creation: Task
   /** Since this node's markers have followed each other without a break. */
@@ -83,6 +85,7 @@ export class BucketKeeper {
     this.#client = client
     this.deletions = new Deletions(context, (error) => this.#task.report(error))
     this.#collector = new Collector(context, this.deletions)
+    this.#endedInstances = new EndedInstances(context, this.deletions)
     // A restore takes a cluster whose marker is not renewed for dead.
     const retry = { firstMs: config.get('remote.log.manager.task.retry.backoff.ms'), maxMs: renewalMs(config) }
     const step = () => this.#step()
@@ -146,7 +149,8 @@ export class BucketKeeper {
   async #createCatalog(): Promise<number | null> {
     const { catalog, config, metadata } = this.#context
     if (catalog.exists) return null
-    if (metadata.image.topics.size > 0 && scopeOf(this.#context).isBackup) await catalog.write([])
+    const hasContents = metadata.image.topics.size > 0 || config.get('milena.remote.instance') !== null
+    if (hasContents && scopeOf(this.#context).isBackup) await catalog.write([])
     return renewalMs(config)
   }
 
@@ -188,6 +192,7 @@ export class BucketKeeper {
       await this.deletions.sweep(keyOf(''), (key) => writer.isDropped(key))
     }
     if (unconfirmedRestore(metadata.image.configs) !== null) this.#hasDeletionsLeft = false
+    else await this.#endedInstances.collect()
     if (this.#hasDeletionsLeft) {
       const referred = await references.referred()
       await packs.collect(this.#marker!, referred.packs, this.deletions)

@@ -9,14 +9,29 @@ import { type ObjectStore, StoreError } from '../../host/object-store.ts'
 import { trustingOnly } from '../../host/tls.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 
+export const INSTANCES_PREFIX = 'v1/instances/'
 const MAX_CA_FILE_SIZE = 1024 * 1024
 
 /** Sends no request. `signal` ends those in flight. Throws DiskError if milena.remote.ca.file cannot be read. */
 export function openStore(host: Host, config: BrokerConfig, signal?: AbortSignal): ObjectStore {
-  const store = namedStore(host, config, signal)
+  const [whole, instanceId] = [namedStore(host, config, signal), config.get('milena.remote.instance')]
+  const store = instanceId === null ? whole : storeOfInstance(whole, instanceId)
   if (!config.get('milena.remote.read.only')) return store
   const refuse = () => Promise.reject(new StoreError('failed', 'milena.remote.read.only forbids changes to the bucket'))
   return { put: refuse, delete: refuse, get: (...range) => store.get(...range), list: (...page) => store.list(...page) }
+}
+
+export function storeOfInstance(store: ObjectStore, id: string): ObjectStore {
+  const base = `${INSTANCES_PREFIX}${id}/`
+  return {
+    put: (key, parts) => store.put(base + key, parts),
+    get: (key, position, size) => store.get(base + key, position, size),
+    delete: (key) => store.delete(base + key),
+    async list(prefix, after) {
+      const { objects, isLast } = await store.list(base + prefix, after && base + after)
+      return { objects: objects.map(({ key, size }) => ({ key: key.slice(base.length), size })), isLast }
+    },
+  }
 }
 
 function namedStore(host: Host, config: BrokerConfig, signal?: AbortSignal): ObjectStore {

@@ -30,6 +30,7 @@ import type { TierGate } from '../replication/tier-gate.ts'
 import { BucketKeeper } from './bucket-keeper.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { holdUntilAdopted } from './holds.ts'
+import { unsavedInstances } from './instance-prefixes.ts'
 import { openStore } from './open-store.ts'
 import { Backups } from './operations/backups.ts'
 import { Ownership } from './ownership.ts'
@@ -154,7 +155,10 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   get bucketProblem(): string | null {
-    return this.#keeper?.problem ?? this.#keeper?.deletions.problem ?? null
+    const keeper = this.#keeper
+    if (keeper === null) return null
+    const ofInstance = this.#context.catalog.isLeader ? unsavedInstances(this.#context).problem : null
+    return keeper.problem ?? ofInstance ?? keeper.deletions.problem
   }
 
   get snapshotAgeMs(): number | null {

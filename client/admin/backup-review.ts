@@ -88,7 +88,8 @@ function* risksOfBucket(backup: BackupStatus): Generator<BackupRisk> {
   }
   if (instanceCount > 0) {
     const message = `a restore lacks ${countOf(instanceCount, 'dedicated instance')}`
-    yield risk('warning', 'not-saved', message, "Back up the instances' directories, or mirror their topics.")
+    const cure = "Instances need milena.backup.enable and a master key. The console's page of backups has details."
+    yield risk('warning', 'not-saved', message, cure)
   }
 }
 

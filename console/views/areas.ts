@@ -28,6 +28,7 @@
 
 import type { Area } from '../core/area.ts'
 import { auditArea } from './audit/area.ts'
+import { backupsArea } from './backups/area.ts'
 import { clusterArea } from './cluster/area.ts'
 import { groupsArea } from './groups/area.ts'
 import { instancesArea } from './instances/area.ts'
@@ -53,6 +54,7 @@ export const AREAS: readonly Area[] = [
 
   // Cluster and security.
   clusterArea,
+  backupsArea,
   mirrorsArea,
   securityArea,
   keysArea,

@@ -22,6 +22,8 @@ const INHERITED =
   /^(PATH|HOME|TZ|LANG|TMPDIR|TEMP|TMP|SYSTEMROOT|LD_LIBRARY_PATH|NODE_(EXTRA_CA_CERTS|COMPILE_CACHE))$/i
 /** With these, `systemd-run --user` finds its manager. */
 const INHERITED_BY_WRAPPER = /^(XDG_RUNTIME_DIR|DBUS_SESSION_BUS_ADDRESS)$/
+/** A broker with a bucket finds its keys and its proxy as the node does. */
+const INHERITED_FOR_BUCKET = /^(AWS_.*|USERPROFILE|(HTTPS?|NO)_PROXY|NODE_USE_ENV_PROXY)$/i
 /** A core gets what these say among its properties. */
 const CONFIGURES_NODE = /^(KAFKA_.*|CLUSTER_ID|MILENA_SECRET_ARGUMENTS)$/i
 const HEAP_OPTION = /^--max[-_]old[-_]space[-_]size=/
@@ -44,7 +46,9 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   const isInherited = (name: string) =>
     heapSize === null
       ? !CONFIGURES_NODE.test(name)
-      : INHERITED.test(name) || (wrapper.length > 0 && INHERITED_BY_WRAPPER.test(name))
+      : INHERITED.test(name) ||
+        (wrapper.length > 0 && INHERITED_BY_WRAPPER.test(name)) ||
+        ('milena.remote.url' in properties && INHERITED_FOR_BUCKET.test(name))
   const inherited = Object.entries(process.env).filter(([name]) => isInherited(name))
   const heapOptions =
     heapSize === null

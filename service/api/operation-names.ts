@@ -259,6 +259,15 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     deleteClusterGroup: `DELETE ${CLUSTER}/groups/{group}`,
     resetClusterGroup: `POST ${CLUSTER}/groups/{group}/reset`,
   },
+  Backups: {
+    getBackupState: `GET ${CLUSTER}/backups`,
+    listRestorePoints: `GET ${CLUSTER}/backups/points`,
+    getRestorePoint: `GET ${CLUSTER}/backups/points/{id}`,
+    takeRestorePoint: `POST ${CLUSTER}/backups/points`,
+    listInstanceRestorePoints: `GET ${CLUSTER}/backups/instances/{instance_id}/points`,
+    restoreInstance: `POST ${CLUSTER}/backups/instances/{instance_id}/restore`,
+    confirmInstanceRestore: `POST ${CLUSTER}/backups/instances/{instance_id}/confirmation`,
+  },
   Mirrors: {
     checkMirror: `POST ${CLUSTER}/mirror-checks`,
     createMirror: `POST ${CLUSTER}/mirrors`,
@@ -362,6 +371,7 @@ export const SHAPES: Readonly<Record<string, string>> = {
   ClusterGroup: 'getClusterGroup.response',
   ClusterGroupSummary: 'listClusterGroups.response.groups',
   Acl: 'listAcls.response.acls',
+  RestorePoint: 'listRestorePoints.response.points',
   Mirror: 'getMirror.response',
   MirrorSummary: 'listMirrors.response.mirrors',
   MirrorSettings: 'getMirror.response.settings',

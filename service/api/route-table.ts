@@ -32,6 +32,7 @@ import { dataKeyRoutes } from './kms/data-key-routes.ts'
 import { keyErrors } from './kms/errors.ts'
 import { keyRoutes } from './kms/key-routes.ts'
 import { auditRoutes } from './milena/audit/routes.ts'
+import { backupRoutes } from './milena/backups/routes.ts'
 import { brokerRoutes } from './milena/cluster/brokers.ts'
 import { clientRoutes } from './milena/cluster/clients.ts'
 import { planRoutes } from './milena/cluster/plans.ts'
@@ -94,6 +95,7 @@ export function createDispatcher({
     ...clientRoutes(admin),
     ...planRoutes(admin),
     ...reassignmentRoutes(admin),
+    ...backupRoutes(admin, instances),
     ...mirrorRoutes(admin),
     ...aclRoutes(admin),
     ...scramUserRoutes(admin),

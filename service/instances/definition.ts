@@ -1,15 +1,19 @@
 // A dedicated Kafka instance as the catalog holds it (docs/reference/instances.md). Requests change the definition,
 // each node reports on the broker that it runs, and the catalog's leader moves the instance to its next state.
 //
-//   creating ──▶ running ◀──▶ restarting, extending, updating
+//   creating ──▶ running ◀──▶ restarting, extending, updating, restoring
 //      │            │
 //      ▼            ▼
 //    failed ───▶ deleting ──▶ deleted, while a node that is down still has its directory ──▶ no entry
 
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
 
+export { isEnding } from '../../broker/api/service-port.ts'
+
 /** To be raised with any change that an older release would misread. A node does not act on a higher format. */
 export const INSTANCE_FORMAT = 1
+/** The highest format. An instance has it only during a restore, where release 0.4 would start its brokers empty. */
+export const RESTORING_FORMAT = 2
 
 export const RETENTION_POLICIES = ['produce_reject', 'time_base'] as const
 export const SASL_MECHANISMS = ['PLAIN', 'SCRAM-SHA-512'] as const
@@ -20,6 +24,7 @@ export type InstanceState =
   | 'restarting'
   | 'extending'
   | 'updating'
+  | 'restoring'
   | 'failed'
   | 'deleting'
   | 'deleted'
@@ -71,6 +76,15 @@ export interface DiskKey {
   readonly wrapped: string
 }
 
+export interface InstanceRestore {
+  /** An id or a time; null for the newest point. */
+  readonly point: string | null
+  /** Those that it had before. */
+  readonly brokers: readonly InstanceBroker[]
+  /** When it got its new brokers, which also tells one restore from the next. */
+  readonly placedAtMs?: number
+}
+
 export interface Instance {
   readonly format: number
   readonly id: string
@@ -81,12 +95,14 @@ export interface Instance {
   readonly creator: { readonly id: string; readonly name: string }
 
   readonly state: InstanceState
-  /** Why the creation has failed. */
+  /** Why the creation has failed, or why a restore cannot begin. */
   readonly failure: string | null
   /** Raising it restarts the brokers, one after the other. */
   readonly generation: number
   /** The task that ends when the state is `running` again. */
   readonly taskId: string | null
+  /** From the beginning of a restore until its confirmation. */
+  readonly restore?: InstanceRestore
 
   readonly productId: string
   /** As ordered. `brokers` has fewer if the zones have fewer nodes. */
@@ -175,7 +191,3 @@ export const leavingOf = ({ leaving = [] }: Instance): readonly LeavingBroker[] 
 
 /** The brokers that have ports and may have a directory. */
 export const allBrokersOf = (instance: Instance): InstanceBroker[] => [...instance.brokers, ...leavingOf(instance)]
-
-/** Its brokers and its data are to be removed, or have been. */
-export const isEnding = ({ state }: Instance): boolean =>
-  state === 'failed' || state === 'deleting' || state === 'deleted'

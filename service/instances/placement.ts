@@ -1,6 +1,13 @@
 // Chooses the nodes and the ports of an instance's brokers. A zone is a rack.
 
-import { brokerNotes, isMilena, parsePortRange, privateCall, type ServicePort } from '../../broker/api/service-port.ts'
+import {
+  brokerNotes,
+  instanceClusterName,
+  isMilena,
+  parsePortRange,
+  privateCall,
+  type ServicePort,
+} from '../../broker/api/service-port.ts'
 import type { BrokerImage } from '../../broker/metadata/image.ts'
 import { isFurtherCore } from '../../protocol/broker-ids.ts'
 import { versions } from '../../protocol/schema.ts'
@@ -18,6 +25,8 @@ const ProbeNode = privateCall('ProbeNode', versions(0, 0, { flexible: 0 }), {}, 
 const PROBE_TIMEOUT_MS = 9000
 /** The usual port of a node's metrics. An instance that had it would be locked out once an operator turns them on. */
 const METRICS_PORT = 9644
+/** milena.cluster.name has at most 100 characters, of which the id and a dot take 37. */
+const MAX_NAME_PREFIX_LENGTH = 63
 
 export interface Demand {
   readonly zones: readonly string[]
@@ -29,6 +38,11 @@ export interface Demand {
 
 export const usesEtcd = ({ config }: PlacementServices): boolean =>
   config.get('milena.etcd.endpoints').some((url) => url !== '')
+
+export function etcdNameOf(services: PlacementServices, instanceId: string): string | null {
+  const clusterName = services.config.get('milena.cluster.name').slice(0, MAX_NAME_PREFIX_LENGTH)
+  return usesEtcd(services) ? instanceClusterName(clusterName, instanceId) : null
+}
 
 const zoneOf = ({ config }: PlacementServices, { rack }: BrokerImage): string =>
   rack || `${config.get('milena.service.region')}-01`
@@ -99,6 +113,7 @@ export function placeOneMore(
   { zones, brokers, leaving = [] }: Pick<Instance, 'zones' | 'brokers' | 'leaving'>,
   staying: readonly InstanceBroker[],
   id: number,
+  preferredNodeIds: readonly number[] = [],
 ): InstanceBroker | null {
   const quota = services.config.get('milena.instances.max.per.node')
   const [own, others] = [[...brokers, ...leaving], all.flatMap(allBrokersOf)]
@@ -107,9 +122,10 @@ export function placeOneMore(
   const nodes = nodesIn(services, zones)
   const used = nodes.filter((node) => countOn(node, staying) > 0)
   const inZone = (node: BrokerImage) => used.filter((one) => zoneOf(services, one) === zoneOf(services, node)).length
-  const [node] = nodes
+  const able = nodes
     .filter((one) => isUsable(services, one) && countOn(one, own) === 0 && countOn(one, others) < quota)
     .sort((a, b) => inZone(a) - inZone(b) || countOn(a, others) - countOn(b, others) || a.id - b.id)
+  const node = able.find((one) => preferredNodeIds.includes(one.id)) ?? able[0]
   if (node === undefined) return null
   return { id, nodeId: node.id, ...(sharedPorts(services, own, node) ?? freePorts(services, [...others, ...own])) }
 }

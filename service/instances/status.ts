@@ -21,6 +21,10 @@ export function statusOf(
   if (instance.state === 'failed' && !isRemoved) return { status: 'CREATING', reason: null }
   const status = OF_STATE[instance.state]
   if (status !== undefined) return { status, reason: instance.state === 'failed' ? instance.failure : null }
+  if (instance.state === 'restoring') {
+    const problem = instance.failure ?? problemOf(brokers)
+    return { status: problem === null ? 'STARTING' : 'ERROR', reason: problem ?? 'it is being restored' }
+  }
   const missed = leavingOf(instance).find(({ problem }) => problem !== null)
   const reason =
     problemOf(brokers) ?? (missed ? `broker ${missed.id} on node ${missed.nodeId}: ${missed.problem}` : null)

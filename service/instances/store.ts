@@ -12,12 +12,12 @@ import {
   BROKER_REPORTS,
   type BrokerReport,
   CLIENT_PORTS,
-  INSTANCE_FORMAT,
   INSTANCES,
   type Instance,
   type InstanceBroker,
   type LeavingBroker,
   leavingOf,
+  RESTORING_FORMAT,
   reportKey,
 } from './definition.ts'
 import { unknownInstance } from './errors.ts'
@@ -155,6 +155,6 @@ export class InstanceStore {
 }
 
 function readable(instance: Instance): Instance {
-  if (instance.format <= INSTANCE_FORMAT) return instance
+  if (instance.format <= RESTORING_FORMAT) return instance
   throw unavailable(`The instance ${instance.id} was defined by a later release; upgrade this node.`)
 }

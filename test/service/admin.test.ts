@@ -45,7 +45,7 @@ t.test('every cluster-wide route refuses no token, no scope, a project user and 
     if (needed === 0 && method !== 'get') faults.push(`${method} ${path} is open to read-only users`)
     if (
       needed < 3 &&
-      /^\/milena\/v1\/(acls|scram-users|quotas|audit|reassignments|leader-elections|mirror)/.test(path)
+      /^\/milena\/v1\/(acls|scram-users|quotas|audit|reassignments|leader-elections|mirror|backups)/.test(path)
     ) {
       faults.push(`${method} ${path} is not for administrators only`)
     }

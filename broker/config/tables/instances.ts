@@ -1,6 +1,6 @@
 // The keys of dedicated instances: those of the nodes that run them, and those that confine an instance's broker.
 
-import { int, long, password, string } from '../config-row.ts'
+import { boolean, int, long, password, string } from '../config-row.ts'
 
 const MAX_PORT = 65_535
 
@@ -27,6 +27,9 @@ export const instanceConfigs = {
   'milena.instances.max.memory.bytes': long(null, {
     min: 402_653_184,
     doc: "Upper bound for the resident memory of an instance's broker, whatever its product allows.",
+  }),
+  'milena.instances.backup.enable': boolean(true, {
+    doc: 'Whether milena.backup.enable also saves the dedicated instances. That needs a master key.',
   }),
   'milena.instances.wrapper': string(null, {
     doc: "Command for instances' brokers, split at spaces. It may use {instance}, {cpu.percent} and {memory.bytes}.",
@@ -85,6 +88,11 @@ export const instanceConfigs = {
     nonEmpty: true,
     internal: true,
     doc: 'The SASL listener whose logins act as the brokers themselves. With an authorizer, all others are tenants.',
+  }),
+  'milena.remote.instance': string(null, {
+    check: (text) => (/^[0-9a-f-]{32,36}$/.test(text) ? null : "Must be an instance's id"),
+    internal: true,
+    doc: "The instance to whose part of the cluster's bucket this broker is confined.",
   }),
   'milena.encryption.key': password(null, {
     internal: true,

@@ -10,11 +10,12 @@ interface SecretServices {
   readonly encryption: { readonly secrets: Secrets }
 }
 
+export const hasMasterKey = (config: BrokerConfig): boolean =>
+  (config.get('milena.encryption.key.file') ?? config.get('milena.encryption.transit.url')) !== null
+
 /** `context` names the secret's entry. Rejects with KeyUnavailable. */
 export async function storeSecret({ config, encryption }: SecretServices, secret: string, context: string) {
-  const hasMasterKey =
-    (config.get('milena.encryption.key.file') ?? config.get('milena.encryption.transit.url')) !== null
-  return hasMasterKey ? encryption.secrets.seal(secret, context) : CLEAR + secret
+  return hasMasterKey(config) ? encryption.secrets.seal(secret, context) : CLEAR + secret
 }
 
 export const isSealed = (stored: string): boolean => !stored.startsWith(CLEAR)

@@ -10,6 +10,8 @@ import { isUnconfirmed, REHEARSAL, unconfirmedRestore } from '../../metadata/res
 import { privateCall } from '../../network/peers/private-calls.ts'
 import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
 import { messageOf, type TieringContext } from '../context.ts'
+import { unsavedInstances } from '../instance-prefixes.ts'
+import { storeOfInstance } from '../open-store.ts'
 import { NotOwner } from '../ownership.ts'
 import { type Scope, scopeOf } from '../points/scope.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
@@ -87,6 +89,10 @@ export class Backups {
     return await this.#askKeeper(true)
   }
 
+  async pointsOfInstance(id: string): Promise<BackupResults['list']> {
+    return (await this.#snapshots.pointsIn(storeOfInstance(this.#context.store, id))).map(summaryOf)
+  }
+
   inherited(): Promise<InheritedObjects> {
     return inheritedObjects(this.#context, this.#snapshots)
   }
@@ -109,7 +115,7 @@ export class Backups {
   }
 
   #statusHere(): BackupStatus {
-    const { metadata, catalog } = this.#context
+    const { metadata } = this.#context
     const scope = scopeOf(this.#context)
     const saved = new Set([...scope.copied, ...scope.tiered].map(({ name }) => name))
     const unsaved = [...metadata.image.topics.values()]
@@ -121,9 +127,7 @@ export class Backups {
       problem: this.#keeper?.problem ? [this.#keeper.problem, ...this.#keeper.lacking.slice(0, 1)].join('; ') : null,
       unsavedTopicCount: unsaved.length,
       unsavedTopics: unsaved.sort().slice(0, MAX_NAMES),
-      instanceCount: catalog
-        .list<{ state: string }>({ name: 'instance' })
-        .filter(({ value }) => value.state !== 'deleted').length,
+      instanceCount: unsavedInstances(this.#context).count,
       hasMasterKey: this.#snapshots.isSealed,
       restore: this.restore,
     }

@@ -98,6 +98,11 @@ export class SnapshotStore {
     return newestObjects(this.#store, PREFIX, after)
   }
 
+  /** As `points`, for another cluster's store. */
+  pointsIn(store: ObjectStore): Promise<RestorePoint[]> {
+    return new SnapshotStore(this.#host, store, this.#master).points()
+  }
+
   /** The kept points, oldest first, as the newest undamaged object lists them. It needs no key. */
   async points(): Promise<RestorePoint[]> {
     for (const object of (await this.list()).reverse()) {

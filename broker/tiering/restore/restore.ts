@@ -46,7 +46,7 @@ import { inheritedSettings, keptTiers, restoredRecords } from './restored-metada
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
 import { type Source, sizeToRead } from './saved-records.ts'
 import { skipIssuedIds, writeSchemas } from './saved-schemas.ts'
-import { chosenPoint, laterFills, selected } from './selection.ts'
+import { chosenPoint, chosenTime, laterFills, selected } from './selection.ts'
 
 const RECORDS_PER_APPEND = 500
 /** A marker this old is not from a running cluster, even if the clocks differ by minutes. */
@@ -116,7 +116,8 @@ export class Restore {
       ...keptTiers(snapshot, controller.image, config),
     ])
     const markerCount = isRehearsal ? 0 : await this.#takeOver(last?.name ?? null, restored)
-    await writeCatalog(catalog, snapshot, { metadataOffset: metadata.image.offset, markerCount })
+    const asOf = chosenTime(point, config)
+    await writeCatalog(catalog, snapshot, { metadataOffset: metadata.image.offset, markerCount, asOf })
     await this.#download(replicas, sources)
     await this.#note(RESTORING, `groups:${point.key}`)
     return restored

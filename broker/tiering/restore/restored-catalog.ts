@@ -4,6 +4,7 @@ import type { Manifest } from '../../../storage/remote/manifest.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { ANY_REVISION, type Change, put } from '../../coordinator/catalog/entries.ts'
 import { MAX_WRITE_SIZE } from '../../coordinator/catalog/format.ts'
+import { SAVED_INSTANCES, type SavedInstance, toBeRestored } from '../../coordinator/catalog/instance-backups.ts'
 import { COPIES, MANIFESTS } from '../context.ts'
 import type { Snapshot } from '../points/snapshot.ts'
 import { GAPS } from './gaps.ts'
@@ -20,6 +21,8 @@ export interface Origin {
   /** Offsets of the old metadata log mean nothing in the new one, which has all restored topics at this offset. */
   readonly metadataOffset: number
   readonly markerCount: number
+  /** The time to which dedicated instances are restored; null for their newest points. */
+  readonly asOf: string | null
 }
 
 export async function writeCatalog(catalog: Catalog, snapshot: Snapshot, origin: Origin): Promise<void> {
@@ -40,8 +43,13 @@ export async function writeCatalog(catalog: Catalog, snapshot: Snapshot, origin:
   if (changes.length > 0) await catalog.write(changes)
 }
 
-function* changesOf({ entries, partitions }: Snapshot, { metadataOffset, markerCount }: Origin): Generator<Change> {
-  for (const [name, key, value] of entries) {
+function* changesOf(
+  { entries, partitions }: Snapshot,
+  { metadataOffset, markerCount, asOf }: Origin,
+): Generator<Change> {
+  for (const [name, key, saved] of entries) {
+    // The kind says what the value is.
+    const value = name === SAVED_INSTANCES.name ? toBeRestored(saved as SavedInstance, asOf) : saved
     const hasOffset = typeof value === 'object' && value !== null && 'metadataOffset' in value
     yield put({ name }, key, hasOffset ? { ...value, metadataOffset } : value, ANY_REVISION)
   }

@@ -25,6 +25,12 @@ export function chosenPoint(points: readonly RestorePoint[], config: BrokerConfi
   throw new RestoreError(`${url} has no restore point ${name}; the oldest is ${oldest}, and the newest ${newest}`)
 }
 
+/** null if the operator has named no point. The newest may be days old in an idle cluster whose instances are busy. */
+export function chosenTime({ id, timeMs }: RestorePoint, config: BrokerConfig): string | null {
+  const name = config.get('milena.remote.restore.point')
+  return name === id ? new Date(timeMs).toISOString() : name
+}
+
 /** The snapshot without the downloads that the operator has left out. Those logs go on at their old end. */
 export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
   const [only, skipped] = [config.get('milena.remote.restore.topics'), config.get('milena.remote.restore.skip')]

@@ -3,6 +3,8 @@
 //   data-instances/ID/data/          the broker's log directory
 //                     broker.log     its output, and broker.log.1 before that
 //                     restore-offset written by the operator: the broker's milena.etcd.restore.offset
+//                     bucket.properties   written by the operator: milena.remote.adopt, and options of a restore
+//                     before-restore-TIME/   what data/ held when a restore began
 
 import { join, resolve } from 'node:path'
 import { INSTANCE_ID, instanceLogDir, instancesRoot } from '../../../broker/api/service-port.ts'
@@ -11,10 +13,12 @@ import { type Disk, DiskError, type DiskFile } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { makePrivate } from '../../../storage/directory/private-directory.ts'
+import { parseProperties } from '../../../storage/java-properties.ts'
 import type { InstanceNode } from './node.ts'
 
 const MAX_LOG_SIZE = 4 * 1024 * 1024
 const MAX_OFFSET_FILE_SIZE = 64
+const MAX_PROPERTIES_SIZE = 64 * 1024
 
 export class InstanceDirectory {
   readonly path: string
@@ -45,6 +49,26 @@ export class InstanceDirectory {
     return this.#host.disk.exists(path)
       ? readConfigFile(this.#host, path, MAX_OFFSET_FILE_SIZE).toString().trim()
       : null
+  }
+
+  /** Throws DiskError, or an Error for a property that is not allowed there. */
+  get bucketProperties(): Record<string, string> {
+    const path = join(this.path, 'bucket.properties')
+    if (!this.#host.disk.exists(path)) return {}
+    const properties = parseProperties(readConfigFile(this.#host, path, MAX_PROPERTIES_SIZE).toString())
+    if (Object.keys(properties).every((name) => /^milena\.remote\.(adopt$|restore\.)/.test(name))) return properties
+    throw new Error(`${path} may set only milena.remote.adopt and milena.remote.restore.*`)
+  }
+
+  /** Once for each restore, runs `before` and then puts the data aside. Rejects with DiskError. */
+  async clearFor(placedAtMs: number, before: () => Promise<void>): Promise<void> {
+    const { disk } = this.#host
+    const aside = join(this.path, `before-restore-${Math.floor(placedAtMs)}`)
+    if (disk.exists(aside)) return
+    await before()
+    this.create()
+    disk.rename(this.dataPath, aside)
+    disk.syncDirectory(this.path)
   }
 
   get hasData(): boolean {

@@ -5,17 +5,27 @@ import { ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinat
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
 import type { InstanceClients } from '../clients.ts'
-import { allBrokersOf, BROKER_REPORTS, INSTANCES, type Instance, isEnding, reportKey } from '../definition.ts'
+import {
+  allBrokersOf,
+  BROKER_REPORTS,
+  INSTANCE_FORMAT,
+  INSTANCES,
+  type Instance,
+  isEnding,
+  reportKey,
+} from '../definition.ts'
 import { limitProperties } from '../limits.ts'
 import { hasSettled, problemOf } from '../status.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { withTaskEnded } from '../tasks.ts'
 import type { InstanceNode } from './node.ts'
 import { MAX_CATCH_UP_MS } from './restart-turn.ts'
+import { placeRestored } from './restoration.ts'
 import { instanceWorker } from './worker.ts'
 
 /** For a creation, and for each broker of a restart or an extension. */
 const TIMEOUT_MS = 120_000
+const PLACEMENT_RETRY_MS = 10_000
 
 export async function failCreation(store: InstanceStore, id: string, failure: string): Promise<void> {
   await store.update(id, (instance) =>
@@ -49,6 +59,7 @@ export class Progress {
     }
     const instance = entry.value
     if (isEnding(instance)) return await this.#finishRemoval(entry)
+    if (instance.state === 'restoring') return await this.#finishRestore(entry)
     return await (instance.state === 'creating' ? this.#finishCreation(instance) : this.#finishChange(entry))
   }
 
@@ -65,6 +76,21 @@ export class Progress {
     if (brokers.every(({ state }) => state === 'running')) await this.#setRunning(instance, 'SUCCESS')
     else if (leftMs > 0) return leftMs
     else await failCreation(this.#store, this.#id, problemOf(brokers) ?? `no start within ${TIMEOUT_MS / 1000} s`)
+    return null
+  }
+
+  async #finishRestore(entry: Entry<Instance>): Promise<number | null> {
+    const { services } = this.#node
+    const instance = entry.value
+    if (instance.brokers.length === 0) {
+      const mayWait = this.#timeLeftMs(instance, services.config.get('milena.auto.balance.delay.ms')) > 0
+      await placeRestored(services, this.#store, entry, mayWait)
+      return PLACEMENT_RETRY_MS
+    }
+    if (this.#store.brokersOf(instance).some(({ state }) => state !== 'running')) return null
+    // The restored limits may be those of another number of brokers, which an update corrects.
+    const restored: Instance = { ...instance, format: INSTANCE_FORMAT, state: 'updating' }
+    await services.catalog.write([put(INSTANCES, this.#id, restored, entry.revision)])
     return null
   }
 

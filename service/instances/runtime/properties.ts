@@ -22,6 +22,7 @@ import {
 } from '../definition.ts'
 import { masterKeyOf } from '../disk-key.ts'
 import { heapSizeWithin, limitProperties, resourcesPerBroker, storagePerBroker } from '../limits.ts'
+import { bucketProperties } from './bucket.ts'
 import type { InstanceNode, NodeListener } from './node.ts'
 
 type Properties = Record<string, string>
@@ -95,6 +96,7 @@ export async function brokerProperties(
     ...(await loginProperties(services, instance)),
     ...(hosts.isInternalTls && (await tlsProperties(services, authority, instance, hosts))),
     ...etcdProperties(services, instance),
+    ...(await bucketProperties(services, instance)),
     ...(diskKey !== null && {
       'milena.encryption.enable': 'true',
       'milena.encryption.key': await masterKeyOf(services, instance, diskKey),

@@ -1,11 +1,12 @@
-// Keeps three workers for each instance of the catalog: one for this node's broker of it, and two that advance its
-// state and move its brokers while this node leads the catalog.
+// Keeps four workers for each instance of the catalog: one for this node's broker of it, and three that advance its
+// state, move its brokers and watch its backup while this node leads the catalog.
 
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { AUTHORITIES, Authority } from '../authority.ts'
 import { InstanceClients } from '../clients.ts'
-import { BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES } from '../definition.ts'
+import { BROKER_REPORTS, INSTANCES, RESTORING_FORMAT } from '../definition.ts'
 import { InstanceStore } from '../store.ts'
+import { BackupWatch } from './backup-watch.ts'
 import type { InstanceNode } from './node.ts'
 import { Progress } from './progress.ts'
 import { Relocation } from './relocation.ts'
@@ -15,6 +16,7 @@ interface Workers {
   readonly supervisor: Supervisor
   readonly progress: Progress
   readonly relocation: Relocation
+  readonly backup: BackupWatch
 }
 
 export class InstanceRuntime {
@@ -61,7 +63,7 @@ export class InstanceRuntime {
     const { catalog, host } = this.#node.services
     const instance = catalog.get(INSTANCES, id)?.value
     if (this.#isStopped) return
-    if (instance === undefined || instance.format > INSTANCE_FORMAT) {
+    if (instance === undefined || instance.format > RESTORING_FORMAT) {
       if (instance !== undefined) host.logger.warn('instances: one is of a later release; upgrade', { instance: id })
       // The directory stays: a catalog that has lost an entry must not cost the data.
       this.#forget(id)
@@ -71,11 +73,13 @@ export class InstanceRuntime {
       supervisor: new Supervisor(this.#node, this.#store, this.#authority, this.#clients, id),
       progress: new Progress(this.#node, this.#store, this.#clients, id),
       relocation: new Relocation(this.#node, this.#store, this.#clients, id),
+      backup: new BackupWatch(this.#node, this.#store, this.#clients, id),
     }
     this.#workers.set(id, workers)
     workers.supervisor.worker.wake()
     workers.progress.worker.wake()
     workers.relocation.worker.wake()
+    workers.backup.worker.wake()
   }
 
   #forget(id: string): void {
@@ -84,6 +88,7 @@ export class InstanceRuntime {
     this.#workers.delete(id)
     workers.progress.worker.stop()
     workers.relocation.worker.stop()
+    workers.backup.worker.stop()
     const stopping = workers.supervisor.stop().finally(() => this.#stopping.delete(stopping))
     this.#stopping.add(stopping)
   }

@@ -69,6 +69,8 @@ export class Supervisor {
   #generation = 0
   #hasCaughtUp = false
   #hasServed = false
+  /** Of the last restore for which this node has given up its former broker. */
+  #placedAtMs: number | undefined
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
   readonly #backoff = new Backoff(RESTART)
@@ -116,6 +118,15 @@ export class Supervisor {
       await this.#end('stop')
       return null
     }
+    if (this.#isReplacedBy(instance)) {
+      await this.#end('kill')
+      this.#placedAtMs = instance.restore?.placedAtMs
+      this.#hasServed = false
+      this.#generation = 0
+    }
+    // One broker restores the metadata, and the others join it.
+    const [first] = this.#store.brokersOf(instance)
+    if (instance.state === 'restoring' && broker.id !== first?.id && !first?.report?.hasServed) return null
     this.#hasServed ||= broker.report?.hasServed === true
     if (instance.generation > this.#generation && (await this.#mayRestart(instance, broker))) {
       await this.#end('stop')
@@ -133,6 +144,10 @@ export class Supervisor {
     if (this.#child === null) return Math.max(1, this.#retryAtMs - clock.monotonic())
     const rotationMs = this.#child.hosts.isInternalTls ? await this.#followAuthority(this.#child, instance) : null
     return instance.generation > this.#generation && this.#turn.needsPolling ? CATCH_UP_POLL_MS : rotationMs
+  }
+
+  #isReplacedBy({ state, restore }: Instance): boolean {
+    return state === 'restoring' && restore?.placedAtMs !== this.#placedAtMs
   }
 
   /** Hands the running broker the certificates of a rotation. Resolves to the time until the rotation's next step. */
@@ -185,7 +200,10 @@ export class Supervisor {
     if (!this.#hasServed && (await this.#replacesTakenPorts(broker, hosts))) return
     const properties = await brokerProperties(this.#node, this.#authority, instance, broker, hosts)
     const { restoreOffset } = directory
-    if (restoreOffset !== null) properties['milena.etcd.restore.offset'] = restoreOffset
+    if (restoreOffset !== null && instance.state !== 'restoring')
+      properties['milena.etcd.restore.offset'] = restoreOffset
+    if ('milena.remote.url' in properties) Object.assign(properties, directory.bucketProperties)
+    if (instance.state === 'restoring' && !this.#hasServed) await this.#clearForRestore(instance, broker)
     if (this.#isStopped) return
     directory.create()
     let readyAtMs = Number.POSITIVE_INFINITY
@@ -220,6 +238,17 @@ export class Supervisor {
       this.#onEnded(child, child.finding?.isFatal ? child.finding.problem : reason)
     })
     if (this.#isStopped) await this.#end('stop')
+  }
+
+  #clearForRestore({ restore, etcdName, brokers }: Instance, { id }: InstanceBroker): Promise<void> {
+    return this.#directory.clearFor(restore!.placedAtMs!, async () => {
+      const { services, removeEtcdCluster } = this.#node
+      // A node that was cut off may not know that another restore has taken the place of this one.
+      await services.catalog.sync()
+      if (this.#current()?.instance.restore?.placedAtMs !== restore!.placedAtMs)
+        throw new Error('its restore has ended')
+      if (etcdName !== null && id === brokers[0]!.id) await removeEtcdCluster?.(etcdName)
+    })
   }
 
   #onFinding(child: Child, finding: Finding | null): void {
@@ -302,10 +331,13 @@ export class Supervisor {
     const incarnationId = metadata.image.brokers.get(nodeId)?.incarnationId
     if (current === null || incarnationId === undefined || this.#isStopped) return
     const { instance, revision, broker } = current
+    if (this.#isReplacedBy(instance)) return
+    // The project sees the report, and the store's messages can name the operator's bucket and keys.
+    const problem = instance.state === 'restoring' ? "its restore fails; the node's log says why" : this.#currentProblem
     const { client, internal, isInternalTls } = this.#child?.hosts ?? brokerHosts(this.#node, instance)
     const report: BrokerReport = {
       state,
-      problem: state === 'down' ? this.#currentProblem : null,
+      problem: state === 'down' ? problem : null,
       generation: this.#generation,
       incarnationId,
       hasServed: this.#hasServed,

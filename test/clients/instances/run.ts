@@ -4,6 +4,7 @@
 
 import { Report } from '../harness.ts'
 import { authority } from './authority.ts'
+import { backups, backupsOnEtcd } from './backups.ts'
 import { cluster } from './cluster.ts'
 import { crashes } from './crashes.ts'
 import { replicas } from './inside/replicas.ts'
@@ -25,6 +26,8 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   replicas,
   moves,
   authority,
+  backups,
+  'backups-etcd': backupsOnEtcd,
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)

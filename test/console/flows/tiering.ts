@@ -1,4 +1,4 @@
-// A tiered topic's figures, and failing uploads. The broker is the flow's own, because it logs errors.
+// A tiered topic's figures, restore points, and failing uploads. The broker is the flow's own, because it logs errors.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
@@ -56,6 +56,22 @@ export const flow: Flow = async ({ visit, step }) => {
       await admin.sees('A restore lacks the records of 1 topic: plain')
       await admin.sees('The last complete one')
       await admin.inspect('backups')
+    })
+
+    await step('a restore point is taken, and its page says how to bring a topic back', async () => {
+      await admin.open('/backups')
+      await page.getByRole('button', { name: 'Take a point' }).click()
+      const taken = page.getByRole('row', { name: /Taken by hand/ })
+      await taken.getByText('Complete').waitFor()
+      await admin.inspect('points')
+      await taken.getByRole('link').click()
+      await page.getByRole('row', { name: /plain/ }).getByText('0 of 1').waitFor()
+      await page
+        .getByRole('row', { name: /events/ })
+        .getByRole('button')
+        .click()
+      await page.getByText(/^milena backups .* events --point \d+/).waitFor()
+      await admin.inspect('point')
     })
 
     await step('the overview and the topic name the cause of failing uploads', async () => {

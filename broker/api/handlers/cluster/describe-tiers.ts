@@ -23,7 +23,8 @@ export function describeTiers(
   const access = new Access(services, context, DESCRIBE_TIERS)
   if (!access.checkCluster('describe')) return refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   if (callVersion !== 0) return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: 0 }
-  const { tiering } = services
+  // The store's messages can name the operator's bucket and keys.
+  const tiering = access.isTenant ? null : services.tiering
   const { topics } = DescribeTiersRequest.decode(body, 0)
   const wanted = topics && new Set(topics)
   const partitions = [...(tiering?.partitions() ?? [])]

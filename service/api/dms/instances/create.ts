@@ -1,7 +1,7 @@
 // Creates an instance. The v1.0 body and the v2 body differ only in their optional members, so one schema takes both.
 
 import { type Static, Type } from 'typebox'
-import { instanceClusterName, storeSecret } from '../../../../broker/api/service-port.ts'
+import { storeSecret } from '../../../../broker/api/service-port.ts'
 import { checkMayCreateCredentials, type ProjectCaller } from '../../../caller.ts'
 import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
@@ -19,10 +19,10 @@ import {
 import { newDiskKey, requireKey } from '../../../instances/disk-key.ts'
 import {
   availableBrokerCount,
+  etcdNameOf,
   maxBrokerCount,
   nodesByZone,
   place,
-  usesEtcd,
   withoutSilentNodes,
 } from '../../../instances/placement.ts'
 import {
@@ -41,8 +41,6 @@ import { Tags, withTags } from './tags.ts'
 
 const DEFAULT_BROKER_COUNT = 3
 const SECRET_SIZE = 32
-/** milena.cluster.name has at most 100 characters, of which the id and a dot take 37. */
-const MAX_NAME_PREFIX_LENGTH = 63
 
 const Labels = Type.Object({
   ...UpdatableLabels.properties,
@@ -121,7 +119,6 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
   const sizes = orderedSizes(order)
   const zones = orderedZones(context, order)
   const secret = Buffer.from(host.random.fill(new Uint8Array(SECRET_SIZE))).toString('hex')
-  const clusterName = config.get('milena.cluster.name').slice(0, MAX_NAME_PREFIX_LENGTH)
   const defined: Omit<Instance, 'brokers'> = {
     format: INSTANCE_FORMAT,
     ...owner,
@@ -142,7 +139,7 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
     ...(await orderedLogins(context, owner.id, order)),
     serviceSecret: await storeSecret(services, secret, serviceSecretContext(owner.id)),
     diskKey: order.disk_encrypted_enable ? await newDiskKey(services, owner, order.disk_encrypted_key ?? '') : null,
-    etcdName: usesEtcd(services) ? instanceClusterName(clusterName, owner.id) : null,
+    etcdName: etcdNameOf(services, owner.id),
     configs: {},
     labels: labelsOf(Labels, order),
     tasks: [],

@@ -1,0 +1,71 @@
+// Looks after the backup of one instance for the operator, who has no login there. Only the catalog's leader does this.
+
+import { INSTANCE_BACKUPS, isUnconfirmed } from '../../../broker/api/service-port.ts'
+import { ANY_REVISION, check, put } from '../../../broker/coordinator/catalog/entries.ts'
+import { backupRisks } from '../../../client/admin/backup-review.ts'
+import { callBackups } from '../../../client/admin/backups.ts'
+import { ClientError } from '../../../client/errors.ts'
+import type { Task } from '../../../host/scheduling/task.ts'
+import type { InstanceClients } from '../clients.ts'
+import { INSTANCES, type Instance } from '../definition.ts'
+import { InstanceError } from '../errors.ts'
+import type { InstanceStore } from '../store.ts'
+import { savesInstances } from './bucket.ts'
+import type { InstanceNode } from './node.ts'
+import { instanceWorker } from './worker.ts'
+
+const MAX_PROBLEM_LENGTH = 500
+
+export class BackupWatch {
+  readonly worker: Task
+  readonly #services: InstanceNode['services']
+  readonly #store: InstanceStore
+  readonly #clients: InstanceClients
+  readonly #id: string
+
+  constructor({ services }: InstanceNode, store: InstanceStore, clients: InstanceClients, id: string) {
+    this.#services = services
+    this.#store = store
+    this.#clients = clients
+    this.#id = id
+    this.worker = instanceWorker(services.host, id, () => this.#step())
+  }
+
+  async #step(): Promise<number | null> {
+    const { catalog, config, metadata } = this.#services
+    const entry = catalog.get(INSTANCES, this.#id)
+    if (!catalog.isLeader || entry?.value.state !== 'running') return null
+    const known = catalog.get(INSTANCE_BACKUPS, this.#id)?.value
+    const isWanted = savesInstances(config)
+    const found = isWanted ? await this.#examine(entry.value) : known && { isSaved: false, problem: null }
+    if (found !== undefined && JSON.stringify(found) !== JSON.stringify(known)) {
+      const write = put(INSTANCE_BACKUPS, this.#id, found, ANY_REVISION)
+      await catalog.write([check(INSTANCES, this.#id, entry.revision), write])
+    }
+    if (entry.value.restore !== undefined && !isUnconfirmed(metadata.image.configs)) await this.#confirm(entry.value)
+    return isWanted ? config.get('remote.log.manager.task.interval.ms') : null
+  }
+
+  async #examine(instance: Instance): Promise<{ isSaved: boolean; problem: string | null }> {
+    const failing = (problem: string) => ({ isSaved: false, problem: problem.slice(0, MAX_PROBLEM_LENGTH) })
+    try {
+      const client = await this.#clients.service(instance)
+      const status = await callBackups(client, 'status')
+      if (status === null)
+        return failing('one of its brokers has no bucket; give all nodes the same release and properties')
+      const risk = [...backupRisks(status, [])].find((one) => one.status === 'problem')
+      return risk === undefined ? { isSaved: status.ageMs !== null, problem: null } : failing(risk.message)
+    } catch (error) {
+      if (error instanceof InstanceError || error instanceof ClientError) return failing(error.message)
+      throw error
+    }
+  }
+
+  /** An instance holds its deletions for as long as the restored cluster does. */
+  async #confirm(instance: Instance): Promise<void> {
+    await callBackups(await this.#clients.service(instance), 'confirm')
+    await this.#store.update(this.#id, ({ restore, ...confirmed }) =>
+      restore?.placedAtMs === instance.restore?.placedAtMs ? confirmed : null,
+    )
+  }
+}

@@ -1,0 +1,113 @@
+// What the brokers of instances get of the bucket, how a restore starts them, and when their prefixes are removed.
+
+import t from 'tap'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { callBackups } from '../../../client/admin/backups.ts'
+import { describeTiers } from '../../../client/admin/tiers.ts'
+import { createTopic } from '../../../client/admin/topics.ts'
+import { BACKUP_CALLS } from '../../../protocol/messages/cluster/backup-calls.ts'
+import { INSTANCES } from '../../../service/instances/definition.ts'
+import { TIERING } from '../../broker/tiering/harness.ts'
+import { KEY_PATH, masterKey, Nodes } from '../../harness/nodes.ts'
+import { RestClient, SERVICE } from '../rest-client.ts'
+import { FakeService } from './fake-brokers.ts'
+
+await loadOperatorCalls()
+
+const BACKUP = {
+  ...TIERING,
+  'milena.backup.enable': 'true',
+  'milena.backup.retention.ms': '1000000',
+  'milena.remote.access.key': 'OPERATOR',
+  'milena.remote.secret.key': 'hush',
+  'remote.log.manager.task.interval.ms': '5000',
+}
+
+async function start(properties: object, lost?: FakeService): Promise<FakeService> {
+  const service = new FakeService()
+  const { simulation } = service.nodes
+  simulation.nowMs = lost?.nodes.simulation.nowMs ?? simulation.nowMs
+  for (const [key, bytes] of lost?.nodes.simulation.bucket.objects ?? []) simulation.bucket.objects.set(key, bytes)
+  service.nodes.writeFile(1, KEY_PATH, masterKey(1))
+  await service.startNode(1, { ...SERVICE, ...BACKUP, ...properties })
+  service.api = await RestClient.logIn(service.nodes)
+  await service.run(1)
+  return service
+}
+
+const live = await start({})
+await live.order({ name: 'first' })
+await live.order({ name: 'second' })
+await live.api.expect(201, 'POST', '/milena/v1/backups/points')
+const [first, second] = live.brokers.map(({ properties }) => properties)
+const id = first!['milena.remote.instance']!
+const { objects } = live.nodes.simulation.bucket
+
+await t.test('a broker writes only below its prefix, and its tenant learns nothing of the bucket', async (t) => {
+  t.not(first!['milena.encryption.key'], second!['milena.encryption.key'])
+  const nodes = new Nodes()
+  const isOfBucket = /^(milena\.(remote|backup|encryption|operator)|remote|authorizer|super)/
+  await nodes.start(1, Object.fromEntries(Object.entries(first!).filter(([name]) => isOfBucket.test(name))))
+  const { simulation } = nodes
+  await simulation.runUntil(() => nodes.services(1).tiering.keeper.points?.length > 0, 60_000)
+  t.ok([...simulation.bucket.objects.keys()].every((key) => key.startsWith(`v1/instances/${id}/v1/`)))
+  for (const [key, bytes] of simulation.bucket.objects) objects.set(key, bytes)
+  const tenant = nodes.localClient(1).as({ ...BROKER, principal: 'User:ANONYMOUS' })
+  for (const kind of Object.keys(BACKUP_CALLS).filter((one) => one !== 'status')) {
+    await t.rejects(simulation.complete(callBackups(tenant, kind)), /not authorized/, kind)
+  }
+  for (const name of ['remote.storage.enable', 'milena.encryption.enable']) {
+    const creation = createTopic(tenant, { name: 'events', partitions: 1, configs: { [name]: 'true' } })
+    await t.rejects(simulation.complete(creation), /instance/)
+  }
+  simulation.bucket.faults.refused = 1
+  await simulation.runUntil(() => nodes.services(1).tiering.bucketProblem !== null, 60_000)
+  const resources = [{ resourceType: 4, resourceName: '1', configurationKeys: null }]
+  const configs = tenant.toBroker(1, 'DescribeConfigs', {
+    resources,
+    includeSynonyms: true,
+    includeDocumentation: false,
+  })
+  const seen = await simulation.complete(
+    Promise.all([configs, describeTiers(tenant, 1, null), callBackups(tenant, 'status')]),
+  )
+  t.match(JSON.stringify(seen), /milena\.backup\.enable/)
+  t.notMatch(JSON.stringify(seen), /OPERATOR|hush|store\/bucket|responds with/)
+})
+
+await t.test('a restore starts the instance that has a point, and never starts one empty', async (t) => {
+  const next = await start({ 'milena.remote.restore': 'true' }, live)
+  await next.nodes.simulation.runUntil(() => next.brokers.length > 0, 60_000)
+  await next.run(1)
+  const { listeners, 'milena.encryption.key': key } = first!
+  t.has(
+    next.brokers.map(({ properties }) => properties),
+    [{ 'milena.remote.restore': 'true', 'milena.remote.instance': id, 'milena.encryption.key': key, listeners }],
+  )
+  const { instances } = (await next.api.expect(200, 'GET', `/v2/${next.api.projectId}/instances`)).body
+  t.match(
+    instances.find(({ name }) => name === 'second'),
+    { status: 'ERROR', status_reason: /no restore point/ },
+  )
+})
+
+await t.test('a rehearsal starts no instance', async (t) => {
+  const trial = await start({ 'milena.remote.read.only': 'true' }, live)
+  t.strictSame(trial.brokers, [])
+  t.match(trial.nodes.services(1).catalog.get(INSTANCES, id)?.value.failure, /rehearsal/)
+})
+
+await t.test("a deleted instance's prefix is removed after the retention, and no other", async (t) => {
+  const other = `v1/instances/${second!['milena.remote.instance']}/v1/owner/1`
+  objects.set(other, Buffer.from('{}'))
+  await live.api.call('DELETE', `/v2/${live.api.projectId}/instances/${id}`)
+  const properties = { 'remote.log.manager.task.interval.ms': '100', 'milena.backup.retention.ms': '5000' }
+  await live.nodes.stop(1)
+  await live.startNode(1, { ...SERVICE, ...BACKUP, ...properties, 'milena.backup.interval.ms': '5000' })
+  const isLeft = () => [...objects.keys()].some((key) => key.includes(id))
+  await live.run(4)
+  t.ok(isLeft())
+  await live.nodes.simulation.runUntil(() => !isLeft(), 60_000)
+  t.ok(objects.has(other))
+})
