@@ -32,6 +32,10 @@ export interface BackupStatus {
   readonly problem: string | null
   readonly unsavedTopicCount: number
   readonly unsavedTopics: readonly string[]
+  /** What the bucket has lost of the newest point, until that is repaired. */
+  readonly damage?: string | undefined
+  /** The bucket is not the one that the cluster has used, or has been emptied. */
+  readonly isMarkerLost?: boolean | undefined
   /** When the cluster last finished checking its backup. Absent before that, and at a keeper of release 0.4. */
   readonly checkedMs?: number | undefined
   /** The dedicated instances that a restore would lack. */
@@ -45,13 +49,14 @@ export const redacted = (status: BackupStatus, isVisible: (topic: string) => boo
   ...status,
   unsavedTopics: status.unsavedTopics.filter(isVisible),
   problem: status.problem && 'restore points fail',
+  damage: status.damage && 'the bucket has lost objects of the backup',
 })
 
 /** An id or a time. Without a zone, the machine's would decide which point a time means. */
 export const isPointName = (text: string): boolean =>
   /^\d+$/.test(text) || (/^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text)))
 
-/** Where a verification goes on: at an offset of the point's n-th manifest. */
+/** Where a verification goes on: at an offset of the point's n-th manifest or pack. */
 export interface VerifyCursor {
   readonly manifest: number
   readonly offset: number
@@ -159,6 +164,7 @@ export interface BackupResults {
   describe: PointSummary & { readonly topics: readonly PointTopic[]; readonly groupCount: number }
   verify: VerifyStep
   take: PointSummary & { readonly lacking: readonly string[] }
+  startOver: BackupResults['take']
   /** null if no restore awaits its confirmation. */
   pending: PendingDeletions | null
   confirm: null

@@ -8,6 +8,7 @@
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Task } from '../../host/scheduling/task.ts'
+import { BackupError } from '../../protocol/backups.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { awaitsUpgrade } from '../metadata/features.ts'
 import { unconfirmedRestore } from '../metadata/restore-progress.ts'
@@ -16,14 +17,14 @@ import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { Deletions } from './deletions.ts'
 import { holdForAdoption, limitInherited } from './holds.ts'
 import { EndedInstances } from './instance-prefixes.ts'
-import { CLAIM_KEY, CLAIMS, isOutdatedMarker, NotOwner, OWNER_PREFIX, renewalMs } from './ownership.ts'
+import { CLAIM_KEY, CLAIMS, isOutdatedMarker, MarkerLost, NotOwner, OWNER_PREFIX, renewalMs } from './ownership.ts'
 import { KeptPacks } from './packs/kept-packs.ts'
 import { announce, takeCut } from './points/cluster-cut.ts'
 import { compose } from './points/compose.ts'
 import { PointWriter } from './points/point-writer.ts'
 import { References } from './points/references.ts'
 import { scopeOf } from './points/scope.ts'
-import { gatherPacks } from './points/snapshot.ts'
+import { gatherPacks, type Snapshot } from './points/snapshot.ts'
 import { keyOf, type RestorePoint, type SnapshotStore } from './points/snapshot-store.ts'
 import { topicDefaultsOf } from './points/topic-defaults.ts'
 import type { KnownReport } from './state/reports.ts'
@@ -49,6 +50,7 @@ export class BucketKeeper {
   problem: string | null = null
   /** The partitions that the last cut has missed, each with the reason. `problem` names none. */
   lacking: readonly string[] = []
+  isMarkerLost = false
   readonly deletions: Deletions
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
@@ -61,6 +63,8 @@ export class BucketKeeper {
   #term: Term | null = null
   #marker: string | null = null
   #requests: PromiseWithResolvers<RestorePoint> | null = null
+  /** The requests include one to begin anew in an empty bucket. */
+  #isStartingOver = false
   #lastingProblem: string | null = null
   #hasDeletionsLeft = false
   /** Uploaded transactions wait for a complete cut, so the next one makes all tiered partitions upload. */
@@ -102,6 +106,12 @@ export class BucketKeeper {
     return this.#term?.writer.points ?? null
   }
 
+  get newest(): { point: RestorePoint; snapshot: Snapshot } | null {
+    const { points, newest: snapshot } = this.#term?.writer ?? {}
+    const point = points?.at(-1)
+    return point && snapshot && this.#task.isActive && !this.isMarkerLost ? { point, snapshot } : null
+  }
+
   /** The time of the last complete cut, on the wall clock; null if this node knows none. */
   get completeMs(): number | null {
     return this.#term?.writer.completeMs ?? null
@@ -114,8 +124,9 @@ export class BucketKeeper {
   }
 
   /** Resolves to a point whose cut was taken after this call, and which is not thinned out. */
-  takePoint(): Promise<RestorePoint> {
+  takePoint(startsOver = false): Promise<RestorePoint> {
     if (!this.#task.isActive) return Promise.reject(deposed())
+    this.#isStartingOver ||= startsOver
     this.#requests ??= Promise.withResolvers()
     const { promise } = this.#requests
     this.#task.wake()
@@ -131,6 +142,10 @@ export class BucketKeeper {
     if (keys.some((key) => layers.has(key))) writer.writeAgain()
   }
 
+  writeStateAgain(): void {
+    this.#term?.writer.writeAgain()
+  }
+
   stop(): void {
     this.#task.stop()
     this.#creation.stop()
@@ -140,6 +155,8 @@ export class BucketKeeper {
   #resign(): void {
     this.#requests?.reject(deposed())
     this.#requests = null
+    this.#isStartingOver = false
+    this.isMarkerLost = false
     this.problem = null
     this.#activeSinceMs = null
     this.#term = null
@@ -155,17 +172,35 @@ export class BucketKeeper {
   }
 
   async #step(): Promise<number> {
-    const requests = this.#requests
+    const [requests, startsOver] = [this.#requests, this.#isStartingOver]
     this.#requests = null
+    this.#isStartingOver = false
     try {
+      if (startsOver) await this.#startOver()
       const delayMs = await this.#round(requests)
       this.problem = this.#lastingProblem
       return delayMs
     } catch (error) {
       requests?.reject(error)
       this.problem = messageOf(error)
+      this.isMarkerLost ||= error instanceof MarkerLost
       throw error
     }
+  }
+
+  async #startOver(): Promise<void> {
+    const { catalog, metadata, ownership } = this.#context
+    await catalog.sync()
+    await ownership.moveToEmptyBucket(async () => {
+      for (const { key, value } of catalog.list(MANIFESTS)) {
+        const topic = metadata.image.topics.byId(key.split('/')[0]!)
+        if (topic === undefined || value.extents.length === 0) continue
+        const cure = 'copy all its objects, or give those records up by turning the tiering of the topic off'
+        throw new BackupError(`the old bucket has tiered records of ${topic.name}; ${cure}`)
+      }
+      this.#term = null
+      await this.#collector.abandonCopies()
+    })
   }
 
   async #round(requests: PromiseWithResolvers<RestorePoint> | null): Promise<number> {
@@ -292,6 +327,7 @@ export class BucketKeeper {
     void this.deletions.delete(outdatedKeys)
     if (previous !== this.#marker) this.#term = null
     this.#marker = marker
+    this.isMarkerLost = false
     this.#renewedAtMs = this.#context.host.clock.monotonic()
   }
 }

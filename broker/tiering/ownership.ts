@@ -20,6 +20,7 @@ import { putOnce } from './patient-store.ts'
 import { keyOf } from './points/snapshot-store.ts'
 
 export const OWNER_PREFIX = 'v1/owner/'
+const CONTENTS = [TOPICS_PREFIX, COPIES_PREFIX, keyOf('')]
 /** A listing begins so many markers before the cluster's own, to find those that are outdated. */
 const LOOK_BACK = 2
 const NONCE_BYTES = 8
@@ -46,6 +47,9 @@ export class NotOwner extends StoreError {
     super('failed', message)
   }
 }
+
+/** The bucket is not the one that this cluster has used, or has been emptied. */
+export class MarkerLost extends NotOwner {}
 
 /** What a marker holds. */
 interface Marker {
@@ -101,7 +105,7 @@ export class Ownership {
     const claim = isAdopted ? { ...NO_CLAIM, confirmed: adopted } : (entry?.value ?? NO_CLAIM)
     check(claim, markers)
     if (isAdopted) await beforeAdoption?.(adopted)
-    for (const prefix of claim.confirmed === null ? [TOPICS_PREFIX, COPIES_PREFIX, keyOf('')] : []) {
+    for (const prefix of claim.confirmed === null ? CONTENTS : []) {
       if ((await store.list(prefix, '')).objects.length === 0) continue
       throw new NotOwner(`the bucket has records of another cluster under ${prefix}; restore it, or use another prefix`)
     }
@@ -115,6 +119,25 @@ export class Ownership {
     await this.#record({ ...claim, confirmed: next, next: null }, revision)
     const outdatedKeys = after.map((name) => OWNER_PREFIX + name).filter((key) => isOutdatedMarker(key, next))
     return { previous: claim.confirmed, marker: next, outdatedKeys }
+  }
+
+  /**
+   * Goes on with the chain in an empty bucket, after `forget` has given up all that the old one held. Does nothing
+   * unless the marker is lost. Only an operator may ask for this: a wrong URL or an absent mount also looks empty.
+   */
+  async moveToEmptyBucket(forget: () => Promise<void>): Promise<void> {
+    const { catalog, store } = this.#options
+    const claim = catalog.get(CLAIMS, CLAIM_KEY)?.value ?? NO_CLAIM
+    if (!(problemOf(claim, await this.#markers(claim.confirmed)) instanceof MarkerLost)) return
+    for (const prefix of [OWNER_PREFIX, ...CONTENTS]) {
+      if ((await store.list(prefix, '')).objects.length === 0) continue
+      throw new StoreError(
+        'failed',
+        `the bucket is not empty under ${prefix}; name another prefix in milena.remote.url`,
+      )
+    }
+    await forget()
+    await store.put(OWNER_PREFIX + claim.confirmed, [Buffer.from('{}')])
   }
 
   /** The last marker of any cluster. One that cannot be read counts as fresh. Rejects with StoreError. */
@@ -180,19 +203,20 @@ export const isOutdatedMarker = (key: string, newest: string): boolean =>
 
 const sequenceOf = (marker: string | null): number => (marker === null ? 0 : Number.parseInt(marker, 10))
 
-function problemOf({ confirmed, next }: Claim, markers: readonly string[]): string | null {
+function problemOf({ confirmed, next }: Claim, markers: readonly string[]): NotOwner | null {
   const foreign = markers.findLast((name) => sequenceOf(name) > sequenceOf(confirmed) && name !== next)
   if (foreign !== undefined) {
     const cure =
       'use another prefix, or if that cluster is gone for good, restore it from the bucket, or set ' +
       `milena.remote.adopt=${markers.at(-1)}; milena backups confirm then deletes what this cluster does not know`
-    return `another cluster uses the bucket, and has written ${OWNER_PREFIX}${foreign}; ${cure}`
+    return new NotOwner(`another cluster uses the bucket, and has written ${OWNER_PREFIX}${foreign}; ${cure}`)
   }
   if (confirmed === null || markers.includes(confirmed) || (next !== null && markers.includes(next))) return null
-  return `the bucket lacks this cluster's marker ${OWNER_PREFIX}${confirmed}; check milena.remote.url on every node`
+  const cure = 'check milena.remote.url on every node, or begin anew in an empty bucket with milena backups start-over'
+  return new MarkerLost(`the bucket lacks this cluster's marker ${OWNER_PREFIX}${confirmed}; ${cure}`)
 }
 
 function check(claim: Claim, markers: readonly string[]): void {
   const problem = problemOf(claim, markers)
-  if (problem !== null) throw new NotOwner(problem)
+  if (problem !== null) throw problem
 }

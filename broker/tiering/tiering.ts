@@ -7,6 +7,7 @@
 //   points/              takes the cut for a restore point, and copies the records that are not tiered
 //   packs/               puts the last records of many partitions into one object, and merges them
 //   state/               sends and stores only the changes of the cluster's state
+//   check/               finds what the bucket has lost, and has it uploaded again
 //   operations/          what `milena backups` asks for
 //   restore/             brings a cluster or a topic back from a restore point
 
@@ -28,6 +29,8 @@ import type { Partition } from '../replication/partition.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { TierGate } from '../replication/tier-gate.ts'
 import { BucketKeeper } from './bucket-keeper.ts'
+import { BackupCheck, checkStatus } from './check/backup-check.ts'
+import { serveSegmentRepairs } from './check/segment-repair.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { holdUntilAdopted } from './holds.ts'
 import { unsavedInstances } from './instance-prefixes.ts'
@@ -133,14 +136,18 @@ export class Tiering implements TierGate, TieringStatus {
     const snapshots = new SnapshotStore(host, store, master)
     this.#startFills(snapshots, client, master)
     if (config.get('milena.remote.read.only')) {
-      this.backups = new Backups(context, snapshots, null)
+      this.backups = new Backups(context, snapshots, null, null)
       host.logger.warn('restore: this is a rehearsal, and nothing that clients write here is saved in the bucket')
       return
     }
     const parts = { context, coordinators, replicas: this.#replicas, tieredLeaders: this.#leaders }
     const endCut = serveCuts({ ...parts, uploader: new BackupUploader(context) })
-    this.#keeper = new BucketKeeper(context, snapshots, client, (error) => this.#onFailed('maintenance', error, {}))
-    this.backups = new Backups(context, snapshots, this.#keeper)
+    serveSegmentRepairs(context, this.#replicas)
+    const onFailed = (error: unknown) => this.#onFailed('maintenance', error, {})
+    this.#keeper = new BucketKeeper(context, snapshots, client, onFailed)
+    const check = new BackupCheck(context, snapshots, this.#keeper, onFailed)
+    this.#requests.signal.addEventListener('abort', () => check.stop())
+    this.backups = new Backups(context, snapshots, this.#keeper, check)
     this.#adoption?.wake()
     this.#requests.signal.addEventListener('abort', () => endCut())
   }
@@ -156,9 +163,10 @@ export class Tiering implements TierGate, TieringStatus {
 
   get bucketProblem(): string | null {
     const keeper = this.#keeper
-    if (keeper === null) return null
-    const ofInstance = this.#context.catalog.isLeader ? unsavedInstances(this.#context).problem : null
-    return keeper.problem ?? ofInstance ?? keeper.deletions.problem
+    if (keeper === null || !this.#context.catalog.isLeader) return null
+    // Callers who may not describe a topic see this too.
+    if (checkStatus(this.#context).damage !== undefined) return 'the bucket has lost objects of the backup'
+    return keeper.problem ?? unsavedInstances(this.#context).problem ?? keeper.deletions.problem
   }
 
   get snapshotAgeMs(): number | null {

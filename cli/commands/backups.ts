@@ -58,15 +58,22 @@ export function register(backups: Command, context: Context): void {
 
   examples(backups.command('take').alias('create'), 'milena backups take')
     .description('Take a restore point now, and exit with 1 if it is partial')
-    .action(async () => {
-      const point = await callBackups(await context.kafka(), 'take')
-      output.result(snakeCase(point), `Took restore point ${point.id}.`)
-      for (const line of point.lacking) output.warn(`the point lacks the newest state of ${line}`)
-      if (point.completeMs !== point.timeMs) context.exitCode = ExitCode.FAILED
-    })
+    .action(() => take(context, 'take'))
+
+  examples(backups.command('start-over'), 'milena backups start-over')
+    .description('Begin the backup anew if the bucket is empty, and take a restore point')
+    .action(() => take(context, 'startOver'))
 
   registerRestore(backups, context, pointName)
   registerConfirm(backups, context)
+}
+
+async function take(context: Context, kind: 'take' | 'startOver'): Promise<void> {
+  const { output } = context
+  const point = await callBackups(await context.kafka(), kind)
+  output.result(snakeCase(point), `Took restore point ${point.id}.`)
+  for (const line of point.lacking) output.warn(`the point lacks the newest state of ${line}`)
+  if (point.completeMs !== point.timeMs) context.exitCode = ExitCode.FAILED
 }
 
 async function verify(context: Context, source: Source, name: string | null): Promise<void> {

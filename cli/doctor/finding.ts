@@ -64,6 +64,7 @@ export const CAUSES = {
   'no-metrics': ExitCode.FAILED,
   'tiering-failing': ExitCode.FAILED,
   'no-backup': ExitCode.FAILED,
+  'backup-damaged': ExitCode.FAILED,
   'backup-old': ExitCode.FAILED,
   'backup-differs': ExitCode.FAILED,
   'not-saved': ExitCode.FAILED,

@@ -7,6 +7,7 @@ export interface BackupRisk {
   readonly cause:
     | 'no-backup'
     | 'backup-old'
+    | 'backup-damaged'
     | 'backup-differs'
     | 'not-saved'
     | 'no-master-key'
@@ -68,6 +69,13 @@ function* risksOfBucket(backup: BackupStatus): Generator<BackupRisk> {
     const message = 'without a master key, a restore lacks access keys and the other secrets'
     const cure = 'Set milena.encryption.key.file on every node, and keep a copy of the key outside the cluster.'
     yield risk('problem', 'no-master-key', message, cure)
+  }
+  if (backup.isMarkerLost) {
+    const cure = 'Check milena.remote.url on every node. If the old bucket is gone, run milena backups start-over.'
+    yield risk('problem', 'backup-damaged', "the bucket does not have this cluster's backup", cure)
+  } else if (backup.damage !== undefined) {
+    const cure = 'Find out what changes the bucket. milena backups verify names what each restore point lacks.'
+    yield risk('problem', 'backup-damaged', backup.damage, cure)
   }
   if (ageMs === null || ageMs > backup.expectedAgeMs) {
     const message = problem === null ? ageText(ageMs) : `${ageText(ageMs)}: ${problem}`

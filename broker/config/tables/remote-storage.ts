@@ -156,6 +156,21 @@ export const remoteStorageConfigs = {
     dynamic: 'cluster',
     doc: 'How long a restore point of a cluster with backups is kept after the next one has been taken.',
   }),
+  'milena.backup.check.interval.ms': long(3_600_000, {
+    min: -1,
+    dynamic: 'cluster',
+    doc: 'The pause between two checks that the bucket has every object of the newest restore point. -1 means never.',
+  }),
+  'milena.backup.check.read.interval.ms': long(604_800_000, {
+    min: -1,
+    dynamic: 'cluster',
+    doc: 'The pause between two checks that read every byte of the newest restore point. -1 means never.',
+  }),
+  'milena.backup.check.bytes.per.second': long(1_048_576, {
+    min: 65_536,
+    dynamic: 'cluster',
+    doc: "Limit on what the cluster's check of its backup reads from the bucket.",
+  }),
   'milena.remote.adopt': string(null, {
     nonEmpty: true,
     doc: 'Takes a bucket over from a cluster that is gone, by the name of its last marker. This counts as a restore.',

@@ -9,10 +9,12 @@ import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
 import { isUnconfirmed, REHEARSAL, unconfirmedRestore } from '../../metadata/restore-progress.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
 import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
+import { type BackupCheck, checkStatus } from '../check/backup-check.ts'
+import type { Place } from '../check/point-parts.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import { unsavedInstances } from '../instance-prefixes.ts'
 import { storeOfInstance } from '../open-store.ts'
-import { NotOwner } from '../ownership.ts'
+import { MarkerLost, NotOwner } from '../ownership.ts'
 import { type Scope, scopeOf } from '../points/scope.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
 import { type InheritedObjects, inheritedObjects } from './inherited-objects.ts'
@@ -21,9 +23,12 @@ import { PointBrowser, summaryOf } from './point-browser.ts'
 const AskKeeper = privateCall(
   'AskKeeper',
   versions(0, 0, { flexible: 0 }),
-  { takesPoint: bool() },
+  { takesPoint: bool(), startsOver: bool({ tag: 0 }) },
   { error: string({ nullable: true }), isKeeper: bool(), json: bytes() },
 )
+
+/** `places` is JSON. */
+const NoteVerified = privateCall('NoteVerified', versions(0, 0, { flexible: 0 }), { places: bytes() }, {})
 
 const STATUS_TIMEOUT_MS = 3000
 /** The cut that is under way comes first, and the uploads of each may take ten minutes. */
@@ -44,20 +49,37 @@ export class Backups {
   readonly #keeper: BucketKeeper | null
 
   /** A rehearsal has no keeper. */
-  constructor(context: TieringContext, snapshots: SnapshotStore, keeper: BucketKeeper | null) {
-    this.browser = new PointBrowser(context.host, context.store, snapshots)
+  constructor(
+    context: TieringContext,
+    snapshots: SnapshotStore,
+    keeper: BucketKeeper | null,
+    check: BackupCheck | null,
+  ) {
+    const onVerified = (faults: readonly Place[]) => {
+      const places = Buffer.from(JSON.stringify(faults))
+      return context.calls.toLeader(CATALOG_TOPIC, 0, NoteVerified, { places }, STATUS_TIMEOUT_MS)
+    }
+    context.calls.serve(NoteVerified, ({ places }) => {
+      check?.suspect(JSON.parse(Buffer.from(places).toString()))
+      return {}
+    })
+    this.browser = new PointBrowser(context.host, context.store, snapshots, onVerified)
     this.#context = context
     this.#snapshots = snapshots
     this.#keeper = keeper
-    context.calls.serve(AskKeeper, async ({ takesPoint }) => {
+    context.calls.serve(AskKeeper, async ({ takesPoint, startsOver }) => {
       try {
         return {
           error: null,
           isKeeper: true,
-          json: Buffer.from(JSON.stringify(takesPoint ? await this.#takeHere() : this.#statusHere())),
+          json: Buffer.from(JSON.stringify(takesPoint ? await this.#takeHere(startsOver) : this.#statusHere())),
         }
       } catch (error) {
-        return { error: messageOf(error), isKeeper: !(error instanceof NotOwner), json: new Uint8Array(0) }
+        return {
+          error: messageOf(error),
+          isKeeper: error instanceof MarkerLost || !(error instanceof NotOwner),
+          json: new Uint8Array(0),
+        }
       }
     })
   }
@@ -82,11 +104,16 @@ export class Backups {
     }))
   }
 
-  async take(): Promise<BackupResults['take']> {
+  /** As `take`, but first begins the backup anew if the bucket is empty. */
+  startOver(): Promise<BackupResults['take']> {
+    return this.take(true)
+  }
+
+  async take(startsOver = false): Promise<BackupResults['take']> {
     const { catalog } = this.#context
     if (this.#keeper === null) throw new BackupError('this node is a rehearsal, which never changes the bucket')
     if (!catalog.exists) await catalog.write([])
-    return await this.#askKeeper(true)
+    return await this.#askKeeper(true, startsOver)
   }
 
   async pointsOfInstance(id: string): Promise<BackupResults['list']> {
@@ -97,10 +124,10 @@ export class Backups {
     return inheritedObjects(this.#context, this.#snapshots)
   }
 
-  async #askKeeper<Result>(takesPoint: boolean): Promise<Result> {
+  async #askKeeper<Result>(takesPoint: boolean, startsOver = false): Promise<Result> {
     const timeoutMs = takesPoint ? TAKE_TIMEOUT_MS : STATUS_TIMEOUT_MS
     const call = takesPoint ? { ...AskKeeper, lane: 'TakePoint', mayBeRelayed: false } : AskKeeper
-    const ask = () => this.#context.calls.toLeader(CATALOG_TOPIC, 0, call, { takesPoint }, timeoutMs)
+    const ask = () => this.#context.calls.toLeader(CATALOG_TOPIC, 0, call, { takesPoint, startsOver }, timeoutMs)
     const retries = new Retries(this.#context.host, NEW_KEEPER_MS)
     let response = await ask()
     while (takesPoint && !response?.isKeeper && (await retries.wait())) response = await ask()
@@ -108,9 +135,11 @@ export class Backups {
     throw new BackupError(response?.error ?? `the leader of ${CATALOG_TOPIC} is down, or takes no restore points`)
   }
 
-  async #takeHere(): Promise<BackupResults['take']> {
+  async #takeHere(startsOver: boolean): Promise<BackupResults['take']> {
     const isRetried = (error: unknown) => error instanceof StoreUnavailable
-    const point = await retry(this.#context.host, { ...TAKE_RETRY, isRetried }, () => this.#keeper!.takePoint())
+    const point = await retry(this.#context.host, { ...TAKE_RETRY, isRetried }, () =>
+      this.#keeper!.takePoint(startsOver),
+    )
     return { ...summaryOf(point), lacking: this.#keeper!.lacking.slice(0, MAX_NAMES) }
   }
 
@@ -125,6 +154,8 @@ export class Backups {
       ageMs: this.#keeper?.completeMs ? this.#keeper.ageMs : null,
       expectedAgeMs: expectedAgeMs(this.#context, scope),
       problem: this.#keeper?.problem ? [this.#keeper.problem, ...this.#keeper.lacking.slice(0, 1)].join('; ') : null,
+      ...checkStatus(this.#context),
+      isMarkerLost: this.#keeper?.isMarkerLost,
       unsavedTopicCount: unsaved.length,
       unsavedTopics: unsaved.sort().slice(0, MAX_NAMES),
       instanceCount: unsavedInstances(this.#context).count,

@@ -12,16 +12,15 @@ import {
   type VerifyStep,
 } from '../../../protocol/backups.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
-import { type BackupCopy, copyPrefixOf, openSegment } from '../../../storage/remote/backup-copy.ts'
-import { type Extent, type Manifest, partitionKey, prefixOf } from '../../../storage/remote/manifest.ts'
-import { readTails, tailGroups, tailSize } from '../../../storage/remote/packs.ts'
-import { readSegment, segmentsFrom } from '../../../storage/remote/whole-segments.ts'
+import { partitionKey } from '../../../storage/remote/manifest.ts'
+import { STATE } from '../check/newest-point.ts'
+import { checkPart, DEPTHS, type Fault, type Parts, type Place, partsOf } from '../check/point-parts.ts'
 import { downloadSizeOf, figuresOf, type SavedTopic, type Snapshot } from '../points/snapshot.ts'
 import type { RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
 import { findPoint } from '../restore/selection.ts'
+import { pointBudget } from '../state/tables.ts'
 
 const STEP_MS = 1000
-const PARALLEL_SEGMENTS = 4
 /** A verification takes many steps, and its point may be thinned out before the last. */
 const CACHE_MS = 60_000
 
@@ -29,11 +28,13 @@ export function summaryOf({ id, timeMs, completeMs, pin, tieredSize, downloadSiz
   return { id, timeMs, completeMs, pin, tieredSize: tieredSize ?? null, downloadSize: downloadSize ?? null }
 }
 
-interface Checked {
-  readonly topic: string
-  readonly partition: number
-  readonly prefix: string
-  readonly manifest: Manifest | BackupCopy
+/** Gets the places of a step's faults, and none at the end of a verification. */
+type OnVerified = (places: readonly Place[]) => Promise<unknown>
+
+interface Verified {
+  readonly point: RestorePoint
+  readonly snapshot: Snapshot
+  readonly parts: Parts
 }
 
 /** Its methods reject with BackupError, StoreError or KeyUnavailable. */
@@ -41,12 +42,14 @@ export class PointBrowser {
   readonly #host: Host
   readonly #store: ObjectStore
   readonly #snapshots: SnapshotStore
-  #verified: { readonly point: RestorePoint; readonly snapshot: Snapshot } | null = null
+  readonly #onVerified: OnVerified | undefined
+  #verified: Verified | null = null
 
-  constructor(host: Host, store: ObjectStore, snapshots: SnapshotStore) {
+  constructor(host: Host, store: ObjectStore, snapshots: SnapshotStore, onVerified?: OnVerified) {
     this.#host = host
     this.#store = store
     this.#snapshots = snapshots
+    this.#onVerified = onVerified
   }
 
   async list({ topic }: BackupRequest): Promise<BackupResults['list']> {
@@ -70,45 +73,47 @@ export class PointBrowser {
   async verify({ point: name = null, cursor }: BackupRequest): Promise<VerifyStep> {
     const { clock, timers } = this.#host
     const isGoingOn = (cursor?.manifest || cursor?.offset) && this.#verified?.point.id === name
-    const newest = name === null ? (await this.#snapshots.list()).at(-1) : undefined
-    const read = { ...(isGoingOn ? this.#verified! : await this.read(name)) }
-    const { id, key } = read.point
-    if (newest !== undefined && newest.key > key) {
-      throw new BackupError(`the newest restore point is damaged, so a restore would take ${id}; take a new one`)
-    }
-    this.#verified = read
+    const verified = isGoingOn ? { ...this.#verified! } : await this.#beginVerification(name)
+    const { point, snapshot, parts } = verified
+    this.#verified = verified
     timers.after(CACHE_MS, () => {
-      if (this.#verified === read) this.#verified = null
+      if (this.#verified === verified) this.#verified = null
     })
-    const all = [...manifestsOf(read.snapshot), ...tailGroups(tailsOf(read.snapshot))]
-    const faults: VerifyStep['faults'][number][] = []
+    const names = [...parts.keys()]
     let { manifest: at, offset } = cursor ?? { manifest: 0, offset: 0 }
+    let found: readonly Fault[] = []
     let size = 0
-    for (const endMs = clock.monotonic() + STEP_MS; all[at] !== undefined && clock.monotonic() < endMs; ) {
-      const checked = all[at]!
-      if (Array.isArray(checked)) {
-        const pieces = await readTails(this.#store, checked)
-        for (const [, { topic, partition, tail }] of checked) {
-          const lost = tail.pieces.map((piece) => pieces.get(piece)).find((one) => one instanceof StoreError)
-          if (lost !== undefined) faults.push({ topic, partition, fault: lost.message })
-          size += tailSize(tail)
-        }
-        at++
-        continue
-      }
-      const { topic, partition, manifest } = checked
-      const onFault = (fault: string) => faults.push({ topic, partition, fault })
-      const segments = await this.#check(checked, Math.max(offset, manifest.startOffset), onFault)
-      for (const segment of segments) size += segment.size
-      offset = segments.at(-1)?.endOffset ?? manifest.endOffset
-      if (offset >= manifest.endOffset) [at, offset] = [at + 1, 0]
+    for (const endMs = clock.monotonic() + STEP_MS; names[at] !== undefined && clock.monotonic() < endMs; ) {
+      const checked = await checkPart(this.#store, parts, { part: names[at]!, offset }, DEPTHS.verification)
+      found = found.concat(checked.faults)
+      size += checked.size
+      offset = checked.nextOffset ?? 0
+      if (checked.nextOffset === null) at++
     }
-    if (faults.length > 0 && findPoint(await this.#snapshots.points(), id) === undefined) {
-      throw new BackupError(`restore point ${id} has expired meanwhile; verify one from milena backups take`)
+    if (found.length > 0 && findPoint(await this.#snapshots.points(), point.id) === undefined) {
+      throw new BackupError(`restore point ${point.id} has expired meanwhile; verify one from milena backups take`)
     }
-    const { tieredSize, downloadSize } = figuresOf(read.snapshot)
-    const next = all[at] === undefined ? null : { manifest: at, offset }
-    return { point: id, size, totalSize: tieredSize + downloadSize, faults, cursor: next }
+    const next = names[at] === undefined ? null : { manifest: at, offset }
+    const places = new Map(found.map(({ part, offset }) => [part + offset, { part, offset }]))
+    if (places.size > 0 || next === null) await this.#onVerified?.([...places.values()])
+    const topics = new Map(snapshot.topics.map((topic) => [topic.id, topic.name]))
+    const faults = found.map(({ partitionKey, message }) => {
+      const [topicId = '', index] = partitionKey.split('/')
+      return { topic: topics.get(topicId)!, partition: Number(index), fault: message }
+    })
+    const { tieredSize, downloadSize } = figuresOf(snapshot)
+    return { point: point.id, size, totalSize: tieredSize + downloadSize, faults, cursor: next }
+  }
+
+  async #beginVerification(name: string | null): Promise<Verified> {
+    const newest = name === null ? (await this.#snapshots.list()).at(-1) : undefined
+    // Only the keeper can tell that the object of its newest point is missing.
+    await this.#onVerified?.([{ part: STATE, offset: 0 }])
+    const { point, snapshot } = await this.read(name)
+    if (newest !== undefined && newest.key > point.key) {
+      throw new BackupError(`the newest restore point is damaged, so a restore would take ${point.id}; take a new one`)
+    }
+    return { point, snapshot, parts: await pointBudget(this.#host).run(partsOf(snapshot)) }
   }
 
   async read(name: string | null): Promise<{ point: RestorePoint; snapshot: Snapshot }> {
@@ -127,32 +132,6 @@ export class PointBrowser {
       throw error
     }
   }
-
-  /** Checks the next few segments, and resolves to them. A page that is lost ends the check of its manifest. */
-  async #check({ prefix, manifest }: Checked, offset: number, onFault: (fault: string) => void): Promise<Extent[]> {
-    const report = (error: unknown): void => {
-      if (!(error instanceof StoreError) || error.reason === 'failed') throw error
-      onFault(error.message)
-    }
-    const segments: Extent[] = []
-    try {
-      for await (const segment of segmentsFrom(this.#store, { prefix, extents: manifest.extents }, offset)) {
-        const expected = segments.at(-1)?.endOffset ?? offset
-        if (segment.baseOffset > expected)
-          onFault(`offsets ${expected} to ${segment.baseOffset - 1} were never uploaded`)
-        if (segments.push(segment) === PARALLEL_SEGMENTS) break
-      }
-    } catch (error) {
-      report(error)
-      return []
-    }
-    const check = async (segment: Extent): Promise<void> => {
-      const bytes = await readSegment(this.#store, prefix, segment)
-      if ('key' in manifest) openSegment(manifest, segment, bytes)
-    }
-    await Promise.all(segments.map((segment) => check(segment).catch(report)))
-    return segments
-  }
 }
 
 export function savedPartitionsOf({ partitions }: Snapshot, { id, partitionCount }: SavedTopic) {
@@ -170,21 +149,4 @@ function describeTopic(snapshot: Snapshot, topic: SavedTopic): PointTopic {
   })
   const size = saved.reduce((all, one) => all + one.size, 0)
   return { name: topic.name, partitionCount: topic.partitionCount, size, partitions }
-}
-
-function tailsOf(snapshot: Snapshot) {
-  return snapshot.topics.flatMap((topic) =>
-    savedPartitionsOf(snapshot, topic).flatMap(({ key, partition, tail }) =>
-      tail ? [[key, { topic: topic.name, partition, tail }] as const] : [],
-    ),
-  )
-}
-
-function manifestsOf(snapshot: Snapshot): Checked[] {
-  return snapshot.topics.flatMap((topic) =>
-    savedPartitionsOf(snapshot, topic).flatMap(({ key, partition, tier, copy }) => [
-      ...(tier ? [{ topic: topic.name, partition, prefix: prefixOf(key), manifest: tier }] : []),
-      ...(copy ? [{ topic: topic.name, partition, prefix: copyPrefixOf(key, copy), manifest: copy }] : []),
-    ]),
-  )
 }

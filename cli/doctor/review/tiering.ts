@@ -41,6 +41,8 @@ export async function reviewBackups(client: KafkaClient, brokers: readonly Confi
     const risks = [...backupRisks(backup, settings)].filter(({ cause }) => cause !== 'unconfirmed-restore')
     const findings = risks.map((risk) => ({ subject, ...risk }))
     const isFresh = backup?.ageMs != null && backup.ageMs <= backup.expectedAgeMs
-    return isFresh ? [ok(subject, ageText(backup.ageMs)), ...findings] : findings
+    return isFresh && !risks.some(({ cause }) => cause === 'backup-damaged')
+      ? [ok(subject, ageText(backup.ageMs)), ...findings]
+      : findings
   })
 }

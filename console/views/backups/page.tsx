@@ -53,10 +53,7 @@ function Contents({ point }: { point: PointDetails }) {
     ) : (
       <Stack tight>
         <p>This command brings the topic back under a new name:</p>
-        <CodeBlock
-          label="command"
-          text={`milena backups restore ${name} --point ${point.id} --as ${name}-restored`}
-        />
+        <CodeBlock label="command" text={`milena backups restore ${name} --point ${point.id} --as ${name}-restored`} />
       </Stack>
     )
   return (

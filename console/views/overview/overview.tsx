@@ -92,7 +92,7 @@ function Dashboard({ overview }: { overview: ClusterOverview }) {
           label="Restore point"
           value={ageMs === null ? NONE : `${formatDuration(Math.max(1000, ageMs), 1)} ago`}
           hint={hasRisk('no-backup') ? 'Backups are off' : ageMs === null ? 'None is known' : 'The last complete one'}
-          tone={hasRisk('backup-old') ? 'danger' : undefined}
+          tone={hasRisk('backup-old') || hasRisk('backup-damaged') ? 'danger' : undefined}
         />
       </Stats>
       {counts.topics + counts.queues === 0 ? (

@@ -18,6 +18,7 @@ export const BACKUP_CALLS = {
   describe: backupCall('DescribeRestorePoint'),
   verify: backupCall('VerifyRestorePoint'),
   take: backupCall('TakeRestorePoint'),
+  startOver: backupCall('StartBackupOver'),
   pending: backupCall('DescribeRestore'),
   confirm: backupCall('ConfirmRestore'),
   progress: backupCall('DescribeRestoreProgress'),

@@ -53,12 +53,19 @@ export class BackupWatch {
       const status = await callBackups(client, 'status')
       if (status === null)
         return failing('one of its brokers has no bucket; give all nodes the same release and properties')
+      if (status.isMarkerLost && (await this.#hasRightBucket())) await callBackups(client, 'startOver')
       const risk = [...backupRisks(status, [])].find((one) => one.status === 'problem')
       return risk === undefined ? { isSaved: status.ageMs !== null, problem: null } : failing(risk.message)
     } catch (error) {
       if (error instanceof InstanceError || error instanceof ClientError) return failing(error.message)
       throw error
     }
+  }
+
+  /** The cluster's own marker proves that an instance's empty prefix is no mistake in the URL. */
+  async #hasRightBucket(): Promise<boolean> {
+    const status = await this.#services.tiering?.backups?.status()
+    return status?.ageMs != null && status.problem === null
   }
 
   /** An instance holds its deletions for as long as the restored cluster does. */

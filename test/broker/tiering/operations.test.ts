@@ -64,7 +64,7 @@ t.test('the status needs Describe and hides names, the rest needs Alter, and cha
   const done = events.filter(({ principal, event }) => principal === 'User:ann' && event === 'operation')
   t.strictSame(
     done.map(({ api }) => api),
-    ['TakeRestorePoint', 'ConfirmRestore', 'RestoreTopic'],
+    ['TakeRestorePoint', 'StartBackupOver', 'ConfirmRestore', 'RestoreTopic'],
   )
 })
 

@@ -32,6 +32,7 @@ const OPERATOR_CALLS = [
   'DescribeRestorePoint',
   'VerifyRestorePoint',
   'TakeRestorePoint',
+  'StartBackupOver',
   'DescribeRestore',
   'ConfirmRestore',
   'RestoreTopic',

@@ -21,7 +21,7 @@ function serve(
   return served(BACKUP_CALLS[kind], async ({ services, access, audited }, { point, topic, ...cursor }) => {
     requireOnCluster(access, 'alter')
     const run = () => operation(services, { point, topic, cursor }).catch(refuse)
-    return asJson(await (kind === 'take' || kind === 'confirm' ? audited([], run) : run()))
+    return asJson(await (kind === 'take' || kind === 'startOver' || kind === 'confirm' ? audited([], run) : run()))
   })
 }
 
@@ -66,6 +66,7 @@ export const backupCalls = [
   serve('describe', (services, request) => backupsOf(services).browser.describe(request)),
   serve('verify', (services, request) => backupsOf(services).browser.verify(request)),
   serve('take', (services) => backupsOf(services).take()),
+  serve('startOver', (services) => backupsOf(services).startOver()),
   serve('pending', pendingDeletions),
   serve('confirm', confirmRestore),
 ]
