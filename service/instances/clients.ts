@@ -1,12 +1,12 @@
 // Kafka clients by which the service reaches the brokers of instances.
 
-import { fencedClientId, readSecret, type ServicePort } from '../../broker/api/service-port.ts'
+import { fencedClientId, isEnding, readSecret, type ServicePort } from '../../broker/api/service-port.ts'
 import type { Entry } from '../../broker/coordinator/catalog/entries.ts'
 import { WireClient } from '../../client/connection/wire-client.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Authority } from './authority.ts'
 import { boundedForOperation, boundedForSession } from './bounded-client.ts'
-import { INSTANCES, type Instance, isEnding, SERVICE_USER, serviceSecretContext } from './definition.ts'
+import { INSTANCES, type Instance, SERVICE_USER, serviceSecretContext } from './definition.ts'
 import { InstanceError, needsSasl } from './errors.ts'
 import { statusOf } from './status.ts'
 import type { InstanceStore } from './store.ts'

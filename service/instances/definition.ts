@@ -8,8 +8,6 @@
 
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
 
-export { isEnding } from '../../broker/api/service-port.ts'
-
 /** To be raised with any change that an older release would misread. A node does not act on a higher format. */
 export const INSTANCE_FORMAT = 1
 /** The highest format. An instance has it only during a restore, where release 0.4 would start its brokers empty. */
@@ -95,7 +93,7 @@ export interface Instance {
   readonly creator: { readonly id: string; readonly name: string }
 
   readonly state: InstanceState
-  /** Why the creation has failed, or why a restore cannot begin. */
+  /** Why the creation has failed, or why a restore cannot go on. */
   readonly failure: string | null
   /** Raising it restarts the brokers, one after the other. */
   readonly generation: number

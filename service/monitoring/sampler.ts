@@ -1,10 +1,10 @@
 // Measures all instances and queues at the start of every period. It runs at the catalog's leader, which alone has the
 // history.
 
-import { LeaderTask } from '../../broker/api/service-port.ts'
+import { isEnding, LeaderTask } from '../../broker/api/service-port.ts'
 import { mapConcurrently } from '../../client/admin/batches.ts'
 import { within } from '../../host/scheduling/sleep.ts'
-import { INSTANCES, type Instance, isEnding } from '../instances/definition.ts'
+import { INSTANCES, type Instance } from '../instances/definition.ts'
 import type { QueueContext } from '../queues/context.ts'
 import { QUEUES, type Queue } from '../queues/definition.ts'
 import { History, type Owner } from './history.ts'

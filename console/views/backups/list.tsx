@@ -71,7 +71,7 @@ export function Backups() {
   )
   return (
     <Page title="Backups" description="The points to which a topic or the cluster can be restored." actions={actions}>
-      <Loaded resource={state}>{(backup) => <Summary backup={backup} />}</Loaded>
+      <Loaded resource={state}>{(backup) => <Summary backup={backup} oldest={points.data?.[0]} />}</Loaded>
       {hasBucket && (
         <Loaded resource={points}>
           {(all = []) => (
@@ -94,7 +94,7 @@ export function Backups() {
   )
 }
 
-function Summary({ backup }: { backup: BackupState }) {
+function Summary({ backup, oldest }: { backup: BackupState; oldest: RestorePoint | undefined }) {
   if (!backup.has_bucket) {
     return (
       <EmptyState icon="undo" title="The cluster saves nothing in a bucket">
@@ -114,9 +114,9 @@ function Summary({ backup }: { backup: BackupState }) {
           hint="Of the objects in the bucket"
         />
         <Stat
-          label="Points are kept for"
-          value={formatDuration(backup.retention_ms)}
-          hint="Older ones are thinned out"
+          label="Oldest point"
+          value={<Time relative value={oldest?.time} />}
+          hint="How far back a restore can go"
         />
       </Stats>
     </>

@@ -1,19 +1,13 @@
 // Moves one instance to its next state when the nodes have done their part. Only the catalog's leader does this. Each
 // write is conditional and each other action can be repeated, so a new leader simply goes on.
 
+import { isEnding } from '../../../broker/api/service-port.ts'
 import { ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { callBackups } from '../../../client/admin/backups.ts'
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
 import type { InstanceClients } from '../clients.ts'
-import {
-  allBrokersOf,
-  BROKER_REPORTS,
-  INSTANCE_FORMAT,
-  INSTANCES,
-  type Instance,
-  isEnding,
-  reportKey,
-} from '../definition.ts'
+import { allBrokersOf, BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES, type Instance, reportKey } from '../definition.ts'
 import { limitProperties } from '../limits.ts'
 import { hasSettled, problemOf } from '../status.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
@@ -26,6 +20,7 @@ import { instanceWorker } from './worker.ts'
 /** For a creation, and for each broker of a restart or an extension. */
 const TIMEOUT_MS = 120_000
 const PLACEMENT_RETRY_MS = 10_000
+const DOWNLOAD_POLL_MS = 2000
 
 export async function failCreation(store: InstanceStore, id: string, failure: string): Promise<void> {
   await store.update(id, (instance) =>
@@ -88,10 +83,25 @@ export class Progress {
       return PLACEMENT_RETRY_MS
     }
     if (this.#store.brokersOf(instance).some(({ state }) => state !== 'running')) return null
+    if (instance.brokers.length > 1 && (await this.#isDownloading(entry))) return DOWNLOAD_POLL_MS
     // The restored limits may be those of another number of brokers, which an update corrects.
-    const restored: Instance = { ...instance, format: INSTANCE_FORMAT, state: 'updating' }
+    const restored: Instance = { ...instance, format: INSTANCE_FORMAT, state: 'updating', failure: null }
     await services.catalog.write([put(INSTANCES, this.#id, restored, entry.revision)])
     return null
+  }
+
+  /** Several brokers share the download, which goes on after their start. */
+  async #isDownloading({ value: instance, revision }: Entry<Instance>): Promise<boolean> {
+    const { topics } = await callBackups(await this.#clients.service(instance), 'progress')
+    if (topics.length === 0) return false
+    const problem = topics.find((topic) => topic.problem !== null)?.problem
+    if (problem) this.worker.report(new Error(`its restore is held up: ${problem}`))
+    // The project must not see the store's messages.
+    const failure = problem ? "its restore is held up; the nodes' logs say why" : null
+    if (failure !== instance.failure) {
+      await this.#node.services.catalog.write([put(INSTANCES, this.#id, { ...instance, failure }, revision)])
+    }
+    return true
   }
 
   async #finishChange(entry: Entry<Instance>): Promise<number | null> {

@@ -1,6 +1,7 @@
 // Keeps this node's broker of one instance as the definition says: started, restarted after a crash, a hang or in its
 // turn, or removed with its directory. It reports the broker's state in the catalog.
 
+import { isEnding } from '../../../broker/api/service-port.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
 import { NetworkError } from '../../../host/network.ts'
@@ -16,7 +17,6 @@ import {
   INSTANCES,
   type Instance,
   type InstanceBroker,
-  isEnding,
   reportKey,
 } from '../definition.ts'
 import { heapSizeWithin, memoryAfter, wrapperOf } from '../limits.ts'

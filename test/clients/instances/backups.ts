@@ -5,6 +5,9 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { callBackups } from '../../../client/admin/backups.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
+import { realHost } from '../../../host/real/host.ts'
 import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { eventually } from '../../harness/until.ts'
 import type { Report } from '../harness.ts'
@@ -42,9 +45,10 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
   const order = { name: 'saved', broker_num: 2, access_user: 'root', password: PASSWORD }
   const instance = await api.create({ ...order, disk_encrypted_enable: etcd !== null })
   const id = instance.instance_id
+  const ca: string = await api.ok('GET', `/instances/${id}/certificate`)
   const kafka = kafkaOf(instance, {
     brokers: instance.kafka_private_connect_address.split(','),
-    ssl: { ca: await api.ok('GET', `/instances/${id}/certificate`) },
+    ssl: { ca },
     sasl: { mechanism: 'plain', username: 'root', password: PASSWORD },
   })
   const running = () =>
@@ -90,6 +94,24 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
       assert.deepEqual(await consume(kafka, 'orders'), [SECRET])
     },
   )
+
+  await report.check("the cluster's confirmation ends the instance's hold", async () => {
+    const clientOf = (address: string, security = {}) => {
+      const [host, port] = address.split(/[:,]/)
+      const client = new WireClient(realHost(), {
+        bootstrap: [{ host, port: Number(port) }],
+        security,
+        clientId: 'test',
+      })
+      return cleanUp.adopt(client, () => client.close())
+    }
+    const login = { tls: { trusted: [ca] }, sasl: { mechanism: 'PLAIN', user: 'root', password: PASSWORD } }
+    const tenant = clientOf(instance.kafka_private_connect_address, login)
+    const hold = async () => (await callBackups(tenant, 'status'))!.restore
+    assert.equal(await hold(), 'unconfirmed')
+    await callBackups(clientOf((await api.ok('GET', '/milena/v1/overview')).bootstrap_servers[0]), 'confirm')
+    await eventually('the end of the hold', async () => (await hold()) === null, POLL)
+  })
 
   await report.check('it is restored alone when only its own directories are lost', async () => {
     const restore = () => api.call('POST', `${BACKUPS}/instances/${id}/restore`, {})

@@ -1,7 +1,7 @@
 // The restore points of the cluster and of its dedicated instances, for the cluster's administrators.
 
 import { Type } from 'typebox'
-import { INSTANCE_BACKUPS, toBeRestored } from '../../../../broker/api/service-port.ts'
+import { INSTANCE_BACKUPS, isEnding, toBeRestored } from '../../../../broker/api/service-port.ts'
 import { backupRisks } from '../../../../client/admin/backup-review.ts'
 import { callBackups } from '../../../../client/admin/backups.ts'
 import { StoreError } from '../../../../host/object-store.ts'
@@ -11,7 +11,7 @@ import { invalid, unavailable } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
-import { type Instance, isEnding, RESTORING_FORMAT } from '../../../instances/definition.ts'
+import { type Instance, RESTORING_FORMAT } from '../../../instances/definition.ts'
 import { InstanceError, unknownInstance } from '../../../instances/errors.ts'
 import { type AdminContext, authorize } from '../context.ts'
 import { BackupState, PointDetails, RestorePoint, TakenPoint } from './schemas.ts'
@@ -33,7 +33,7 @@ const shown = ({ id, timeMs, completeMs, pin, tieredSize, downloadSize }: PointS
 })
 
 export function backupRoutes(context: AdminContext, { store, clients }: InstanceContext): Route[] {
-  const { catalog, config, tiering } = context.services
+  const { catalog, tiering } = context.services
 
   function call<Kind extends keyof BackupResults>(caller: Caller, kind: Kind, request?: BackupRequest) {
     authorize(context, caller, 'alter', 'cluster')
@@ -70,7 +70,6 @@ export function backupRoutes(context: AdminContext, { store, clients }: Instance
           age_ms: status?.ageMs ?? null,
           risks: [...backupRisks(status, [])],
           checked_time: status?.checkedMs ?? null,
-          retention_ms: config.get('milena.backup.retention.ms'),
           instances: instances.map(({ id, name }) => {
             const { isSaved = false, problem = null } = catalog.get(INSTANCE_BACKUPS, id)?.value ?? {}
             return { id, name, is_saved: isSaved, problem }

@@ -40,7 +40,6 @@ export const BackupState = Type.Object({
   has_bucket: Type.Boolean(),
   ...ClusterOverview.properties.backup.properties,
   checked_time: nullable(Type.Number({ description: 'When the cluster last finished checking its backup' })),
-  retention_ms: Type.Number(),
   instances: Type.Array(
     Type.Object({ id: Type.String(), name: Type.String(), is_saved: Type.Boolean(), problem: nullable(Type.String()) }),
   ),

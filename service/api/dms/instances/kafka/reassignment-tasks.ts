@@ -2,6 +2,7 @@
 // throttles go, when the node that started it sees the end; if that node has stopped, when the tasks are next read.
 
 import { createHash } from 'node:crypto'
+import { isEnding } from '../../../../../broker/api/service-port.ts'
 import { CatalogUnavailable } from '../../../../../broker/coordinator/catalog/entries.ts'
 import {
   electPreferredLeaders,
@@ -19,7 +20,7 @@ import type { Named } from '../../../../caller.ts'
 import { ServiceError } from '../../../../errors.ts'
 import { type ApiFailure, badRequest } from '../../../../http/failure.ts'
 import type { InstanceContext } from '../../../../instances/context.ts'
-import { type Instance, isEnding, type Task } from '../../../../instances/definition.ts'
+import type { Instance, Task } from '../../../../instances/definition.ts'
 import { newTask, withTask, withTaskEnded } from '../../../../instances/tasks.ts'
 import { INSTANCE_ERROR } from '../errors.ts'
 
