@@ -49,7 +49,7 @@ function* changesOf(
 ): Generator<Change> {
   for (const [name, key, saved] of entries) {
     // The kind says what the value is.
-    const value = name === SAVED_INSTANCES.name ? toBeRestored(saved as SavedInstance, asOf) : saved
+    const value = name === SAVED_INSTANCES.name ? restoredInstance(saved as SavedInstance, asOf) : saved
     const hasOffset = typeof value === 'object' && value !== null && 'metadataOffset' in value
     yield put({ name }, key, hasOffset ? { ...value, metadataOffset } : value, ANY_REVISION)
   }
@@ -64,3 +64,11 @@ function* changesOf(
     if (copy !== undefined) yield put(COPIES, key, restored(copy), ANY_REVISION)
   }
 }
+
+/**
+ * After a trial from a copy of the bucket, the old name in etcd is that of a live instance, which must not be removed.
+ */
+const restoredInstance = (saved: SavedInstance, asOf: string | null) => ({
+  ...toBeRestored(saved, asOf),
+  etcdName: null,
+})

@@ -53,7 +53,7 @@ export class BackupWatch {
       const status = await callBackups(client, 'status')
       if (status === null)
         return failing('one of its brokers has no bucket; give all nodes the same release and properties')
-      if (status.isMarkerLost && (await this.#hasRightBucket())) await callBackups(client, 'startOver')
+      if (status.isMarkerLost && (await this.#isPrefixEmpty())) await callBackups(client, 'startOver')
       const risk = [...backupRisks(status, [])].find((one) => one.status === 'problem')
       return risk === undefined ? { isSaved: status.ageMs !== null, problem: null } : failing(risk.message)
     } catch (error) {
@@ -62,10 +62,12 @@ export class BackupWatch {
     }
   }
 
-  /** The cluster's own marker proves that an instance's empty prefix is no mistake in the URL. */
-  async #hasRightBucket(): Promise<boolean> {
-    const status = await this.#services.tiering?.backups?.status()
-    return status?.ageMs != null && status.problem === null
+  /** The instance's keeper may run on a node with a wrong URL, so only the bucket with the cluster's marker counts. */
+  async #isPrefixEmpty(): Promise<boolean> {
+    const backups = this.#services.tiering?.backups
+    if (!backups) return false
+    const { ageMs, problem } = await backups.status()
+    return ageMs !== null && problem === null && (await backups.pointsOfInstance(this.#id)).length === 0
   }
 
   /** An instance holds its deletions for as long as the restored cluster does. */
