@@ -38,6 +38,8 @@ export interface BackupStatus {
   readonly isMarkerLost?: boolean | undefined
   /** When the cluster last finished checking its backup. Absent before that, and at a keeper of release 0.4. */
   readonly checkedMs?: number | undefined
+  /** The bytes that a restore of the newest point downloads; absent if that is unknown. */
+  readonly downloadSize?: number | undefined
   /** The dedicated instances that a restore would lack. */
   readonly instanceCount: number
   readonly hasMasterKey: boolean

@@ -67,6 +67,7 @@ export const CAUSES = {
   'backup-damaged': ExitCode.FAILED,
   'backup-old': ExitCode.FAILED,
   'backup-differs': ExitCode.FAILED,
+  'backup-large': ExitCode.FAILED,
   'not-saved': ExitCode.FAILED,
   'unconfirmed-restore': ExitCode.FAILED,
   rehearsal: ExitCode.FAILED,

@@ -156,6 +156,7 @@ export class Backups {
       problem: this.#keeper?.problem ? [this.#keeper.problem, ...this.#keeper.lacking.slice(0, 1)].join('; ') : null,
       ...checkStatus(this.#context),
       isMarkerLost: this.#keeper?.isMarkerLost,
+      downloadSize: this.#keeper?.newest?.point.downloadSize,
       unsavedTopicCount: unsaved.length,
       unsavedTopics: unsaved.sort().slice(0, MAX_NAMES),
       instanceCount: unsavedInstances(this.#context).count,

@@ -2,6 +2,7 @@
 
 import { ageText, backupRisks } from '../../../client/admin/backup-review.ts'
 import { callBackups } from '../../../client/admin/backups.ts'
+import { describeLogDirs, type LogDir } from '../../../client/admin/log-dirs.ts'
 import { describeTiers } from '../../../client/admin/tiers.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Finding } from '../finding.ts'
@@ -9,6 +10,8 @@ import { type ConfiguredBroker, textOf } from './settings.ts'
 import { attempt, ok, problem, someOf, unknown } from './verdicts.ts'
 
 const ENABLE = 'milena.backup.enable'
+/** The share of a new disk that a restore can count on. */
+const USABLE_SHARE = 0.9
 const CURE = 'Run milena doctor --bucket FILE on that node, with its properties file.'
 
 export async function reviewTiering(client: KafkaClient, broker: ConfiguredBroker): Promise<Finding[]> {
@@ -39,10 +42,26 @@ export async function reviewBackups(client: KafkaClient, brokers: readonly Confi
     const settings = brokers.map((broker) => ({ id: broker.id, isOn: textOf(broker, ENABLE) === 'true' }))
     // The examination of recovery reports an unconfirmed restore.
     const risks = [...backupRisks(backup, settings)].filter(({ cause }) => cause !== 'unconfirmed-restore')
-    const findings = risks.map((risk) => ({ subject, ...risk }))
+    const findings: Finding[] = risks.map((risk) => ({ subject, ...risk }))
+    if (backup?.downloadSize) {
+      const { logDirs } = await describeLogDirs(client, { partitions: [] })
+      findings.push(...reviewRestoreSize(backup.downloadSize, logDirs))
+    }
     const isFresh = backup?.ageMs != null && backup.ageMs <= backup.expectedAgeMs
     return isFresh && !risks.some(({ cause }) => cause === 'backup-damaged')
       ? [ok(subject, ageText(backup.ageMs)), ...findings]
       : findings
   })
+}
+
+/** Warns if a node with the disks of the smallest broker could not hold a restore alone. */
+export function reviewRestoreSize(downloadSize: number, logDirs: readonly LogDir[]): Finding[] {
+  const capacities = [...Map.groupBy(logDirs, ({ brokerId }) => brokerId).values()].map((dirs) =>
+    dirs.reduce((size, { totalBytes }) => size + (totalBytes || Number.POSITIVE_INFINITY), 0),
+  )
+  const nodeCount = Math.ceil(downloadSize / (Math.min(...capacities) * USABLE_SHARE))
+  if (nodeCount <= 1) return []
+  const message = 'the backup is too large for a restore on one node of this size'
+  const cure = `Plan to restore with milena.remote.restore.nodes=${nodeCount} or more.`
+  return [{ subject: 'backups', status: 'warning', cause: 'backup-large', message, cure }]
 }
