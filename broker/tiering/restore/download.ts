@@ -30,6 +30,8 @@ export interface Job extends Source {
   /** It has no role. */
   readonly partition: Partition
   readonly acceptsGaps: boolean
+  /** The replica has been given a role since, so its log may have newer records than the restore point. */
+  readonly isOutdated?: () => boolean
   /** For a topic with a new id: see renewed-batches.ts. */
   readonly renewer?: () => Promise<(batch: Uint8Array) => Uint8Array>
 }
@@ -104,7 +106,7 @@ export class Download {
       await filler.synced()
       log.deleteRecordsBefore(startOffsetOf(job))
       if (gaps.length > 0) await noteGaps(this.#options, partition, gaps)
-      await copies.swap(filler, () => ({ highWatermark: log.logEndOffset, epochs: [] }))
+      await copies.swap(filler, () => (job.isOutdated?.() ? null : { highWatermark: log.logEndOffset, epochs: [] }))
     } finally {
       copies.discard(filler)
       this.#readSizes.delete(partition)

@@ -136,7 +136,8 @@ export class LocalFills {
     const acceptsGaps = fill.acceptsGaps ?? (sourceId === undefined && config.get('milena.remote.restore.accept.gaps'))
     for (const [partition, held] of entries) {
       const renewal = keys && { renewer: () => batchRenewer(host.random, keys, sourceId!, partition) }
-      held.job = { ...sourceOf(snapshot, fill, partition.topicId, partition.index), partition, acceptsGaps, ...renewal }
+      const source = sourceOf(snapshot, fill, partition.topicId, partition.index)
+      held.job = { ...source, ...renewal, partition, acceptsGaps, isOutdated: () => this.#held.get(partition) !== held }
     }
   }
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { CHANGE_FILL, epochSumOf } from '../../../broker/metadata/restore-progress.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
+import { startReassignments } from '../../../client/admin/reassignments.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -80,6 +81,40 @@ t.test('the others take the share of a node that stays down', async (t) => {
   await cluster.restart(3, BACKUP)
   await untilServed(cluster)
   t.strictSame(await allRecordsOf(cluster), ALL)
+})
+
+t.test('a late download leaves the log of a replica that has become a follower', async (t) => {
+  const cluster = lost.afterDisaster()
+  const { nodes } = cluster
+  for (const id of [1, 2]) await cluster.restart(id, SPREAD)
+  const late = Promise.withResolvers<void>()
+  const store = nodes.node(3).host.bucket!
+  const { get } = store
+  store.get = async (key, position, size) => {
+    const bytes = await get(key, position, size)
+    if (key.endsWith('.pack')) await late.promise
+    return bytes
+  }
+  await cluster.restart(3, BACKUP)
+  await cluster.run(1500)
+  const admin = adminOf(cluster)
+  const partition = wideOf(cluster).partitions.findIndex(({ leader }) => leader === 3)
+  const moves = wideOf(cluster).partitions.flatMap(({ leader }, at) =>
+    leader === 3 ? { topic: WIDE, partition: at, from: [3], to: [3, 1] } : [],
+  )
+  const unclean = { 'unclean.leader.election.enable': 'true' }
+  await nodes.simulation.complete(alterConfigs(admin, topicResource(WIDE), unclean))
+  await nodes.simulation.complete(startReassignments(admin, moves))
+  nodes.node(3).pause()
+  await cluster.until(() => nodes.services(1).replicas.partition(WIDE, partition)?.isLeader === true)
+  await nodes.simulation.complete(produceRecords(admin, WIDE, [{ partition, key: null, value: Buffer.from('new') }]))
+  nodes.node(3).resume()
+  await cluster.until(() => wideOf(cluster).partitions[partition]!.isr.includes(3))
+  const replica = nodes.services(3).replicas.partition(WIDE, partition)!
+  const { log } = replica
+  late.resolve()
+  await cluster.run(1000)
+  t.strictSame([replica.log === log, replica.log.logEndOffset], [true, 2])
 })
 
 t.test('a restore goes on without nodes that never join', async (t) => {
