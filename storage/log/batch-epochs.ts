@@ -1,7 +1,7 @@
 // Finds batches whose leader epoch is damaged. No checksum covers that field, but the neighbouring batches and the
 // log's leader epoch cache hold the same facts, so it can be corrected without another replica.
 
-import { batchLeaderEpoch, statedBaseOffset, viewOf } from '../../protocol/records/batch.ts'
+import { batchLastOffset, batchLeaderEpoch, statedBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { LEADER_EPOCH, NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentScanner } from '../segment/segment-scanner.ts'
@@ -20,9 +20,16 @@ export interface EpochCorrection {
   readonly epoch: number
 }
 
+/** The offset by which a batch is looked up. The cache begins at the log start, which may lie inside a batch. */
+function coveredOffset(entries: readonly EpochEntry[], view: DataView, at: number): number {
+  const baseOffset = statedBaseOffset(view, at) ?? -1
+  const startOffset = entries[0]?.startOffset ?? 0
+  return baseOffset >= 0 && baseOffset < startOffset ? Math.min(startOffset, batchLastOffset(view, at)) : baseOffset
+}
+
 /** False if the batch has no such field, or the cache does not reach back to it. */
 export function hasWrongEpoch(entries: readonly EpochEntry[], view: DataView, at: number): boolean {
-  const entry = entries[entryIndex(entries, statedBaseOffset(view, at) ?? -1)]
+  const entry = entries[entryIndex(entries, coveredOffset(entries, view, at))]
   return entry !== undefined && entry.epoch !== batchLeaderEpoch(view, at)
 }
 
@@ -82,7 +89,7 @@ export class EpochScan {
   }
 
   note({ view, at, position }: SegmentScanner): void {
-    const offset = statedBaseOffset(view, at) ?? -1
+    const offset = coveredOffset(this.#entries, view, at)
     const entry = this.#entries[entryIndex(this.#entries, offset)]
     if (entry === undefined || this.#isCacheWrong) return
     const found = batchLeaderEpoch(view, at)
