@@ -54,7 +54,7 @@ export class MetadataLoader {
     this.#lossAdvice = lossAdvice
     this.#host = host
     this.#channel = channel
-    this.#observer = new MetadataObserver(channel, known)
+    this.#observer = new MetadataObserver(channel, known, new TimeBudget(host, 'cluster', 'loading metadata'))
     this.#known = known
     this.#outage = new OutageLog(host, {
       failing: 'metadata cannot be fetched from the controller; retrying',

@@ -8,6 +8,7 @@
 // the last replayed batch is fetched again, and its CRC is compared. If a snapshot has replaced that batch, the
 // snapshot's history is compared instead (history.ts).
 
+import { runBlocking, type TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { batchCrc, batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import {
@@ -52,6 +53,8 @@ interface Batch extends LogPosition {
 }
 
 export class MetadataObserver {
+  /** Without one, a snapshot is replayed in one turn. */
+  readonly #budget: TimeBudget | null
   readonly #channel: ControllerChannel
   #replay = new MetadataReplay(MetadataImage.empty)
   /** The last published image, if a snapshot has replaced it since. */
@@ -65,7 +68,8 @@ export class MetadataObserver {
   /** The leadership whose log is known to hold `mark`. */
   #verified: string | null = null
 
-  constructor(channel: ControllerChannel, known: KnownHistory | null = null) {
+  constructor(channel: ControllerChannel, known: KnownHistory | null = null, budget: TimeBudget | null = null) {
+    this.#budget = budget
     this.#channel = channel
     this.#since = known?.applied ?? null
     this.#accepts = known?.accepts ?? (() => true)
@@ -203,7 +207,9 @@ export class MetadataObserver {
 
   async #replayOf(id: LogPosition): Promise<MetadataReplay> {
     const replay = new MetadataReplay(MetadataImage.empty)
-    replay.addSnapshot(await this.#download(id), id)
+    const steps = replay.addingSnapshot(await this.#download(id), id)
+    if (this.#budget === null) runBlocking(steps)
+    else await this.#budget.run(steps)
     return replay
   }
 

@@ -1,6 +1,7 @@
 // Replays a part of the metadata log: batches in, image and delta out. The records of an open metadata transaction are
 // held back until it ends (KIP-868).
 
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { KRaftVersionRecord } from '../../protocol/messages/control-records.ts'
 import { batchBaseTimestamp, batchLeaderEpoch, isControl, viewOf } from '../../protocol/records/batch.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
@@ -76,6 +77,10 @@ export class MetadataReplay {
 
   /** A snapshot of all that is below its end offset; nothing may have been added before it. */
   addSnapshot(bytes: Uint8Array, id: { readonly endOffset: number; readonly epoch: number }): void {
+    runBlocking(this.addingSnapshot(bytes, id))
+  }
+
+  *addingSnapshot(bytes: Uint8Array, id: { readonly endOffset: number; readonly epoch: number }): Coroutine {
     if (this.#offset !== -1) throw new Error(`assertion: a snapshot after records up to ${this.#offset}`)
     const view = viewOf(bytes)
     const cursor = new BatchCursor()
@@ -86,6 +91,7 @@ export class MetadataReplay {
       const records = readBatch(bytes, view, position)
       if (isControl(view, position)) this.#addControl(records)
       else for (const { value } of records) if (value !== null) this.#apply(decodeRecord(value))
+      yield
     }
     this.#offset = id.endOffset - 1
     this.#epoch = id.epoch
