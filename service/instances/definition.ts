@@ -81,6 +81,8 @@ export interface InstanceRestore {
   readonly brokers: readonly InstanceBroker[]
   /** When it got its new brokers, which also tells one restore from the next. */
   readonly placedAtMs?: number
+  /** The instance is restored without its cluster, so it needs a confirmation of its own. */
+  readonly isAlone?: true
 }
 
 export interface Instance {

@@ -42,7 +42,9 @@ export class BackupWatch {
       const write = put(INSTANCE_BACKUPS, this.#id, found, ANY_REVISION)
       await catalog.write([check(INSTANCES, this.#id, entry.revision), write])
     }
-    if (entry.value.restore !== undefined && !isUnconfirmed(metadata.image.configs)) await this.#confirm(entry.value)
+    const { restore } = entry.value
+    if (restore !== undefined && !restore.isAlone && !isUnconfirmed(metadata.image.configs))
+      await this.#confirm(entry.value)
     return isWanted ? config.get('remote.log.manager.task.interval.ms') : null
   }
 

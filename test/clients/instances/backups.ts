@@ -95,19 +95,20 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
     },
   )
 
+  const clientOf = (address: string, security = {}) => {
+    const [host, port] = address.split(/[:,]/)
+    const client = new WireClient(realHost(), {
+      bootstrap: [{ host, port: Number(port) }],
+      security,
+      clientId: 'test',
+    })
+    return cleanUp.adopt(client, () => client.close())
+  }
+  const login = { tls: { trusted: [ca] }, sasl: { mechanism: 'PLAIN', user: 'root', password: PASSWORD } }
+  const tenant = () => clientOf(instance.kafka_private_connect_address, login)
+  const hold = async () => (await callBackups(tenant(), 'status'))!.restore
+
   await report.check("the cluster's confirmation ends the instance's hold", async () => {
-    const clientOf = (address: string, security = {}) => {
-      const [host, port] = address.split(/[:,]/)
-      const client = new WireClient(realHost(), {
-        bootstrap: [{ host, port: Number(port) }],
-        security,
-        clientId: 'test',
-      })
-      return cleanUp.adopt(client, () => client.close())
-    }
-    const login = { tls: { trusted: [ca] }, sasl: { mechanism: 'PLAIN', user: 'root', password: PASSWORD } }
-    const tenant = clientOf(instance.kafka_private_connect_address, login)
-    const hold = async () => (await callBackups(tenant, 'status'))!.restore
     assert.equal(await hold(), 'unconfirmed')
     await callBackups(clientOf((await api.ok('GET', '/milena/v1/overview')).bootstrap_servers[0]), 'confirm')
     await eventually('the end of the hold', async () => (await hold()) === null, POLL)
@@ -125,5 +126,8 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
     await eventually('the beginning of the restore', async () => (await restore()).status === 204, POLL)
     await running()
     assert.deepEqual(await consume(kafka, 'orders'), [SECRET])
+    assert.equal(await hold(), 'unconfirmed')
+    await api.ok('POST', `${BACKUPS}/instances/${id}/confirmation`)
+    await eventually('the end of the hold', async () => (await hold()) === null, POLL)
   })
 }

@@ -143,7 +143,8 @@ export function backupRoutes(context: AdminContext, { store, clients }: Instance
           if (isEnding(current) || (current.state !== 'restoring' && !isDown)) {
             throw new InstanceError('status-forbids', 'Only an instance whose brokers are all down can be restored.')
           }
-          return { ...toBeRestored(current, point), format: RESTORING_FORMAT }
+          const restoring = toBeRestored(current, point)
+          return { ...restoring, restore: { ...restoring.restore!, isAlone: true }, format: RESTORING_FORMAT }
         })
         return NO_CONTENT
       },
@@ -151,15 +152,21 @@ export function backupRoutes(context: AdminContext, { store, clients }: Instance
     route({
       method: 'POST',
       paths: [`${INSTANCE}/confirmation`],
-      summary: 'Lets the deletions of an instance begin, after its metadata was set back or it has adopted its prefix',
+      summary: 'Lets the deletions of an instance begin, after a restore, a recovery of its metadata or an adoption',
       access: 'admin',
       params: InstanceParams,
       responses: { 204: null },
       audit: { name: 'confirmInstanceRestore', resources: ({ params }) => [{ type: 'kafka', id: params.instance_id }] },
       handle: async ({ caller, params }) => {
-        const client = await clients.service(await instanceOf(caller, params.instance_id))
+        const instance = await instanceOf(caller, params.instance_id)
+        const client = await clients.service(instance)
         caller.confirm()
         await callBackups(client, 'confirm')
+        await store.update(instance.id, ({ restore, ...confirmed }) =>
+          restore && confirmed.state === 'running' && restore.placedAtMs === instance.restore?.placedAtMs
+            ? confirmed
+            : null,
+        )
         return NO_CONTENT
       },
     }),
