@@ -7,12 +7,14 @@ import type { Pace } from '../lasting-client.ts'
 
 const MAX_SLOW_DELAY_MS = 900
 const MAX_BURST_DELAY_MS = 5
+const MAX_EASED_DELAY_MS = 4000
 
 export class BurstPace implements Pace {
   readonly #simulation: Simulation
   readonly #random: SeededRandom
   readonly #waiting = new Set<() => void>()
   #maxDelayMs = MAX_SLOW_DELAY_MS
+  #easesAtMs = Infinity
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation
@@ -24,12 +26,20 @@ export class BurstPace implements Pace {
       if (this.#waiting.delete(release)) run()
     }
     this.#waiting.add(release)
-    this.#simulation.schedule(this.#maxDelayMs * this.#random.fraction(), release)
+    const maxDelayMs = this.#simulation.nowMs < this.#easesAtMs ? this.#maxDelayMs : MAX_EASED_DELAY_MS
+    this.#simulation.schedule(maxDelayMs * this.#random.fraction(), release)
   }
 
   /** Each client that waits takes its next step now. */
   wake(): void {
     for (const release of [...this.#waiting]) release()
+  }
+
+  /** Slows the clients down further for the rest of a wait that outlasts `afterMs`. */
+  async easing(afterMs: number, wait: () => Promise<void>): Promise<void> {
+    this.#easesAtMs = this.#simulation.nowMs + afterMs
+    await wait()
+    this.#easesAtMs = Infinity
   }
 
   /** Runs the simulation for this many events with all clients at full speed. */

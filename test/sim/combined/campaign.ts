@@ -29,6 +29,8 @@ import { startFinishing, startLasting } from './workloads.ts'
 /** The names that `only` may have. */
 export const COMBINED_ROWS = { ...FEATURES, ...FAULT_ROWS, ...MOVE_ROWS, ...STAGE_ROWS, ...TIERING_ROWS }
 
+const FULL_LOAD_MS = 20_000
+
 export interface CombinedOptions {
   /** Narrows each table of which it names a row. */
   readonly only?: readonly string[]
@@ -131,7 +133,9 @@ async function survive(run: Run): Promise<Counts> {
     await mirror.awaitCopy()
     await injectFaults(run, run.faults, run.pace, checkers)
   }
-  await retry(cluster, () => whyNotInSync(cluster))
+  // With one batch per fetch on a slow network, several workloads write as fast as a follower can copy.
+  const fullLoadMs = run.properties['replica.fetch.max.bytes'] === '1' ? FULL_LOAD_MS : Infinity
+  await run.pace.easing(fullLoadMs, () => retry(cluster, () => whyNotInSync(cluster)))
   await finishing.drain()
   const moved = mirror?.isStandby ? await mirror.awaitCopy() : await mirror?.finish()
   if (has.backups) await awaitCompletePoint(run)
