@@ -3,6 +3,7 @@
 import { StoreError } from '../../../host/object-store.ts'
 import type { Coroutine, TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import type { Manifest } from '../../../storage/remote/manifest.ts'
+import { asLoss } from '../../../storage/remote/packs.ts'
 import type { PointWriter } from './point-writer.ts'
 import { gatherPacks, treesOf } from './snapshot.ts'
 import type { OpenedPoint, RestorePoint, SnapshotStore } from './snapshot-store.ts'
@@ -25,7 +26,7 @@ interface Use {
   lastKey: string
 }
 
-/** Its methods reject with StoreError or KeyUnavailable, so a point that cannot be read stops all deletions. */
+/** Its methods reject with StoreError or KeyUnavailable, so a point that may be readable later stops all deletions. */
 export class References {
   readonly #writer: PointWriter
   readonly #snapshots: SnapshotStore
@@ -66,13 +67,13 @@ export class References {
   async #open(point: RestorePoint): Promise<OpenedPoint | null> {
     const { points, newest, layers } = this.#writer
     await this.#keepAlive()
-    try {
-      return point === points.at(-1) ? { snapshot: newest!, layers } : await this.#snapshots.open(point, 'any-writer')
-    } catch (error) {
-      // A point whose state is gone cannot be restored, so it needs no other objects.
-      if (error instanceof StoreError && error.reason === 'missing') return null
-      throw error
-    }
+    if (point === points.at(-1)) return { snapshot: newest!, layers }
+    const read = () => this.#snapshots.open(point, 'any-writer').catch(asLoss)
+    let opened = await read()
+    // The damage may have happened in transit, and a deletion cannot be undone.
+    if (opened instanceof StoreError && opened.reason === 'damaged') opened = await read()
+    // A point whose state is lost cannot be restored, so it needs no other objects.
+    return opened instanceof StoreError ? null : opened
   }
 
   *#note(key: string, { snapshot, layers }: OpenedPoint): Coroutine {
