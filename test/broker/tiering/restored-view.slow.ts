@@ -1,4 +1,4 @@
-// A tiered view in a cluster that has no backups.
+// Views of a tiered topic in a cluster that has no backups.
 
 import t from 'tap'
 import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
@@ -20,4 +20,24 @@ await t.test('a tiered view goes on where it was after a restore', async (t) => 
   await cluster.produce(1)
   await cluster.run(3000)
   t.equal(endOf(cluster), 4)
+})
+
+await t.test('a view whose records were not saved is filled again, once', async (t) => {
+  const endsOf = ({ nodes }: TieredCluster) =>
+    ['tiered', 'local'].map((name) => nodes.services(1).replicas.partition(name, 0)!.log.logEndOffset)
+  const lost = await TieredCluster.start()
+  const client = await lost.client()
+  await client.createTopic('tiered', 1, { ...EAGER, 'remote.storage.enable': 'true', 'milena.view.source': TOPIC })
+  await client.createTopic('local', 1, { 'milena.view.source': TOPIC })
+  await lost.produce(3)
+  await lost.run(10_000)
+  await lost.nodes.stop(1)
+  const cluster = await restored(lost, RESTORE)
+  t.strictSame(endsOf(cluster), [3, 3])
+  await cluster.nodes.stop(1)
+  await cluster.restart(1)
+  await cluster.run(3000)
+  await cluster.produce(1)
+  await cluster.run(3000)
+  t.strictSame(endsOf(cluster), [4, 4])
 })
