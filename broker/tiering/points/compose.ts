@@ -3,7 +3,8 @@
 //
 //   a partition is missing ──▶ partitions with new transactions stay, because those may have records or offsets there
 //   some records stay      ──▶ all positions stay, because a group's output may be among those records
-//   the positions stay     ──▶ partitions stay that have since dropped records which would be read again
+//   the positions stay     ──▶ partitions stay that have since dropped records which would be read again,
+//                              and so do views, which would get their new records a second time
 //
 // So every snapshot has the transactions of one complete cut, and no position that is ahead of its records.
 
@@ -11,7 +12,7 @@ import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
-import { delayTargetOf } from '../../metadata/derived-topics.ts'
+import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { supports } from '../../metadata/features.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
 import type { ClusterCut } from './cluster-cut.ts'
@@ -133,7 +134,9 @@ function* partial({ image, reports }: ClusterCut, logs: readonly Part[], known: 
   }
   const dropsUnread = yield* unreadTest(known)
   for (const { part, before, next } of candidates) {
-    const isAhead = isPosition(part) || (!takesAllUploads && before !== undefined && dropsUnread(part, before, next!))
+    const isView = viewSourceOf(image.configs, part.topic) !== null
+    const needsPositions = isView || (before !== undefined && dropsUnread(part, before, next!))
+    const isAhead = isPosition(part) || (!takesAllUploads && needsPositions)
     const chosen = hasAllRecords || !isAhead ? next : before
     if (chosen !== undefined) partitions[part.key] = chosen
     yield

@@ -41,3 +41,19 @@ await t.test('a view whose records were not saved is filled again, once', async 
   await cluster.run(3000)
   t.strictSame(endsOf(cluster), [4, 4])
 })
+
+await t.test('a partial point saves no records of a view without their position', async (t) => {
+  const lost = await TieredCluster.start()
+  const configs = { ...EAGER, 'remote.storage.enable': 'true', 'milena.view.source': TOPIC }
+  await (await lost.client()).createTopic('view', 1, configs)
+  await lost.produce(3)
+  await lost.run(10_000)
+  lost.bucket.refusesPut = (key) => key.includes('/packs/')
+  await lost.produce(2)
+  await lost.run(60_000)
+  await lost.nodes.stop(1)
+  const cluster = await restored(lost, RESTORE)
+  await cluster.run(3000)
+  const endOf = (name: string) => cluster.nodes.services(1).replicas.partition(name, 0)!.log.logEndOffset
+  t.strictSame([endOf(TOPIC), endOf('view')], [5, 5])
+})
