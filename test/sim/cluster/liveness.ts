@@ -104,7 +104,9 @@ export class Liveness {
       for (const partition of view?.topics[0]?.partitions ?? []) {
         const { partitionIndex: index, leaderId, replicaNodes, isrNodes } = partition
         const complete = [...isrNodes, ...(partition.eligibleLeaderReplicas ?? [])]
-        const crashed = partition.lastKnownElr ?? []
+        // A crashed replica whose disk fails after its restart may be in the ELR, and is awaited all the same.
+        const failed = partition.offlineReplicas.filter((id) => complete.includes(id) && this.#failsAfterRestart(id))
+        const crashed = [...(partition.lastKnownElr ?? []), ...failed]
         // After a power failure, a restarted replica is known to be complete only by comparison with a second one.
         const isKnownComplete = (id: number, group: readonly number[]) =>
           complete.includes(id) &&
@@ -126,6 +128,11 @@ export class Liveness {
 
   #hasRestarted(id: number): boolean {
     return !this.#firstProcesses.has(this.#cluster.brokers.get(id))
+  }
+
+  #failsAfterRestart(id: number): boolean {
+    const cluster = this.#cluster
+    return cluster.stateOf(id) === 'running' && this.#hasRestarted(id) && cluster.node(id).disk.fault !== null
   }
 
   #isWell(id: number): boolean {
