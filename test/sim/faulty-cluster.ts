@@ -127,9 +127,14 @@ export class FaultyCluster extends SimulatedCluster {
   wipe(id: number): void {
     this.takeDown(id, 'crash')
     this.note(`wipe node ${id}`)
-    const { disk } = this.node(id).restart()
+    const node = this.node(id)
+    const { disk } = node.restart()
+    // An injected fault is meant for the broker alone.
+    const { fault } = node.disk
+    node.disk.fault = null
     removeContents(disk, '/data')
     disk.syncDirectory('/data')
+    node.disk.fault = fault
   }
 
   async runUntil(isDone: () => boolean, limitMs = 60_000): Promise<void> {
