@@ -10,15 +10,20 @@ import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR } from './decision.ts'
 
+export function isDataKeyNote(principal: string, request: RequestOf<'IncrementalAlterConfigs'>): boolean {
+  const [config, ...others] = request.resources.flatMap(({ configs }) => configs)
+  return principal === BROKER_PRINCIPAL && config?.name === NOTE_DATA_KEY && others.length === 0
+}
+
 /** Null for any other request. The id names the topic, so that a late request cannot mark a later one of that name. */
 export function noteDataKey(
   { image, principal }: ControllerState,
-  { resources, validateOnly }: RequestOf<'IncrementalAlterConfigs'>,
+  request: RequestOf<'IncrementalAlterConfigs'>,
 ): Decision<ResponseInputOf<'IncrementalAlterConfigs'>> | null {
-  const [config, ...others] = resources.flatMap(({ configs }) => configs)
-  if (principal !== BROKER_PRINCIPAL || config?.name !== NOTE_DATA_KEY || others.length > 0 || validateOnly) return null
+  const { resources, validateOnly } = request
+  if (!isDataKeyNote(principal, request) || validateOnly) return null
   const notes = new NotesEdit(image)
-  const topic = image.topics.byId(config.value ?? '')
+  const topic = image.topics.byId(resources.flatMap(({ configs }) => configs)[0]!.value ?? '')
   if (topic?.name === CATALOG_TOPIC) {
     if (!awaitsUpgrade(image.brokers, 'dataKeyNotes')) notes.set(RESOURCE.topic, topic.name, { areKeysNoted: true })
   } else if (topic !== undefined) notes.set(RESOURCE.topic, topic.name, { hasDataKey: true })
