@@ -13,7 +13,7 @@ import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../network/peers/p
 import type { FollowerProgress } from './isr.ts'
 import type { Partition } from './partition.ts'
 
-const ReadLeaderEpoch = privateCall(
+export const ReadLeaderEpoch = privateCall(
   'ReadLeaderEpoch',
   versions(0, 0, { flexible: 0 }),
   { topicId: uuid(), index: int32() },

@@ -5,7 +5,7 @@ import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import type { Host } from '../../../host/host.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
-import { ABSENT, catalogKind, type Entry, put } from '../../coordinator/catalog/entries.ts'
+import { ABSENT, CatalogUnavailable, catalogKind, type Entry, put } from '../../coordinator/catalog/entries.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { MasterKey } from './master-key.ts'
 import type { SealedSearch } from './sealed-search.ts'
@@ -98,9 +98,14 @@ export class KeyStore {
 
   /** Another node may have created the keys, and sealed with them, since the view was last current. */
   async #existing(topicId: string): Promise<StoredKeys> {
+    const { image } = this.#metadata
     await this.#catalog.sync()
     const entry = this.#catalog.get(DATA_KEYS, topicId)
     if (entry !== undefined) return entry.value
+    // A leader that was frozen or cut off serves reads until it learns of its successor.
+    if (await this.#sealed.findsLaterCatalog(image)) {
+      throw new CatalogUnavailable('the catalog is unavailable: its leader has changed')
+    }
     const cure = 'restore the catalog, or delete all records of the topic'
     throw new KeyUnavailable(`the topic has encrypted records, but the catalog has lost its data key: ${cure}`)
   }

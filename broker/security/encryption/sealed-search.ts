@@ -1,6 +1,7 @@
 // Finds out whether a topic for which the catalog has no key holds sealed batches, and so has lost its key. A new key
 // would take the lost one's version, and no restore of the catalog could then make both old and new records readable.
 
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { batchBaseOffset, isControl, viewOf } from '../../../protocol/records/batch.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
 import { bool, uuid, versions } from '../../../protocol/schema.ts'
@@ -9,6 +10,7 @@ import type { ReadDone } from '../../../storage/log/log-reader.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
+import { ReadLeaderEpoch } from '../../replication/leadership-check.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 
 const FindSealed = privateCall('FindSealed', versions(0, 0, { flexible: 0 }), { topicId: uuid() }, { isFound: bool() })
@@ -38,6 +40,18 @@ export class SealedSearch {
     const ids = new Set(metadata.image.topics.byId(topicId)?.partitions.flatMap(({ replicas }) => replicas))
     const responses = await Promise.all([...ids].map((id) => calls.toBroker(id, FindSealed, { topicId }, TIMEOUT_MS)))
     return responses.some((response) => response?.isFound)
+  }
+
+  /** Whether a broker knows a later leader of the catalog than `image` does. */
+  async findsLaterCatalog({ topics, brokers }: MetadataImage): Promise<boolean> {
+    const catalog = topics.byName(CATALOG_TOPIC)
+    const state = catalog?.partitions[0]
+    if (catalog === undefined || state === undefined) return false
+    const request = { topicId: catalog.id, index: 0 }
+    const responses = await Promise.all(
+      Array.from(brokers.values(), ({ id }) => this.#options.calls.toBroker(id, ReadLeaderEpoch, request, TIMEOUT_MS)),
+    )
+    return responses.some((response) => response !== null && response.leaderEpoch > state.leaderEpoch)
   }
 
   async #findsLocally(topicId: string): Promise<boolean> {
