@@ -17,7 +17,7 @@ const failedDisk: Fault = ({ cluster, random }) => {
   const id = random.pick(cluster.nodeIds)
   const { disk } = cluster.node(id)
   cluster.note(`the second disk of node ${id} fails`)
-  cluster.expectErrors(id, /input\/output error/)
+  cluster.expectErrors(id, /input\/output error|its log cannot be loaded yet.*KAFKA_STORAGE_ERROR/)
   disk.fault = (_call, path) => (path.startsWith(SEVERAL_DISKS[1]!) ? 'failed' : null)
   return () => {
     disk.fault = null
