@@ -53,8 +53,8 @@ async function measureCase(each: Case, roundCount: number, seconds: number): Pro
       stages.push(await Stage.start(program, each, side, seconds))
       await stages.at(-1)!.setUp(each.parts)
     }
-    // Both sides warm up at once, because only their CPU time is read, and the loads leave the cores mostly idle.
-    const warmUps = await Promise.all(stages.map((_, index) => warmUp(() => play(index))))
+    // One at a time, because a CPU time that is bounded by busy cores would look level.
+    const warmUps = [await warmUp(() => play(0)), await warmUp(() => play(1))]
     const sides = each.sides.map(({ label }, index) => ({ label, warmUpCpuMs: warmUps[index]!, rounds: [] as Round[] }))
     for (let round = 1; round <= roundCount; round++) {
       log(`round ${round}`)
