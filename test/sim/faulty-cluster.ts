@@ -36,6 +36,8 @@ const EXPLAINED = [
   /dead letters cannot be written.*(STORAGE_ERROR|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // With encryption, the request for the key of the target is the first to meet such an outage.
   /(dead letters cannot be written|messages cannot be moved).*cannot be encrypted: it has no leader that responds/,
+  // The first key of a dead letter topic needs the controller. The liveness checker finds a wait that has no cause.
+  /dead letters cannot be written.*cannot be encrypted: the controller has not yet recorded/,
   // A coordinator or the controller has been unavailable for a while.
   /the resources of a queue cannot be updated.*(no response|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // The dead letter queue, or the group that is forwarded to it, has been unavailable for a while.
