@@ -247,3 +247,13 @@ await t.test('nobody gives way to a broker that nobody reaches', async (t) => {
   await cluster.simulation.run(120_000)
   t.same(faultsOf(cluster), ['2: its followers do not get its records'])
 })
+
+await t.test('a broker that can call no other node gives way if they still fetch from it', async (t) => {
+  const cluster = await start()
+  const chains = await startChains(cluster, await placeApart(cluster, 2, 3, '__transaction_state'))
+  for (const id of [1, 3]) block(cluster, 2, id)
+  await cluster.simulation.run(3000)
+  const { transactions } = chains
+  await cluster.runUntil(() => chains.transactions > transactions + 1, 20_000)
+  t.same(unhealthyIds(cluster), [2])
+})
