@@ -27,6 +27,7 @@ const FILE_LIMIT_SECONDS = 600
 const NODE_OPTIONS = [
   '--conditions=milena-source',
   '--import=./test/exact-arrays.ts',
+  '--import=./test/uncaught-errors.ts',
   // kafkajs sets timers in the past, on which Node comments.
   '--disable-warning=TimeoutNegativeWarning',
 ]
