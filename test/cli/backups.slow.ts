@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { Broker } from '../../broker/index.ts'
-import { sourceCommand } from '../clients/built.ts'
+import { milenaCommand } from '../clients/built.ts'
 
-const COMMAND = sourceCommand(join(import.meta.dirname, '../..'))
+const COMMAND = milenaCommand(join(import.meta.dirname, '../..'))
 const cwd = mkdtempSync(join(tmpdir(), 'milena-backups-'))
 const bucket = join(cwd, 'bucket')
 const BACKUP = {

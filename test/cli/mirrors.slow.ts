@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { Broker } from '../../broker/index.ts'
-import { sourceCommand } from '../clients/built.ts'
+import { milenaCommand } from '../clients/built.ts'
 
-const COMMAND = sourceCommand(join(import.meta.dirname, '../..'))
+const COMMAND = milenaCommand(join(import.meta.dirname, '../..'))
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 
 t.setTimeout(300_000)

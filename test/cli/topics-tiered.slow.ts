@@ -8,9 +8,9 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { Broker } from '../../broker/index.ts'
-import { sourceCommand } from '../clients/built.ts'
+import { milenaCommand } from '../clients/built.ts'
 
-const COMMAND = sourceCommand(join(import.meta.dirname, '../..'))
+const COMMAND = milenaCommand(join(import.meta.dirname, '../..'))
 
 t.test('--unhealthy lists a topic whose uploads fail, and no other', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'milena-tiered-'))

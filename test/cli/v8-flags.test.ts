@@ -10,7 +10,7 @@ import v8 from 'node:v8'
 import t from 'tap'
 import { realHost } from '../../host/real/host.ts'
 import { BrokerProcess } from '../clients/broker-process.ts'
-import { sourceCommand } from '../clients/built.ts'
+import { milenaCommand } from '../clients/built.ts'
 import { sleep } from '../clients/harness.ts'
 import { until } from '../harness/until.ts'
 
@@ -29,7 +29,7 @@ for (const [version, isChanged] of [
       v8.setFlagsFromString = (flag) => (console.log('sets', flag), set(flag))
       syncBuiltinESMExports()`
     const command = [`--import=data:text/javascript,${encodeURIComponent(preload)}`]
-    command.push(...sourceCommand(join(import.meta.dirname, '../..')))
+    command.push(...milenaCommand(join(import.meta.dirname, '../..')))
     const directory = mkdtempSync(join(tmpdir(), 'milena-flags-'))
     t.teardown(() => rmSync(directory, { recursive: true, force: true }))
     const broker = new BrokerProcess(directory, ['milena.journal.size=0'], { command })

@@ -1,7 +1,7 @@
 // Launches `milena serve` or `milena cluster` in a real process, which is killed when the test's process exits.
 
 import { join } from 'node:path'
-import { sourceCommand } from '../clients/built.ts'
+import { milenaCommand } from '../clients/built.ts'
 import { Child, type ChildOptions } from './child.ts'
 
 export const READY_LINE = /^milena \S+ serves (\S*?:(\d+))[ ,].* ready in /
@@ -9,13 +9,13 @@ export const READY_LINE = /^milena \S+ serves (\S*?:(\d+))[ ,].* ready in /
 export interface LaunchOptions extends ChildOptions {
   /** The Node executable; the test's own by default. */
   readonly node?: string
-  /** Node's arguments that run the milena command; from this checkout's source by default. */
+  /** Node's arguments that run the milena command; this checkout's build by default. */
   readonly command?: readonly string[]
 }
 
 export class MilenaProcess extends Child {
   constructor(words: readonly string[], options: LaunchOptions = {}) {
-    const { node = process.execPath, command = sourceCommand(join(import.meta.dirname, '..', '..')) } = options
+    const { node = process.execPath, command = milenaCommand(join(import.meta.dirname, '..', '..')) } = options
     super(node, [...command, ...words], options)
   }
 
