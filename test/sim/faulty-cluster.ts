@@ -52,6 +52,8 @@ export class FaultyCluster extends SimulatedCluster {
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
   readonly #failures: unknown[] = []
   readonly #log: LogEntry[] = []
+  /** Each entry is formatted once, because some tests read the log after every event. */
+  readonly #lines: string[] = []
   readonly #expectedErrors = new Map<number, RegExp>()
 
   get nodeIds(): number[] {
@@ -184,7 +186,8 @@ export class FaultyCluster extends SimulatedCluster {
 
   /** The lines of all nodes and the injected faults, stamped with virtual time because the nodes' clocks differ. */
   log(): string[] {
-    return this.#log.map(lineOf)
+    for (const entry of this.#log.slice(this.#lines.length)) this.#lines.push(lineOf(entry))
+    return [...this.#lines]
   }
 
   /** An error that the injected faults do not explain fails the run, and so does a loss of committed records. */
