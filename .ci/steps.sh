@@ -4,7 +4,7 @@ results="$(mktemp -d)"
 trap 'rm -rf "$results"' EXIT
 step_limit_seconds=900 # a hung step fails instead of blocking the run
 selected_steps='' # a regular expression; a step whose name does not match is skipped
-unqueued_job='' # the process id of the job that `beside_queue` has started
+max_jobs=2
 TIMEFORMAT='%U %S'
 
 # step NAME COMMAND…: prints the command's output when it has ended, so that concurrent steps do not interleave.
@@ -35,16 +35,10 @@ first_failures() {
   { grep -E -A4 -m3 '^ *(not ok|FAILED)' "$1" || tail -n 10 "$1"; } | cut -c1-300 | sed 's/^/    /'
 }
 
-# queue COMMAND…: starts the command in the background as soon as fewer than two are running.
+# queue COMMAND…: starts the command in the background as soon as fewer than `max_jobs` are running.
 queue() {
-  while [ "$(jobs -rp | grep -cvx "$unqueued_job")" -ge 2 ]; do sleep 0.2; done
+  while [ "$(jobs -rp | wc -l)" -ge "$max_jobs" ]; do sleep 0.2; done
   "$@" &
-}
-
-# beside_queue COMMAND…: starts the command in the background, where it takes no place in the queue.
-beside_queue() {
-  "$@" &
-  unqueued_job=$!
 }
 
 # Installs what the client suites need beyond Node, Go, Java, Maven and Python.
