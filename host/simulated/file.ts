@@ -17,8 +17,11 @@ const pageSize = 4096
 /** The unit of atomic writes: a write is torn between sectors, never inside one. */
 const sectorSize = 512
 
+/** The bytes of all pages that were written as zeros. Every broker preallocates 64 MiB of them for its journal. */
+const zeroPage = new Uint8Array(pageSize)
+
 interface Page {
-  readonly bytes: Uint8Array
+  bytes: Uint8Array
   /** The page is shared with the durable content or a sync in flight, and must be copied before a write. */
   isShared: boolean
 }
@@ -83,11 +86,15 @@ export class FileContent {
 
   write(bytes: Uint8Array, position: number): void {
     const end = position + bytes.length
+    const isBlank = bytes.length >= pageSize && isAllZeros(bytes)
     for (let at = position; at < end; ) {
       const index = Math.floor(at / pageSize)
       const inPage = at - index * pageSize
       const size = Math.min(pageSize - inPage, end - at)
-      this.#writablePage(index).set(bytes.subarray(at - position, at - position + size), inPage)
+      if (isBlank && size === pageSize) {
+        this.#pages.set(index, { bytes: zeroPage, isShared: true })
+        this.#dirty.add(index)
+      } else this.#writablePage(index).set(bytes.subarray(at - position, at - position + size), inPage)
       at += size
     }
     if (bytes.length > 0) this.#size = Math.max(this.#size, end)
@@ -109,8 +116,8 @@ export class FileContent {
       const part = bytes.subarray(from - position, (index + 1) * pageSize - position)
       const durable = this.#durablePages.get(index) ?? { bytes: new Uint8Array(pageSize), isShared: true }
       this.#durablePages.set(index, durable)
-      durable.bytes.set(part, from % pageSize)
-      for (const { pages } of this.#syncing) pages.get(index)?.bytes.set(part, from % pageSize)
+      overwrite(durable, part, from % pageSize)
+      for (const { pages } of this.#syncing) overwrite(pages.get(index), part, from % pageSize)
     }
     this.#durableSize = Math.max(this.#durableSize, end)
   }
@@ -244,4 +251,13 @@ export class FileContent {
     this.#pages.set(index, { bytes, isShared: false })
     return bytes
   }
+}
+
+function isAllZeros(bytes: Uint8Array): boolean {
+  return bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0
+}
+
+function overwrite(page: Page | null | undefined, part: Uint8Array, inPage: number): void {
+  if (page?.bytes === zeroPage) page.bytes = zeroPage.slice()
+  page?.bytes.set(part, inPage)
 }
