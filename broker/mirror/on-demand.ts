@@ -1,5 +1,6 @@
 // Loads the code for mirrors when the cluster has one, or when an operator asks about them.
 
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MirrorError } from '../../protocol/mirrors.ts'
 import { type EndRequest, failed, type ProducerResponse } from '../coordinator/transaction/end-transaction.ts'
@@ -23,6 +24,7 @@ export async function loadMirrors() {
 export class MirrorsOnDemand {
   #context: MirrorContext | null = null
   #loaded: Mirrors | null = null
+  #refusedCommits: RateLimitedLog | null = null
 
   get loaded(): Mirrors | null {
     return this.#loaded
@@ -53,12 +55,15 @@ export class MirrorsOnDemand {
   async repeatCommit(request: EndRequest, mayWrite: (topic: string) => boolean): Promise<ProducerResponse> {
     const { commits } = await loadMirrors()
     if (this.#context === null) return failed(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
-    return await commits.repeatCommit(this.#context, request, mayWrite)
+    const { logger, timers } = this.#context.host
+    this.#refusedCommits ??= new RateLimitedLog(logger, timers)
+    return await commits.repeatCommit(this.#context, this.#refusedCommits, request, mayWrite)
   }
 
   stop(): void {
     this.#context = null
     this.#loaded?.stop()
+    this.#refusedCommits?.flush()
   }
 
   #loadInBackground(): void {

@@ -23,7 +23,7 @@ export type FullCheck = MirrorCheck & Mentions
 const WITHHELD = "the details need the right Describe on all of the mirror's topics and groups"
 const NEEDS_CONFIGS = 'the details need the right DescribeConfigs on the cluster'
 const NEEDS_ALTER = 'the details need the right Alter on the cluster'
-const NAMELESS_SUBJECT = /^(source( broker .*)?|disk|SCRAM users)$/
+const NAMELESS_SUBJECT = /^(source( broker .*)?|disk|SCRAM users|transactional ids)$/
 const CONFIG_SUBJECT = /^(settings|quotas)$/
 
 const topicOf = ({ subject }: MirrorFinding): string | undefined => /^topic (.*)/s.exec(subject)?.[1]

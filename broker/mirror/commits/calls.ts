@@ -14,7 +14,13 @@ const ANSWER = {
   /** The broker leads all those partitions, and could read them. */
   isComplete: bool(),
   /** One for each partition in which the producer has a transaction of that epoch or a later one. */
-  endings: array({ topicId: uuid(), isCommitted: bool(), markerEpoch: int16() }),
+  endings: array({
+    topicId: uuid(),
+    isCommitted: bool(),
+    markerEpoch: int16(),
+    /** The marker has the next epoch, and commits records of the given one. */
+    endsEpoch: bool(),
+  }),
 }
 
 export type Question = Body<typeof QUESTION>

@@ -4,7 +4,7 @@
 import { responseError } from '../../../client/errors.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchProducerEpoch, batchProducerId, isControl } from '../../../protocol/records/batch.ts'
+import { batchProducerEpoch, batchProducerId, isControl, isEmptyBatch } from '../../../protocol/records/batch.ts'
 import { eachBatch } from '../../../protocol/records/cursor.ts'
 import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
@@ -17,9 +17,17 @@ import { problemOf } from '../problems.ts'
 import type { Answer, Question } from './calls.ts'
 
 const READ_SIZE = 256 * 1024
-/** In each partition. One read suffices, unless the node has restarted and records' timestamps are ahead. */
+/** For each search in a partition. One that ends at this limit proves nothing. */
 const MAX_READS = 256
 const INCOMPLETE: Answer = { isComplete: false, endings: [] }
+
+interface ProducerBatch {
+  readonly offset: number
+  readonly epoch: number
+  readonly isMarker: boolean
+  readonly isCommit: boolean
+  readonly isEmpty: boolean
+}
 
 export async function findMarkers({ host, replicas }: MirrorContext, question: Question): Promise<Answer> {
   const { producerId, producerEpoch, partitions } = question
@@ -38,8 +46,12 @@ export async function findMarkers({ host, replicas }: MirrorContext, question: Q
       // In transaction version 2 a marker has the epoch after that of its records.
       const recordsEpoch = lastOffsetOf(entry) >= 0 ? entry.epoch : entry.epoch - 1
       if (!isTransactional || recordsEpoch < producerEpoch) continue
-      const isCommitted = !isOpen && recordsEpoch === producerEpoch && (await endsWithCommit(partition.log, entry))
-      endings.push({ topicId, isCommitted, markerEpoch: entry.epoch })
+      const { log } = partition
+      const commit = !isOpen && recordsEpoch === producerEpoch ? await lastCommit(log, entry) : null
+      // A raised marker may also be that of the next producer, whose transaction wrote nothing to this partition.
+      const isRaised = commit !== null && entry.epoch > producerEpoch
+      const endsEpoch = isRaised && (await epochOfRecordsBefore(log, entry, commit.offset)) === producerEpoch
+      endings.push({ topicId, isCommitted: commit !== null, markerEpoch: entry.epoch, endsEpoch })
     }
   } catch (error) {
     host.logger.warn('the markers of a copied transaction cannot be read', { problem: problemOf(host.logger, error) })
@@ -48,26 +60,51 @@ export async function findMarkers({ host, replicas }: MirrorContext, question: Q
   return { isComplete: true, endings }
 }
 
-/** False also if retention or compaction has removed the marker. */
-async function endsWithCommit(log: ReadableLog, entry: Readonly<ProducerEntry>): Promise<boolean> {
-  const producerId = BigInt(entry.key)
+/** Null also if retention or compaction has removed the marker. */
+async function lastCommit(log: ReadableLog, entry: Readonly<ProducerEntry>): Promise<ProducerBatch | null> {
   let offset = Math.max(await searchStart(log, entry), log.earliestOffset)
-  const read = (done: ReadDone) => log.read(offset, READ_SIZE, log.writtenEndOffset, true, done)
   for (let count = 0; count < MAX_READS && offset < log.writtenEndOffset; count++) {
-    const isCommit = await readOnce(read, (errorCode, slices, _size, nextOffset) => {
-      const outcome = nextOffset === STALE_READ ? ErrorCode.OFFSET_NOT_AVAILABLE : errorCode
-      if (outcome !== ErrorCode.NONE) throw responseError({ errorCode: outcome }, `${log.topic}-${log.partition}`)
-      offset = nextOffset
-      for (const { bytes, view, position } of eachBatch(slices)) {
-        const isOwn = isControl(view, position) && batchProducerId(view, position) === producerId
-        if (!isOwn || batchProducerEpoch(view, position) !== entry.epoch) continue
-        return readMarker(bytes, view, position)?.isAbort === false
-      }
-      return null
-    })
-    if (isCommit !== null) return isCommit
+    const { batches, nextOffset } = await readBatches(log, entry, offset)
+    const marker = batches.find(({ isMarker, epoch }) => isMarker && epoch === entry.epoch)
+    if (marker !== undefined) return marker.isCommit ? marker : null
+    offset = nextOffset
   }
-  return false
+  return null
+}
+
+/** Null unless the producer's last batch before this offset has records. Searches backwards in growing ranges. */
+async function epochOfRecordsBefore(log: ReadableLog, entry: Readonly<ProducerEntry>, markerOffset: number) {
+  let last: ProducerBatch | undefined
+  for (let end = markerOffset, span = 1, count = 0; last === undefined && end > log.earliestOffset; span *= 4) {
+    const start = Math.max(end - span, log.earliestOffset)
+    for (let offset = start; offset < end; ) {
+      if (++count > MAX_READS) return null
+      const { batches, nextOffset } = await readBatches(log, entry, offset)
+      last = batches.findLast((batch) => batch.offset < markerOffset) ?? last
+      offset = nextOffset
+    }
+    end = start
+  }
+  return last === undefined || last.isMarker || last.isEmpty ? null : last.epoch
+}
+
+/** The producer's batches in one read. */
+function readBatches(log: ReadableLog, { key }: Readonly<ProducerEntry>, offset: number) {
+  const producerId = BigInt(key)
+  const read = (done: ReadDone) => log.read(offset, READ_SIZE, log.writtenEndOffset, true, done)
+  return readOnce(read, (errorCode, slices, _size, nextOffset) => {
+    const outcome = nextOffset === STALE_READ ? ErrorCode.OFFSET_NOT_AVAILABLE : errorCode
+    if (outcome !== ErrorCode.NONE) throw responseError({ errorCode: outcome }, `${log.topic}-${log.partition}`)
+    const batches: ProducerBatch[] = []
+    for (const { bytes, view, position, baseOffset } of eachBatch(slices)) {
+      if (batchProducerId(view, position) !== producerId) continue
+      const isMarker = isControl(view, position)
+      const isCommit = isMarker && readMarker(bytes, view, position)?.isAbort === false
+      const epoch = batchProducerEpoch(view, position)
+      batches.push({ offset: baseOffset, epoch, isMarker, isCommit, isEmpty: isEmptyBatch(view, position) })
+    }
+    return { batches, nextOffset }
+  })
 }
 
 /** A snapshot of the producer state keeps the timestamp of the last marker, but not its offset. */

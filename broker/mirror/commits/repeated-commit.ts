@@ -3,15 +3,16 @@
 //
 // - Wherever the transaction has written, its commit marker was copied before a planned promotion.
 // - The request cannot mean a later transaction. Before transaction version 2 those have the same id and epoch, and
-//   may have left no trace here. So the source has to confirm the commit. If it cannot be asked, the transactional id
-//   has to be Flink's, which takes a new epoch for each transaction.
+//   may have left no trace here, so the source has to confirm the commit. From version 2 on, a commit ends its epoch.
+//
+// A source that cannot be asked may be gone for good, so that error is final too. The job fails visibly, and its next
+// start asks again.
 
-import { fromBrokers } from '../../../client/admin/cluster.ts'
-import { checked } from '../../../client/errors.ts'
-import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { ClientError, checked, hasCode } from '../../../client/errors.ts'
+import type { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
+import { retry } from '../../../host/scheduling/retry.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { MirrorFinding } from '../../../protocol/mirrors.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { type EndRequest, failed, type ProducerResponse } from '../../coordinator/transaction/end-transaction.ts'
 import { EPOCH_BUMP_VERSION } from '../../coordinator/transaction/transaction.ts'
 import type { TopicImage } from '../../metadata/image.ts'
@@ -19,40 +20,82 @@ import { type MirrorLink, mirrorLinks } from '../../metadata/mirrored-topics.ts'
 import type { MirrorContext } from '../context.ts'
 import { MIRRORS } from '../entries.ts'
 import { isLinkOf } from '../links.ts'
-import { isExpected } from '../problems.ts'
+import { problemOf } from '../problems.ts'
 import { Source } from '../source.ts'
 import { FindCopiedMarkers } from './calls.ts'
 
 /** Together they stay below the 30 s for which a client waits. */
 const LEADER_TIMEOUT_MS = 15_000
-const SOURCE_TIMEOUT_MS = 5000
-/** The sink's prefix, the number of its subtask, and that of a checkpoint or of a place in its pool. */
-const FLINK_ID = /.-\d+-\d+$/
+const SOURCE_TIMEOUT_MS = 10_000
+const BACKOFF = { firstMs: 100, maxMs: 1000 }
 const TRANSACTION_KEY = 1
-const UNPROVEN = failed(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+
+export const FLINK_STEPS = 'give each sink a new uid, and restore with --allowNonRestoredState'
+const NEW_UID = `if all output of a Flink job's savepoint is here, ${FLINK_STEPS}`
+
+interface Refusal {
+  readonly errorCode: number
+  readonly reason: string
+  readonly remedy: string
+}
+
+type MayWrite = (topic: string) => boolean
+
+function unproven(reason: string, remedy = NEW_UID): Refusal {
+  return { errorCode: ErrorCode.INVALID_PRODUCER_ID_MAPPING, reason, remedy }
+}
+
+const UNREADABLE: Refusal = {
+  errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  reason: 'a mirrored partition cannot be read',
+  remedy: 'bring all partitions of the mirrored topics online; the producer retries',
+}
+
+const FENCED: Refusal = {
+  errorCode: ErrorCode.PRODUCER_FENCED,
+  reason: "the source has raised the producer's epoch",
+  remedy: "Flink logs this and continues; check that all output of the job's savepoint is here",
+}
 
 /** Only the topics that the caller may write to are looked at. */
 export async function repeatCommit(
   context: MirrorContext,
+  log: RateLimitedLog,
   request: EndRequest,
-  mayWrite: (topic: string) => boolean,
+  mayWrite: MayWrite,
 ): Promise<ProducerResponse> {
+  const { transactionalId, producerId } = request
+  const outcome = await prove(context, request, mayWrite)
+  if (typeof outcome === 'number') return { errorCode: ErrorCode.NONE, producerId, producerEpoch: outcome }
+  const { errorCode, reason, remedy } = outcome
+  const error = errorName(errorCode)
+  log.write('warn', "a commit of a mirror's source is not confirmed", error, { transactionalId, error, reason, remedy })
+  return failed(errorCode)
+}
+
+/** Resolves to the producer's epoch after the commit. */
+async function prove(context: MirrorContext, request: EndRequest, mayWrite: MayWrite): Promise<number | Refusal> {
   const { configs, topics } = context.metadata.image
   const links = mirrorLinks(configs)
   const isPlanned = ({ state, isForced }: MirrorLink) => state === 'promoted' && !isForced
   const writable = [...links.keys()].filter(mayWrite).flatMap((name) => topics.byName(name) ?? [])
-  if (!writable.some(({ name }) => isPlanned(links.get(name)!))) return UNPROVEN
+  if (!writable.some(({ name }) => isPlanned(links.get(name)!))) {
+    return unproven('no topic that the producer may write to has had a planned promotion')
+  }
   const endings = await readEndings(context, request, writable)
-  if (endings === null) return failed(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
-  const linkOf = (topicId: string) => links.get(topics.byId(topicId)!.name)!
-  const [first] = endings
-  if (first === undefined || !endings.every((one) => one.isCommitted && isPlanned(linkOf(one.topicId)))) return UNPROVEN
-  const isConfirmed = await askSource(context, linkOf(first.topicId), request, first.markerEpoch)
-  if (!(isConfirmed ?? FLINK_ID.test(request.transactionalId))) return UNPROVEN
+  if (endings === null) return UNREADABLE
+  const written = endings.map(({ topicId }) => links.get(topics.byId(topicId)!.name)!)
+  const [link] = written
+  if (link === undefined) return unproven('no records of it were copied, or producer.id.expiration.ms has passed')
+  if (!written.every(isPlanned)) return unproven('one of its topics has not had a planned promotion')
+  if (!endings.every(({ isCommitted }) => isCommitted)) return unproven('its last marker here is not its commit')
+  const { producerEpoch, clientVersion } = request
+  if (endings.every(({ markerEpoch }) => markerEpoch === producerEpoch)) {
+    return (await askSource(context, link, request)) ?? producerEpoch
+  }
   // As at the source: to an older request, a raised epoch is that of another producer.
-  const isRaised = endings.some(({ markerEpoch }) => markerEpoch !== request.producerEpoch)
-  if (isRaised && request.clientVersion < EPOCH_BUMP_VERSION) return failed(ErrorCode.PRODUCER_FENCED)
-  return { errorCode: ErrorCode.NONE, producerId: request.producerId, producerEpoch: first.markerEpoch }
+  const isOwn = clientVersion >= EPOCH_BUMP_VERSION && endings.some(({ endsEpoch }) => endsEpoch)
+  return isOwn ? producerEpoch + 1 : FENCED
 }
 
 /** Null if any partition cannot tell. */
@@ -73,22 +116,35 @@ async function readEndings(
   return answers.every((answer) => answer?.isComplete) ? answers.flatMap((answer) => answer!.endings) : null
 }
 
-/** Null if the mirror is deleted, or if the source is down, is older than Kafka 3.0, or refuses the login. */
-async function askSource(context: MirrorContext, link: MirrorLink, request: EndRequest, markerEpoch: number) {
-  const definition = context.catalog.get(MIRRORS, link.mirror)?.value
-  if (definition === undefined || !isLinkOf(link, definition)) return null
+/** Null if the source confirms the commit. */
+async function askSource(context: MirrorContext, link: MirrorLink, request: EndRequest): Promise<Refusal | null> {
+  const { host, catalog } = context
+  const definition = catalog.get(MIRRORS, link.mirror)?.value
+  if (definition === undefined || !isLinkOf(link, definition)) return unproven('its mirror is deleted')
+  const unasked = (problem: string) =>
+    unproven(`the source cannot be asked: ${problem}`, `start the job again when the source responds; or, ${NEW_UID}`)
   const source = new Source(context, definition)
   try {
-    return await within(context.host.timers, SOURCE_TIMEOUT_MS, isLastCommit(source, request, markerEpoch), null)
+    const options = { ...BACKOFF, deadlineMs: host.clock.monotonic() + SOURCE_TIMEOUT_MS, isRetried: mayPass }
+    const asking = retry(host, options, () => isLastCommit(source, request))
+    const isConfirmed = await within(host.timers, SOURCE_TIMEOUT_MS, asking, null)
+    if (isConfirmed === null) return unasked('it does not respond')
+    return isConfirmed ? null : unproven('the source does not have it as the last commit of its transactional id')
   } catch (error) {
-    if (isExpected(error)) return null
-    throw error
+    const isOld = error instanceof ClientError && error.kind === 'unsupported'
+    return isOld
+      ? unproven('the source lacks DescribeTransactions (Kafka 3.0)')
+      : unasked(problemOf(host.logger, error))
   } finally {
     source.close()
   }
 }
 
-async function isLastCommit(source: Source, { transactionalId, producerId }: EndRequest, markerEpoch: number) {
+const mayPass = (error: unknown): boolean =>
+  (error instanceof ClientError && error.isConnectionLoss) ||
+  hasCode(error, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR)
+
+async function isLastCommit(source: Source, { transactionalId, producerId, producerEpoch }: EndRequest) {
   // This rejects if the source's address has been switched to another cluster.
   await source.topics([])
   const client = await source.client()
@@ -98,18 +154,5 @@ async function isLastCommit(source: Source, { transactionalId, producerId }: End
   const [last] = described.transactionStates
   if (last === undefined || last.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) return false
   const { transactionState } = checked(last, transactionalId)
-  return transactionState === 'CompleteCommit' && last.producerId === producerId && last.producerEpoch === markerEpoch
-}
-
-/** For `check`. A broker that cannot list its transactions adds nothing, because the guide says the same. */
-export async function checkFlinkJobs(client: KafkaClient, brokerIds: readonly number[]): Promise<MirrorFinding[]> {
-  const running = { stateFilters: ['Empty', 'Ongoing'], producerIdFilters: [] }
-  const { results } = await fromBrokers(brokerIds, async (brokerId) => {
-    const { transactionStates } = await client.toBroker(brokerId, 'ListTransactions', running)
-    return transactionStates.filter(({ transactionalId }) => FLINK_ID.test(transactionalId))
-  })
-  const message =
-    'some look like exactly-once sinks of Flink. Take their savepoints before a planned promotion, and start the ' +
-    'jobs within a day; otherwise give each sink a new uid, and restore with --allowNonRestoredState'
-  return results.length === 0 ? [] : [{ level: 'note', subject: 'transactional ids', message }]
+  return transactionState === 'CompleteCommit' && last.producerId === producerId && last.producerEpoch === producerEpoch
 }

@@ -5,8 +5,12 @@ import { errorName } from '../../../protocol/error-codes.ts'
 import { AUTHORIZER, add, revoke } from './acl-lines.ts'
 import { messagesOf } from './consumers.ts'
 import { Mirrored, Side, SOURCE } from './mirrored.ts'
+import { ScriptedSource } from './scripted-source.ts'
 
 const UNPROVEN = 'INVALID_PRODUCER_ID_MAPPING'
+const STEPS = /new uid.*--allowNonRestoredState/
+
+const refusalIn = (world) => world.lastLogged("a commit of a mirror's source is not confirmed")
 
 async function toCoordinator(side, name, request, options?) {
   const find = () => side.send('FindCoordinator', { key: request.transactionalId, keyType: 1 }, { maxVersion: 3 })
@@ -21,7 +25,7 @@ async function producerAt(side, transactionalId, transactionTimeoutMs = 600_000)
   return { transactionalId, producerId, producerEpoch }
 }
 
-async function write(source, producer, topics) {
+async function begin(source, producer, topics) {
   const added = {
     v3AndBelowTransactionalId: producer.transactionalId,
     v3AndBelowProducerId: producer.producerId,
@@ -29,6 +33,10 @@ async function write(source, producer, topics) {
     v3AndBelowTopics: topics.map((name) => ({ name, partitions: [0] })),
   }
   await source.send('AddPartitionsToTxn', added, { maxVersion: 3 })
+}
+
+async function write(source, producer, topics) {
+  await begin(source, producer, topics)
   for (const topic of topics) await source.produce(topic, ['x'], { ...producer, transactional: true, baseSequence: 0 })
 }
 
@@ -53,10 +61,14 @@ async function mirrored(options?) {
   return { world, source, target, transact }
 }
 
-t.test('a copied commit can be repeated, also after a restart without the source and the mirror', async (t) => {
+t.test('a copied commit can be repeated, and needs no source if it has raised the epoch', async (t) => {
   const { world, target, transact } = await mirrored({ nodeCount: 3 })
   const classic = await transact('sink-0-1', ['a', 'b'])
-  const raised = await transact('sink-1-1', ['a', 'b'], { maxVersion: 5 })
+  const raised = await producerAt(world.source, 'sink-1-1')
+  await write(world.source, raised, ['a'])
+  for (let count = 0; count < 7; count++) await world.source.produce('a', ['between'])
+  await begin(world.source, raised, ['b'])
+  await end(world.source, raised, { maxVersion: 5 })
   const other = await transact('other', ['a'])
   await transact('sink-2-1', ['a'], { committed: false })
   const pooled = await transact('sink-2-1', ['b'])
@@ -75,14 +87,28 @@ t.test('a copied commit can be repeated, also after a restart without the source
   t.equal(await end(target, classic, { committed: false }), UNPROVEN)
   t.equal(await end(target, { ...classic, transactionalId: 'sink-9-9' }), UNPROVEN)
   t.strictSame(await target.range('a'), await world.source.range('a'), 'nothing is written')
-  world.sourceNode.pause()
-  t.equal(await end(target, classic), 'NONE')
-  await world.operate('delete')
   for (const id of world.nodeIds) await world.runUntilSettled(world.brokers.get(id).stop())
   for (const id of world.nodeIds) world.takeDown(id, 'kill')
   await world.startAll()
   await world.simulation.run(10_000)
-  t.strictSame(await repeatAll(new Side(world, world.bootstrap)), ['NONE', 'NONE', 'NONE', UNPROVEN])
+  world.target = new Side(world, world.bootstrap)
+  t.strictSame(await repeatAll(world.target), ['NONE', 'NONE', 'NONE', 'NONE'], 'after a restart')
+  await world.operate('delete')
+  t.strictSame(await repeatAll(world.target), [UNPROVEN, 'NONE', UNPROVEN, UNPROVEN])
+  t.match(refusalIn(world), { transactionalId: 'other', reason: 'its mirror is deleted', remedy: STEPS })
+})
+
+t.test('a commit outlasts a short outage of the source, and fails with the remedy during a long one', async (t) => {
+  const { world, target, transact } = await mirrored()
+  const producer = await transact('sink-0-1', ['a'])
+  await world.promote()
+  world.sourceNode.kill()
+  t.equal(await end(target, producer), UNPROVEN)
+  t.match(refusalIn(world), { reason: 'the source cannot be asked', remedy: STEPS })
+  const ending = target.client.send('EndTxn', { ...producer, committed: true }, { maxVersion: 3 })
+  await world.simulation.run(3000)
+  await world.startSource()
+  t.equal(errorName((await world.runUntilSettled(ending)).errorCode), 'NONE')
 })
 
 t.test('no transaction that was aborted can be committed, with or without the source', async (t) => {
@@ -92,7 +118,7 @@ t.test('no transaction that was aborted can be committed, with or without the so
     aborted: await transact('sink-0-1', ['a'], abort),
     raised: await transact('sink-0-2', ['a'], { ...abort, maxVersion: 5 }),
     afterCommit: await transact(await transact('sink-0-3', ['a']), ['b'], abort),
-    withoutTrace: await transact(await transact('other', ['a']), ['left'], abort),
+    withoutTrace: await transact(await transact('sink-0-7', ['a']), ['left'], abort),
     beforeCommit: await transact('sink-0-4', ['a'], abort),
     afterRaisedCommit: { ...(await transact('sink-0-5', ['a'], { maxVersion: 5 })), producerEpoch: 1 },
     timedOut: await producerAt(source, 'sink-0-6', 1000),
@@ -100,11 +126,15 @@ t.test('no transaction that was aborted can be committed, with or without the so
   await transact('sink-0-4', ['a'])
   await transact(producers.afterRaisedCommit, ['left'], { ...abort, maxVersion: 5 })
   await write(source, producers.timedOut, ['a'])
-  const likeFlink = await transact(await transact('sink-0-7', ['a']), ['left'], abort)
+  // Its successor's marker follows no records, and so looks like a commit that has raised the epoch.
+  const replaced = await transact('sink-0-8', ['a'], abort)
+  const successor = await producerAt(source, 'sink-0-8')
+  await begin(source, successor, ['a', 'b'])
+  await end(source, successor)
   await world.promote()
-  t.equal(await end(target, likeFlink), UNPROVEN, 'the word of the source counts more than the form of the id')
   for (const hasSource of [true, false]) {
     if (!hasSource) world.sourceNode.kill()
+    t.equal(await end(target, replaced, { maxVersion: 5 }), 'PRODUCER_FENCED')
     for (const [name, producer] of Object.entries(producers)) {
       for (const maxVersion of [3, 5]) t.equal(await end(target, producer, { maxVersion }), UNPROVEN, name)
     }
@@ -142,5 +172,21 @@ t.test('a check gives the steps for Flink if one of its sinks runs at the source
     await producerAt(world.source, id)
     const check = await world.operate('check', { settings: { source: SOURCE } })
     t.equal(messagesOf(check).includes('--allowNonRestoredState'), id !== 'other')
+  }
+})
+
+t.test('a check gives those steps too if the source hides its transactions, or is too old to show them', async (t) => {
+  const hiding = await Mirrored.with({ sourceProperties: { ...AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' } })
+  await add(hiding.source, 'deny * all transactionalId *')
+  const { world: old } = await ScriptedSource.with()
+  for (const [world, source] of [
+    [hiding, SOURCE],
+    [old, ['scripted:9092']],
+  ]) {
+    const { findings } = await world.operate('check', { settings: { source } })
+    t.match(
+      findings.filter(({ subject }) => subject === 'transactional ids'),
+      [{ level: 'warning', message: STEPS }],
+    )
   }
 })
