@@ -8,6 +8,11 @@ import { SCHEMA_TYPES, type SchemaType } from './schema.ts'
 
 /** Ids and versions are 32-bit integers. */
 export const MAX_ID = 2 ** 31 - 1
+const ID_GAP = 1_000_000
+
+/** The last id to skip if higher ones may be in use. Near the end of the range, half of the rest stay usable. */
+export const withIdGap = (highestId: number): number =>
+  highestId + Math.min(ID_GAP, Math.floor((MAX_ID - highestId) / 2))
 /** Other registries skip every NOOP record. The subject keeps their own NOOP records from replacing this one. */
 const HIGHEST_ID_SUBJECT = '_milena_highest_id'
 

@@ -6,10 +6,8 @@ import { ProduceError, produceRecords } from '../../../client/records/producer.t
 import { readRecords } from '../../../client/records/reader.ts'
 import type { Logger } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { eventOf, highestIdRecord, issuedId, MAX_ID } from '../../../schemas/topic-records.ts'
+import { eventOf, highestIdRecord, issuedId, withIdGap } from '../../../schemas/topic-records.ts'
 
-/** A restore skips this many ids. Producers may still hold those that were issued after the snapshot. */
-const ID_GAP = 1_000_000
 /** As the registry reads. */
 const READING = { partitions: [0], isolation: 'read_uncommitted' } as const
 
@@ -43,8 +41,8 @@ export async function skipIssuedIds(client: KafkaClient, topic: string, logger: 
 /** Can be repeated, because the last record of each key decides. Rejects with ClientError. */
 export async function writeSchemas(client: KafkaClient, saved: SavedSchemas, logger: Logger) {
   const { topic, records, highestId } = saved
-  // Near the end of the range, half of the remaining ids stay usable.
-  const skipped = highestIdRecord(highestId + Math.min(ID_GAP, Math.floor((MAX_ID - highestId) / 2)))
+  // Producers may still hold the ids that were issued after the snapshot.
+  const skipped = highestIdRecord(withIdGap(highestId))
   const last = [base64(Buffer.from(skipped.key)), base64(Buffer.from(skipped.value!))] as const
   let pending = [...records, last].map(([key, value]) => ({
     partition: 0,

@@ -5,7 +5,7 @@ import { mapInWindows } from '../../../host/scheduling/in-windows.ts'
 import { contextOf, GLOBAL_CONTEXT, subjectIn } from '../../../schemas/contexts.ts'
 import { type Contract, isObject, type Members, unlessEmpty } from '../../../schemas/contracts.ts'
 import { configIn } from '../../../schemas/registry-settings.ts'
-import { isId, isReference, type Reference } from '../../../schemas/topic-records.ts'
+import { isId, isReference, type Reference, withIdGap } from '../../../schemas/topic-records.ts'
 import { type RegistryCall, RegistryError } from '../registry-client.ts'
 import { isSubjectName, pathOf } from '../subjects.ts'
 import type { Callable } from './patient-client.ts'
@@ -38,7 +38,7 @@ export interface Contents {
   readonly configs: Map<string, Members>
   readonly modes: Map<string, string>
   readonly warnings: string[]
-  /** Includes the ids of permanently deleted schemas, if the registry tells them. */
+  /** Also covers the ids of schemas that are permanently deleted, excluded or hidden from the login. */
   highestId: number
 }
 
@@ -88,7 +88,7 @@ class Reader {
     const unnamed = subjects.find((subject) => !isSubjectName(subject))
     if (unnamed !== undefined) throw new RegistryError('refused', `no URL can name the subject '${unnamed}'`)
     await mapInWindows(subjects, (subject) => this.#readSubject(subject), CALLS_IN_FLIGHT)
-    await this.#readHighestId()
+    await this.#readHighestId(['', ...contexts, ...lists.flat().map((name) => contextOf(subjectIn(name, '')))])
     if (!withSettings) return this.#contents
     const shared = ['', ...(names === null ? [] : [GLOBAL_CONTEXT]), ...contexts, ...subjects.map(contextOf)]
     const all = this.#included([...shared, ...subjects, ...scopes, ...(await this.#possibleAliases())])
@@ -133,20 +133,24 @@ class Reader {
     return all.map((one) => versionIn(one, live, '/schemas'))
   }
 
-  async #readHighestId(): Promise<void> {
+  /** Each context counts its own ids, and tells the highest only beside one of its schemas. */
+  async #readHighestId(contexts: readonly string[]): Promise<void> {
     const contents = this.#contents
     for (const { id } of contents.versions) contents.highestId = Math.max(contents.highestId, id)
-    let isTold = false
-    // Each context counts its own ids.
+    const untold = new Set(contexts.filter((context) => context !== GLOBAL_CONTEXT))
     for (const [context, { id }] of new Map(contents.versions.map((one) => [contextOf(one.subject), one]))) {
       const query = { fetchMaxId: true, subject: context || undefined }
       const { maxId } = Object(await unlessAbsent(this.#get(`/schemas/ids/${id}`, query)))
-      if (isId(maxId)) contents.highestId = Math.max(contents.highestId, maxId)
-      isTold ||= isId(maxId)
+      if (!isId(maxId) || maxId < id) continue
+      contents.highestId = Math.max(contents.highestId, maxId)
+      untold.delete(context)
     }
-    if (isTold || !this.#options.excluded?.length) return
-    const remedy = 'reserve them with PUT /import/highest-id and the body {"id": N}'
-    contents.warnings.push(`ids above ${contents.highestId} that excluded subjects have can be issued again; ${remedy}`)
+    if (untold.size === 0) return
+    contents.highestId = withIdGap(contents.highestId)
+    contents.warnings.push(
+      `the source does not tell its highest id, so new schemas get ids above ${contents.highestId}; if it has had ` +
+        'higher ones, reserve them with PUT /import/highest-id and the body {"id": N}',
+    )
   }
 
   /** An alias needs no versions, so the list of subjects lacks it. */

@@ -112,9 +112,7 @@ t.test('a source may cut its lists, ignore offsets, lack routes and throttle', a
     namesOf(plain).sort(),
     expected.filter((name) => !name.startsWith('hidden')),
   )
-  t.strictSame(plain.warnings, ['hidden is listed, but shows no versions'])
-  const withoutMaxId = (url, pass) => (url.searchParams.has('fetchMaxId') ? reply(200, {}) : pass())
-  t.match((await source.read(withoutMaxId, { excluded: ['hidden'] })).warnings, ['ids above 11 that excluded'])
+  t.match(plain.warnings, ['hidden is listed, but shows no versions', 'new schemas get ids above 1000011'])
 
   const { clock } = source.nodes.node(1).host
   const times: number[] = []
@@ -132,6 +130,16 @@ t.test('a source may cut its lists, ignore offsets, lack routes and throttle', a
     source.read(() => reply(200, {})),
     /is not a registry's/,
   )
+})
+
+t.test('a million ids are skipped unless every context of the source tells its highest', async (t) => {
+  const withoutMaxId = (url, pass) => (url.searchParams.has('fetchMaxId') ? reply(200, {}) : pass())
+  const untold = await source.read(withoutMaxId, { withSettings: false })
+  const target = await start()
+  for (let round = 0; round < 2; round++) await target.write(await target.plan(untold))
+  t.equal(await target.registry.register('new', record('New')), 1_000_013)
+  const excluded = [':.west:bill', ':.west:money']
+  t.equal((await source.read(undefined, { withSettings: false, excluded })).highestId, 1_000_080)
 })
 
 t.test('every conflict is found before anything is written', async (t) => {
