@@ -5,6 +5,7 @@
 //   some records stay      ──▶ all positions stay, because a group's output may be among those records
 //   the positions stay     ──▶ partitions stay that have since dropped records which would be read again,
 //                              and so do views, which must not be ahead of their sources
+//   no mover's progress    ──▶ a partition stays if its saved inlet has records, which would be released again
 //
 // So every snapshot has the transactions of one complete cut, and no position that is ahead of its records.
 
@@ -13,9 +14,9 @@ import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-to
 import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
 import { targetKeyOf } from '../../coordinator/moves/progress.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
-import { delayTargetOf, hasInlet, viewSourceOf } from '../../metadata/derived-topics.ts'
+import { delayTargetOf, hasInlet, inletName, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { supports } from '../../metadata/features.ts'
-import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import type { ClusterCut } from './cluster-cut.ts'
 import { mergedPositions, type Positions, settledPositions } from './positions.ts'
 import { asTexts, offsetsIn, type SavedGroup } from './saved-groups.ts'
@@ -161,10 +162,11 @@ function* partial({ image, reports }: ClusterCut, logs: readonly Part[], known: 
   const dropsUnread = yield* unreadTest(known)
   for (const { part, before, next } of candidates) {
     const isView = viewSourceOf(image.configs, part.topic) !== null
-    const needsPositions = isView || (before !== undefined && dropsUnread(part, before, next!))
+    const lacksProgress = next?.moves === undefined && hasSavedDelays(image, previous, part)
+    const needsPositions = isView || lacksProgress || (before !== undefined && dropsUnread(part, before, next!))
     const isAhead = isPosition(part) || (!takesAllUploads && needsPositions)
     const chosen = hasAllRecords || !isAhead ? next : before
-    // Records whose progress is unknown are saved with the earlier one, because a repetition is better than a loss.
+    // The earlier progress belongs to the inlet that stays.
     const moves = hasAllRecords || chosen?.moves ? undefined : before?.moves
     if (chosen !== undefined) partitions[part.key] = moves ? { ...chosen, moves } : chosen
     yield
@@ -182,6 +184,16 @@ function* partial({ image, reports }: ClusterCut, logs: readonly Part[], known: 
   const earlier: Positions = { groups, shares: (previous?.shares ?? []).filter(({ topicId }) => isSame.has(topicId)) }
   const later = hasAllRecords ? Array.from(reports.values(), ({ positions }) => positions) : []
   return { partitions, ...(yield* mergedPositions([earlier, ...later])) }
+}
+
+function hasSavedDelays(
+  { topics, configs }: MetadataImage,
+  previous: Snapshot | null,
+  { topic, index }: Part,
+): boolean {
+  const inlet = hasInlet(configs, topic) ? topics.byName(inletName(topic)) : undefined
+  const saved = inlet && previous?.partitions[partitionKey(inlet.id, index)]
+  return saved !== undefined && saved.startOffset < saved.endOffset
 }
 
 /**

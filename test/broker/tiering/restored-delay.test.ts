@@ -53,3 +53,28 @@ t.test('a partial point has the progress that belongs to its released records', 
   await cluster.run(2000)
   t.strictSame(await cluster.consume(), ['released', 'waiting'])
 })
+
+/** Takes a point while the progress is unknown, after a record was released since the last complete one. */
+async function restoredWithoutProgress(isInSavedInlet: boolean) {
+  const configs = { 'remote.storage.enable': 'false', 'milena.delay.enable': 'true' }
+  const lost = await TieredCluster.start(configs, [1], { ...BACKUP, 'remote.log.manager.task.interval.ms': '600000' })
+  const { nodes } = lost
+  const takePoint = () => nodes.simulation.complete(keeperOf(lost).takePoint())
+  await lost.until(() => Boolean(keeperOf(lost).completeMs))
+  if (isInSavedInlet) await sendDelayed(lost, 'delayed', 5000)
+  await takePoint()
+  if (!isInSavedInlet) await sendDelayed(lost, 'delayed')
+  await lost.run(7000)
+  // A new leader of the progress reports nothing until it has loaded it.
+  nodes.services(1).delay.moves.readAll = () => undefined
+  await takePoint()
+  return await restored(lost, RESTORE)
+}
+
+t.test('a point without the progress neither repeats nor loses a released record', async (t) => {
+  for (const isInSavedInlet of [true, false]) {
+    const cluster = await restoredWithoutProgress(isInSavedInlet)
+    t.match(cluster.nodes.log(1), 'some records and positions are of an earlier time')
+    t.strictSame(await cluster.consume(), ['delayed'])
+  }
+})

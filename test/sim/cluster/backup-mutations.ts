@@ -91,4 +91,12 @@ export const BACKUP_MUTATIONS = {
     broken: 'return false &&',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },
+  'backup: released records are saved only with their progress': {
+    file: 'broker/tiering/points/compose.ts',
+    original: ' || lacksProgress',
+    broken: '',
+    workloads: [],
+    faults: [],
+    test: 'test/broker/tiering/restored-delay.test.ts',
+  },
 }
