@@ -14,7 +14,9 @@ import { type BatchCursor, cursorOver } from '../../../protocol/records/cursor.t
 import { looksLikeFiller } from '../../../protocol/records/gaps.ts'
 import type { Partition } from '../../replication/partition.ts'
 
-export function isCopied({ log: { config }, index }: Partition, offset: number): boolean {
+export type PartitionConfig = Pick<Partition, 'index'> & { readonly log: Pick<Partition['log'], 'config'> }
+
+export function isCopied({ log: { config }, index }: PartitionConfig, offset: number): boolean {
   const { mirror } = config
   return mirror !== null && (mirror.state !== 'promoted' || offset < (mirror.cuts[index] ?? 0))
 }
@@ -32,8 +34,12 @@ export function mayHaveFillers(partition: Partition, offset: number): boolean {
 }
 
 /** Takes over the chunks. `endOffset` is where the log ends for this consumer. A part of a file has no fillers. */
-export function withoutFillers(chunks: readonly Chunk[], partition: Partition, endOffset: number): Chunk[] {
-  const kept: Chunk[] = []
+export function withoutFillers<Given extends Chunk>(
+  chunks: readonly Given[],
+  partition: PartitionConfig,
+  endOffset: number,
+) {
+  const kept: (Given | Uint8Array)[] = []
   for (const chunk of chunks) {
     if (isPart(chunk)) {
       kept.push(chunk)
@@ -62,7 +68,7 @@ export function isLastFiller([first]: readonly Chunk[], partition: Partition): b
   return cursor.next() && isFiller(cursor, partition)
 }
 
-function isFiller(cursor: BatchCursor, partition: Partition): boolean {
+export function isFiller(cursor: BatchCursor, partition: PartitionConfig): boolean {
   if (!isEmptyBatch(cursor.view, cursor.position)) return false
   return looksLikeFiller(cursor.size, cursor.maxTimestamp) || isCopied(partition, cursor.lastOffset)
 }

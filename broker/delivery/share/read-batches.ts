@@ -24,6 +24,7 @@ export class ReadBatches implements FetchedBatches {
   readonly slices: readonly Uint8Array[]
   /** The index of the first batch that has no records and spans a long gap, or -1. */
   readonly longGap: number = -1
+  readonly hasEmptyBatch: boolean = false
   /** For each batch, the slice that holds it and its position there. */
   readonly #sliceOf: number[] = []
   readonly #positions: number[] = []
@@ -35,8 +36,10 @@ export class ReadBatches implements FetchedBatches {
       cursor.reset(slice, viewOf(slice), 0, slice.length)
       while (cursor.next()) {
         const { view, position, baseOffset, lastOffset } = cursor
-        const isLong = lastOffset - baseOffset >= MAX_SHORT_GAP
-        if (isLong && this.longGap < 0 && isEmptyBatch(view, position)) this.longGap = this.count
+        if (isEmptyBatch(view, position)) {
+          this.hasEmptyBatch = true
+          if (this.longGap < 0 && lastOffset - baseOffset >= MAX_SHORT_GAP) this.longGap = this.count
+        }
         this.bases.push(baseOffset)
         this.lasts.push(lastOffset)
         this.#sliceOf.push(index)

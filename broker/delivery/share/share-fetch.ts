@@ -16,10 +16,12 @@
 import { DiskError } from '../../../host/disk.ts'
 import { releaseAll } from '../../../host/memory/slab.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { eachBatch } from '../../../protocol/records/cursor.ts'
 import { CodecUnavailable } from '../../../protocol/records/errors.ts'
 import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
 import type { FetchMemory } from '../../data/fetch/delayed-fetch.ts'
 import { isUnknownOrDenied } from '../../data/fetch/fetch-target.ts'
+import { isFiller, withoutFillers } from '../../data/fetch/fillers.ts'
 import { Deadline, type Deadlines } from '../../replication/deadlines.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { PartitionWatcher } from '../../replication/watchers.ts'
@@ -51,8 +53,8 @@ export interface FetchedShare
     >,
     Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder' | 'endOverruns'> {
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
-  readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
-    readonly log: Pick<Partition['log'], 'read' | 'isLoaded' | 'abortedTransactions' | 'segments'>
+  readonly partition: Pick<Partition, 'index' | 'watch' | 'unwatch'> & {
+    readonly log: Pick<Partition['log'], 'read' | 'isLoaded' | 'abortedTransactions' | 'segments' | 'config'>
   }
 }
 
@@ -330,7 +332,7 @@ export class ShareFetch extends Deadline {
       acquired =
         share.settings.isQueue || sessionless !== undefined
           ? this.#acquireSelected(share, records, ask, batches, aborted)
-          : acquireBatches(records, ask, batches, aborted)
+          : acquireBatches(records, ask, batches, skipFillers(share, batches, aborted))
     } catch (error) {
       // A selection decompresses, and nothing catches what the callback of a read throws.
       if (!(error instanceof CodecUnavailable)) throw error
@@ -345,10 +347,10 @@ export class ShareFetch extends Deadline {
     }
     share.watchLocks()
     const kept = batches.keep(acquired[0]!.firstOffset, acquired[acquired.length - 1]!.lastOffset)
-    target.records = kept
+    target.records = batches.hasEmptyBatch ? withoutFillers(kept, share.partition, Number.POSITIVE_INFINITY) : kept
     target.acquired = acquired
     for (const { firstOffset, lastOffset } of acquired) this.#acquiredCount += lastOffset - firstOffset + 1
-    for (const { length } of kept) this.#size += length
+    for (const { length } of target.records) this.#size += length
     return DONE
   }
 
@@ -442,6 +444,20 @@ export class ShareFetch extends Deadline {
       target.records = NO_RECORDS
     }
   }
+}
+
+/** Adds the fillers to the batches that are archived without a delivery. */
+function skipFillers(share: FetchedShare, batches: ReadBatches, aborted: FetchedBatches | null): FetchedBatches | null {
+  if (!batches.hasEmptyBatch) return aborted
+  const bases = [...(aborted?.bases ?? [])]
+  const lasts = [...(aborted?.lasts ?? [])]
+  for (const cursor of eachBatch(batches.slices)) {
+    if (!isFiller(cursor, share.partition)) continue
+    bases.push(cursor.baseOffset)
+    lasts.push(cursor.lastOffset)
+    share.onSkipped()
+  }
+  return { count: bases.length, bases, lasts }
 }
 
 /** Clients keep an entry for each offset that they have acquired, so no member gets a long gap. */

@@ -21,21 +21,24 @@ async function withGaps(options, before = async (_target) => {}) {
   await before(target)
   log.add(['x', null], { baseOffset: 3 }).add(['y'], { baseOffset: 9000 }).add(['z'], { baseOffset: 5e9 })
   await world.caughtUp()
-  return { world, target }
+  return { world, target, log }
 }
 
-t.test('compaction gaps: a view and a share group get each record once', async (t) => {
+t.test('compaction gaps: a view and a share group get each record once, and no filler', async (t) => {
   const properties = { 'share.coordinator.state.topic.num.partitions': '1' }
-  const { world, target } = await withGaps({ properties }, (side) => side.create('view', { 'milena.view.source': 'a' }))
+  const createView = (side) => side.create('view', { 'milena.view.source': 'a' })
+  const { world, target, log } = await withGaps({ properties }, createView)
+  // The batch before this short gap is copied already, so the gap gets a filler.
+  log.add(['later'], { baseOffset: 5e9 + 4 })
   await world.simulation.run(3000)
-  t.same(await valuesOf(target, 'view'), ['x', 'y', 'z'])
+  t.same(await valuesOf(target, 'view'), ['x', 'y', 'z', 'later'])
   const { id: topicId } = await target.run(describeTopic, 'a')
   const member = { groupId: 'workers', memberId: 'AAAAAAAAAAAAAAAAAAAAAg' }
   await target.run(setGroupOffsets, { id: member.groupId, type: 'share' }, [{ topic: 'a', partition: 0, offset: 0n }])
   await target.send('ShareGroupHeartbeat', { ...member, memberEpoch: 0, subscribedTopicNames: ['a'] })
   await world.simulation.run(1000)
   const client = await world.connect(1)
-  const received = []
+  const [received, batchOffsets, acquiredOffsets] = [[], [], []]
   let acknowledgementBatches = []
   for (let shareSessionEpoch = 0; shareSessionEpoch < 15; shareSessionEpoch++) {
     const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }]
@@ -46,14 +49,13 @@ t.test('compaction gaps: a view and a share group get each record once', async (
     const isAcquired = ({ offset }) =>
       acquiredRecords.some((one) => one.firstOffset <= offset && offset <= one.lastOffset)
     received.push(...readRecords(records ?? new Uint8Array()).filter(isAcquired))
-    for (const { firstOffset, lastOffset } of acquiredRecords)
-      t.ok(lastOffset - firstOffset < 10, 'no long gap is acquired')
+    for (const { baseOffset } of eachBatch([records ?? new Uint8Array()])) batchOffsets.push(baseOffset)
+    for (const { firstOffset, lastOffset } of acquiredRecords) acquiredOffsets.push(`${firstOffset}-${lastOffset}`)
     acknowledgementBatches = acquiredRecords.map((range) => ({ ...range, acknowledgeTypes: [1] }))
   }
-  t.same(
-    received.map(({ offset }) => offset),
-    [3, 9000, 5e9],
-  )
+  const offsets = [3, 9000, 5e9, 5e9 + 4]
+  t.strictSame([received.map(({ offset }) => offset), batchOffsets], [offsets, offsets])
+  t.strictSame(acquiredOffsets, ['3-4', ...offsets.slice(1).map((offset) => `${offset}-${offset}`)])
 })
 
 t.test('compaction gaps: a topic that is restored without its link shows no fillers', async (t) => {
