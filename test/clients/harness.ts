@@ -2,6 +2,7 @@
 // consumer group as processes. A check's failure is an exception that says what was expected and what came; it never
 // ends the suite.
 
+import '../harness/kafkajs-warning.ts'
 import assert from 'node:assert/strict'
 import { Child, tail } from '../harness/child.ts'
 import { until } from '../harness/until.ts'

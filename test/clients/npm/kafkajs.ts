@@ -1,16 +1,11 @@
 /** kafkajs with the codecs that it leaves to others. */
 
+import '../../harness/kafkajs-warning.ts'
 import kafkajs, { type Kafka } from 'kafkajs'
 import { compress, decompress } from '../../../protocol/records/compression.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
 
 const MAX_SIZE = 64 * 1024 * 1024
-
-/** kafkajs sets timers to times in the past, which newer releases of Node remark upon. */
-process.removeAllListeners('warning')
-process.on('warning', (warning) => {
-  if (warning.name !== 'TimeoutNegativeWarning') process.stderr.write(`${warning.stack}\n`)
-})
 
 /** As kafkajs calls it; its own types have `any` here. */
 type Encoder = { buffer: Buffer }
