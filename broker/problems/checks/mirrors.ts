@@ -4,6 +4,8 @@ import type { MirroredPartitionStatus, MirrorFinding, MirrorState } from '../../
 import { type Condition, check, type Finding } from '../condition.ts'
 
 const NOT_COPYING = { severity: 'warning', section: 'A mirror does not copy' } as const
+/** A copy often waits for a moment, such as for a new leader, a connection or its keys. */
+const PASSING_WAIT_MS = 10_000
 const MISSED = { severity: 'warning', section: 'A mirror has missed records' } as const
 
 const conditions = {
@@ -24,6 +26,7 @@ const conditions = {
     title: 'Mirrors cannot read their sources',
     meaning: 'The copies fall behind.',
     remedy: 'Check the network, or renew the login with `milena mirrors alter NAME --source-config FILE`.',
+    afterMs: PASSING_WAIT_MS,
   },
   mirror_stalled: {
     ...NOT_COPYING,
@@ -32,6 +35,7 @@ const conditions = {
     meaning: 'A leader is missing on either side, or the copy cannot be written. The mirror keeps trying.',
     remedy: 'Remove the cause that `milena mirrors describe NAME` names.',
     unit: 'partition',
+    afterMs: PASSING_WAIT_MS,
   },
   mirror_incomplete: {
     ...NOT_COPYING,
