@@ -4,6 +4,8 @@ import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replicationDefaults } from '../../broker/config/local-cluster.ts'
+import { deleteGroupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.ts'
+import { createTopic } from '../../client/admin/topics.ts'
 import { parseBootstrap } from '../../client/connection/bootstrap.ts'
 import { WireClient } from '../../client/connection/wire-client.ts'
 import type { SaslLogin } from '../../client/connection/wire-security.ts'
@@ -16,9 +18,11 @@ import { etcdMembers, MilenaNode, type Server, untilInSync } from '../clients/cl
 import { ADMIN_PASSWORD } from '../clients/dms/session.ts'
 import { ADDRESS, KEYS, startSeaweed } from '../clients/tiering/seaweed.ts'
 import { Authority, pemProperties } from '../harness/certificates.ts'
+import { retried } from '../harness/until.ts'
 
 export const BUCKET = { 'milena.remote.url': `http://${ADDRESS}/soak/cluster`, ...KEYS }
 export const host = realHost({ logLevel: 'error' })
+const EMPTY_TOPIC = 'empty'
 const MECHANISM = 'SCRAM-SHA-256'
 
 /** What is usually kept for days is kept for about a minute, and caches are small, so that the warm-up is short. */
@@ -68,6 +72,7 @@ export class SoakCluster {
   readonly serviceUrls: readonly string[]
   /** The certificate of the authority, in PEM. */
   readonly authority: string
+  readonly keyFile: string
   readonly asAdmin: Required<Access>
   /** Both keep their connections for the whole run. */
   readonly admin: WireClient
@@ -79,6 +84,7 @@ export class SoakCluster {
     await Promise.all([startSeaweed(join(root, 'seaweed'), 'soak'), cluster.#etcd.start()])
     await Promise.all([...cluster.nodes, cluster.source].map((node) => node.start()))
     await untilInSync(cluster.nodes)
+    await createTopic(cluster.admin, { name: EMPTY_TOPIC, partitions: 1 })
     return cluster
   }
 
@@ -87,6 +93,7 @@ export class SoakCluster {
     const admin = { caFile: join(root, 'authority.pem'), username: 'admin', password: ADMIN_PASSWORD }
     writeFileSync(admin.caFile, authority.certificate)
     this.authority = authority.certificate
+    this.keyFile = join(root, 'master.key')
     const compacting = withEnvironment({ ETCD_AUTO_COMPACTION_RETENTION: '30s' })
     const etcd = etcdMembers(root, [{ machine: compacting, clientPort: port + 8, peerPort: port + 9 }])
     this.#etcd = etcd.members[0]!
@@ -111,7 +118,7 @@ export class SoakCluster {
     const shared = {
       ...SHORT_LIVES_OF_CLUSTER,
       ...BUCKET,
-      ...securityProperties(root, authority, admin),
+      ...securityProperties(this.keyFile, authority, admin),
       'milena.etcd.endpoints': etcd.endpoints,
       'milena.backup.enable': true,
       'remote.log.storage.system.enable': true,
@@ -140,6 +147,14 @@ export class SoakCluster {
     })
   }
 
+  /** Leaves the group to expire with an offset in an empty topic, because records would wait for it in `topic`. */
+  async abandonGroup(id: string, topic: string): Promise<void> {
+    const group = { id, type: 'classic' } as const
+    // This fails until its last member has left.
+    await retried(() => setGroupOffsets(this.admin, group, [{ topic: EMPTY_TOPIC, partition: 0, offset: 0n }]))
+    await deleteGroupOffsets(this.admin, group, [topic])
+  }
+
   /** Resolves to a line for each server that had ended by itself. */
   async stop(): Promise<string[]> {
     const servers = [...this.nodes, this.source, this.#etcd]
@@ -148,8 +163,7 @@ export class SoakCluster {
   }
 }
 
-function securityProperties(root: string, authority: Authority, { username, password }: Credentials) {
-  const keyFile = join(root, 'master.key')
+function securityProperties(keyFile: string, authority: Authority, { username, password }: Credentials) {
   writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 })
   const module = 'org.apache.kafka.common.security.scram.ScramLoginModule'
   const login = `${module} required username="${username}" password="${password}";`

@@ -2,15 +2,13 @@
 
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { BrokerConfig } from '../../broker/config/broker-config.ts'
 import { SPOOL_FILE } from '../../broker/security/audit/spool.ts'
-import { openStore } from '../../broker/tiering/open-store.ts'
 import { listTopics } from '../../client/admin/topics.ts'
-import { listAll } from '../../host/object-store.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
 import type { MilenaNode } from '../clients/cluster/servers.ts'
 import { retried, until } from '../harness/until.ts'
-import { BUCKET, host, probeFileOf, type SoakCluster } from './cluster.ts'
+import { objectSizes } from './bucket.ts'
+import { probeFileOf, type SoakCluster } from './cluster.ts'
 import type { Memory } from './probe.ts'
 
 const KIB = 1024
@@ -50,7 +48,6 @@ export type FigureName = keyof typeof FIGURES
 /** A figure has a value for each node, or one for the cluster. The mirror's source is the fourth node. */
 export type Sample = Record<FigureName, readonly number[]>
 
-const store = openStore(host, new BrokerConfig(BUCKET))
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
 
 export async function measure(cluster: SoakCluster): Promise<Sample> {
@@ -61,7 +58,8 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
   const disks = cluster.nodes.map(({ directory }) => filesIn(directory))
   const sizesOf = (kind: ReturnType<typeof kindOf>) =>
     disks.map((files) => sum(files.filter(({ path }) => kindOf(path) === kind).map(({ size }) => size)))
-  const objects = await objectSizes(cluster)
+  // A restore point can be deleted while it is read.
+  const objects = await retried(async () => objectSizes(cluster.keyFile, await leftOutTopicIds(cluster)))
   const everyKey = { key: btoa('\0'), range_end: btoa('\0'), count_only: true }
   return {
     'heap MiB': memories.map(({ heap }) => heap),
@@ -108,11 +106,9 @@ function filesIn(path: string): { path: string; size: number }[] {
   }
 }
 
-async function objectSizes({ admin }: SoakCluster): Promise<number[]> {
+async function leftOutTopicIds({ admin }: SoakCluster): Promise<string[]> {
   const topics = await listTopics(admin, { includeInternal: true })
-  const leftOut = topics.filter(({ name }) => kindOf(`/${name}-`) !== 'other')
-  const objects = await Array.fromAsync(listAll(store, ''))
-  return objects.filter(({ key }) => !leftOut.some(({ id }) => key.includes(`/${id}/`))).map(({ size }) => size)
+  return topics.filter(({ name }) => kindOf(`/${name}-`) !== 'other').map(({ id }) => id)
 }
 
 async function askEtcd({ etcdUrl }: SoakCluster, path: string, request: object) {

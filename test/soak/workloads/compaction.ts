@@ -17,7 +17,8 @@ const KEY_LIFETIME = 5
 export const compaction: Workload = {
   name: 'compaction',
   periodMs: 8000,
-  async start({ admin, asAdmin }, random) {
+  async start(cluster, random) {
+    const { admin, asAdmin } = cluster
     await createTopic(admin, { name: topic, partitions: 1, configs: { 'cleanup.policy': 'compact' } })
     const options = { serializers: stringSerializers, idempotent: true, acks: -1 }
     const producer = new Producer({ ...platformaticOptions(asAdmin, topic), ...options })
@@ -34,6 +35,7 @@ export const compaction: Workload = {
       apply(expected, records)
       const lastOffset = offsets![0]!.offset + BigInt(records.length - 1)
       assert.deepEqual(apply(new Map(), await readUpTo(asAdmin, topic, `table-${number}`, lastOffset)), expected)
+      await cluster.abandonGroup(`table-${number}`, topic)
     }
   },
 }

@@ -17,7 +17,8 @@ const ROUNDS_PER_TIMEOUT = 40
 export const transactions: Workload = {
   name: 'transactions',
   periodMs: 5000,
-  async start({ admin, asAdmin }, random) {
+  async start(cluster, random) {
+    const { admin, asAdmin } = cluster
     const tiered = { 'remote.storage.enable': 'true', 'local.retention.ms': '20000' }
     await createTopic(admin, { name: topic, partitions: PARTITIONS, configs: tiered })
     const seen: string[] = []
@@ -59,6 +60,7 @@ export const transactions: Workload = {
         const [stored] = await groupOffsets(admin, { id, type: 'classic' })
         return stored?.offset === BigInt(number)
       })
+      await cluster.abandonGroup(id, topic)
     }
   },
 }

@@ -48,6 +48,7 @@ export const users: Workload = {
       } finally {
         client.close()
       }
+      await cluster.abandonGroup(user, topic)
       await deleteScramUser(admin, user, MECHANISMS)
       await alterQuotas(admin, { user }, { producer_byte_rate: null, consumer_byte_rate: null })
       await deleteAcls(admin, [{ principal: allowed.principal }])
