@@ -14,6 +14,7 @@ import { duration, examples, integer } from '../options.ts'
 import { apply, foundNewEtcd, survey } from '../servers/apply.ts'
 import { Job } from '../servers/job.ts'
 import { moveNode, removeNode, replaceMachine } from '../servers/machines.ts'
+import { areReleasesMixed } from '../servers/releases.ts'
 import { retireMasterKeys, rotateMasterKey, switchAuthorities, trustNewAuthorities } from '../servers/rotations.ts'
 import { byteRate } from './byte-rate.ts'
 import { numberList } from './position.ts'
@@ -143,8 +144,9 @@ async function withJob(context: Context, root: string, options: Options, act: (j
   const directory = InitDirectory.open(await context.host(), root)
   try {
     if (directory.plan.data === null) throw new UsageError(`${root} was written with --local, so it has no servers`)
-    for (const id of without) directory.warnings.add(`${nodeNamed(directory.plan, id).host} was left out`)
-    await act(new Job(context, directory, wait, without))
+    const absentIds = without.filter((id) => id !== directory.plan.leaving?.id)
+    for (const id of absentIds) directory.warnings.add(`${nodeNamed(directory.plan, id).host} was left out`)
+    await act(new Job(context, directory, wait, absentIds))
   } finally {
     for (const warning of directory.warnings) context.output.warn(warning)
     directory.close()
@@ -153,7 +155,9 @@ async function withJob(context: Context, root: string, options: Options, act: (j
 
 async function status(job: Job): Promise<void> {
   const { context, directory } = job
-  const rows = (await survey(job)).map((service) => ({
+  const services = await survey(job)
+  const isMixed = await areReleasesMixed(services.filter(({ program }) => program === 'node'))
+  const rows = services.map((service) => ({
     folder: nameOf(service),
     host: service.node.host,
     state: service.isRunning ? (service.needsRestart ? 'needs a restart' : 'running') : 'stopped',
@@ -161,6 +165,7 @@ async function status(job: Job): Promise<void> {
   }))
   const { root, plan, authority, masterKeys, files } = directory
   const unfinished = [
+    ...(isMixed ? [`milena servers install ${root} PACKAGE`] : []),
     ...(plan.leaving ? [`milena servers remove ${root} ${plan.leaving.id}`] : []),
     ...(authority.isChanging ? [`milena servers rotate-ca ${root} --finish`] : []),
     ...(masterKeys.current.length > 1 ? [`milena servers rotate-key ${root} --finish`] : []),

@@ -164,7 +164,9 @@ export class Etcd {
   async #awaitView(): Promise<View> {
     let view: View | undefined
     await this.#job.until('etcd has a quorum', async () => {
-      view = await this.#view()
+      const found = await this.#view().catch(reasonOf)
+      if (typeof found === 'string') return `${found}. To apply corrected settings, run systemctl stop etcd there first`
+      view = found
       return null
     })
     return view!

@@ -4,7 +4,7 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { nodeNamed, type Place, withLeaving, withPlace } from '../init/plan.ts'
 import { apply, survey } from './apply.ts'
 import type { Job } from './job.ts'
-import { drain, servicesOn } from './removal.ts'
+import { drain, servicesOn, warnOfSetAside } from './removal.ts'
 import { Service } from './service.ts'
 
 /** The node and its member of etcd begin empty where their data is missing, and copy it from the others. */
@@ -54,6 +54,7 @@ export async function removeNode(job: Job, id: number, throttle?: number): Promi
     directory.plan = withLeaving(directory.plan, id)
     await servicesOn(job, directory.plan.leaving!)
     await survey(job)
+    await warnOfSetAside(job, id)
     await context.confirm(`Move all replicas off node ${id}, and remove it from the cluster?`)
     // The plan is saved only after the drain, so that a node which cannot be drained stays.
     await drain(job, id, throttle)

@@ -2,15 +2,20 @@
 
 import { partitionsNeeding } from '../../client/admin/stopping.ts'
 import { formatAddress } from '../../host/network.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
 import { countOf } from '../output/units.ts'
-import type { Job } from './job.ts'
+import { type Job, reasonOf } from './job.ts'
 import type { Service } from './service.ts'
 
 const PROBE_TIMEOUT_MS = 5000
 
 /** Starts the stopped ones together, because each may wait for the replicas of the others. */
 export async function startNodes(job: Job, nodes: readonly Service[]): Promise<void> {
-  const used = nodes.filter(({ hasData }) => hasData)
+  const used = nodes.filter(({ wasUsed }) => wasUsed)
+  if (used.length === 0 && job.absentIds.length > 0) {
+    const hint = 'Run the command again when a server that has data can be reached.'
+    throw new CommandFailure('all of these nodes are empty, and could create a second cluster', ExitCode.FAILED, hint)
+  }
   // A single node that grows has to put its metadata into etcd before an empty node creates a cluster there.
   for (const group of used.length === 1 ? [used, nodes] : [nodes]) {
     const isGrowing = (node: Service) => nodes.length > 1 && !usesEtcd(node) && node.needsRestart
@@ -41,7 +46,9 @@ export async function restartNodes(job: Job, nodes: readonly Service[]): Promise
 const awaitSync = (job: Job, node: Service) => job.until(`${node} is in sync`, () => whyNotInSync(node), node)
 
 async function whyNeeded(job: Job, { node: { id } }: Service): Promise<string | null> {
-  const { length } = await job.withKafka((client) => partitionsNeeding(client, id), id)
+  const needing = await job.withKafka((client) => partitionsNeeding(client, id), id).catch(reasonOf)
+  if (typeof needing === 'string') return `${needing}. If no node serves, run systemctl stop milena on each server first`
+  const { length } = needing
   return length === 0 ? null : `without it, ${countOf(length, 'partition')} would refuse acks=all`
 }
 

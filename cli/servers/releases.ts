@@ -11,6 +11,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { accessing } from '../init/private-files.ts'
+import { shellWord } from '../output/escape.ts'
 import { packageRoot } from '../version.ts'
 import type { Job } from './job.ts'
 import type { Service } from './service.ts'
@@ -18,6 +19,7 @@ import { printing } from './ssh.ts'
 
 /** The package for new servers. Another replaces it only when the nodes have run that one. */
 export const PACKAGE = 'milena.tgz'
+const IN_RELEASE = /^\/opt\/milena(\.next|\.previous)?(\/|$)/
 const UNIT = '/etc/systemd/system/milena.service'
 /** In a release's directory, once that is complete. */
 const DIGEST = '.package-sha256'
@@ -30,7 +32,7 @@ export const UNPACK = `tar -xzo --strip-components 1
   npm install --no-package-lock --ignore-scripts --loglevel=error`
 
 const SWAP = `[ -e /opt/milena.next/${DIGEST} ]
-  if [ -e /opt/milena ]; then rm -rf /opt/milena.previous; mv /opt/milena /opt/milena.previous; fi
+  if [ -e /opt/milena ]; then rm -rf --one-file-system /opt/milena.previous; mv /opt/milena /opt/milena.previous; fi
   mv /opt/milena.next /opt/milena`
 
 /** Prepares `chosen` on all nodes, or else the last package on those that have no release. It stops no node. */
@@ -48,6 +50,7 @@ export async function stageReleases(job: Job, nodes: readonly Service[], chosen?
       const hint = `Run milena servers install ${root} PACKAGE with the cluster's release, and then this command again.`
       throw new CommandFailure(`${node.node.host} has no /opt/milena`, ExitCode.FAILED, hint)
     }
+    await checkNoFilesInRelease(node)
     job.note(`Unpacking the release for ${node}.`)
     if (!found.includes(`staged ${digest}`)) {
       await node.run(`umask 022; rm -rf /opt/milena.next; mkdir /opt/milena.next; cd /opt/milena.next
@@ -59,6 +62,26 @@ export async function stageReleases(job: Job, nodes: readonly Service[], chosen?
     node.whileStopped = SWAP
   }
   if (chosen !== undefined && files.read(PACKAGE) === null) files.replace(PACKAGE, chosen)
+}
+
+/** Whether the nodes have different packages, as after an installation that was interrupted or left a server out. */
+export async function areReleasesMixed(nodes: readonly Service[]): Promise<boolean> {
+  const script = `[ ! -e /opt/milena/dist ] || echo "installed $(cat /opt/milena/${DIGEST} 2>/dev/null)"`
+  const printed = await Promise.all(nodes.map((node) => node.run(script)))
+  return new Set(printed.flatMap((text) => /^installed .*/m.exec(text) ?? [])).size > 1
+}
+
+/** The directory of a release is moved away by the next installation, and deleted by the one after it. */
+async function checkNoFilesInRelease(node: Service): Promise<void> {
+  const paths = Object.entries(node.settings)
+    .filter(([name]) => /\.(dirs?|file|location)$/.test(name))
+    .flatMap(([, value = '']) => value.split(',').map((path) => path.trim()))
+    .filter((path) => path !== '')
+  const resolved = await node.run(`realpath -m -- / ${paths.map(shellWord).join(' ')}`)
+  const inside = [...paths, ...resolved.split('\n')].find((path) => IN_RELEASE.test(path))
+  if (inside === undefined) return
+  const hint = 'Stop the node, move those files out of /opt/milena, and change its server.properties on the server.'
+  throw new CommandFailure(`${node} uses ${inside}, which an installation would replace`, ExitCode.FAILED, hint)
 }
 
 async function installUnit(node: Service): Promise<void> {
@@ -75,6 +98,9 @@ async function checkSettings(node: Service): Promise<string> {
     ${printing(node.wanted.get('server.properties') ?? '')} |
       node dist/cli/milena.js serve --config /dev/stdin ${PROBE}=true 2>&1 || true`)
   const unknown = Array.from(printed.matchAll(/Unknown configuration (\S+):/g), ([, name]) => name)
+  if (!unknown.includes(PROBE)) {
+    throw new CommandFailure(`this release cannot check the properties of ${node}`, ExitCode.FAILED, printed.trim())
+  }
   const lacking = unknown.filter((name) => name !== PROBE)
   if (lacking.length === 0) return /^version (.*)/m.exec(printed)?.[1] ?? ''
   const hint = "No node has changed its release. To do without them, delete them from each folder's server.properties."

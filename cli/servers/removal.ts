@@ -5,6 +5,8 @@ import { posix } from 'node:path'
 import { INSTANCE_ID } from '../../broker/config/instance-dirs.ts'
 import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts'
 import { listUserReassignments } from '../../client/admin/reassignments.ts'
+import { listSetAside } from '../../client/admin/set-aside.ts'
+import { listTopics } from '../../client/admin/topics.ts'
 import { isNamedBy } from '../../protocol/broker-ids.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { folderOf, type PlannedNode, portsOf } from '../init/plan.ts'
@@ -47,6 +49,14 @@ function accepts({ directory }: Job, node: PlannedNode): Promise<boolean> {
   }).finally(() => socket.destroy())
 }
 
+/** A drain does not move the records that a node has set aside, and only a running node can export them. */
+export async function warnOfSetAside(job: Job, id: number): Promise<void> {
+  const ids = (await brokersOf(job, id)).filter(({ isFenced }) => !isFenced).map((broker) => broker.id)
+  const { entries } = await job.withKafka((client) => listSetAside(client, ids), id)
+  if (entries.length === 0) return
+  job.context.output.warn(`node ${id} has set records aside, which will not move; see milena set-aside list`)
+}
+
 export async function drain(job: Job, id: number, throttle?: number): Promise<void> {
   await job.until('earlier reassignments have ended', async () => {
     const { length } = await job.withKafka(listUserReassignments, id)
@@ -66,17 +76,31 @@ export async function finishRemoval(job: Job, leaving: PlannedNode): Promise<voi
     await new Etcd(job).notePeers()
   }
   if (node?.isRunning) await job.until(`the instances have left ${node}`, () => instancesOn(node))
+  else if (node !== undefined) await checkNotNeeded(job, node)
   // New topics can get replicas on a node for as long as it is registered.
   await drain(job, id)
   await node?.disable()
   await job.until(`node ${id} has stopped`, async () =>
     (await brokersOf(job, id)).every(({ isFenced }) => isFenced) ? null : 'the controller still hears from it',
   )
+  if (node !== undefined) await checkNotNeeded(job, node)
   await drain(job, id)
   for (const broker of await brokersOf(job, id)) await job.withKafka((client) => unregisterBroker(client, broker.id))
   directory.plan = { ...directory.plan, leaving: undefined }
   for (const program of ['node', 'etcd'] as const) directory.files.remove(folderOf(program, leaving))
   await directory.save()
+}
+
+/** A stopped node can hand over neither its instances nor a partition that has no other replica. */
+async function checkNotNeeded(job: Job, stopped: Service): Promise<void> {
+  const { id } = stopped.node
+  const topics = await job.withKafka((client) => listTopics(client, { includeInternal: true }), id)
+  const isOnlyThere = (replicas: readonly number[]) => replicas.every((replica) => isNamedBy(replica, id))
+  const topic = topics.find(({ partitions }) => partitions.some(({ replicas }) => isOnlyThere(replicas)))
+  const reason = topic === undefined ? await instancesOn(stopped) : `it has the only replica of a part of ${topic.name}`
+  if (reason === null) return
+  const hint = 'Run systemctl start milena there, and then this command again. Or delete what is no longer needed.'
+  throw new CommandFailure(`${stopped} is stopped, but ${reason}`, ExitCode.FAILED, hint)
 }
 
 async function instancesOn(service: Service): Promise<string | null> {

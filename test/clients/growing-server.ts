@@ -27,14 +27,26 @@ await site.step('a single node is installed, and 0.4 is refused for its properti
   expect(await bash('milena init other a.test; milena servers apply other', 1), /from another cluster/)
 })
 
+await site.step("no release is installed while the node's data is inside the present one", async () => {
+  await bash("ssh root@a.test 'mkdir /opt/milena/data; ln -s /opt/milena/data /var/lib/linked'")
+  await bash("ssh root@a.test 'echo milena.instances.dir=/var/lib/linked >> /etc/milena/server.properties'")
+  expect(await bash(GO_BACK, 1), /uses \/opt\/milena\/data, which an installation would replace/)
+  const undo = 'sed -i /var.lib.linked/d'
+  await bash(`ssh root@a.test ${undo} /etc/milena/server.properties; ${undo} prod/node-1/server.properties`)
+})
+
 await site.step('a master key that was rotated on the server comes into the directory', async () => {
   const key = Buffer.alloc(32, 1).toString('base64')
   await bash(`ssh root@a.test 'sed -i 1i${key} /etc/milena/master.key'; milena servers rotate-key prod --finish`)
   assert.equal(await bash('cat prod/node-1/master.key'), key)
 })
 
-await site.step('it grows to three nodes', async () => {
-  await bash('milena init prod --add b.test c.test; milena servers apply prod')
+await site.step('it grows to three nodes, but the new ones do not start while its disk is missing', async () => {
+  await bash("ssh root@a.test 'systemctl stop milena; mv /var/lib/milena /var/lib/unmounted'")
+  expect(await bash('milena init prod --add b.test c.test; milena servers apply prod', 1), /node-1 on \S+ has exited/)
+  expect(await bash('milena servers apply prod --without 1', 1), /could create a second cluster/)
+  await bash("ssh root@a.test 'rm -r /var/lib/milena; mv /var/lib/unmounted /var/lib/milena'")
+  await bash('milena servers apply prod')
   await retried(() => bash('milena cluster replicate --factor 3'))
   await checkRecord()
 })

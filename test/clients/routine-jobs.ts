@@ -83,6 +83,8 @@ load.onLine = (line) => history.record(line)
 await step('the cluster is upgraded', async () => {
   await load.printed(/^commit /, 120_000)
   await refused('install prod prod/cluster.json', /gzip/)
+  await bash('milena servers install prod release/milena-current.tgz --without 2,3')
+  expect(await bash('milena servers status prod || true'), /Still to do: milena servers install/)
   await job('Upgrading')
   await checkRelease(HOSTS.slice(0, 3), CURRENT)
 })
