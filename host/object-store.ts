@@ -7,7 +7,7 @@
 export interface ObjectStore {
   /** Resolves when the store has checked the joined parts against their checksum, and holds them durably. */
   put(key: string, parts: readonly Uint8Array[]): Promise<void>
-  /** Resolves to exactly `size` bytes, which is at least 1. */
+  /** Resolves to exactly `size` bytes, which is at least 1. They belong to the caller. */
   get(key: string, position: number, size: number): Promise<Uint8Array>
   /** One page of the objects whose keys begin with `prefix` and sort after `after`, in the order of their keys. */
   list(prefix: string, after: string): Promise<ObjectPage>

@@ -47,7 +47,8 @@ const awaitSync = (job: Job, node: Service) => job.until(`${node} is in sync`, (
 
 async function whyNeeded(job: Job, { node: { id } }: Service): Promise<string | null> {
   const needing = await job.withKafka((client) => partitionsNeeding(client, id), id).catch(reasonOf)
-  if (typeof needing === 'string') return `${needing}. If no node serves, run systemctl stop milena on each server first`
+  if (typeof needing === 'string')
+    return `${needing}. If no node serves, run systemctl stop milena on each server first`
   const { length } = needing
   return length === 0 ? null : `without it, ${countOf(length, 'partition')} would refuse acks=all`
 }

@@ -4,6 +4,7 @@
 import type { Agent, ClientRequest, IncomingMessage } from 'node:http'
 import { Duplex } from 'node:stream'
 import type { HttpClient, HttpReply, OutgoingRequest } from '../http.ts'
+import { free } from '../memory/free.ts'
 import { type Connection, type ConnectionEvents, NetworkError } from '../network.ts'
 import type { TlsClientOptions } from '../tls.ts'
 
@@ -76,7 +77,9 @@ async function exchange(request: ClientRequest, body: OutgoingRequest['body'], m
     chunks.push(chunk)
   }
   const { location, date, 'retry-after': retryAfter } = response.headers
-  return { status: response.statusCode ?? 0, location, date, retryAfter, body: Buffer.concat(chunks) }
+  const whole = Buffer.concat(chunks)
+  for (const chunk of chunks) free(chunk)
+  return { status: response.statusCode ?? 0, location, date, retryAfter, body: whole }
 }
 
 const closed = () => new NetworkError('ECONNRESET', 'the connection was closed')

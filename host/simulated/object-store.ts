@@ -67,7 +67,7 @@ export class SimulatedBucket {
     const bytes = this.objects.get(key)
     if (bytes === undefined) throw new StoreError('missing', `${key} does not exist`)
     if (position + size > bytes.length) throw new StoreError('damaged', `${key} is too short`)
-    return bytes.slice(position, position + size)
+    return new Uint8Array(bytes.subarray(position, position + size))
   }
 
   #list(prefix: string, after: string): ObjectPage {

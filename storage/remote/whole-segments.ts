@@ -28,8 +28,12 @@ export async function readSegment(
   prefix: string,
   segment: Extent,
 ): Promise<Uint8Array> {
-  const { name, headSize, size } = segment
-  const bytes = await store.get(prefix + name, 0, headSize + size)
+  return blocksOf(prefix, segment, await store.get(prefix + segment.name, 0, segment.headSize + segment.size))
+}
+
+/** As `readSegment`, from the bytes of the segment's object. */
+export function blocksOf(prefix: string, segment: Extent, bytes: Uint8Array): Uint8Array {
+  const { name, headSize } = segment
   const head = decodeHead(segment, bytes.subarray(0, headSize))
   const body = bytes.subarray(headSize)
   const isSound =

@@ -1,13 +1,14 @@
 // The records of a restore point, divided into parts that can be checked one at a time: each tier, each copy and each
 // pack. A part is named by its prefix or key in the bucket, so a check can go on in a later point.
 
+import { free } from '../../../host/memory/free.ts'
 import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { mapInWindows } from '../../../host/scheduling/in-windows.ts'
 import { type BackupCopy, copyPrefixOf, openSegment } from '../../../storage/remote/backup-copy.ts'
 import { type Extent, FANOUT, type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
 import { packKey, readTails, type Tail, tailSize } from '../../../storage/remote/packs.ts'
-import { readSegment, segmentsFrom } from '../../../storage/remote/whole-segments.ts'
+import { blocksOf, segmentsFrom } from '../../../storage/remote/whole-segments.ts'
 import type { Snapshot } from '../points/snapshot.ts'
 
 export interface Place {
@@ -125,11 +126,10 @@ async function checkTree(store: Store, { partitionKey, manifest }: Tree, place: 
       if (segments.push(segment) === depth.segmentCount) break
     }
   })
-  const read = async (segment: Extent): Promise<Uint8Array> => {
-    if (!depth.readsAll) return await store.get(part + segment.name, segment.headSize + segment.size - 1, 1)
-    const bytes = await readSegment(store, part, segment)
-    return 'key' in manifest ? openSegment(manifest, segment, bytes) : bytes
-  }
+  const read = (segment: Extent): Promise<unknown> =>
+    depth.readsAll
+      ? readAndDiscard(store, part, manifest, segment)
+      : store.get(part + segment.name, segment.headSize + segment.size - 1, 1)
   const check = async (segment: Extent): Promise<void> => {
     const message = await lossIn(() => read(segment))
     if (message !== null) faults.push({ part, offset: segment.endOffset - 1, partitionKey, message, segment })
@@ -138,4 +138,12 @@ async function checkTree(store: Store, { partitionKey, manifest }: Tree, place: 
   if (lostPage !== null) faults.push({ part, offset, partitionKey, message: lostPage })
   const isLast = lostPage !== null || segments.length === 0 || offset >= manifest.endOffset
   return { faults, size: segments.reduce((all, { size }) => all + size, 0), nextOffset: isLast ? null : offset }
+}
+
+/** A check reads faster than V8 collects buffers, and the process would keep the memory of that peak. */
+async function readAndDiscard(store: Store, prefix: string, manifest: Tree['manifest'], segment: Extent) {
+  const object = await store.get(prefix + segment.name, 0, segment.headSize + segment.size)
+  const blocks = blocksOf(prefix, segment, object)
+  if ('key' in manifest) free(openSegment(manifest, segment, blocks))
+  free(object)
 }
