@@ -105,6 +105,7 @@ export class Etcd {
     if (old?.name) await this.remove(node, service)
     await this.#change(`etcd has added ${service}`, node, async ({ url, members }, member) => {
       if (member !== undefined) return
+      await this.#removeLeavingIfDown({ url, members })
       // etcd has room for one learner, which an attempt on another machine may have left.
       const unstarted = members.find(({ isLearner, name }) => isLearner && !name)
       if (unstarted !== undefined) await this.#call(url, 'cluster/member/remove', { ID: unstarted.ID })
@@ -113,6 +114,16 @@ export class Etcd {
     await this.notePeers()
     await service.restart()
     await this.#promote(service)
+  }
+
+  /** etcd adds no member while another is down, so a dead member has to leave before its successor joins. */
+  async #removeLeavingIfDown(view: View): Promise<void> {
+    const { leaving } = this.#job.directory.plan
+    if (leaving === undefined) return
+    const member = this.#find(view.members, leaving)
+    if (member === undefined || (await this.#faultOf(this.#url(leaving, 'etcdClients'))) === null) return
+    await this.#checkSpare(view, member)
+    await this.#call(view.url, 'cluster/member/remove', { ID: member.ID })
   }
 
   async #promote(service: Service): Promise<void> {
