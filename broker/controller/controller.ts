@@ -80,13 +80,13 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   CreateTopics: (state, request) => createFilledTopic(state, request) ?? createTopicsForUser(state, request),
   DeleteTopics: (state, request) => endingRestores(state.image, deleteTopics(state, request)),
   CreatePartitions: createPartitions,
-  AlterConfigs: alterConfigsForUser,
+  AlterConfigs: (state, request) => endingRestores(state.image, alterConfigsForUser(state, request)),
   IncrementalAlterConfigs: (state, request) =>
     noteDataKey(state, request) ??
     changeLinks(state, request) ??
     changeFill(state, request) ??
     holdForBucket(state, request) ??
-    incrementalAlterConfigsForUser(state, request),
+    endingRestores(state.image, incrementalAlterConfigsForUser(state, request)),
   BrokerRegistration: registerBroker,
   BrokerHeartbeat: brokerHeartbeat,
   AllocateProducerIds: allocateProducerIds,

@@ -14,8 +14,10 @@ import {
   CHANGE_FILL,
   epochSumOf,
   type FillChange,
+  isSetBack,
   isUnfinished,
   type NewFill,
+  UNCONFIRMED,
   unfinishedTopics,
 } from '../metadata/restore-progress.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
@@ -57,16 +59,21 @@ export function createFilledTopic(
 export const restoreLevel = (image: MetadataImage, featureLevel: 0 | 1): MetadataRecord =>
   recordMaker(image)('FeatureLevelRecord', { name: RESTORE_FEATURE.name, featureLevel })
 
-/** Adds the end of RESTORE_FEATURE to a decision that finishes or deletes the last topic that needs it. */
+/** Adds the end of RESTORE_FEATURE to a decision that ends the last restore of a topic, or set-back, that needs it. */
 export function endingRestores<Response>(image: MetadataImage, decision: Decision<Response>): Decision<Response> {
   if (image.features.get(RESTORE_FEATURE.name) === 0) return decision
   const left = new Set(unfinishedTopics(image.configs).map(([name]) => name))
+  let isHeld = isSetBack(image.configs)
+  // A cluster's restore finalizes the feature before it creates its topics.
+  if (left.size === 0 && !isHeld) return decision
   for (const record of decision.records) {
     if (record.type === 'RemoveTopicRecord') left.delete(image.topics.byId(record.value.topicId)!.name)
-    if (record.type !== 'ConfigRecord' || record.value.name !== NOTES) continue
-    if (!isUnfinished(parseNotes(record.value.value))) left.delete(record.value.resourceName)
+    if (record.type !== 'ConfigRecord') continue
+    const { resourceType, resourceName, name, value } = record.value
+    if (resourceType === RESOURCE.broker && resourceName === '' && name === UNCONFIRMED) isHeld = value !== null
+    if (resourceType === RESOURCE.topic && name === NOTES && !isUnfinished(parseNotes(value))) left.delete(resourceName)
   }
-  return left.size > 0 ? decision : { ...decision, records: [...decision.records, restoreLevel(image, 0)] }
+  return left.size > 0 || isHeld ? decision : { ...decision, records: [...decision.records, restoreLevel(image, 0)] }
 }
 
 /** A request that is outdated changes nothing, which its sender sees in the metadata. Returns null for any other. */

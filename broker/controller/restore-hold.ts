@@ -2,11 +2,13 @@
 
 import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { REHEARSAL, SET_BACK, setBackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
+import { restoreLevel } from './filled-topics.ts'
 
 /**
  * For metadata that was set back. No broker may act on that metadata before it has all of these records. The marker of
@@ -41,7 +43,10 @@ export function holdForBucket(
 function stateRecords(image: MetadataImage, value: string): MetadataRecord[] {
   const present = unconfirmedRestore(image.configs)
   if (present === REHEARSAL || present === value) return []
+  // A cluster that still has an earlier release must be able to start all its nodes.
+  const isUpgraded = [...image.brokers.values()].every((broker) => supports(broker, 'holdsSetBack'))
   return [
     recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value }),
+    ...(isUpgraded ? [restoreLevel(image, 1)] : []),
   ]
 }

@@ -4,6 +4,7 @@ import t from 'tap'
 import { confirmRestore, pendingDeletions } from '../../../broker/api/handlers/operator/confirm-restore.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
+import { RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
 import { SET_BACK, UNCONFIRMED, unconfirmedRestore } from '../../../broker/metadata/restore-progress.ts'
 import { recoveryFamilies } from '../../../broker/metrics/recovery-families.ts'
 import { DATA_KEYS } from '../../../broker/security/encryption/key-store.ts'
@@ -212,6 +213,20 @@ t.test('an adoption holds from the start, outlasts its property, and is confirme
   await cluster.produce(1)
   await cluster.run(5000)
   t.strictSame([stateOf(cluster), cluster.partition?.log.logStartOffset], [null, 4])
+})
+
+t.test('earlier releases are kept out until the confirmation, unless the cluster still has one', async (t) => {
+  const cluster = await withoutBucket()
+  const { metadata } = cluster.nodes.services(1)
+  const brokers = new Map([[2, { features: [] }]])
+  const mixed = Object.create(metadata.image, { brokers: { value: brokers } })
+  t.notOk(holdDeletions(mixed).some(({ type }) => type === 'FeatureLevelRecord'))
+  await hold(cluster)
+  await admin(cluster, deleteTopic, TOPIC)
+  await configureCluster(cluster, { 'log.retention.ms': '1000' })
+  t.equal(metadata.image.features.get(RESTORE_FEATURE.name), 1)
+  await confirm(cluster)
+  t.equal(metadata.image.features.get(RESTORE_FEATURE.name), 0)
 })
 
 t.test('neither a client nor a late request of the keeper begins a hold', async (t) => {
