@@ -7,7 +7,6 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { callBackups } from '../../client/admin/backups.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { produceRecords } from '../../client/records/producer.ts'
 import { DELAY_HEADER } from '../../protocol/records/queue-headers.ts'
@@ -16,6 +15,7 @@ import { sideAt } from '../clients/mirror/clusters.ts'
 import { recordsOf } from '../clients/mirror/contents.ts'
 import { eventually } from '../harness/until.ts'
 import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
+import { takePoint } from './mixed-backup.ts'
 
 const INLET = 'jobs.delayed'
 /** By then the release has usually taken over. */
@@ -81,10 +81,7 @@ for (let round = 0; round < 3; round++) {
 }
 nodes[1] = await start(1, released)
 await untilInSync()
-const point = await eventually('a complete point', async () => {
-  const { id, timeMs, completeMs } = await callBackups(side.client, 'take')
-  return timeMs === completeMs && id
-})
+const point = await takePoint(side.client)
 
 await stop(nodes[0]!, 'SIGKILL')
 nodes[0] = await start(0, released)

@@ -1,13 +1,15 @@
 // A backup of the latest release goes on while its two nodes are upgraded and rolled back, one at a time. Every
-// combination takes a complete point, and this checkout rehearses each of those in the end.
+// combination takes a complete point, and this checkout rehearses each of those in the end. The release restores
+// the last one, and refuses a packed one.
 
 import assert from 'node:assert/strict'
-import { existsSync, globSync, mkdirSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { callBackups, restoreTopic } from '../../client/admin/backups.ts'
 import { groupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { createTopic } from '../../client/admin/topics.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import { produceRecords } from '../../client/records/producer.ts'
 import { reservePorts } from '../clients/brokers.ts'
 import { sideAt } from '../clients/mirror/clusters.ts'
@@ -16,6 +18,14 @@ import { eventually } from '../harness/until.ts'
 import { CURRENT, serve, stop } from './builds.ts'
 
 const GROUP = { id: 'readers', type: 'classic' } as const
+
+/** Resolves to the id of a complete restore point. */
+export function takePoint(client: KafkaClient): Promise<string> {
+  return eventually('a complete point', async () => {
+    const { id, timeMs, completeMs } = await callBackups(client, 'take')
+    return timeMs === completeMs && id
+  })
+}
 
 /** `root` has the master key in its file `key`. */
 export async function checkMixedBackup(root: string, released: string): Promise<void> {
@@ -53,10 +63,7 @@ export async function checkMixedBackup(root: string, released: string): Promise<
     )
     written.push(...values)
     await setGroupOffsets(client, GROUP, [{ topic: 'orders', partition: 0, offset: BigInt(written.length / 2) }])
-    await eventually('a complete point', async () => {
-      const { id, timeMs, completeMs } = await callBackups(client, 'take')
-      return timeMs === completeMs && points.set(id, [...written])
-    })
+    points.set(await takePoint(client), [...written])
   }
   const replace = async (index: number, checkout: string): Promise<void> => {
     await stop(nodes[index]!)
@@ -68,6 +75,7 @@ export async function checkMixedBackup(root: string, released: string): Promise<
   assert.ok(!existsSync(join(bucket, 'v1/packs')), 'nothing is packed beside a node of the release')
   await replace(0, CURRENT)
   assert.ok(existsSync(join(bucket, 'v1/packs')), 'the upgraded cluster packs')
+  const packedId = [...points.keys()].at(-1)!
   await restoreTopic(client, { topic: 'orders', name: 'back', point: null, acceptsGaps: false, validateOnly: false })
   await stop(nodes[1]!)
   await assert.rejects(start(1, released), /milena\.unfinished\.restore/)
@@ -79,17 +87,22 @@ export async function checkMixedBackup(root: string, released: string): Promise<
   await replace(1, released)
   await replace(0, released)
   for (const node of nodes.toReversed()) await stop(node)
-  for (const [id, values] of points) {
-    const rehearsal = ['milena.remote.read.only=true', `milena.remote.restore.point=${id}`]
-    const node = await serve(
-      CURRENT,
-      ['--data', `point-${id}`, '--listen', '127.0.0.1:0', ...common, ...rehearsal],
-      root,
-    )
+  const restore = (checkout: string, id: string, mode: string) => {
+    const place = ['--data', mkdtempSync(join(root, 'restored-')), '--listen', '127.0.0.1:0']
+    return serve(checkout, [...place, ...common, `${mode}=true`, `milena.remote.restore.point=${id}`], root)
+  }
+  const objects = () => readdirSync(bucket, { recursive: true }).sort()
+  const before = objects()
+  await assert.rejects(restore(released, packedId, 'milena.remote.restore'), /incorrect header check/)
+  assert.deepEqual(objects(), before, 'a refused restore leaves the bucket alone')
+  const rehearse = async (checkout: string, [id, values]: [string, string[]]): Promise<void> => {
+    const node = await restore(checkout, id, 'milena.remote.read.only')
     const side = sideAt(`127.0.0.1:${node.port}`)
     assert.equal((await groupOffsets(side.client, GROUP))[0]?.offset, BigInt(values.length / 2))
     const records = await recordsOf(side, 'orders')
     assert.deepEqual(records.map(({ payload }) => payload).sort(), values, `point ${id}`)
     await stop(node)
   }
+  for (const point of points) await rehearse(CURRENT, point)
+  await rehearse(released, [...points].at(-1)!)
 }

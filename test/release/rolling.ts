@@ -2,13 +2,15 @@
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
 // With --second, the nodes begin as release 0.2, which lacks those features, and with --third as 0.3.
+// With --back, the nodes then return to the latest release in the same way, and have backups throughout.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second | --third]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second | --third | --back]
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { reservePorts } from '../clients/brokers.ts'
@@ -19,8 +21,10 @@ import { QueueLoad } from '../clients/cluster/queue-load.ts'
 import { filesWith } from '../clients/cluster/secure.ts'
 import { activeController, etcdMembers, MilenaNode, untilInSync } from '../clients/cluster/servers.ts'
 import { Report, refuse } from '../clients/harness.ts'
+import { sideAt } from '../clients/mirror/clusters.ts'
 import { buildRelease, CURRENT, commandOf } from './builds.ts'
 import { JobLoad } from './job-load.ts'
+import { takePoint } from './mixed-backup.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
 
 const { values } = parseArgs({
@@ -29,12 +33,15 @@ const { values } = parseArgs({
     jobs: { type: 'boolean' },
     second: { type: 'boolean' },
     third: { type: 'boolean' },
+    back: { type: 'boolean' },
   },
 })
 const report = new Report('rolling-upgrade')
 const releaseName = values.second ? 'second' : values.third ? 'third' : 'latest'
 const [release] = await Promise.all([buildRelease(releaseName), buildClients()])
 const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
+const bucket = join(root, 'bucket')
+mkdirSync(bucket)
 const [etcdPort, firstPort] = [await reservePorts(2), await reservePorts(9)]
 const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 }])
 const addresses = [0, 1, 2].map((index) => `127.0.0.1:${firstPort + 6 + index}`)
@@ -50,6 +57,7 @@ function nodesOf(milena: readonly string[]): MilenaNode[] {
       // A busy machine must not get a node of the release fenced that is only slow.
       'broker.session.timeout.ms=9000',
       ...serviceDataProperties(root, address, firstPort),
+      ...(values.back ? ['milena.backup.enable=true', `milena.remote.url=${pathToFileURL(bucket)}`] : []),
     ]
     const ports = { port: firstPort + index, httpPort: firstPort + 3 + index }
     return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties })
@@ -77,28 +85,35 @@ await report.check('the run reaches its end', async () => {
   await Promise.all([...members, ...nodes].map((server) => server.start()))
   await untilInSync(nodes)
   const bootstrap = nodes.map(({ address }) => address)
+  const { client } = sideAt(bootstrap.join())
   const data = await ServiceData.write(addresses[0]!, bootstrap.join(), nodes.length)
   const load = await Load.start({ addresses: bootstrap }, root)
   const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)), {
     hasEarlierRelease: true,
   })
   const cluster = {
-    upgraded: () => addresses.filter((address, index) => nodes[index] === newNodes[index] && !down.has(address)),
+    upgraded: () =>
+      addresses.filter((address, index) => (values.back || nodes[index] === newNodes[index]) && !down.has(address)),
     mayForgetDelays: () => !!values.second && (down.size > 0 || nodes.some((node) => oldNodes.includes(node))),
     random: new SeededRandom(Number(values.seed)),
   }
   const jobs = []
   for (const mode of values.jobs ? ['NORMAL', 'FIFO'] : []) jobs.push(await JobLoad.start(addresses[0]!, mode, cluster))
   const untilProgress = async () => void (await Promise.all([load.untilWritesProgress(), queues.untilProgress()]))
-  for (const index of await upgradeOrder()) {
-    await report.check(`node ${index + 1} is upgraded under load`, async () => {
-      await replace(index, newNodes[index]!, untilProgress)
-      await Promise.all([load.untilAllProgress(), queues.untilProgress()])
-    })
-    await report.check("the service's data is whole at that node and at the next", async () => {
-      for (const at of [index, (index + 1) % 3]) await data.check(addresses[at]!, bootstrap[at]!)
-    })
+  const roll = async (verb: string, successors: readonly MilenaNode[]) => {
+    for (const index of await upgradeOrder()) {
+      await report.check(`node ${index + 1} ${verb} under load`, async () => {
+        await replace(index, successors[index]!, untilProgress)
+        await Promise.all([load.untilAllProgress(), queues.untilProgress()])
+      })
+      await report.check("the service's data is whole at that node and at the next", async () => {
+        for (const at of [index, (index + 1) % 3]) await data.check(addresses[at]!, bootstrap[at]!)
+      })
+    }
+    if (values.back) await report.check('the cluster takes a complete restore point', () => takePoint(client))
   }
+  await roll('is upgraded', newNodes)
+  if (values.back) await roll('goes back', oldNodes)
   await report.check('no message of a queue is lost, early or out of order', () => queues.verify())
   for (const one of jobs) await report.check('renewals, retry delays, keys and ids work', () => one.verify())
   await load.verify(report)

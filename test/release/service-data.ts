@@ -136,6 +136,12 @@ export class ServiceData {
     ]
   }
 
+  /** For a check by an earlier release, whose responses lack this field. */
+  forget(field: string): void {
+    const kept = (name: string, value: Json) => (name === field ? undefined : value)
+    for (const [path, shown] of this.#shown) this.#shown.set(path, JSON.parse(JSON.stringify(shown, kept)))
+  }
+
   /** Changes nothing, so it can be repeated at each node. */
   async check(address: string, bootstrap: string): Promise<void> {
     this.#api = new Api(`http://${address}`, this.#api.token, this.#api.projectId)

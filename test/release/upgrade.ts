@@ -3,39 +3,18 @@
 //   node --conditions=milena-source test/release/upgrade.ts [first] [second] [third] [latest]
 
 import assert from 'node:assert/strict'
-import { globSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { RealEtcd } from '../broker/controller/backends/etcd/real-etcd.ts'
 import { reservePorts } from '../clients/brokers.ts'
-import { Report, refuse } from '../clients/harness.ts'
+import { Report } from '../clients/harness.ts'
 import { assertServed } from '../clients/served.ts'
-import { build, buildChosenReleases, CURRENT, serve, stop } from './builds.ts'
-import { Client } from './client.ts'
+import { build, buildChosenReleases, CURRENT, serve } from './builds.ts'
+import type { Client } from './client.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
+import { ENDINGS, type Ending, withBroker } from './turns.ts'
 import { assertWritten, read, resume, write } from './workload.ts'
-
-const SETTINGS = [
-  ...['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'].map((of) => `${of}.num.partitions=1`),
-  // No member is timed out on a slow machine, and none waits for its assignment.
-  'group.consumer.session.timeout.ms=900000',
-  'group.consumer.max.session.timeout.ms=900000',
-  'group.share.assignment.interval.ms=0',
-  // The journal is used from the first fsync on.
-  'milena.journal.after.syncs=0',
-]
-
-interface ShutdownHook {
-  readonly name: string
-  readonly signal: NodeJS.Signals
-  readonly afterwards?: (data: string) => void
-}
-
-const ENDINGS: readonly ShutdownHook[] = [
-  { name: 'a clean stop', signal: 'SIGTERM' },
-  { name: 'kill -9', signal: 'SIGKILL' },
-  { name: 'a power failure that leaves records in the journal alone', signal: 'SIGKILL', afterwards: loseUnsynced },
-]
 
 const report = new Report('upgrade')
 const folder = mkdtempSync(join(tmpdir(), 'milena-upgrade-'))
@@ -53,7 +32,7 @@ try {
 process.stdout.write(`upgrade: ${report.passed} passed, ${report.failed} failed\n`)
 process.exitCode = report.failed === 0 ? 0 : 1
 
-async function upgrade(release: string, { signal, afterwards }: ShutdownHook): Promise<void> {
+async function upgrade(release: string, { signal, afterwards }: Ending): Promise<void> {
   const data = mkdtempSync(join(folder, 'data-'))
   const { sessions, written } = await withBroker(release, data, signal, async (client) => {
     return { sessions: await write(client), written: await read(client) }
@@ -102,51 +81,4 @@ async function upgradeService(release: string): Promise<void> {
     await written.resume(address, bootstrap)
   }
   await withBroker(CURRENT, data, 'SIGTERM', check, settings)
-}
-
-async function withBroker<T>(
-  checkout: string,
-  data: string,
-  signal: NodeJS.Signals,
-  use: (client: Client, bootstrap: string) => Promise<T>,
-  settings: readonly string[] = [],
-): Promise<T> {
-  const broker = await serve(checkout, ['--listen', '127.0.0.1:0', '--data', data, ...SETTINGS, ...settings], folder)
-  try {
-    const result = await use(await Client.connect(broker.port), `127.0.0.1:${broker.port}`)
-    const exitCode = await stop(broker, signal)
-    if (signal === 'SIGTERM') assert.equal(exitCode, 0)
-    refuse(broker.child.lines.join('\n'), /^\S+ ERROR /)
-    return result
-  } finally {
-    await stop(broker, 'SIGKILL')
-  }
-}
-
-/**
- * kill -9 spares the page cache, and a power failure does not. This cuts from each segment the trailing batches that
- * are in the journal: the release had not fsynced them in the segment.
- */
-function loseUnsynced(data: string): void {
-  const journal = Buffer.concat([0, 1].map((index) => readFileSync(join(data, `.milena-journal-${index}`))))
-  const cut = new Set<string>()
-  for (const path of globSync('*/*.log', { cwd: data })) {
-    const batches = batchesOf(readFileSync(join(data, path)))
-    const kept = batches.slice(0, batches.findLastIndex((batch) => !journal.includes(batch)) + 1)
-    if (kept.length === batches.length) continue
-    truncateSync(join(data, path), Buffer.concat(kept).length)
-    cut.add(dirname(path))
-  }
-  for (const topic of ['orders', 'payments', '__consumer_offsets', '__transaction_state', '__share_group_state']) {
-    assert.ok(cut.has(`${topic}-0`), `the journal holds no batch of ${topic}, so its replay would not be tested`)
-  }
-}
-
-/** A batch begins with its base offset (8 bytes) and the length of the rest (4 bytes). */
-function batchesOf(segment: Buffer): Buffer[] {
-  const batches: Buffer[] = []
-  for (let start = 0; start < segment.length; start += batches.at(-1)!.length) {
-    batches.push(segment.subarray(start, start + 12 + segment.readInt32BE(start + 8)))
-  }
-  return batches
 }
