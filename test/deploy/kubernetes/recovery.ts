@@ -42,6 +42,7 @@ await step("the guide's steps restore etcd from the brokers' copies", async () =
   await release.untilHealthy([0, 1, 2])
   assert.equal((await release.describe()).cluster_id, cluster_id)
   await release.assertSample()
+  assert.match(await release.milena(['metadata', 'confirm']), /Confirmed the restore/)
 })
 
 await step('an upgrade turns on TLS and logins', async () => {
