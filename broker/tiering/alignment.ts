@@ -22,6 +22,6 @@ export function alignmentOf(log: ReadableLog, manifest: Manifest | undefined): A
   return log.logEndOffset > endOffset && mayBeLater ? 'keeps-tail' : 'restarts'
 }
 
-function mayHaveLastBatch(log: ReadableLog, { endOffset, lastCrc, extents }: Manifest): boolean {
-  return lastCrc === undefined || extents.length === 0 || (crcBefore(log, endOffset) ?? lastCrc) === lastCrc
+function mayHaveLastBatch(log: ReadableLog, { endOffset, lastCrc, lastCrcEnd, extents }: Manifest): boolean {
+  return lastCrcEnd !== endOffset || extents.length === 0 || (crcBefore(log, endOffset) ?? lastCrc) === lastCrc
 }

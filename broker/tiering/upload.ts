@@ -93,7 +93,8 @@ export async function uploadSegment(
   const { damage } = log
   if (damage.length !== known.length || damage.some((found, at) => found.damage !== known[at]!.damage)) return null
   const lastCrc = segment.lastEpoch < 0 ? crcBefore(log, segment.endOffset) : undefined
-  const longer = await putSegment(context, prefixOf(partitionKey(topicId, index)), { ...manifest, lastCrc }, segment)
+  const noted = { ...manifest, lastCrc, lastCrcEnd: lastCrc === undefined ? undefined : segment.endOffset }
+  const longer = await putSegment(context, prefixOf(partitionKey(topicId, index)), noted, segment)
   if (segment.baseOffset > range.baseOffset) {
     const fields = { partition: `${partition.topic}-${index}`, firstOffset: range.baseOffset }
     host.logger.error('damaged records are left out of the bucket', { ...fields, lastOffset: segment.baseOffset - 1 })
