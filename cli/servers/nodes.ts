@@ -29,11 +29,15 @@ export async function startNodes(job: Job, nodes: readonly Service[]): Promise<v
 
 export const usesEtcd = ({ settings }: Service): boolean => Boolean(settings['milena.etcd.endpoints'])
 
-/** Nodes that are out of sync go first, so that settings which do not work never take a second node down. */
+/**
+ * Nodes that may not be serving go first, so that a restart never takes a second node down. Those are the ones that are
+ * out of sync, and one with an outdated address, which stays in sync until the others have to connect to it again.
+ */
 export async function restartNodes(job: Job, nodes: readonly Service[]): Promise<void> {
   const reasons = await Promise.all(nodes.map(whyNotInSync))
   const behind = nodes.filter((_, at) => reasons[at] !== null)
-  for (const node of new Set([...behind.filter(({ needsRestart }) => needsRestart), ...behind, ...nodes])) {
+  const doubtful = [...nodes.filter(({ mayHaveOldAddress }) => mayHaveOldAddress), ...behind]
+  for (const node of new Set([...doubtful.filter(({ needsRestart }) => needsRestart), ...behind, ...nodes])) {
     if (node.needsRestart) {
       if (job.directory.plan.nodes.length > 1) await job.until(`${node} can stop`, () => whyNeeded(job, node))
       job.note(`Restarting ${node}.`)

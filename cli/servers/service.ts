@@ -14,7 +14,7 @@ import type { InitDirectory } from '../init/directory.ts'
 import { certificatesIn, changedKeys, type Entries, entriesOf, merge } from '../init/entries.ts'
 import { KEYS, keysIn, MASTER_KEY } from '../init/master-keys.ts'
 import { type Folder, nameOf, type PlannedNode, PROGRAMS, type Program } from '../init/plan.ts'
-import { certificatesOf, STATE } from '../init/settings.ts'
+import { addressOf, certificatesOf, STATE } from '../init/settings.ts'
 import { shellWord } from '../output/escape.ts'
 import { printing, ssh } from './ssh.ts'
 
@@ -81,6 +81,14 @@ export class Service implements Folder {
 
   get needsRestart(): boolean {
     return this.#isMarkedForRestart || this.whileStopped !== '' || !this.staleNames.every((one) => this.isLive(one))
+  }
+
+  /** For a node. After an interrupted restart, the server's files no longer show what it runs with. */
+  get mayHaveOldAddress(): boolean {
+    const own = `//${addressOf(this.#directory.plan, this.node, 'nodes')}`
+    const advertises = (files: Map<string, string>) =>
+      parseProperties(files.get(PROGRAMS.node.settings) ?? '')['advertised.listeners']?.includes(own) === true
+    return this.#isMarkedForRestart || (advertises(this.wanted) && !advertises(this.held))
   }
 
   /** As the server has them, or else as it will. */
