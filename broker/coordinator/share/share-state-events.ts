@@ -102,9 +102,9 @@ export function initializeState(
           : !hasPartition(key.topicId, key.partition)
             ? UNKNOWN_PARTITION
             : null
-  if (fault !== null) return refuse(reply, fault)
+  if (fault !== null) return reply.only(fault)
   // A request that was sent again can arrive after its repetition, and must not undo what was acknowledged since.
-  if (state?.stateEpoch === stateEpoch && startOffset <= state.startOffset) return refuse(reply, DONE)
+  if (state?.stateEpoch === stateEpoch && startOffset <= state.startOffset) return reply.only(DONE)
   const now = machine.host.clock.now()
   const made: ShareState = {
     snapshotEpoch: 0,
@@ -143,7 +143,7 @@ export function changeEpoch(
 ): ShareOutcome {
   const key = keyToRead(machine, askedKey)
   const state = machine.get(key)
-  if (state === undefined || outdatedEpoch(machine, key, toEpoch) !== fromEpoch) return refuse(reply, DONE)
+  if (state === undefined || outdatedEpoch(machine, key, toEpoch) !== fromEpoch) return reply.only(DONE)
   const next = { ...state, leaderEpoch: toEpoch, offsetsEpoch: toEpoch }
   const kept = truncated(next, endOffset)
   if (kept === null) return writeParts(reply, changeRecords(machine, key, state, next, []), DONE)
@@ -175,17 +175,17 @@ export function readState(
             : !hasPartition(key.topicId, key.partition)
               ? UNKNOWN_PARTITION
               : null
-  if (fault !== null || state === undefined) return refuse(reply, readFailed(fault ?? UNINITIALISED_READ))
+  if (fault !== null || state === undefined) return reply.only(readFailed(fault ?? UNINITIALISED_READ))
   const { stateEpoch, startOffset, batches } = state
   // The batches are copied, because later updates change them in place.
   const response = { ...DONE, stateEpoch, startOffset, batches: [...batches] }
   if (isNewSubscriber) {
     if (machine.subscribersOf(groupKey).length >= MAX_SUBSCRIBERS)
-      return refuse(reply, readFailed(TOO_MANY_SUBSCRIBERS))
+      return reply.only(readFailed(TOO_MANY_SUBSCRIBERS))
     const copy = nextSnapshot({ ...state, leaderEpoch, offsetsEpoch: leaderEpoch }, machine.host.clock.now())
     return writeParts(reply, snapshotRecords(key, copy), response)
   }
-  if (state.leaderEpoch === leaderEpoch) return refuse(reply, response)
+  if (state.leaderEpoch === leaderEpoch) return reply.only(response)
   return writeParts(reply, changeRecords(machine, key, state, { ...state, leaderEpoch }, []), response)
 }
 
@@ -198,7 +198,7 @@ export function writeState(
 ): ShareOutcome {
   const state = machine.get(key)
   const fault = writeFault(key, asked, state, hasPartition)
-  if (fault !== null || state === undefined) return refuse(reply, fault ?? UNINITIALISED_WRITE)
+  if (fault !== null || state === undefined) return reply.only(fault ?? UNINITIALISED_WRITE)
   const startOffset = Math.max(asked.startOffset, state.startOffset)
   const deliveryCompleteCount =
     asked.startOffset === state.startOffset
@@ -233,11 +233,11 @@ export function summariseState(
 ): ShareOutcome {
   const fault =
     key.partition < 0 ? NEGATIVE_PARTITION : !hasPartition(key.topicId, key.partition) ? UNKNOWN_PARTITION : null
-  if (fault !== null) return refuse(reply, summaryFailed(fault))
+  if (fault !== null) return reply.only(summaryFailed(fault))
   const state = machine.get(key)
-  if (state === undefined) return refuse(reply, { ...summaryFailed(DONE), startOffset: UNINITIALISED })
+  if (state === undefined) return reply.only({ ...summaryFailed(DONE), startOffset: UNINITIALISED })
   const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = state
-  return refuse(reply, { ...DONE, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount })
+  return reply.only({ ...DONE, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount })
 }
 
 /** State that was initialized with an epoch after `lastEpoch` is kept. */
@@ -248,10 +248,10 @@ export function deleteState(
   hasPartition: PartitionCheck,
   reply: Reply<StateResponse>,
 ): ShareOutcome {
-  if (key.partition < 0) return refuse(reply, NEGATIVE_PARTITION)
+  if (key.partition < 0) return reply.only(NEGATIVE_PARTITION)
   const state = machine.get(key)
-  if (state === undefined && !hasPartition(key.topicId, key.partition)) return refuse(reply, UNKNOWN_PARTITION)
-  if (state === undefined || state.stateEpoch > lastEpoch) return refuse(reply, DONE)
+  if (state === undefined && !hasPartition(key.topicId, key.partition)) return reply.only(UNKNOWN_PARTITION)
+  if (state === undefined || state.stateEpoch > lastEpoch) return reply.only(DONE)
   return write(reply, [key, ...machine.subscribersOf(key)].map(deletionRecord), DONE)
 }
 
@@ -274,10 +274,6 @@ function changeRecords(
   }
   const whole = { ...next, offsetsEpoch: next.leaderEpoch, batches: combine(state.batches, batches, next.startOffset) }
   return snapshotRecords(key, nextSnapshot(whole, machine.host.clock.now()))
-}
-
-function refuse<T>(reply: Reply<T>, response: T): ShareOutcome {
-  return reply.only(response)
 }
 
 function write<T>(reply: Reply<T>, records: ShareOutcome['records'], response: T): ShareOutcome {
