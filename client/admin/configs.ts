@@ -90,6 +90,11 @@ export async function describeConfigs(
   return entriesOf(resource, checkedFor(resource, response.results[0]))
 }
 
+export async function hasProperty(client: KafkaClient, brokerId: number, property: string): Promise<boolean> {
+  const configs = await describeConfigs(client, { type: 'broker', name: String(brokerId) }, { keys: [property] })
+  return configs.some(({ name, value }) => name === property && value !== null)
+}
+
 /** By topic name, in few requests. Leaves out the topics that do not exist or that the caller may not see. */
 export async function describeTopicConfigs(
   client: KafkaClient,

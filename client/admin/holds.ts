@@ -4,7 +4,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { DescribeHolds } from '../../protocol/messages/cluster/describe-holds.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { fromBrokers } from './cluster.ts'
-import { describeConfigs } from './configs.ts'
+import { hasProperty } from './configs.ts'
 import { operatorCall } from './operator-call.ts'
 
 /** Only Milena has this property. Apache Kafka would log the call as an error. */
@@ -20,8 +20,7 @@ export interface ReplicaHold {
 /** Kafka and releases before 0.5 list none. Nor does a caller get any without DescribeConfigs on the cluster. */
 export async function topicHolds(client: KafkaClient, topic: string, brokerIds: readonly number[]) {
   const { results, failures } = await fromBrokers<ReplicaHold>(brokerIds, async (brokerId) => {
-    const configs = await describeConfigs(client, { type: 'broker', name: String(brokerId) }, { keys: [MARK] })
-    if (!configs.some(({ name, value }) => name === MARK && value !== null)) return []
+    if (!(await hasProperty(client, brokerId, MARK))) return []
     const { holds } = await operatorCall(client, brokerId, DescribeHolds, { topic })
     return holds.map(({ partition, reason, fromOffset }) => ({ partition, brokerId, reason, fromOffset }))
   })

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ListProblems, type ProblemList } from '../../protocol/messages/cluster/list-problems.ts'
 import { asClientError, ClientError, hasCode } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
-import { describeConfigs } from './configs.ts'
+import { hasProperty } from './configs.ts'
 import { operatorCall } from './operator-call.ts'
 
 /** Only Milena has this property. Apache Kafka would log the call as an error. */
@@ -51,8 +51,7 @@ async function listAt(client: KafkaClient, brokerId: number, timeoutMs: number):
 /** A caller who may not read the broker's properties has to try the call. */
 async function refuseKafka(client: KafkaClient, brokerId: number): Promise<void> {
   try {
-    const configs = await describeConfigs(client, { type: 'broker', name: String(brokerId) }, { keys: [MARK] })
-    if (configs.some(({ name, value }) => name === MARK && value !== null)) return
+    if (await hasProperty(client, brokerId, MARK)) return
   } catch (error) {
     if (hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)) return
     throw error

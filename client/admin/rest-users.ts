@@ -3,7 +3,7 @@
 import { FindRestUser } from '../../protocol/messages/cluster/find-rest-user.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { liveBrokerIds } from './cluster.ts'
-import { describeConfigs } from './configs.ts'
+import { hasProperty } from './configs.ts'
 import { operatorCall } from './operator-call.ts'
 
 /** Only the releases that have the call have this property. Apache Kafka would log the call as an error. */
@@ -12,8 +12,6 @@ const MARK = 'milena.service.max.changes.per.hour'
 /** False at Kafka and at releases before 0.5. Rejects with ClientError. */
 export async function isRestUser(client: KafkaClient, name: string): Promise<boolean> {
   const [brokerId] = await liveBrokerIds(client)
-  if (brokerId === undefined) return false
-  const configs = await describeConfigs(client, { type: 'broker', name: String(brokerId) }, { keys: [MARK] })
-  if (!configs.some((one) => one.name === MARK && one.value !== null)) return false
+  if (brokerId === undefined || !(await hasProperty(client, brokerId, MARK))) return false
   return (await operatorCall(client, brokerId, FindRestUser, { name })).exists
 }
