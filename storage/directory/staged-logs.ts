@@ -170,7 +170,7 @@ export class StagedLogs {
     const directory = this.#directory
     const { disk } = state.environment.host
     const { logStartOffset } = staged
-    this.#seal(staged)
+    this.#complete(staged)
     const failure = state.attempt('swap of a log', () => {
       old.leaveJournal()
       // With the old log's line, the cleaner would remove tombstones from the copy, but not the deleted records.
@@ -198,7 +198,7 @@ export class StagedLogs {
     }
   }
 
-  #seal(staged: Log): void {
+  #complete(staged: Log): void {
     const { disk } = this.#state.environment.host
     if (!staged.hasDirectory) staged.truncateFullyAndStartAt(staged.logEndOffset)
     // Recovery takes a gap in the last segment for damage, unless a checkpoint covers it.

@@ -1,4 +1,4 @@
-// What searches have learnt about the sealed segments of a log, so that later searches skip segments without visiting
+// What searches have learnt about the closed segments of a log, so that later searches skip segments without visiting
 // them. Without it, reading N segments one after another costs N squared visits.
 //
 // A summary belongs to one array of segments. A log only ever pushes onto its array; deletion, truncation and
@@ -56,9 +56,9 @@ export class SegmentSummary {
   /** Records the max timestamp of the segment at `index`, which a search by time has visited. */
   noteMaxTimestamp(index: number): void {
     const segment = this.#segments[index]!
-    const isSealed = index < this.#segments.length - 1 && segment.unwrittenSize === 0
+    const isClosed = index < this.#segments.length - 1 && segment.unwrittenSize === 0
     const isVerified = segment.inheritedSize === 0 || segment.isMaxTimestampChecked
-    if (index !== this.#maxTimestamps.length || !isSealed || !isVerified) return
+    if (index !== this.#maxTimestamps.length || !isClosed || !isVerified) return
     this.#maxTimestamps.push(Math.max(this.#maxTimestamps[index - 1]!, segment.maxTimestamp))
   }
 

@@ -103,7 +103,7 @@ export class DelayedFetch extends Deadline {
   #segments: ReadableLog['segments'] = NO_SEGMENTS
   #totalSize = 0
   /** What the limits left when a batch did not fit in. Kafka fills that with a piece of the batch, and counts it. */
-  #cutSize = 0
+  #leftoverSize = 0
   /** The fillers that end their logs. They do not end the wait, since a mirror's next batch is usually on its way. */
   #fillerSize = 0
   #skipCount = 0
@@ -190,7 +190,7 @@ export class DelayedFetch extends Deadline {
     this.#index = 0
     this.#nextOffset = -1
     this.#totalSize = 0
-    this.#cutSize = 0
+    this.#leftoverSize = 0
     this.#fillerSize = 0
     this.#skipCount = 0
     this.#isUrgent = false
@@ -459,7 +459,7 @@ export class DelayedFetch extends Deadline {
 
   /** What counts towards the minimum size. */
   get #foundSize(): number {
-    return this.#totalSize + this.#cutSize - this.#fillerSize
+    return this.#totalSize + this.#leftoverSize - this.#fillerSize
   }
 
   #takeNothing(target: FetchTarget, nextOffset: number): void {
@@ -471,7 +471,7 @@ export class DelayedFetch extends Deadline {
     // The first batch of a response always fits; this one is too large for what is left, if anything is.
     if (this.#totalSize > 0) {
       const left = Math.min(target.maxSize - target.recordsSize, this.#maxSize - this.#totalSize)
-      this.#cutSize += Math.max(0, left)
+      this.#leftoverSize += Math.max(0, left)
     }
     this.#nextTarget()
   }

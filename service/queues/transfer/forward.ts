@@ -31,12 +31,12 @@ export async function forwardDeadLetters(node: QueueNode, ids: GroupIds, signal:
   const { services, store } = node
   const { queueId, groupId } = ids
   const from = await deadLettersOf(node, ids)
-  const sealSecret = await recordSecret(node)
+  const signingSecret = await recordSecret(node)
   const letters = await lockRecords(node, from, { maxRecords: MAX_RECORDS_PER_STEP, waitMs: 0, signal })
   const destinationOf = (): Destination => {
     const target = forwardingTarget(node, store.get(queueId))
     if (target === undefined) throw unknownQueue(queueId)
-    return target.id === queueId ? { queue: target, groupId } : { queue: target, groupId: null, sealSecret }
+    return target.id === queueId ? { queue: target, groupId } : { queue: target, groupId: null, signingSecret }
   }
   // A letter that is too large stays locked, so that those behind it go first, and is tried again afterwards.
   for (const { offset } of await transfer(node, { from, destinationOf }, letters)) {

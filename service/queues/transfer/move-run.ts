@@ -17,7 +17,7 @@ import { ACTIONS } from '../policies.ts'
 import { recordSecret } from '../secret.ts'
 import { changeMoveTasks, MAX_MOVE_RATE, type MoveTask } from './move-tasks.ts'
 import { OffsetWalk } from './offset-walk.ts'
-import { isSealed } from './seal.ts'
+import { isSigned } from './signature.ts'
 import { sourceOf } from './source.ts'
 import { type Destination, lockRecords, stepSizeAt, type Transfer, transfer } from './transfer.ts'
 
@@ -160,7 +160,7 @@ export class MoveRun {
   #targetOf(record: LockedRecord, secret: string): Target | string {
     const { sourceId, targetId } = this.#task
     if (targetId !== null) return { queueId: targetId, groupId: null }
-    const origin = isSealed(secret, sourceId, record) ? sourceOf(record) : null
+    const origin = isSigned(secret, sourceId, record) ? sourceOf(record) : null
     if (origin === null) return 'did not come to this queue as a dead letter'
     const isSource = deadLetterQueueOf(this.#node, this.#node.store.get(origin.queueId))?.id === sourceId
     return isSource ? origin : 'comes from a queue that is deleted, or whose dead letter queue is no longer this one'

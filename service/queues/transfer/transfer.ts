@@ -11,7 +11,7 @@ import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
 import { lastValue, textHeader } from '../message-format.ts'
 import { append, choosePartition } from '../send.ts'
-import { sealedHeaders } from './seal.ts'
+import { signedHeaders } from './signature.ts'
 import { sentAtMsOf } from './source.ts'
 
 export const MAX_RECORDS_PER_STEP = 500
@@ -29,8 +29,8 @@ export interface Destination {
   readonly queue: Queue
   /** The only group that gets the records. null: all groups do. */
   readonly groupId: string | null
-  /** With this, the records keep the headers that say where they became dead letters and why, under a seal. */
-  readonly sealSecret?: string
+  /** With this, the records keep the headers that say where they became dead letters and why, and are signed. */
+  readonly signingSecret?: string
 }
 
 export interface Transfer {
@@ -129,8 +129,8 @@ async function moveBatch(node: QueueNode, from: Subscription, to: Destination, r
   return failure === null
 }
 
-function copyOf(record: LockedRecord, { queue, groupId, sealSecret }: Destination) {
-  const keepsOrigin = sealSecret !== undefined
+function copyOf(record: LockedRecord, { queue, groupId, signingSecret }: Destination) {
+  const keepsOrigin = signingSecret !== undefined
   const { key, value, headers, encodedHeaders } = record
   const added = groupId === null ? [] : [textHeader(ONLY_GROUP_HEADER, groupId)]
   if (keepsOrigin && lastValue(headers, SENT_AT_HEADER) === undefined) {
@@ -138,5 +138,5 @@ function copyOf(record: LockedRecord, { queue, groupId, sealSecret }: Destinatio
   }
   const edited = editHeaders(encodedHeaders ?? encodeHeaders(headers), keepsOrigin ? [] : DEAD_LETTER_HEADERS, added)
   const copy = { key, value, headers: [], encodedHeaders: edited }
-  return keepsOrigin ? { ...copy, encodedHeaders: sealedHeaders(sealSecret, queue.id, copy) } : copy
+  return keepsOrigin ? { ...copy, encodedHeaders: signedHeaders(signingSecret, queue.id, copy) } : copy
 }

@@ -10,26 +10,26 @@ import { editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts
 import { lastValue, type MessageRecord } from '../message-format.ts'
 
 /** With this prefix, the header is removed whenever the origin of a dead letter is. */
-const SEAL_HEADER = '__dlq.errors.seal'
-const NAMES = [Buffer.from(SEAL_HEADER)]
+const SIGNATURE_HEADER = '__dlq.errors.seal'
+const NAMES = [Buffer.from(SIGNATURE_HEADER)]
 const VERSION = '1'
 const MAC_LENGTH = 32
 
 type Content = Pick<MessageRecord, 'key' | 'value'> & { readonly encodedHeaders: Uint8Array }
 
-/** The record's headers with its seal. */
-export function sealedHeaders(secret: string, queueId: string, record: Content): Uint8Array {
-  return editHeaders(record.encodedHeaders, NAMES, [{ key: SEAL_HEADER, value: sealOf(secret, queueId, record) }])
+/** The record's headers with its signature. */
+export function signedHeaders(secret: string, queueId: string, record: Content): Uint8Array {
+  return editHeaders(record.encodedHeaders, NAMES, [{ key: SIGNATURE_HEADER, value: signatureOf(secret, queueId, record) }])
 }
 
-export function isSealed(secret: string, queueId: string, { key, value, headers, encodedHeaders }: MessageRecord) {
-  const seal = lastValue(headers, SEAL_HEADER)
-  if (seal?.length !== VERSION.length + MAC_LENGTH) return false
+export function isSigned(secret: string, queueId: string, { key, value, headers, encodedHeaders }: MessageRecord) {
+  const signature = lastValue(headers, SIGNATURE_HEADER)
+  if (signature?.length !== VERSION.length + MAC_LENGTH) return false
   const content = { key, value, encodedHeaders: encodedHeaders ?? encodeHeaders(headers) }
-  return timingSafeEqual(seal, sealOf(secret, queueId, content))
+  return timingSafeEqual(signature, signatureOf(secret, queueId, content))
 }
 
-function sealOf(secret: string, queueId: string, { key, value, encodedHeaders }: Content): Uint8Array {
+function signatureOf(secret: string, queueId: string, { key, value, encodedHeaders }: Content): Uint8Array {
   const mac = createHmac('sha256', secret).update(`seal ${queueId} ${key?.length ?? -1} ${value?.length ?? -1} `)
   for (const bytes of [key, value, editHeaders(encodedHeaders, NAMES)]) if (bytes !== null) mac.update(bytes)
   return Buffer.from(VERSION + mac.digest('hex').slice(0, MAC_LENGTH))
