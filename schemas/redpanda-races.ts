@@ -30,7 +30,7 @@ export const plainKey = (key: string): string => key.replace(SEQUENCE, '')
 export class RedpandaRaces {
   /** An estimate of the memory, in bytes. */
   size = 0
-  /** If not, every record counts. */
+  /** Whether any record's `seq` differs from its offset. Otherwise every record counts. */
   hasMisplaced = false
   readonly #writes: Write[] = []
 

@@ -33,7 +33,7 @@ export interface StoredSchema extends SchemaContent {
   readonly context: string
   readonly id: number
   readonly guid: string
-  /** Of its record, once that has been read. */
+  /** The timestamp of its record, once that has been read. */
   timestampMs?: number
 }
 

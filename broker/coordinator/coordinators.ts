@@ -14,7 +14,7 @@ export interface Coordinators
   readonly coordinators: CoordinatorFinder
 }
 
-/** Before the replicas elect: who leads is heard from then on. */
+/** To be called before any replica becomes a leader, because coordinators learn only of later elections. */
 export function createCoordinators(
   dependenciesOf: (part: 'groupCoordinator' | 'transactionCoordinator' | 'shareCoordinator') => CoordinatorDependencies,
   allocateBlock: AllocateBlock,

@@ -18,7 +18,7 @@ export const LINK_FORMAT = 1
 
 /** A cluster with mirrors allocates producer ids from here on, because producers may bring theirs from the source. */
 export const DISTANT_PRODUCER_IDS = 2n ** 40n
-/** Each such cluster begins at a random multiple of this. */
+/** The first producer id of a cluster with mirrors is a random multiple of this. */
 export const DISTANT_RANGE_SIZE = 2n ** 32n
 /** This is added to the producer id of each copied batch. No cluster allocates such ids. */
 export const COPIED_PRODUCER_IDS = 2n ** 50n

@@ -53,7 +53,7 @@ interface Batch extends LogPosition {
 }
 
 export class MetadataObserver {
-  /** Without one, a snapshot is replayed in one turn. */
+  /** Without a budget, a snapshot is replayed in one turn. */
   readonly #budget: TimeBudget | null
   readonly #channel: ControllerChannel
   #replay = new MetadataReplay(MetadataImage.empty)

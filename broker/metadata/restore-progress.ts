@@ -58,7 +58,7 @@ export function restoreProgress({ configs }: MetadataImage): { step: RestoreStep
   return key === undefined ? null : { step: step === 'state' ? 'state' : 'groups', key }
 }
 
-/** No config: a broker gives this name the JSON of a `NewFill` when it creates a topic, and later of a `FillChange`. */
+/** A broker's request in the form of a config: the JSON of a `NewFill` in CreateTopics, and later of a `FillChange`. */
 export const CHANGE_FILL = 'milena.controller.notes.fill'
 
 export interface NewFill {

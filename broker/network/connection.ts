@@ -55,7 +55,7 @@ export interface ConnectionOptions {
 /** The bounds on a connection of a SASL listener while it has not logged in. */
 export interface LoginBounds {
   readonly pending: PendingLogins
-  /** Whatever its requests claim to be. */
+  /** How all requests are scheduled before the login, so that a stranger cannot choose a higher priority. */
   readonly work: Work
   readonly maxFrameSize: number
 }
@@ -72,7 +72,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   #loginWork: Work | null = null
   /** The next request waits for a job of the scheduler. */
   #isPosted = false
-  /** While that job runs: its request. */
+  /** The request whose scheduler job is running now. */
   #dueSlot: Slot | null = null
   /** The socket has closed while a request was waiting for the scheduler. */
   #lateClose: { readonly error: NetworkError | null } | null = null

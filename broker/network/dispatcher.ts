@@ -29,7 +29,7 @@ export interface HeadWaiter {
 export interface ResponseSlot {
   /** Absent for a request that is made inside a broker. */
   readonly connection?: { close(reason: string): void }
-  /** When its last bytes were read, in monotonic milliseconds. Absent likewise. */
+  /** When its last bytes were read, in monotonic milliseconds. Absent for a request that is made inside a broker. */
   readonly receivedMs?: number
   /** Called exactly once, now or later. */
   reply(response: Reply): void

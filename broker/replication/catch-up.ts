@@ -79,7 +79,7 @@ function take(follower: Follower, response: LogEndRead): Step | null {
   return follower.take({ ...response, divergence, batches, uncompactedOffset: Number.POSITIVE_INFINITY })
 }
 
-/** No epoch says which of two ends in the old formats is later, so the own one yields only to committed records. */
+/** The old formats have no epoch that shows which log is later, so this log gives way only to committed records. */
 function keepsOwnEnd({ log }: Partition, source: OtherLog, sharedEndOffset: number): boolean {
   const hasCommittedOthers = source.highWatermark > Math.max(sharedEndOffset, log.highWatermark)
   return endsBeforeEpochs(source) && sharedEndOffset < log.logEndOffset && !hasCommittedOthers

@@ -92,7 +92,7 @@ export class Follower implements LogListener {
     return this.#comparison?.offset ?? this.#log.logEndOffset
   }
 
-  /** A comparison reports none, so that its fetch does not pass for the first of a new copy (Leader.mustCopyAnew). */
+  /** -1 during a comparison, whose fetch must not look like the first one of a new copy (Leader.mustCopyAnew). */
   get logStartOffset(): number {
     return this.#comparison === null ? this.#log.logStartOffset : -1
   }

@@ -29,7 +29,7 @@ export function register(command: Command, context: Context): void {
     .option('--refused', 'Only clients that were refused')
     .option('--all', 'Also the connections of brokers, and those that have sent no request')
     .addOption(
-      new Option('--sort <by>', 'What the first client has most of').choices(Object.keys(MEASURES)).default('bytes'),
+      new Option('--sort <by>', 'Sort by this, the highest first').choices(Object.keys(MEASURES)).default('bytes'),
     )
     .action(async (search: string | undefined, { old = false, refused = false, all = false, sort }: Flags) => {
       const { output } = context

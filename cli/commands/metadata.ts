@@ -18,7 +18,7 @@ interface Options {
   readonly replace?: string
 }
 
-/** --json has all of them. */
+/** The differences that are printed for each source. --json has all of them. */
 const MAX_DIFFERENCES = 20
 const RELATIONS = {
   taken: 'is taken',

@@ -6,7 +6,7 @@
 
 import { type BatchOptions, buildBatch, type RecordInput } from './builder.ts'
 
-/** By their numbers. */
+/** The index is the type's number in the key of a control record. */
 const TYPES = [
   'abort',
   'commit',

@@ -77,7 +77,7 @@ export interface DiskKey {
 export interface InstanceRestore {
   /** An id or a time; null for the newest point. */
   readonly point: string | null
-  /** Those that it had before. */
+  /** The brokers that the instance had before the restore. */
   readonly brokers: readonly InstanceBroker[]
   /** When it got its new brokers, which also tells one restore from the next. */
   readonly placedAtMs?: number

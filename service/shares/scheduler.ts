@@ -37,7 +37,7 @@ export class Scheduler {
   readonly #heavyUntilMs = new Map<string, number>()
   #gathered: Promise<void> | null = null
   #postedCount = 0
-  /** In this turn. */
+  /** The requests that have started in this turn. */
   #startCount = 0
 
   constructor(host: SchedulerHost) {

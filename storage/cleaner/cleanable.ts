@@ -27,7 +27,7 @@ export interface LogToClean {
   readonly ratio: number
   /** When max.compaction.lag.ms passes for a dirty record. */
   readonly overdueMs: number
-  /** When it passes for a tombstone, counted from its delete horizon. A tombstone's key may be what is to be erased. */
+  /** When max.compaction.lag.ms has passed since a tombstone's delete horizon. Its key may have to be erased too. */
   readonly purgeDueMs: number
   /** For an inlet: the records to remove. */
   readonly isReleased?: IsReleased

@@ -146,7 +146,7 @@ export class LogCleaner {
     return best
   }
 
-  /** This takes time, so it comes before any log is examined. */
+  /** Sampling takes several turns, so it has to end before the logs are examined. */
   async #sampleInlets(pace: Pace): Promise<void> {
     for (const log of [...this.#directories.values()].flatMap((visits) => visits.due())) {
       if (!log.config.isInlet || !isCompacted(log) || !log.isCleanable || this.#uncleanable.has(log)) continue

@@ -32,7 +32,7 @@ interface TrimmedDirectory extends CleanedDirectory {
 interface Remainder {
   readonly baseOffset: number
   readonly noticedMs: number
-  /** It was there at the start, so its age is unknown. */
+  /** The records were deleted before the broker started, at an unknown time. */
   readonly isInherited: boolean
   /** While the log starts here, the remainder lies in a batch that cannot be split. */
   keptAtOffset?: number
@@ -45,7 +45,7 @@ export class LogTrimmer {
   readonly #remainders = new WeakMap<Log, Remainder>()
   readonly #task: Task
   #pass: Promise<unknown[]> | null = null
-  /** The value for which the resting logs were examined. */
+  /** The setting as of the last pass. When it changes, the resting logs are examined again. */
   #delayMs = 0
   #isFirstPass = true
 

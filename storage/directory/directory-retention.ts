@@ -33,7 +33,7 @@ export class DirectoryRetention {
   readonly #directory: RetainingDirectory
   readonly #options: StorageEnvironment['options']
   readonly #visits: Visits
-  /** The value for which the resting logs were examined. */
+  /** The setting as of the last pass. When it changes, the resting logs are examined again. */
   #producerIdExpirationMs = 0
   /** The limit that advanced the start of a log with segments still to delete. No entry means DeleteRecords. */
   readonly #limits = new WeakMap<Log, RetentionLimit>()

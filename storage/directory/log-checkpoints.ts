@@ -32,7 +32,7 @@ export function beginsWithoutEpoch(log: Log): boolean {
     return log.segments.length > 1 && log.epochForOffset(log.logStartOffset) < 0
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    // The line is true of any log, and the other logs need their checkpoint.
+    // A needless line does no harm, whereas an error would keep the other logs from their checkpoint.
     return true
   }
 }

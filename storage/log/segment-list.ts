@@ -25,7 +25,7 @@ export const SEGMENT_LIST = 'milena-segments'
 const VERSION = 1
 /** Release 0.3 takes this line for that of a segment, and drops it when it compacts the log. */
 const PURGED = 'purged below'
-/** Likewise for releases before 0.5. */
+/** Releases before 0.5 drop this line in the same way. */
 const HORIZON = 'horizon at'
 
 export interface ListedLog {

@@ -106,7 +106,7 @@ export function deleteOffsetsOfTopics(machine: GroupMachine, topics: readonly st
   return { records, inPieces: true, refused: () => {} }
 }
 
-/** These topics are new. An offset that a set-back has kept would pass for theirs unless it has a topic id. */
+/** For new topics. After the metadata was set back, an offset without a topic id may be that of an earlier topic. */
 export function deleteOffsetsWithoutId({ offsets }: GroupMachine, topics: readonly string[]): GroupOutcome {
   const names = new Set(topics)
   const records = [...offsets.groupsWith(names)].flatMap((groupId) =>

@@ -17,7 +17,7 @@ export interface GroupServices {
   readonly groupTopic: CoordinatorTopic
 }
 
-/** Before the replicas elect: who leads is heard from then on. */
+/** To be called before any replica becomes a leader, because coordinators learn only of later elections. */
 export function createGroupServices(dependencies: CoordinatorDependencies): GroupServices {
   const { host, config, metadata, replicas, leadership, createTopics } = dependencies
   const topics = new ImageTopics(() => metadata.image)

@@ -7,7 +7,7 @@ import type { ShardTimers } from './shard.ts'
 import type { Outcome } from './state-machine.ts'
 
 export interface Sweep<Item, R> {
-  /** Of the timer, and for the scheduler. */
+  /** The key of the sweep's timer, and the name of its work in the scheduler. */
   readonly name: string
   readonly delayMs: number
   /** It may change between two slices. */

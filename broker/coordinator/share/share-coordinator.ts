@@ -48,7 +48,7 @@ export interface ShareCoordinatorOptions {
   readonly config: ShareStateConfig
   readonly partitionCount: () => number
   readonly hasPartition: PartitionCheck
-  /** As in BrokerConfig. */
+  /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */
   readonly isSetBack: () => boolean
   readonly epochs: PartitionEpochs
   readonly writeTimeoutMs: () => number

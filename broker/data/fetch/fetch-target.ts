@@ -89,7 +89,7 @@ export class FetchTarget implements PartitionWatcher {
   hasChanged = false
   /** The fetch offset, or the end of the fillers that begin there. */
   readOffset = 0
-  /** The read offset lies in the bucket; and, for `isCold`, its records are not in memory yet. */
+  /** `isRemote`: the read offset lies in the bucket. `isCold`: those records are also not in memory yet. */
   isRemote = false
   isCold = false
   /** How far the partition had grown when this fetch last looked; see `progressOf` in delayed-fetch.ts. */

@@ -31,7 +31,7 @@ export class ProducedPartition implements OffsetWaiter {
   currentLeader: { leaderId: number; leaderEpoch: number } | undefined = undefined
   /** Its append is not committed yet. */
   isPending = false
-  /** Nor has the leader stored it. */
+  /** Its append has not reached the leader's disk yet. */
   awaitsDisk = false
   readonly #request: DelayedProduce
 
@@ -68,7 +68,7 @@ export abstract class DelayedProduce extends Deadline {
   /** The pending partitions, plus one until `respondWhenDone` is called. */
   #pendingCount = 1
   #timeoutMs = MIN_TIMEOUT_MS
-  /** From the last append until the leader had stored all, and from then until the end. Set before `onDone`. */
+  /** How long the request waited for the leader's disk, and then for the followers. Both are set before `onDone`. */
   protected diskMs = 0
   protected replicationMs = 0
   #unstoredCount = 0

@@ -9,7 +9,7 @@ import { array, bool, bytes, string, versions } from '../../../protocol/schema.t
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
 import type { ScrapeSource } from './scrapes.ts'
 
-/** By the response of a probe that succeeds. */
+/** A probe is named after the text of its successful response. */
 export type Probe = 'ready' | 'in sync'
 
 const ONLY_VERSION = versions(0, 0, { flexible: 0 })

@@ -128,7 +128,7 @@ export class MissingLogs {
     for (const directory of this.#options.directories) directory.forgetAwaited(log.topic, index)
   }
 
-  /** If that leader turns out to have no log either, it is the one that waits. */
+  /** If the other leader turns out to have no log either, that broker waits instead of this one. */
   #hasOtherLeader({ partitions }: TopicImage, index: number): boolean {
     const { leader } = partitions[index]!
     return leader !== NO_LEADER && leader !== this.#options.nodeId

@@ -38,7 +38,7 @@ const progressOf = ({ catalog }: TieringContext, name: ScanName): Progress =>
 const isInDoubt = (context: TieringContext): boolean =>
   progressOf(context, 'sizes').clearedCount < knownLosses(context).foundCount
 
-/** Any node knows this. */
+/** Works on any node, because it reads only the catalog. */
 export function checkStatus(context: TieringContext): { damage: string | undefined; checkedMs: number | undefined } {
   const doubt = isInDoubt(context) ? 'the bucket has lost an object, and the others are being checked' : undefined
   return { damage: describeLosses(context) ?? doubt, checkedMs: progressOf(context, 'sizes').endedMs ?? undefined }

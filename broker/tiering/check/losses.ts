@@ -15,7 +15,7 @@ import { type NewestPoint, STATE } from './newest-point.ts'
 import { DEPTHS, type Fault, type Place } from './point-parts.ts'
 import { requestSegment } from './segment-repair.ts'
 
-/** Further ones are repaired too, and the next scan finds those that are left. */
+/** The losses that the catalog lists. Further ones are repaired too, and the next scan finds those that are left. */
 const MAX_LOSSES = 100
 const MAX_MESSAGE_LENGTH = 300
 const KEY = 'losses'
@@ -34,7 +34,7 @@ export const knownLosses = ({ catalog }: Pick<TieringContext, 'catalog'>): Known
   catalog.get(LOSSES, KEY)?.value ?? { losses: [], foundCount: 0 }
 
 const isOfTier = ({ part }: Place): boolean => part.startsWith(TOPICS_PREFIX)
-/** Any other part is replaced as a whole. */
+/** Only a tier is repaired segment by segment. Any other part is replaced as a whole, and so has one name. */
 const nameOf = (place: Place): string => (isOfTier(place) ? `${place.part}${place.offset}` : place.part)
 const distinct = <Found extends Place>(places: readonly Found[]): Found[] => [
   ...new Map(places.map((place) => [nameOf(place), place])).values(),

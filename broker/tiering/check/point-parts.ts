@@ -37,7 +37,7 @@ export type Parts = ReadonlyMap<string, Tree | Pack>
 export interface Depth {
   /** Otherwise only the last byte of each object is read, which shows that it is there at its full length. */
   readonly readsAll: boolean
-  /** Of one step, and how many of them are in memory at once. */
+  /** The segments that one step checks, and how many of them are in memory at once. */
   readonly segmentCount: number
   readonly windowSize: number
 }

@@ -40,7 +40,7 @@ export interface Draft {
   readonly request: TailRequest
   readonly kept: readonly Piece[]
   readonly segment: BuiltSegment | null
-  /** What it continues. */
+  /** The uploaded tail that this draft extends. */
   readonly earlier: HeldTail | undefined
 }
 

@@ -27,7 +27,7 @@ export interface DownloadOptions extends Pick<TieringContext, 'host' | 'catalog'
 }
 
 export interface Job extends Source {
-  /** It has no role. */
+  /** The replica neither leads nor follows while it is filled. */
   readonly partition: Partition
   readonly acceptsGaps: boolean
   /** The replica has been given a role since, so its log may have newer records than the restore point. */
@@ -52,7 +52,7 @@ export function freeSizeOf({ host, replicas }: Pick<DownloadOptions, 'host' | 'r
 export class Download {
   readonly #options: DownloadOptions
   readonly #startMs: number
-  /** Of the logs that are being filled. */
+  /** The bytes downloaded so far for each log that is being filled. */
   readonly #readSizes = new Map<Partition, number>()
   #readSize = 0
 

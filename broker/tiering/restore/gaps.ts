@@ -6,7 +6,7 @@ import { ANY_REVISION, catalogKind, put, remove } from '../../coordinator/catalo
 import type { Partition } from '../../replication/partition.ts'
 import { COPIES, type TieringContext } from '../context.ts'
 
-/** Of one partition, and of one report. The node's log names the others too. */
+/** The limit on the gaps that are stored for a partition, and on those in a report. The node's log names all. */
 const MAX_LISTED = 1000
 const MAX_REMOVALS_PER_WRITE = 1000
 

@@ -12,7 +12,7 @@ function commonLength(one: string, other = ''): number {
   return length
 }
 
-/** By the whole text. Each keeps the first character that no other key has in that place after the same beginning. */
+/** Maps each key to its short form, which shows the first character that sets the key apart from all others. */
 export function shortKeys(keys: readonly string[]): Map<string, string> {
   const sorted = [...new Set(keys)].sort()
   return new Map(

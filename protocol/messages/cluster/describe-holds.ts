@@ -3,7 +3,7 @@
 import { array, float64, int32, string } from '../../schema.ts'
 import { call } from './operator-call.ts'
 
-/** With what ends each hold. */
+/** For each reason, the event that ends the hold. The texts follow the word "until". */
 export const HOLD_REASONS = {
   restore: 'you run milena backups confirm',
   alone: 'a second node has started, or you run milena metadata confirm',

@@ -5,7 +5,7 @@ import { type BrokerConfig, hasMasterKey, readSecret, type ServicePort } from '.
 import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import { type Instance, serviceSecretContext } from '../definition.ts'
 
-/** How the store is reached. What the node itself is to restore or adopt stays behind. */
+/** The properties for reaching the store. An instance does not inherit those for a restore or an adoption. */
 const ACCESS = /^milena\.remote\.(url|(access|secret)\.key|credential\.sources|region|addressing|sse.*|ca\.file)$/
 const SCHEDULE = /^(milena\.backup\..*|remote\.log\.manager\.task\.interval\.ms)$/
 

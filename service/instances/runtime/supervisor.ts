@@ -69,7 +69,7 @@ export class Supervisor {
   #generation = 0
   #hasCaughtUp = false
   #hasServed = false
-  /** Of the last restore for which this node has given up its former broker. */
+  /** Identifies the last restore for which this node has stopped the instance's former broker. */
   #placedAtMs: number | undefined
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null

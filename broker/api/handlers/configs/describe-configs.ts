@@ -33,7 +33,7 @@ type Result = ResponseInputOf<'DescribeConfigs'>['results'][number]
 /** The most settings in one response, enough for 30,000 topics. Five bytes of a request can ask for 35 KB. */
 const MAX_DESCRIBED = 1_000_000
 
-/** A request for more resources is spread over turns. A megabyte of names is not kept waiting, for its memory. */
+/** A request for more resources is spread over turns, unless it is so large that it must release its memory at once. */
 const MAX_AT_ONCE = 8
 /** A host builds one long response at a time, because each may take hundreds of megabytes. */
 const longResponses = new WeakMap<Timers, Semaphore>()

@@ -12,7 +12,7 @@ import type { Services } from '../../services.ts'
 import { served } from './call.ts'
 
 export const MAX_LISTED_CLIENTS = 5000
-/** Who is listed at the limit. Within a rank, the busiest come first. */
+/** If there are too many clients, the lowest ranks are listed. Within a rank, the busiest come first. */
 const RANKS = { remembered: 0, user: 1, stranger: 2 }
 
 interface Row extends ClientRecord {

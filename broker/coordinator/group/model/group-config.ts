@@ -8,7 +8,7 @@ export interface GroupConfig {
   ownValues(groupId: string): ReadonlyMap<string, string>
   /** A server property. */
   get<Name extends BrokerConfigName>(name: Name): BrokerConfigValue<Name>
-  /** As in BrokerConfig. */
+  /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */
   readonly isSetBack: boolean
 }
 

@@ -70,7 +70,7 @@ export function findMember<M extends ModernMember>(
 type MemberIds = Pick<ModernMember, 'memberId' | 'instanceId'>
 
 interface Entry<M, Target> extends MemberIds {
-  /** 0 is not checked. */
+  /** An epoch of 0 is accepted without a comparison with the member's. */
   readonly memberEpoch: number
   readonly isJoining: boolean
   newMember(memberId: string): M
