@@ -9,3 +9,6 @@ export function tryJson(...parameters: Parameters<typeof JSON.parse>) {
     throw error
   }
 }
+
+export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -4,6 +4,7 @@
 // Records between BeginTransaction and EndTransaction take effect together at the end, or, after AbortTransaction, not
 // at all (KIP-868). A transaction may span deltas: what is pending goes from one to the next through `MetadataReplay`.
 
+import { getOrCreate } from '../../host/memory/maps.ts'
 import type { AclsEdit } from './acls-image.ts'
 import { KRAFT_VERSION } from './features.ts'
 import {
@@ -255,12 +256,11 @@ export class MetadataDelta {
 
   #configDraft(type: number, name: string) {
     const key = ConfigsImage.key(type, name)
-    let draft = this.#configDrafts.get(key)
-    if (draft === undefined) {
-      draft = { type, name, values: new Map(this.from.configs.of(type, name)) }
-      this.#configDrafts.set(key, draft)
-    }
-    return draft
+    return getOrCreate(this.#configDrafts, key, () => ({
+      type,
+      name,
+      values: new Map(this.from.configs.of(type, name)),
+    }))
   }
 
   #setConfig({ resourceType, resourceName, name, value }: Of<'ConfigRecord'>['value']): void {

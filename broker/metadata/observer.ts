@@ -10,7 +10,7 @@
 
 import { runBlocking, type TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { batchCrc, batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import {
   type ControllerChannel,
   ControllerUnavailable,
@@ -235,9 +235,3 @@ export class MetadataObserver {
 }
 
 const leadershipOf = ({ leaderEpoch, leadershipId }: FetchedMetadata): string => `${leaderEpoch} ${leadershipId}`
-
-function cursorOver(bytes: Uint8Array): BatchCursor {
-  const cursor = new BatchCursor()
-  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
-  return cursor
-}

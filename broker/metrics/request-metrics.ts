@@ -1,6 +1,7 @@
 // What requests there were, by API: counted in plain fields on their way, read when somebody scrapes. A request costs
 // a few looks at the clock and a few additions.
 
+import { getOrCreate } from '../../host/memory/maps.ts'
 import { Latencies } from '../../host/metrics/latencies.ts'
 import type { Api } from '../../protocol/apis.ts'
 import { type CountErrors, compileErrorCount, ErrorCounts } from './error-counts.ts'
@@ -78,12 +79,7 @@ export class RequestMetrics {
 
   /** The same for all listeners. */
   of(api: Pick<Api, 'name' | 'response'>, minVersion: number, maxVersion: number): ApiMetrics {
-    let metrics = this.#byName.get(api.name)
-    if (metrics === undefined) {
-      metrics = new ApiMetrics(api, minVersion, maxVersion)
-      this.#byName.set(api.name, metrics)
-    }
-    return metrics
+    return getOrCreate(this.#byName, api.name, () => new ApiMetrics(api, minVersion, maxVersion))
   }
 
   /** Those that somebody has used. */

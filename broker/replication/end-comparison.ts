@@ -8,8 +8,8 @@
 // Only an equal record confirms its batch and those before it. An end that the source has compacted counts as
 // different. A damaged end is decided by the records before it, because the other log may have its only sound copy.
 
-import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { batchLeaderEpoch } from '../../protocol/records/batch.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { NO_LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'
@@ -140,8 +140,7 @@ function areEqual(left: Uint8Array | null, right: Uint8Array | null): boolean {
 
 /** Replicas compact at different times, so equal records may be stored in different bytes. Throws CorruptBatch. */
 function* itemsOf(bytes: Uint8Array): Generator<Item, undefined> {
-  const cursor = new BatchCursor()
-  for (cursor.reset(bytes, viewOf(bytes), 0, bytes.length); cursor.next(); ) {
+  for (const cursor = cursorOver(bytes); cursor.next(); ) {
     if (!cursor.verifyCrc()) throw new CorruptBatch('the checksum does not match')
     const { view, position, baseOffset, lastOffset } = cursor
     const batch = { baseOffset, lastOffset }

@@ -4,7 +4,7 @@ import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { batchSize, viewOf } from '../../protocol/records/batch.ts'
-import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { offsetAt } from '../../storage/log/append-assign.ts'
 import type { AppendResult } from '../../storage/log/append-result.ts'
@@ -174,8 +174,7 @@ export class LogFiller implements LogListener {
 
 /** Works for every magic: a legacy compressed message carries its last offset. Null if it cannot be read. */
 export function firstOffsetOf(batches: Uint8Array): number | null {
-  const cursor = new BatchCursor()
-  cursor.reset(batches, viewOf(batches), 0, batches.length)
+  const cursor = cursorOver(batches)
   cursor.next()
   return offsetAt(cursor)
 }

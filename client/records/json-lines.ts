@@ -11,6 +11,7 @@
 // the same for its key. They are ignored in input.
 
 import { isUtf8 } from 'node:buffer'
+import { isObject } from '../../protocol/json.ts'
 import { forEachHeader } from '../../protocol/records/headers.ts'
 import { invalidArgument } from '../errors.ts'
 import type { Decoded, DecodedRecord } from '../payloads/decoder.ts'
@@ -150,9 +151,6 @@ export function parseRecord(line: string, { maxDepth, maxHeaders }: LineLimits =
 type JsonObject = Readonly<Record<string, unknown>>
 /** Lazy, because it scans the line again. */
 type Source = () => JsonSource
-
-const isObject = (value: unknown): value is JsonObject =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** A misspelt member would otherwise be dropped in silence. */
 function refuseUnknown(object: JsonObject, known: readonly string[], what: string): void {

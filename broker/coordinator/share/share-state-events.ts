@@ -180,8 +180,7 @@ export function readState(
   // The batches are copied, because later updates change them in place.
   const response = { ...DONE, stateEpoch, startOffset, batches: [...batches] }
   if (isNewSubscriber) {
-    if (machine.subscribersOf(groupKey).length >= MAX_SUBSCRIBERS)
-      return reply.only(readFailed(TOO_MANY_SUBSCRIBERS))
+    if (machine.subscribersOf(groupKey).length >= MAX_SUBSCRIBERS) return reply.only(readFailed(TOO_MANY_SUBSCRIBERS))
     const copy = nextSnapshot({ ...state, leaderEpoch, offsetsEpoch: leaderEpoch }, machine.host.clock.now())
     return writeParts(reply, snapshotRecords(key, copy), response)
   }

@@ -4,6 +4,7 @@
 import { errors, type JWTPayload, type JWTVerifyOptions } from 'jose'
 import { type Endpoint, EndpointError, jsonObject } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host, Timer } from '../../../host/host.ts'
+import { isObject } from '../../../protocol/json.ts'
 import { SigningKeys } from './signing-keys.ts'
 
 /** Anybody can present a token that no key verifies, and must not make the broker flood the provider. */
@@ -96,5 +97,3 @@ export class KeySet {
     }
   }
 }
-
-const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -19,7 +19,9 @@ type Content = Pick<MessageRecord, 'key' | 'value'> & { readonly encodedHeaders:
 
 /** The record's headers with its signature. */
 export function signedHeaders(secret: string, queueId: string, record: Content): Uint8Array {
-  return editHeaders(record.encodedHeaders, NAMES, [{ key: SIGNATURE_HEADER, value: signatureOf(secret, queueId, record) }])
+  return editHeaders(record.encodedHeaders, NAMES, [
+    { key: SIGNATURE_HEADER, value: signatureOf(secret, queueId, record) },
+  ])
 }
 
 export function isSigned(secret: string, queueId: string, { key, value, headers, encodedHeaders }: MessageRecord) {

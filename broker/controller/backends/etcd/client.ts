@@ -2,11 +2,12 @@
 // strings, and false, 0 and empty lists omitted. The gateway ignores fields that it does not know, so a misspelt
 // compare would write unfenced; test/broker/controller/backends/etcd/suite.ts checks each one against a real etcd.
 
+import { isObject } from '../../../../protocol/json.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'
 import { type CallLimits, Gateway, type MemberCall } from './gateway.ts'
 import type { EtcdHost, EtcdSecurity } from './member.ts'
-import { isObject, type Json } from './response.ts'
+import type { Json } from './response.ts'
 
 /** An election in etcd takes one to two seconds. */
 const SMALL_CALL: CallLimits = { resendMs: 500, timeoutMs: 5000, attemptsPerMember: 2 }

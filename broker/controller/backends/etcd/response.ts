@@ -2,7 +2,7 @@
 // gRPC codes differ between releases: a learner's refusal is Unavailable up to 3.5, and FailedPrecondition in 3.6.
 // Source: etcd's api/v3rpc/rpctypes/error.go, and client/v3/retry_interceptor.go for what is retried.
 
-import { tryJson } from '../../../../protocol/json.ts'
+import { isObject, tryJson } from '../../../../protocol/json.ts'
 import type { EtcdErrorReason } from './etcd-error.ts'
 
 const MAX_MESSAGE_LENGTH = 300
@@ -51,9 +51,6 @@ export function outcomeOf({ status, body }: { readonly status: number; readonly 
   const isRefusal = REFUSAL_CODES.includes(Number(error.code ?? error.grpc_code))
   return { reason: known ?? (isRefusal ? 'refused' : 'unavailable'), message }
 }
-
-export const isObject = (value: unknown): value is Json =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** null if the text is not a JSON object. */
 export function parseObject(text: string): Json | null {
