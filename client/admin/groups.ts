@@ -75,14 +75,14 @@ async function statesOf(client: KafkaClient, coordinator: number, ids: readonly 
   return states
 }
 
-/** `likelyType`, as from a listing, saves requests. Rejects with GROUP_ID_NOT_FOUND. */
-export async function describeGroup(client: KafkaClient, id: string, likelyType?: GroupType) {
-  const group = await findGroup(client, id, likelyType)
+/** Rejects with GROUP_ID_NOT_FOUND. */
+export async function describeGroup(client: KafkaClient, id: string) {
+  const group = await findGroup(client, id)
   if (group === null) throw responseError({ errorCode: ErrorCode.GROUP_ID_NOT_FOUND }, `group ${id}`)
   return group
 }
 
-/** null if there is no such group. */
+/** null if there is no such group. `likelyType`, as from a listing, saves requests. */
 export async function findGroup(
   client: KafkaClient,
   id: string,

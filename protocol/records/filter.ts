@@ -56,15 +56,9 @@ const walked: WalkedRecord = { bytes: NO_BYTES, offset: 0, keyStart: -1, keyEnd:
 let kept: number[] = []
 
 /** Calls `visit` for each record of a batch of magic 2; false: the walk ends. Throws CorruptBatch. */
-export function walkBatch(
-  bytes: Uint8Array,
-  view: DataView,
-  position: number,
-  visit: RecordVisitor,
-  maxSize: number = MAX_DECOMPRESSED_SIZE,
-): boolean {
-  if (batch.batchMagic(view, position) < 2) return walkLegacy(bytes, view, position, visit, maxSize)
-  const reader = plainRecords(bytes, view, position, maxSize)
+export function walkBatch(bytes: Uint8Array, view: DataView, position: number, visit: RecordVisitor): boolean {
+  if (batch.batchMagic(view, position) < 2) return walkLegacy(bytes, view, position, visit)
+  const reader = plainRecords(bytes, view, position, MAX_DECOMPRESSED_SIZE)
   const baseOffset = batch.batchBaseOffset(view, position)
   for (let left = countOf(view, position, reader); left > 0; left--) {
     const end = readHead(reader, baseOffset)
@@ -75,14 +69,8 @@ export function walkBatch(
   return true
 }
 
-function walkLegacy(
-  bytes: Uint8Array,
-  view: DataView,
-  position: number,
-  visit: RecordVisitor,
-  maxSize: number,
-): boolean {
-  for (const { offset, key, value } of readLegacyRecords(bytes, view, position, maxSize)) {
+function walkLegacy(bytes: Uint8Array, view: DataView, position: number, visit: RecordVisitor): boolean {
+  for (const { offset, key, value } of readLegacyRecords(bytes, view, position, MAX_DECOMPRESSED_SIZE)) {
     walked.bytes = key ?? NO_BYTES
     walked.offset = offset
     walked.keyStart = key === null ? -1 : 0

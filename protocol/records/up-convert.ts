@@ -15,7 +15,7 @@ import type { VisitedRecord } from './log-record.ts'
 import { OutputLimit } from './output-limit.ts'
 import { withRecords } from './recompress.ts'
 
-/** Uncompressed messages are joined into batches of up to this size by default, which is Kafka's `batch.size`. */
+/** Uncompressed messages are joined into batches of up to this size, which is Kafka's `batch.size`. */
 const JOINED_SIZE = 16 * 1024
 const MAX_OFFSET_DELTA = 2 ** 31 - 1
 /** A larger difference may be rounded. */
@@ -52,15 +52,6 @@ export async function upConvertProduced(
   return await build(builder, codec, conversion)
 }
 
-export interface StoredLimits {
-  /** Messages below this offset are left out. A fetch returns them if it begins inside a wrapper. */
-  readonly fromOffset?: number
-  /** The size up to which consecutive uncompressed messages share a batch. */
-  readonly joinedSize?: number
-  /** Applies to each wrapper. */
-  readonly maxDecompressedSize?: number
-}
-
 interface Unfinished {
   readonly builder: BatchBuilder
   readonly codec: Codec
@@ -71,12 +62,9 @@ interface Unfinished {
 /**
  * Converts what was fetched from a log, and keeps offsets, timestamps, timestamp types and codecs. The new batches have
  * no leader epoch. Batches of magic 2 among the messages are verified, and returned as views of `messages`.
+ * Messages below `fromOffset` are left out. A fetch returns them if it begins inside a wrapper.
  */
-export async function upConvertStored(
-  messages: Uint8Array,
-  offload: Offload,
-  { fromOffset = 0, joinedSize = JOINED_SIZE, maxDecompressedSize = MAX_DECOMPRESSED_SIZE }: StoredLimits = {},
-): Promise<Uint8Array[]> {
+export async function upConvertStored(messages: Uint8Array, offload: Offload, fromOffset = 0): Promise<Uint8Array[]> {
   const conversion = new Conversion(offload)
   const batches: Uint8Array[] = []
   let open: Unfinished | undefined
@@ -92,9 +80,9 @@ export async function upConvertStored(
       lastOffset = cursor.lastOffset
       continue
     }
-    const { codec, appendTime, records } = await conversion.open(cursor, maxDecompressedSize)
+    const { codec, appendTime, records } = await conversion.open(cursor, MAX_DECOMPRESSED_SIZE)
     const mayJoin = codec === 'none' && open?.codec === codec && open.appendTime === appendTime
-    if (!mayJoin || (open?.builder.size ?? 0) + cursor.size > joinedSize) await finish()
+    if (!mayJoin || (open?.builder.size ?? 0) + cursor.size > JOINED_SIZE) await finish()
     for (const record of records) {
       const { offset } = record
       if (offset <= lastOffset || !Number.isSafeInteger(offset)) {

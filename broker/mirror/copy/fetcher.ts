@@ -175,9 +175,7 @@ export class Fetcher {
     const { host, onFetched } = this.#options
     const { records, highWatermark } = fetched
     if (records === null || records.length === 0) return copy.take(offset, fetched, [])
-    const parts = hasOldFormat(records)
-      ? await upConvertStored(records, host.offload, { fromOffset: offset })
-      : [records]
+    const parts = hasOldFormat(records) ? await upConvertStored(records, host.offload, offset) : [records]
     // Kafka reads the high watermark before the records, so sound batches may lie beyond it. They are fetched again.
     const batches = parts
       .flatMap(checkedBatches)

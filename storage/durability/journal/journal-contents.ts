@@ -55,10 +55,6 @@ export class JournalContents {
     return { end, damaged }
   }
 
-  get isEmpty(): boolean {
-    return this.#entries.size === 0
-  }
-
   get logs(): FormerLog[] {
     return Array.from(this.#entries.keys(), (key) => {
       return { topicId: key.slice(0, TOPIC_ID_SIZE), partition: Number(key.slice(TOPIC_ID_SIZE + 1)) }

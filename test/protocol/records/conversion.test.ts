@@ -100,7 +100,7 @@ t.test('stored messages are joined only where one batch can hold them', async (t
     buildBatch({ baseOffset: 2 ** 33, records: [{ key: null, value: null }] }),
     message(1, 'cut').subarray(0, 30),
   ])
-  const batches = await upConvertStored(fetched, offload, { fromOffset: 8 })
+  const batches = await upConvertStored(fetched, offload, 8)
   const offsets = batches.map((batch) => read(batch).map(({ offset }) => offset))
   t.same(offsets, [[10], [11, 13], [14], [15], [16], [2 ** 32], [2 ** 33]])
   await t.rejects(upConvertStored(Buffer.concat([message(0, 'a'), message(0, 'b')]), offload), /after offset 0/)
