@@ -8,7 +8,6 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import {
-  cutsIn,
   DISTANT_PRODUCER_IDS,
   DISTANT_RANGE_SIZE,
   isMirrorConfig,
@@ -16,6 +15,7 @@ import {
   MIRROR_LINK,
   type MirrorLink,
   mirrorOf,
+  promotionOffsetsIn,
 } from '../metadata/mirrored-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
@@ -77,5 +77,7 @@ function isNextLink(image: MetadataImage, topic: string, changes: ReadonlyMap<st
   if (current === null || next?.createdAtMs !== current.createdAtMs || next.version !== current.version + 1)
     return false
   if (next.state !== 'promoted') return current.state !== 'promoted'
-  return current.state === 'stopped' && cutsIn(changes).length === image.topics.byName(topic)?.partitions.length
+  return (
+    current.state === 'stopped' && promotionOffsetsIn(changes).length === image.topics.byName(topic)?.partitions.length
+  )
 }

@@ -11,9 +11,9 @@ import { tryJson } from '../../protocol/json.ts'
 import { type ConfigsImage, type MetadataImage, RESOURCE } from './image.ts'
 
 export const MIRROR_LINK = 'milena.mirror'
-const CUTS = `${MIRROR_LINK}.cuts.`
+const OFFSETS_PREFIX = `${MIRROR_LINK}.cuts.`
 /** A config holds 32 KiB, and an offset takes up to 17 bytes. */
-const CUTS_PER_CONFIG = 1000
+const OFFSETS_PER_CONFIG = 1000
 export const LINK_FORMAT = 1
 
 /** A cluster with mirrors allocates producer ids from here on, because producers may bring theirs from the source. */
@@ -42,7 +42,7 @@ export interface MirrorLink {
 
 type Configs = ReadonlyMap<string, string | null>
 
-export const isMirrorConfig = (name: string): boolean => name === MIRROR_LINK || name.startsWith(CUTS)
+export const isMirrorConfig = (name: string): boolean => name === MIRROR_LINK || name.startsWith(OFFSETS_PREFIX)
 
 /** Stands for a link that this release cannot read. No mirror has its name, so nobody writes to its topic. */
 const UNREADABLE: MirrorLink = {
@@ -67,20 +67,22 @@ export function linkIn(values: Configs): MirrorLink | null {
 }
 
 /** The end offset of each partition at the promotion. The list is empty before that. */
-export function cutsIn(values: Configs): number[] {
-  const cuts: number[] = []
-  for (let part = 0; values.has(CUTS + part); part++) {
-    const offsets: unknown = tryJson(values.get(CUTS + part)!)
+export function promotionOffsetsIn(values: Configs): number[] {
+  const promotionOffsets: number[] = []
+  for (let part = 0; values.has(OFFSETS_PREFIX + part); part++) {
+    const offsets: unknown = tryJson(values.get(OFFSETS_PREFIX + part)!)
     if (!Array.isArray(offsets) || !offsets.every(Number.isSafeInteger)) break
-    cuts.push(...offsets)
+    promotionOffsets.push(...offsets)
   }
-  return cuts
+  return promotionOffsets
 }
 
-export function linkConfigs(link: MirrorLink, cuts: readonly number[] = []): Record<string, string> {
+export function linkConfigs(link: MirrorLink, promotionOffsets: readonly number[] = []): Record<string, string> {
   const configs: Record<string, string> = { [MIRROR_LINK]: JSON.stringify(link) }
-  for (let from = 0; from < cuts.length; from += CUTS_PER_CONFIG) {
-    configs[CUTS + from / CUTS_PER_CONFIG] = JSON.stringify(cuts.slice(from, from + CUTS_PER_CONFIG))
+  for (let from = 0; from < promotionOffsets.length; from += OFFSETS_PER_CONFIG) {
+    configs[OFFSETS_PREFIX + from / OFFSETS_PER_CONFIG] = JSON.stringify(
+      promotionOffsets.slice(from, from + OFFSETS_PER_CONFIG),
+    )
   }
   return configs
 }

@@ -4,7 +4,7 @@ import { alterTopicConfigs } from '../../client/admin/configs.ts'
 import { compareText } from '../../client/partitions.ts'
 import { MirrorError } from '../../protocol/mirrors.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
-import { cutsIn, linkConfigs, type MirrorLink, mirrorLinks } from '../metadata/mirrored-topics.ts'
+import { linkConfigs, type MirrorLink, mirrorLinks, promotionOffsetsIn } from '../metadata/mirrored-topics.ts'
 import type { MirrorContext } from './context.ts'
 import type { Definition } from './entries.ts'
 
@@ -12,7 +12,7 @@ const CATCH_UP_MS = 10_000
 
 export interface LinkedTopic extends TopicImage {
   readonly link: MirrorLink
-  readonly cuts: readonly number[]
+  readonly promotionOffsets: readonly number[]
 }
 
 type Identity = Pick<Definition, 'name' | 'sourceClusterId'>
@@ -26,12 +26,14 @@ export const isUnpromoted = ({ link }: LinkedTopic): boolean => link.state !== '
 export function linkedTopics({ configs, topics }: MetadataImage, mirror: Identity): LinkedTopic[] {
   const linked = [...mirrorLinks(configs)].flatMap(([name, link]) => {
     const topic = isLinkOf(link, mirror) ? topics.byName(name) : undefined
-    return topic === undefined ? [] : { ...topic, link, cuts: cutsIn(configs.of(RESOURCE.topic, name)) }
+    return topic === undefined
+      ? []
+      : { ...topic, link, promotionOffsets: promotionOffsetsIn(configs.of(RESOURCE.topic, name)) }
   })
   return linked.sort((left, right) => compareText(left.name, right.name))
 }
 
-/** Stores the `cuts` of the topics too. Rejects if a link has changed since it was read. */
+/** Stores the `promotionOffsets` of the topics too. Rejects if a link has changed since it was read. */
 export async function changeLinks(
   context: MirrorContext,
   topics: readonly LinkedTopic[],
@@ -42,7 +44,9 @@ export async function changeLinks(
     ...topic,
     link: { ...topic.link, ...change, version: topic.link.version + 1 },
   }))
-  const configs = new Map(changed.map(({ name, link, cuts }) => [name, linkConfigs(link, cuts)]))
+  const configs = new Map(
+    changed.map(({ name, link, promotionOffsets }) => [name, linkConfigs(link, promotionOffsets)]),
+  )
   const [error] = await alterTopicConfigs(context.local, configs)
   await currentImage(context)
   if (error !== undefined) throw error

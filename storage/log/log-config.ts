@@ -76,7 +76,7 @@ export interface LogMirror {
   readonly state: 'mirroring' | 'draining' | 'stopped' | 'promoted'
   readonly version: number
   readonly firstEpoch: number
-  readonly cuts: readonly number[]
+  readonly promotionOffsets: readonly number[]
 }
 
 /** The size from which a log refuses producers, and the config that sets it. */

@@ -28,5 +28,5 @@ export function mirrorError(topic: string, { mirror }: LogConfig, origin: Append
  */
 export function endOfSourceEpoch({ mirror }: LogConfig, partition: number, epoch: number, logEndOffset: number) {
   if (mirror === null || epoch < 0 || epoch >= mirror.firstEpoch) return null
-  return { epoch, endOffset: Math.min(mirror.cuts[partition] ?? logEndOffset, logEndOffset) }
+  return { epoch, endOffset: Math.min(mirror.promotionOffsets[partition] ?? logEndOffset, logEndOffset) }
 }

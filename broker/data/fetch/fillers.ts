@@ -18,7 +18,7 @@ export type PartitionConfig = Pick<Partition, 'index'> & { readonly log: Pick<Pa
 
 export function isCopied({ log: { config }, index }: PartitionConfig, offset: number): boolean {
   const { mirror } = config
-  return mirror !== null && (mirror.state !== 'promoted' || offset < (mirror.cuts[index] ?? 0))
+  return mirror !== null && (mirror.state !== 'promoted' || offset < (mirror.promotionOffsets[index] ?? 0))
 }
 
 /**

@@ -12,16 +12,20 @@ export async function findLeftBehind({ config, metadata }: MirrorContext, source
   const atSource = await source.topics(null)
   const { definition } = source
   const { image } = metadata
-  const cutCounts = new Map(linkedTopics(image, definition).map(({ name, cuts }) => [name, cuts.length]))
+  const promotedCounts = new Map(
+    linkedTopics(image, definition).map(({ name, promotionOffsets }) => [name, promotionOffsets.length]),
+  )
   const isOfOtherMirror = (name: string) =>
     mirrorLinks(image.configs).get(name)?.sourceClusterId === definition.sourceClusterId
   return [...atSource.values()].flatMap((topic): MirrorFinding[] => {
     const { name, partitions } = topic
-    const cutCount = cutCounts.get(name)
+    const promotedCount = promotedCounts.get(name)
     const error = (message: string) => [{ level: 'error', subject: `topic ${name}`, message } as const]
     if (!isSelected(definition.settings, topic, config.get('milena.registry.topic'))) return []
-    if (cutCount !== undefined) {
-      return partitions.length > cutCount ? error(`only the source has its partitions from ${cutCount} on`) : []
+    if (promotedCount !== undefined) {
+      return partitions.length > promotedCount
+        ? error(`only the source has its partitions from ${promotedCount} on`)
+        : []
     }
     if (isOfOtherMirror(name)) return []
     const why = image.topics.byName(name) === undefined ? 'only the source has it' : 'its name is taken here'

@@ -173,11 +173,11 @@ export class Promotion {
 
   async #open(topics: readonly LinkedTopic[], reportOf: ReportOf, isForced: boolean): Promise<void> {
     if (topics.length === 0) return
-    const withCuts = topics.map((topic) => ({
+    const withOffsets = topics.map((topic) => ({
       ...topic,
-      cuts: topic.partitions.map((_, index) => promotionOffset(topic, reportOf(topic, index)!, isForced)),
+      promotionOffsets: topic.partitions.map((_, index) => promotionOffset(topic, reportOf(topic, index)!, isForced)),
     }))
-    await changeLinks(this.#context, withCuts, { state: 'promoted', isForced })
+    await changeLinks(this.#context, withOffsets, { state: 'promoted', isForced })
     const fields = { mirror: this.#source.definition.name, topics: topics.length, isForced }
     this.#context.host.logger.info('mirrored topics are promoted, and take writes', fields)
   }

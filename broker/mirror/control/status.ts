@@ -119,7 +119,7 @@ function partitionStatus(
 ): MirroredPartitionStatus {
   const [report, range] = [reportOf(topic, partition), rangeOf(topic, partition)]
   const notes = catalog.get(PARTITION_NOTES, notesKey(definition.name, topic.id, partition))?.value ?? {}
-  const cutOffset = topic.cuts[partition] ?? null
+  const cutOffset = topic.promotionOffsets[partition] ?? null
   const known = {
     partition,
     endOffset: report?.committedOffset ?? null,

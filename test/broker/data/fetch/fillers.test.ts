@@ -62,7 +62,7 @@ t.test('a consumer gets no filler but the one that ends the log, and a replica g
 })
 
 t.test('every empty batch that a mirror has copied is left out', async (t) => {
-  const { fetch } = await logOf('reerer', { mirror: { state: 'promoted', cuts: [4], firstEpoch: 0 } })
+  const { fetch } = await logOf('reerer', { mirror: { state: 'promoted', promotionOffsets: [4], firstEpoch: 0 } })
   t.strictSame(await fetch(0), [0, 3, 4, 5])
 })
 
