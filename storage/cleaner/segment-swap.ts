@@ -18,6 +18,7 @@ import { syncFiles } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, LOG_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
+import { withdrawSwap } from '../log/swap-files.ts'
 import type { Segment } from '../segment/segment.ts'
 import { markSegmentDeleted } from '../segment/segment-files.ts'
 import { CleaningAborted } from './pace.ts'
@@ -70,8 +71,8 @@ export async function swapIn(
 export function removeCleaned({ host }: StorageEnvironment, cleaned: Segment): void {
   cleaned.release(() => {
     try {
-      // The .log.swap file is removed last: while it exists, recovery considers the swap complete.
-      for (const suffix of SEGMENT_SUFFIXES.toReversed()) host.disk.remove(cleaned.path(suffix))
+      withdrawSwap(host.disk, cleaned)
+      for (const suffix of SEGMENT_SUFFIXES) host.disk.remove(cleaned.path(suffix))
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       host.logger.warn('an unused cleaned segment could not be removed', {
@@ -101,6 +102,8 @@ async function sync(disk: Disk, cleaned: Segment): Promise<void> {
 function rename(disk: Disk, segment: Segment, from: string, to: string): void {
   segment.closeFile()
   const paths = SEGMENT_SUFFIXES.map((suffix) => segment.path(suffix)).filter((path) => disk.exists(path))
+  // If a rename fails, no .log.swap may be left without its indexes.
+  if (to === SWAP_SUFFIX) paths.reverse()
   for (const path of paths) disk.rename(path, path.slice(0, path.length - from.length) + to)
   segment.renamed(to)
 }

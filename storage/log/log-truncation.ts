@@ -10,6 +10,7 @@ import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
+import { withdrawSwap } from './swap-files.ts'
 
 /** `beforeRemoval` is called whenever records are about to be removed. */
 export function* truncatingTo(log: LogState, wantedOffset: number, beforeRemoval: () => void = () => {}): Coroutine {
@@ -86,10 +87,12 @@ function* restarting(log: LogState, offset: number, beforeRemoval: () => void, p
 
 /** Brings what is derived from the records into line with them, even if `remove` fails halfway. */
 function removeRecords(log: LogState, beforeRemoval: () => void, remove: () => void): void {
+  const { replacement, local, environment } = log
   beforeRemoval()
   log.truncationCount++
   log.listener.onChanged?.()
   try {
+    if (replacement !== null && !local.segments.includes(replacement)) withdrawSwap(environment.host.disk, replacement)
     remove()
   } finally {
     log.range.truncated()

@@ -5,11 +5,12 @@
 //   ….cleaned    the cleaner had not finished writing: removed, and with it .swap files from the lowest such offset on
 //   ….swap       finished: replaces the segments whose offsets it covers, then loses its suffix. An index without its
 //                log either follows that log (the old index is gone, so its name is free), or is left over from a
-//                failed attempt, and then the existing index is the right one
+//                failed attempt, and is removed
 //
 // Replaced segments are removed durably before their replacement is renamed: a segment beside one that covers its
 // offsets cannot be distinguished from damage.
 
+import type { Disk } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -21,7 +22,9 @@ import {
   leadingOffset,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
+  segmentFileName,
 } from '../file-names.ts'
+import type { Segment } from '../segment/segment.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 
 export interface CompletedSwaps {
@@ -29,6 +32,17 @@ export interface CompletedSwaps {
   readonly names: readonly string[]
   /** Base offsets of segments that were being replaced, or had been in the last minute. */
   readonly replaced: readonly number[]
+}
+
+/**
+ * For a replacement that will not join its log. The next start would complete the swap as long as the .log.swap file
+ * exists, so that must be gone durably before its indexes are removed or the log is truncated. Throws DiskError.
+ */
+export function withdrawSwap(disk: Disk, replacement: Segment): void {
+  const path = replacement.path(LOG_SUFFIX)
+  if (!path.endsWith(SWAP_SUFFIX) || !disk.exists(path)) return
+  disk.remove(path)
+  disk.syncDirectory(replacement.directory)
 }
 
 /** `removeLater`: LogOptions.removeOnceRecovered. */
@@ -78,7 +92,8 @@ export function* completeSwaps(
   const hasLog = (swap: string): boolean => logs.some((name) => leadingOffset(name) === leadingOffset(swap))
   for (const swap of swaps) {
     const name = swap.slice(0, -SWAP_SUFFIX.length)
-    if (hasLog(swap) || !lasting.includes(name)) disk.rename(join(directory, swap), join(directory, name))
+    const followsLog = !lasting.includes(name) && lasting.includes(segmentFileName(leadingOffset(name), LOG_SUFFIX))
+    if (hasLog(swap) || followsLog) disk.rename(join(directory, swap), join(directory, name))
     else disk.remove(join(directory, swap))
   }
   logger.info('an interrupted compaction or deletion was completed', { log: directory, files: temporary.join(',') })

@@ -76,6 +76,20 @@ class World {
     await this.open()
   }
 
+  /** Runs until the new segment has the name .swap. The fsync that follows lasts until the result is called. */
+  async stallSwap(): Promise<() => void> {
+    const { disk } = this.node.host
+    const sync = disk.syncDirectoryLater.bind(disk)
+    let resume: (() => void) | undefined
+    disk.syncDirectoryLater = (path, done) => {
+      if (resume || !this.node.disk.names(path).some((name) => name.endsWith('.swap'))) return sync(path, done)
+      disk.syncDirectory(path)
+      resume = () => done(null)
+    }
+    await this.simulation.runUntil(() => resume !== undefined)
+    return resume!
+  }
+
   get state() {
     const { log } = this
     return {
@@ -152,6 +166,39 @@ t.test('a truncation at any moment of the rewrite stands, with the records that 
     assert.deepEqual(valuesOf(world.log), ['a', 'b', 'd', 'e'], `after ${waitMs} ms`)
   }
   t.ok(waitMs > 2)
+})
+
+t.test('a swap that a truncation has overtaken is not completed after a power failure', async (t) => {
+  for (let seed = 0; seed < 8; seed++) {
+    const world = await new World(seed).fill()
+    const resume = await world.stallSwap()
+    world.log.truncateTo(5)
+    if (seed % 2 === 0) resume()
+    for (const value of ['d', 'e']) await world.append(batchOf([value]))
+    await world.restart('crash')
+    t.strictSame([valuesOf(world.log), world.lines(/missing/)], [['a', 'b', 'd', 'e'], []], `seed ${seed}`)
+  }
+})
+
+t.test('a crash in the removal of an abandoned swap loses no aborted transaction', async (t) => {
+  for (let point = 0; point < 6; point++) {
+    const world = await new World(point).fill()
+    const { state, node, log, simulation } = world
+    const resume = await world.stallSwap()
+    log.listener = { ...IDLE_LISTENER, holds: [{ reason: 'move', rewriting: 0 }] }
+    // Recovery rebuilds the indexes of the last segments, so the first must not be among them.
+    await world.append(batchOf(['d']))
+    log.roll()
+    await simulation.run(100)
+    await simulation.complete(world.directory.persistRecoveryPoint(log))
+    let count = 0
+    node.disk.fault = () => (count++ >= point ? 'failed' : null)
+    resume()
+    await simulation.run(1)
+    node.disk.fault = null
+    await world.restart('kill')
+    t.strictSame([world.state.aborted, world.lines(/missing/)], [state.aborted, []], `at ${point}`)
+  }
 })
 
 t.test('a hold on the files or on rewriting is waited for', async (t) => {
