@@ -134,7 +134,7 @@ export async function assemble(
   await startReplicas(storage, control, replication)
   catalogAndKeys.encryption.onLogsOpened()
   freeFullFollowers(node, storage, replication)
-  const cleaner = startCleaner(node, storage)
+  const { cleaner, trimmer } = startCleaner(node, storage)
   const scrubber = startScrubber(node, storage)
   const { services, localClient } = createServices(node, controlServices, control, replication, catalogAndKeys, tiering)
   if (audit !== null) node.shutdownHooks.push(audit.ship({ ...services, createTopics: replication.createTopics }))
@@ -173,6 +173,7 @@ export async function assemble(
     servers,
     environment: storage.environment,
     cleaner,
+    trimmer,
     clockWatch,
     etcdMembers: () => control.etcd?.survey.members ?? [],
     scrubber,

@@ -110,15 +110,16 @@ export async function expireSetAside(
 export function startCleaner(
   { config, hostOf, shutdownHooks }: NodeSetup,
   { environment, directories }: LogStorage,
-): LogCleaner {
+): { cleaner: LogCleaner; trimmer: LogTrimmer } {
   const settings = () => cleanerSettings(config)
   const ofCleaner = { ...environment, host: hostOf('cleaner') }
   const cleaner = new LogCleaner(ofCleaner, directories, settings)
-  for (const job of [cleaner, new LogTrimmer(ofCleaner, directories, settings)]) {
+  const trimmer = new LogTrimmer(ofCleaner, directories, settings)
+  for (const job of [cleaner, trimmer]) {
     job.start()
     shutdownHooks.push(() => job.stop())
   }
-  return cleaner
+  return { cleaner, trimmer }
 }
 
 /** The scrub touches no file until some seconds after the start. */

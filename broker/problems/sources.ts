@@ -1,5 +1,6 @@
 // The parts of a broker that the checks read.
 
+import type { LogTrimmer } from '../../storage/cleaner/log-trimmer.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
@@ -18,6 +19,7 @@ export interface ProblemSources extends MetricSources {
   readonly settingProblems: () => readonly string[]
   readonly config: BrokerConfig
   readonly control: ControlPlane
+  readonly trimmer: Pick<LogTrimmer, 'blocked'>
   readonly catalog: Catalog
   readonly privateCalls: PrivateCalls
 }

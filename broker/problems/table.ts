@@ -15,6 +15,7 @@ import { brokers } from './checks/brokers.ts'
 import { bucket } from './checks/bucket.ts'
 import { damage } from './checks/damage.ts'
 import { disks } from './checks/disks.ts'
+import { erasure } from './checks/erasure.ts'
 import { etcd } from './checks/etcd.ts'
 import { groups } from './checks/groups.ts'
 import { jobs } from './checks/jobs.ts'
@@ -43,6 +44,7 @@ export const CHECKS: readonly Check[] = [
   reassignments,
   copies,
   holds,
+  erasure,
   jobs,
   groups,
 ]

@@ -9,15 +9,21 @@ import type { Partition, ReadableLog } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 import type { ManifestWriter } from './manifest-writer.ts'
 
-/** `expiredOffset`: the local records below it have expired. Rejects with StoreError if a page cannot be read. */
+/** Deleted records may wait this long for the retention of their object, as they may in a backup. */
+const MAX_ERASURE_WAIT_MS = 7 * 24 * 3_600_000
+
+/**
+ * `expiredOffset`: the local records below it have expired. Resolves to the end of the first segment if that has
+ * deleted records and does not expire soon, or else to null. Rejects with StoreError if a page cannot be read.
+ */
 export async function applyRetention(
   context: TieringContext,
   { log }: Partition,
   writer: ManifestWriter,
   expiredOffset: number,
-): Promise<void> {
+): Promise<number | null> {
   const { manifest } = writer
-  if (manifest === undefined) return
+  if (manifest === undefined) return null
   const { config } = log
   const { retentionBytes } = config
   const retentionMs = keptMs(config)
@@ -37,6 +43,10 @@ export async function applyRetention(
       : Math.max(rest.startOffset, Math.min(expiredOffset, heldOffset()), log.logStartOffset)
   const isChanged = startOffset > manifest.startOffset || rest.size !== manifest.size
   if (isChanged && log.config === config) await writer.expire(manifest, startOffset, rest.size)
+  const { first } = rest
+  if (first === undefined || (first.baseOffset >= startOffset && first.baseOffset !== manifest.splitOffset)) return null
+  const expiresSoon = deletes && retentionMs >= 0 && first.timeMs + retentionMs <= nowMs + MAX_ERASURE_WAIT_MS
+  return expiresSoon ? null : first.endOffset
 }
 
 /** What remains without the oldest segments that are deleted or `isExpired`. A page is opened only if it must be. */
@@ -45,7 +55,7 @@ async function restOf(
   key: string,
   manifest: Manifest,
   isExpired: (extent: Extent, sizeAfter: number) => boolean,
-): Promise<{ startOffset: number; size: number }> {
+): Promise<{ startOffset: number; size: number; first: Extent | undefined }> {
   let { startOffset, extents } = manifest
   let size = sizeOf(extents)
   for (;;) {
@@ -55,7 +65,7 @@ async function restOf(
       size -= extent.size
       return false
     })
-    if (kept === undefined || kept.level === 0) return { startOffset, size }
+    if (kept === undefined || kept.level === 0) return { startOffset, size, first: kept }
     const later = extents.slice(extents.indexOf(kept) + 1)
     extents = [...(await reader.extentsIn(prefixOf(key), kept)), ...later]
   }

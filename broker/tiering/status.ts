@@ -16,6 +16,8 @@ export interface PartitionStatus {
   readonly pendingSize: number
   /** How long the oldest record that is not in the bucket has waited at this leader. */
   readonly waitedMs: number
+  /** The end of an object that has kept deleted records for longer than milena.erasure.delay.ms, or null. */
+  readonly unerasedEndOffset: number | null
   /** Why the last round of uploads and retention has failed; null if it has not. */
   readonly problem: string | null
 }

@@ -72,6 +72,8 @@ export class TieredLeader {
   #waiting: { readonly offset: number; readonly sinceMs: number } | null = null
   /** The log has had records from `offset` on since the monotonic time `sinceMs`, and none of them is settled. */
   #unsettled: { readonly offset: number; readonly sinceMs: number } | null = null
+  /** The first segment, which ends at `offset`, has had deleted records since the monotonic time `sinceMs`. */
+  #unerased: { readonly offset: number; readonly sinceMs: number } | null = null
 
   constructor(context: TieringContext, partition: Partition, election: Election, events: TieredLeaderEvents) {
     this.partition = partition
@@ -108,7 +110,15 @@ export class TieredLeader {
     const pendingSize = pending.reduce((all, { size }) => all + size, 0)
     const lag = { pendingCount: pending.length, pendingSize, waitedMs: this.#waitedMs }
     const hasManifest = this.manifest !== undefined
-    return { topic, index, localSize: log.size, hasManifest, remoteSize, ...lag, problem: this.#problem }
+    const problems = { problem: this.#problem, unerasedEndOffset: this.#unerasedEndOffset }
+    return { topic, index, localSize: log.size, hasManifest, remoteSize, ...lag, ...problems }
+  }
+
+  get #unerasedEndOffset(): number | null {
+    if (this.#unerased === null) return null
+    const { host, config } = this.#context
+    const { offset, sinceMs } = this.#unerased
+    return host.clock.monotonic() - sinceMs >= config.get('milena.erasure.delay.ms') ? offset : null
   }
 
   get #values(): TopicConfigValues {
@@ -274,7 +284,9 @@ export class TieredLeader {
   async #expire(tier: PartitionTier): Promise<string | null> {
     const { partition } = this
     try {
-      await applyRetention(this.#context, partition, this.#writer, tier.expiredOffset)
+      const offset = await applyRetention(this.#context, partition, this.#writer, tier.expiredOffset)
+      const sinceMs = this.#context.host.clock.monotonic()
+      if (offset !== this.#unerased?.offset) this.#unerased = offset === null ? null : { offset, sinceMs }
     } catch (error) {
       this.#events.onFailed('retention', error)
       return messageOf(error)

@@ -7,6 +7,7 @@
 import { releaseAll } from '../../host/memory/slab.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
+import { cursorOver } from '../../protocol/records/cursor.ts'
 import { crcBefore } from '../../storage/log/read-once.ts'
 import { payFor } from '../../storage/remote/bucket-reader.ts'
 import {
@@ -21,6 +22,7 @@ import {
 } from '../../storage/remote/manifest.ts'
 import { type BuiltSegment, buildSegment } from '../../storage/remote/segment-builder.ts'
 import { putVerified } from '../../storage/remote/verified-put.ts'
+import { firstOffsetOf } from '../../storage/segment/batch-checks.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
@@ -94,12 +96,19 @@ export async function uploadSegment(
   if (damage.length !== known.length || damage.some((found, at) => found.damage !== known[at]!.damage)) return null
   const lastCrc = segment.lastEpoch < 0 ? crcBefore(log, segment.endOffset) : undefined
   const noted = { ...manifest, lastCrc, lastCrcEnd: lastCrc === undefined ? undefined : segment.endOffset }
-  const longer = await putSegment(context, prefixOf(partitionKey(topicId, index)), noted, segment)
+  const splitOffset = manifest.extents.length === 0 ? splitOffsetOf(segment) : manifest.splitOffset
+  const prefix = prefixOf(partitionKey(topicId, index))
+  const longer = await putSegment(context, prefix, { ...noted, splitOffset }, segment)
   if (segment.baseOffset > range.baseOffset) {
     const fields = { partition: `${partition.topic}-${index}`, firstOffset: range.baseOffset }
     host.logger.error('damaged records are left out of the bucket', { ...fields, lastOffset: segment.baseOffset - 1 })
   }
   return longer
+}
+
+function splitOffsetOf({ blocks, baseOffset }: BuiltSegment): number | undefined {
+  const cursor = cursorOver(blocks[0]!)
+  return cursor.next() && firstOffsetOf(cursor) < baseOffset ? baseOffset : undefined
 }
 
 /** Puts the segment that follows the manifest's end, and the pages that it fills. The generation stays. */

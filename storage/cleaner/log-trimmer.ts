@@ -34,8 +34,6 @@ interface Remainder {
   readonly noticedMs: number
   /** The records were deleted before the broker started, at an unknown time. */
   readonly isInherited: boolean
-  /** While the log starts here, the remainder lies in a batch that cannot be split. */
-  keptAtOffset?: number
 }
 
 export class LogTrimmer {
@@ -43,6 +41,8 @@ export class LogTrimmer {
   readonly #directories: ReadonlyMap<TrimmedDirectory, Visits>
   readonly #settings: () => CleanerSettings
   readonly #remainders = new WeakMap<Log, Remainder>()
+  /** The logs that start in a batch which cannot be split, with the end of that batch. */
+  readonly #blocked = new Map<Log, number>()
   readonly #task: Task
   #pass: Promise<unknown[]> | null = null
   /** The setting as of the last pass. When it changes, the resting logs are examined again. */
@@ -71,6 +71,11 @@ export class LogTrimmer {
     })
   }
 
+  /** These logs keep deleted records until their start reaches the offset. */
+  get blocked(): ReadonlyMap<Log, number> {
+    return this.#blocked
+  }
+
   start(): void {
     this.#task.schedule(this.#settings().backoffMs)
   }
@@ -88,6 +93,9 @@ export class LogTrimmer {
     const errors: unknown[] = []
     if (this.#delayMs !== options.erasureDelayMs) for (const visits of this.#directories.values()) visits.wakeAll()
     this.#delayMs = options.erasureDelayMs
+    for (const [log, endOffset] of this.#blocked) {
+      if (log.isEnding || log.logStartOffset >= Math.min(endOffset, log.logEndOffset)) this.#blocked.delete(log)
+    }
     for (const [directory, visits] of this.#directories) {
       for (const log of visits.due(host.clock.now())) {
         if (budget.isOver) await budget.next()
@@ -129,7 +137,7 @@ export class LogTrimmer {
       remainder = { baseOffset, noticedMs: nowMs, isInherited: this.#isFirstPass }
       this.#remainders.set(log, remainder)
     }
-    return remainder.keptAtOffset === logStartOffset ? null : remainder
+    return logStartOffset < (this.#blocked.get(log) ?? 0) ? null : remainder
   }
 
   async #trim(log: Log, directory: TrimmedDirectory): Promise<void> {
@@ -147,13 +155,9 @@ export class LogTrimmer {
     if (error !== null) throw error
     pace.resumed()
     await log.integrity.exclusively(async () => {
-      const trimmed = await trimSegment(log, old, logStartOffset, pace)
-      const { baseOffset, size } = trimmed ?? old
-      const noticedMs = host.clock.now()
-      if (baseOffset < logStartOffset) {
-        this.#remainders.set(log, { baseOffset, noticedMs, isInherited: false, keptAtOffset: logStartOffset })
-      }
-      if (trimmed !== null) host.logger.info('deleted records erased', { log: log.directory, baseOffset, size })
+      const { baseOffset, endOffset } = await trimSegment(log, old, logStartOffset, pace)
+      if (baseOffset < logStartOffset) this.#blocked.set(log, endOffset)
+      if (baseOffset > old.baseOffset) host.logger.info('deleted records erased', { log: log.directory, baseOffset })
     })
   }
 }

@@ -24,17 +24,23 @@ import { removeCleaned, swapIn } from './segment-swap.ts'
 
 const READ_SIZE = 256 * 1024
 
+/** Where a segment can begin. Both are the log start offset, unless that lies in a batch which cannot be split. */
+interface Boundary {
+  readonly baseOffset: number
+  readonly endOffset: number
+}
+
 /**
  * Run it within `exclusively`, once the checkpoints have `startOffset` and a recovery point beyond the segment.
- * Resolves to the new segment, or to null if nothing can be left out. Throws CleaningAborted, DiskError, StorageFault,
- * and the errors of keys and codecs.
+ * Throws CleaningAborted, DiskError, StorageFault, and the errors of keys and codecs.
  */
-export async function trimSegment(log: Log, old: Segment, startOffset: number, pace: Pace): Promise<Segment | null> {
+export async function trimSegment(log: Log, old: Segment, startOffset: number, pace: Pace): Promise<Boundary> {
   const { integrity } = log
   const reader = new SegmentReader(pace, READ_SIZE)
   const position = await soundPosition(log, old, startOffset, pace)
-  const baseOffset = await boundaryAt(reader, old, position, startOffset)
-  if (baseOffset <= old.baseOffset) return null
+  const boundary = await boundaryAt(reader, old, position, startOffset)
+  const { baseOffset } = boundary
+  if (baseOffset <= old.baseOffset) return boundary
   if (!(await pace.run(integrity.snapshotWithin(old, baseOffset)))) throw new CleaningAborted()
   pace.check()
   const trimmed = integrity.newReplacement(baseOffset)
@@ -52,7 +58,7 @@ export async function trimSegment(log: Log, old: Segment, startOffset: number, p
     throw error
   }
   if (!log.isEnding) log.producers.deletedBelow(log.segments[0]!.baseOffset)
-  return trimmed
+  return boundary
 }
 
 /**
@@ -70,14 +76,15 @@ async function soundPosition(log: Log, segment: Segment, offset: number, pace: P
 }
 
 /** Replicas compare a batch that has no leader epoch by its checksum, so such a batch is never split. */
-async function boundaryAt(reader: SegmentReader, segment: Segment, position: number, offset: number): Promise<number> {
+async function boundaryAt(reader: SegmentReader, segment: Segment, position: number, offset: number) {
   const { cursor } = reader
-  let boundary = offset
+  let boundary: Boundary = { baseOffset: offset, endOffset: offset }
   await reader.read(segment, position, async () => {
     while (cursor.next()) {
       if (cursor.lastOffset < offset) continue
       const hasEpoch = batch.batchLeaderEpoch(cursor.view, cursor.position) !== NO_LEADER_EPOCH
-      if (!hasEpoch) boundary = Math.min(offset, firstOffsetOf(cursor))
+      const baseOffset = hasEpoch ? offset : firstOffsetOf(cursor)
+      if (baseOffset < offset) boundary = { baseOffset, endOffset: cursor.lastOffset + 1 }
       return false
     }
     return true

@@ -61,6 +61,8 @@ export interface Manifest {
   readonly lastCrc?: number | undefined
   /** In a tier, where that batch ends. Release 0.4 keeps both fields when it uploads further batches. */
   readonly lastCrcEnd?: number | undefined
+  /** The segment with this base offset begins with a batch whose earlier records were deleted before the upload. */
+  readonly splitOffset?: number | undefined
   /** The offset after the last uploaded batch that belongs to a transaction. */
   readonly transactionalEnd?: number
   /** The bytes of the segments that reach `startOffset`. After a DeleteRecords it is too high for a moment. */

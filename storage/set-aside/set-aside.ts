@@ -85,6 +85,7 @@ export class SetAside {
   readonly #busy = new Set<Folder>()
   /** The stray logs that may return, by `topicId-partition`. */
   readonly #returnable = new Map<string, ReturnableLog>()
+  readonly #unreadablePaths = new Set<string>()
 
   constructor(directory: SetAsideDirectory) {
     this.#directory = directory
@@ -111,6 +112,7 @@ export class SetAside {
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof StorageFault)) throw error
       logger.warn('records that were set aside cannot be listed, and stay on disk', { error: error.message })
+      this.#unreadablePaths.add(path)
       return null
     }
   }
@@ -126,6 +128,11 @@ export class SetAside {
     for (const { log, jobs } of this.#folders.values()) {
       if (log?.isMeasured === false) await this.#logFailure(jobs.run(() => this.#run(log.measuring())))
     }
+  }
+
+  /** The folders that `list` lacks, until an operator has removed them. Throws DiskError. */
+  get unreadablePaths(): string[] {
+    return [...this.#unreadablePaths].filter((path) => this.#environment.host.disk.exists(path))
   }
 
   /** Oldest first. */

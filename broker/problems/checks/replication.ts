@@ -78,7 +78,8 @@ export const replication = check({
         const found = {
           subject: topicSubject(entry.topic),
           detail,
-          forMs: Math.max(0, clock.now() - entry.createdAtMs),
+          // The age of a stray log is unknown if Kafka or an earlier release has renamed it.
+          ...(entry.createdAtMs >= 0 && { forMs: Math.max(0, clock.now() - entry.createdAtMs) }),
         }
         const count = Math.min(entry.highWatermark, entry.endOffset) - entry.fromOffset
         if (entry.reason === 'stray') yield { ...found, name: 'stray_logs', count: 1 }

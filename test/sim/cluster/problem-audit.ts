@@ -17,11 +17,13 @@ const MAX_ROUND_MS = 5000
 /** For how long faults stay in force after they have been named, and the healed cluster is watched. */
 export const WATCHES = { briefFaults: [19, 0], lastingFaults: [1, 70_000] } as const
 
-/** These tell of records that were lost or have failed, and stay until an operator has dealt with them. */
+/** These tell of records that were lost, removed or have failed, and stay until an operator has dealt with them. */
 const AFTERMATH: readonly string[] = [
   'unclean_election',
   'records_set_aside',
   'stray_logs',
+  'set_aside_unreadable',
+  'erasure_blocked',
   'restore_unconfirmed',
   'dead_letters_growing',
   'dead_letters_waiting',

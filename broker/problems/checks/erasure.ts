@@ -1,0 +1,46 @@
+// Removed records that stay in storage until the operator acts, because erasing them would destroy others.
+
+import { check, type Finding, nodeSubject, topicSubject } from '../condition.ts'
+
+export const erasure = check({
+  what: 'the erasure of removed records',
+  conditions: {
+    erasure_blocked: {
+      severity: 'warning',
+      section: 'Removed records are not erased',
+      title: 'Deleted records cannot be erased',
+      meaning:
+        'They share a tiered object, or a batch of message format 0 or 1, with records that are kept.',
+      remedy:
+        'If they must be erased, export the other records and delete those too, with the `milena topics trim` ' +
+        'command that the problem names.',
+      manual: 'guides/erase.md',
+      hasPlainDetail: true,
+    },
+    set_aside_unreadable: {
+      severity: 'warning',
+      section: 'Removed records are not erased',
+      title: 'Folders of set-aside records cannot be read',
+      meaning: 'They never expire, and `milena set-aside` does not list them.',
+      remedy: 'Copy what you need from the folder that the problem names, and remove it with `rm -r`.',
+      unit: 'folder',
+    },
+  },
+  start:
+    ({ trimmer, tiering, replicas, nodeId }, budget) =>
+    async () => {
+      const findings: Finding<'erasure_blocked' | 'set_aside_unreadable'>[] = []
+      const addBlocked = (topic: string, index: number, endOffset: number): void => {
+        const detail = `milena topics trim ${topic} --partition ${index} --before ${endOffset}`
+        findings.push({ name: 'erasure_blocked', subject: topicSubject(topic), detail })
+      }
+      for (const [{ topic, partition }, endOffset] of trimmer.blocked) addBlocked(topic, partition, endOffset)
+      await budget.forEach(tiering?.partitions() ?? [], ({ topic, index, unerasedEndOffset }) => {
+        if (unerasedEndOffset !== null) addBlocked(topic, index, unerasedEndOffset)
+      })
+      for (const detail of replicas.directories.flatMap(({ setAside }) => setAside.unreadablePaths)) {
+        findings.push({ name: 'set_aside_unreadable', subject: nodeSubject(nodeId), count: 1, detail })
+      }
+      return findings
+    },
+})
