@@ -4,6 +4,7 @@
 //   tiered-leader.ts     for each partition that this broker leads: uploads and retention
 //   partition-tier.ts    reads for that partition's log
 //   bucket-keeper.ts     on one node: the claim to the bucket, restore points, and all deletions
+//   copy-trimmer.ts      erases deleted records from the backup
 //   points/              takes the cut for a restore point, and copies the records that are not tiered
 //   packs/               puts the last records of many partitions into one object, and merges them
 //   state/               sends and stores only the changes of the cluster's state
@@ -32,6 +33,7 @@ import { BucketKeeper } from './bucket-keeper.ts'
 import { BackupCheck, checkStatus } from './check/backup-check.ts'
 import { serveSegmentRepairs } from './check/segment-repair.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
+import { startCopyTrimmer } from './copy-trimmer.ts'
 import { holdUntilAdopted } from './holds.ts'
 import { unsavedInstances } from './instance-prefixes.ts'
 import { openStore } from './open-store.ts'
@@ -145,6 +147,8 @@ export class Tiering implements TierGate, TieringStatus {
     const parts = { context, coordinators, replicas: this.#replicas, tieredLeaders: this.#leaders }
     const endCut = serveCuts({ ...parts, uploader: new BackupUploader(context) })
     serveSegmentRepairs(context, this.#replicas)
+    const trimmer = startCopyTrimmer(context, this.#replicas)
+    this.#requests.signal.addEventListener('abort', () => trimmer.stop())
     const onFailed = (error: unknown) => this.#onFailed('maintenance', error, {})
     this.#keeper = new BucketKeeper(context, snapshots, client, onFailed)
     const check = new BackupCheck(context, snapshots, this.#keeper, onFailed)

@@ -121,14 +121,14 @@ export async function putSegment<Extended extends Manifest>(
   const { host, config, uploadQuota } = context
   const { head, blocks, baseOffset, endOffset, maxTimestamp, size, lastEpoch } = segment
   await payFor(size, uploadQuota, config.get('remote.log.manager.copy.max.bytes.per.second'), host)
-  const put = (summary: Summary, parts: Parts) => putObject(context, prefix, manifest, summary, parts)
   const timeMs = maxTimestamp < 0 || segment.endsUntimed ? Math.max(maxTimestamp, host.clock.now()) : maxTimestamp
-  const uploaded = await put({ level: 0, baseOffset, endOffset, maxTimestamp, timeMs, size }, [head, ...blocks])
+  const summary = { level: 0, baseOffset, endOffset, maxTimestamp, timeMs, size }
+  const uploaded = await putObject(context, prefix, manifest, summary, [head, ...blocks])
   // A failed PUT may still be sending the blocks, so they are then left to the garbage collector.
   releaseAll(blocks)
   const extents = [...manifest.extents, uploaded]
   for (let full = fullPage(extents); full.length > 0; full = fullPage(extents)) {
-    extents.splice(-full.length, full.length, await put(summaryOf(full), [encodeHead({ extents: full })]))
+    extents.splice(-full.length, full.length, await putPage(context, prefix, manifest, full))
   }
   const transactionalEnd = Math.max(manifest.transactionalEnd ?? 0, segment.transactionalEnd)
   return { ...manifest, extents, endOffset, lastEpoch, transactionalEnd, size: manifest.size + size }
@@ -136,6 +136,9 @@ export async function putSegment<Extended extends Manifest>(
 
 type Summary = ReturnType<typeof summaryOf>
 type Parts = readonly [head: Uint8Array, ...rest: Uint8Array[]]
+
+export const putPage = (context: TieringContext, prefix: string, manifest: Manifest, extents: readonly Extent[]) =>
+  putObject(context, prefix, manifest, summaryOf(extents), [encodeHead({ extents })])
 
 async function putObject(
   { host, store }: TieringContext,

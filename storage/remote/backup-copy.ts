@@ -15,6 +15,8 @@ export const COPIES_PREFIX = 'v1/copies/'
 export interface BackupCopy extends Manifest {
   readonly id: string
   readonly createdMs: number
+  /** When the first segment was last replaced, and the offset below which the copy has had no record since. */
+  readonly trimmed?: { readonly timeMs: number; readonly offset: number }
   /** Encrypts the segments, in base64. It reaches the bucket only within an encrypted restore point. */
   readonly key: string | null
   /** The CRC-32C of the last batch, if that has no leader epoch by which a log could be compared with the copy. */

@@ -22,7 +22,7 @@ const PARALLEL_UPLOADS = 16
 const SEGMENT_SIZE = 4 * 1024 * 1024
 /** A compacted log is copied again when its copy is larger than twice the log by this much. */
 const MIN_WASTED_SIZE = 1024 * 1024
-/** After this time it is also copied again if compaction has removed anything, which erases those records. */
+/** After this time any difference in size suffices, because new records can make up for those that are to be erased. */
 const MAX_COMPACTED_AGE_MS = 7 * 24 * 3_600_000
 const ID_BYTES = 8
 
@@ -103,7 +103,7 @@ export class BackupUploader {
     if (!isCompacted(log)) return true
     const wastedSize = sizeOf(copy.extents) - log.size
     const isOld = this.#context.host.clock.now() - copy.createdMs > MAX_COMPACTED_AGE_MS
-    if (wastedSize > log.size + MIN_WASTED_SIZE || (isOld && log.cleanedOffset !== null && wastedSize > 0)) return false
+    if (wastedSize > log.size + MIN_WASTED_SIZE || (isOld && wastedSize !== 0)) return false
     return !this.#lacksTombstones(copy, log)
   }
 
