@@ -202,14 +202,14 @@ export class Controller {
     })
     const nowMs = options.host.clock.monotonic()
     this.#ranAtMs = { preferred: nowMs, missing: nowMs, absent: nowMs, survivors: nowMs, relief: nowMs, tokens: nowMs }
-    const { replay, sizes } = loadLog(this.quorum, options.applied)
+    const { replay, sizes, hasRestoreRecord } = loadLog(this.quorum, options.applied)
     this.#replay = replay
     this.quorum.listener = {
       onCommit: () => this.#committed(),
       onFailed: (error, final) => this.#failed(error, final),
     }
     this.#activate()
-    this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, sizes)
+    this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, sizes, hasRestoreRecord)
     this.upkeep = new Upkeep(options.host, options.peers, (decide) => this.#run(decide))
     this.#probes.update(this.image.brokers)
     this.#scheduleTick()

@@ -3,8 +3,10 @@
 
 import { batchCrc, batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { RESTORE_FEATURE } from '../metadata/features.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import type { LogMark } from '../metadata/observer.ts'
+import { newRecord } from '../metadata/records.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
 import type { Quorum } from './quorum.ts'
 import type { LoadedSizes } from './snapshotter.ts'
@@ -15,7 +17,19 @@ export interface AppliedMetadata {
   readonly mark: LogMark
 }
 
-export function loadLog(quorum: Quorum, applied?: AppliedMetadata): { replay: MetadataReplay; sizes: LoadedSizes } {
+interface LoadedLog {
+  readonly replay: MetadataReplay
+  readonly sizes: LoadedSizes
+  /** The snapshot or the log after it has a record of RESTORE_FEATURE. */
+  readonly hasRestoreRecord: boolean
+}
+
+/** Most batches are not decoded here, so their bytes are searched. A false match only costs a snapshot. */
+const RESTORE_START = newRecord('FeatureLevelRecord', 0, { name: RESTORE_FEATURE.name, featureLevel: 1 }).bytes
+const startsRestore = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
+  Buffer.from(buffer, byteOffset, length).indexOf(RESTORE_START) >= 0
+
+export function loadLog(quorum: Quorum, applied?: AppliedMetadata): LoadedLog {
   const latest = quorum.latestSnapshot
   const bytes = latest === null ? null : quorum.readSnapshot(latest)
   const { logStartOffset } = quorum
@@ -29,11 +43,13 @@ export function loadLog(quorum: Quorum, applied?: AppliedMetadata): { replay: Me
   const replay = new MetadataReplay(isContinued ? applied.image : MetadataImage.empty)
   if (!isContinued && bytes !== null) replay.addSnapshot(bytes, latest!)
   let logSize = 0
+  let hasRestoreRecord = bytes !== null && startsRestore(bytes)
   quorum.replay(Math.max(logStartOffset, snapshotEnd), (batches) => {
     logSize += batches.length
+    hasRestoreRecord ||= startsRestore(batches)
     replay.addBatches(batches)
   })
-  return { replay, sizes: { snapshot: bytes?.length ?? 0, log: logSize } }
+  return { replay, sizes: { snapshot: bytes?.length ?? 0, log: logSize }, hasRestoreRecord }
 }
 
 /** A log that was set back may have grown to the same offset and epoch again, so the last batch is compared. */

@@ -26,6 +26,8 @@ export interface LoadedSizes {
   readonly log: number
 }
 
+const isRestoring = ({ features }: MetadataImage): boolean => features.get(RESTORE_FEATURE.name) > 0
+
 export class Snapshotter {
   readonly #host: Host
   readonly #quorum: Quorum
@@ -37,10 +39,10 @@ export class Snapshotter {
   #checkedAtMs: number
   /** A snapshot deletes files that a check would miss, so only one of them runs at a time. */
   #isBusy = false
-  /** Kafka cannot replay a record that sets RESTORE_FEATURE, so a snapshot replaces it when the restore has ended. */
-  #hasRestoreRecord = false
+  /** Kafka cannot replay a record of RESTORE_FEATURE. A snapshot with at least this end offset has to replace them. */
+  #restoreEndOffset: number
 
-  constructor(host: Host, quorum: Quorum, config: BrokerConfig, loaded: LoadedSizes) {
+  constructor(host: Host, quorum: Quorum, config: BrokerConfig, loaded: LoadedSizes, hasRestoreRecord: boolean) {
     this.#host = host
     this.#quorum = quorum
     this.#config = config
@@ -48,15 +50,14 @@ export class Snapshotter {
     this.#checkedAtMs = this.#lastMs
     this.#logSizeAtLast = quorum.logSize - loaded.log
     this.#snapshotSize = loaded.snapshot
+    this.#restoreEndOffset = hasRestoreRecord ? (quorum.latestSnapshot?.endOffset ?? 0) + 1 : 0
   }
 
   /** To be called with the committed image whenever it has changed. */
   consider(image: MetadataImage): void {
-    const isRestoring = image.features.get(RESTORE_FEATURE.name) > 0
-    this.#hasRestoreRecord ||= isRestoring
+    // The record that ends the restore comes after this image.
+    if (isRestoring(image)) this.#restoreEndOffset = image.offset + 2
     if (this.#isBusy || image.metadataVersion === 0) return
-    const hasRestoreEnded = this.#hasRestoreRecord && !isRestoring
-    this.#hasRestoreRecord = isRestoring
     const intervalMs = this.#config.get('metadata.log.max.snapshot.interval.ms')
     const maxSize = Math.min(
       this.#config.get('metadata.log.max.record.bytes.between.snapshots'),
@@ -64,7 +65,12 @@ export class Snapshotter {
     )
     const isLarge = this.#quorum.logSize - this.#logSizeAtLast >= maxSize
     const isOld = intervalMs > 0 && this.#host.clock.monotonic() - this.#lastMs >= intervalMs
-    if (isLarge || isOld || hasRestoreEnded) this.#write(image)
+    if (isLarge || isOld || this.#hasEndedRestore(image)) this.#write(image)
+  }
+
+  /** Whether a start would replay the records of a restore that has ended. */
+  #hasEndedRestore(image: MetadataImage): boolean {
+    return !isRestoring(image) && (this.#quorum.latestSnapshot?.endOffset ?? 0) < this.#restoreEndOffset
   }
 
   /** `latest` returns the image of all appended records, or null once the controller has stopped. */
@@ -88,6 +94,8 @@ export class Snapshotter {
   checkAtStop(image: MetadataImage): void {
     try {
       this.#repair(this.#quorum.findDamageNow?.() ?? null, image)
+      // Kafka may open this directory next, and the stop does not wait for a snapshot in the background.
+      if (!this.#quorum.isExternal && this.#hasEndedRestore(image)) this.#write(image, 'rewrite')
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#onCheckFailed(error)

@@ -1,6 +1,7 @@
 // Snapshots of the metadata log: what a start does without the newest of them, and without the log before it.
 
 import t from 'tap'
+import { restoreLevel } from '../../../broker/controller/filled-topics.ts'
 import { snapshotFileName } from '../../../broker/controller/snapshot-file.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { contentsOf, createTopicsRequest, MetadataMachine, topicOf } from './harness.ts'
@@ -88,4 +89,54 @@ t.test('a start that begins with a snapshot knows at once what came after it', a
   const again = machine.open()
   await machine.simulation.complete(again.metadata.start())
   t.ok(again.metadata.image.topics.byName('last') !== undefined)
+})
+
+for (const next of ['change', 'crash', 'stop']) {
+  t.test(`if the snapshot at the end of a restore fails, one is written after a ${next}, and only one`, async (t) => {
+    const { machine, running } = await withSnapshots(26, 0, 1_000_000)
+    const { node, simulation } = machine
+    const { controller, quorum, channel } = running
+    node.disk.fault = (_operation, path) => (path.includes('.checkpoint') ? 'full' : null)
+    for (const level of [1, 0] as const)
+      await simulation.complete(controller.appendRestored([restoreLevel(controller.image, level)]))
+    const { offset } = controller.image
+    await simulation.run(100)
+    t.match(node.logger.lines().join(), /snapshot could not be written/)
+    node.disk.fault = null
+    const restarted = async () => {
+      node.crash()
+      node.restart()
+      const again = await machine.start()
+      await simulation.run(100)
+      return again.quorum
+    }
+    if (next === 'change') await simulation.complete(channel.send('CreateTopics', createTopicsRequest(topicOf('t'))))
+    if (next === 'stop') {
+      running.metadata.stop()
+      controller.close()
+    } else await simulation.run(100)
+    const { latestSnapshot } = next === 'crash' ? await restarted() : quorum
+    t.ok(latestSnapshot!.endOffset > offset)
+    t.same((await restarted()).latestSnapshot, latestSnapshot)
+  })
+}
+
+t.test('a stop during the snapshot at the end of a restore leaves a sound log', async (t) => {
+  for (let waitMs = 0; waitMs < 6; waitMs += 0.5) {
+    const { machine, running } = await withSnapshots(27, 1, 1_000_000)
+    const { controller, quorum, metadata } = running
+    for (const level of [1, 0] as const)
+      await machine.simulation.complete(controller.appendRestored([restoreLevel(controller.image, level)]))
+    const { offset } = controller.image
+    const change = running.channel.send('CreateTopics', createTopicsRequest(topicOf('t'))).catch(String)
+    await machine.simulation.run(waitMs)
+    metadata.stop()
+    controller.close()
+    quorum.close()
+    await machine.simulation.complete(change)
+    await machine.simulation.run(20)
+    machine.node.restart()
+    const again = machine.open(true).quorum
+    t.strictSame([again.latestSnapshot!.endOffset > offset, again.findDamageNow()], [true, null], `after ${waitMs} ms`)
+  }
 })
