@@ -53,6 +53,11 @@ export interface ConnectionEvents {
   receiveInto?(): Uint8Array | null
   /** The unsent output has fallen below the low-water mark, after a `write` that returned false. */
   onDrain(): void
+  /**
+   * The peer sends no more, but may still read. The owner has to call `end`. Without this method, the connection ends
+   * once its unsent output is sent.
+   */
+  onEnd?(): void
   /** The last event, exactly once, whichever side closed. `error` is set unless the close was orderly. */
   onClose(error: NetworkError | null): void
 }

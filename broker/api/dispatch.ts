@@ -76,6 +76,13 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     return this.#services.quotas.cpuPauseMs(peer.listener)
   }
 
+  respondEarly(peer: Peer): boolean {
+    const session = this.#sessions.get(peer.connectionId)
+    if (!session?.onDisconnect || session.inFlight === 0) return true
+    session.longPoll?.respondEarly()
+    return session.longPoll !== null
+  }
+
   forget(peer: Peer): void {
     const session = this.#sessions.get(peer.connectionId)
     this.#sessions.delete(peer.connectionId)
@@ -135,6 +142,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     const header = RequestHeader.decode(reader, api.requestHeaderVersion(apiVersion))
     const request = api.request.decode(reader, apiVersion)
     session.onDisconnect = null
+    session.longPoll = null
     if (api.name === 'ApiVersions') {
       noteSoftware(session, request)
       this.#services.clientList.onSoftware(peer, session)
@@ -187,6 +195,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
         refusedPartitions: new RefusedPartitions(),
         traffic: this.#services.clientList.trafficOf(peer),
         onDisconnect: null,
+        longPoll: null,
         inFlight: 0,
         isFollower: false,
         isClosed: false,

@@ -52,6 +52,7 @@ export interface ConnectionSession {
   readonly traffic: Traffic | null
   /** Set by the last request, the only one that can be parked, since later ones start after its response. */
   onDisconnect: (() => void) | null
+  longPoll: { respondEarly(): void } | null
   /** Requests without a response. On a closed connection they may never get one. */
   inFlight: number
   /** A Fetch of this connection has been accepted as that of another node. */
@@ -152,8 +153,9 @@ export class ServedCall implements RequestContext {
     return this.#session.refusedPartitions
   }
 
-  onDisconnect(run: () => void): void {
+  onDisconnect(run: () => void, longPoll?: { respondEarly(): void }): void {
     this.#session.onDisconnect = run
+    this.#session.longPoll = longPoll ?? null
   }
 
   onDenied({ api, operation, resourceType: type, resourceName: name }: Denial): void {

@@ -35,6 +35,8 @@ const MAX_COLLECTED_SIZE = 256 * 1024
 const MAX_POSTED_SIZE = 64 * 1024
 /** How long a closed connection may go on sending its remaining responses. */
 const CLOSE_GRACE_MS = 1_000
+/** How long a peer that has closed its sending half gets responses. Nothing tells it from a peer that has left. */
+const HALF_CLOSED_MS = 5_000
 
 /** The same for all connections of a listener. */
 export interface ConnectionOptions {
@@ -91,6 +93,8 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   #mustClose = false
   #closeReason: string | null = null
   #grace: Timer | null = null
+  /** Set if the peer has closed its sending half while requests were pending. */
+  #halfClosed: Timer | null = null
   /** Ends the throttle time of a quota (KIP-219: the response is sent first, then the connection is muted). */
   #unmute: Timer | null = null
   #mutedUntil = 0
@@ -321,6 +325,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     if (chunks !== null) this.#write(chunks)
     if (this.#mustClose) this.close(this.#closeReason, this.closeKind)
     else this.#closeIfDrained()
+    if (this.#halfClosed !== null) this.#endIfResponded()
   }
 
   #mayStartWaiting(slot: Slot): boolean {
@@ -414,6 +419,16 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
 
   // Closing
 
+  onEnd(): void {
+    if (!this.#queue.isEmpty) this.#halfClosed = this.#options.after(HALF_CLOSED_MS, () => this.close(null))
+    this.#endIfResponded()
+  }
+
+  #endIfResponded(): void {
+    if (this.#closed) return
+    if (this.#queue.isEmpty || this.#options.dispatcher.respondEarly?.(this.peer) === false) this.#connection.end()
+  }
+
   /** Stops reading, and closes once the output is sent or the grace period ends. A non-null `reason` is logged. */
   close(reason: string | null, kind: RefusalKind = 'closed'): void {
     if (this.#closed) return
@@ -432,7 +447,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   }
 
   onClose(error: NetworkError | null): void {
-    // A producer with acks=0 may close right after its last request, which must not be lost because the turn was busy.
+    // A producer with acks=0 may reset right after its last request, which must not be lost because the turn was busy.
     if (this.#isPosted && !this.#closed) {
       this.#lateClose = { error }
       return
@@ -448,6 +463,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   #finish(): void {
     if (this.#closed) return
     this.#closed = true
+    this.#halfClosed?.cancel()
     this.#unmute?.cancel()
     const { requests, largeRequests, dispatcher } = this.#options
     requests.release(this.#partialCharge)

@@ -62,6 +62,8 @@ export interface RequestDispatcher {
   pauseMs?(peer: Peer): number
   /** Handles one request. The connection releases the frame afterwards, so a handler must retain what it keeps. */
   dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void
+  /** The peer may have left, so a long poll is to respond now. Returns false if it has to be cancelled instead. */
+  respondEarly?(peer: Peer): boolean
   /** The connection has closed. */
   forget(peer: Peer): void
 }

@@ -321,7 +321,8 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
     const options = { ...(handle !== null && onHandle(handle)), onread, writableHighWaterMark: highWaterMark }
     const socket = new OwnedSocket(options as unknown as SocketConstructorOpts)
     socket.owner = this
-    socket.on('error', onError).on('drain', onDrain).on('close', onClose)
+    socket.allowHalfOpen = true
+    socket.on('error', onError).on('drain', onDrain).on('end', onEnd).on('close', onClose)
     this.#socket = socket
     this.#isAccepted = handle !== null
     this.#isDescriptorCounted = this.#isAccepted
@@ -367,8 +368,6 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
       const outbox = new Outbox(this, sends, chunks)
       if (outbox.send()) return true
       this.#outbox = outbox
-      // A peer that half-closes the connection still gets the rest.
-      socket.allowHalfOpen = true
     }
     this.#owesDrain = true
     return false
@@ -475,11 +474,15 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
     else this.#emitDrain()
   }
 
+  onEnd(): void {
+    if (this.#events?.onEnd) this.#events.onEnd()
+    else this.end()
+  }
+
   /** Called by Outbox when the socket has accepted all of its output. Never called within `write`. */
   onOutboxEmpty(): void {
     this.#outbox = null
-    this.#socket.allowHalfOpen = false
-    if (this.#endsWhenSent || this.#socket.readableEnded) this.#socket.end()
+    if (this.#endsWhenSent) this.#socket.end()
     else this.#emitDrain()
   }
 
@@ -521,6 +524,10 @@ function onError(this: OwnedSocket, error: unknown): void {
 
 function onDrain(this: OwnedSocket): void {
   this.owner?.onDrain()
+}
+
+function onEnd(this: OwnedSocket): void {
+  this.owner?.onEnd()
 }
 
 function onClose(this: OwnedSocket): void {

@@ -58,7 +58,7 @@ export class StreamConnection implements Connection, OutboxOwner {
     this.#queue = new SendQueue(socket, this.#sends, () => this.#onQueueEmpty())
     this.peerCertificate = peerCertificate
     if (socket !== this.#transport) socket.on('error', this.#onError)
-    socket.on('end', () => this.end())
+    socket.on('end', () => (this.#events?.onEnd ? this.#events.onEnd() : this.end()))
     socket.allowHalfOpen = true
     this.onHandshake?.()
     if (this.#isDestroyed) return

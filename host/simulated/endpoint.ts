@@ -71,6 +71,8 @@ export class Endpoint implements Connection {
   #needsDrain = false
   #isEnding = false
   #endIsSent = false
+  /** The peer takes this side's end for a reset, and not for a half-close. */
+  #isReset = false
 
   readonly #received: Sent[] = []
   /** The buffer for the next read, from the owner's last `receiveInto`. */
@@ -159,6 +161,7 @@ export class Endpoint implements Connection {
   }
 
   reset(): void {
+    this.#isReset = true
     // Only what a cut holds back is still with the sender. A delayed packet arrives all the same.
     if (this.#wire.isCut(this.local.host, this.remote.host)) this.#inTransit.fill('end')
     this.destroy()
@@ -280,8 +283,8 @@ export class Endpoint implements Connection {
       if (sent === undefined) return
       if (sent === 'end') {
         this.#peerHasEnded = true
-        // Like node:net without half-open connections, this side sends its unsent output and then ends too.
-        this.end()
+        if (this.#events.onEnd && !this.peer.#isReset) this.#events.onEnd()
+        else this.end()
         this.#closeWhenEnded()
         return
       }

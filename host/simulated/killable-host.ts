@@ -173,6 +173,7 @@ function killableConnection(real: Connection, resources: Resources): Connection 
         onBytes: (bytes) => resources.isAlive && events.onBytes(bytes),
         receiveInto: () => (resources.isAlive ? (events.receiveInto?.() ?? null) : null),
         onDrain: () => resources.isAlive && events.onDrain(),
+        onEnd: () => (resources.isAlive && events.onEnd ? events.onEnd() : real.end()),
         onClose: (error) => {
           forget()
           if (resources.isAlive) events.onClose(error)

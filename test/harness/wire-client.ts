@@ -38,6 +38,11 @@ export class WireClient {
     return this.#isClosed
   }
 
+  /** Closes only the sending half. */
+  end(): void {
+    this.#connection.end()
+  }
+
   close(): void {
     this.#connection.destroy()
   }

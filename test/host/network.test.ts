@@ -5,7 +5,7 @@ import { DiskError } from '../../host/disk.ts'
 import type { FilePart } from '../../host/file-part.ts'
 import type { Timers } from '../../host/host.ts'
 import { SlabPool } from '../../host/memory/slab.ts'
-import { type Connection, canonicalAddress, type Listener, type Network } from '../../host/network.ts'
+import { type Connection, type ConnectionEvents, canonicalAddress, type Listener, type Network } from '../../host/network.ts'
 import { hasSocketInternals } from '../../host/real/internals.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { Authority, clientOptions } from '../harness/certificates.ts'
@@ -24,13 +24,14 @@ class Peer {
   closes = 0
   error: string | null = null
   onChange: () => void = () => {}
+  readonly events: ConnectionEvents
   /** Received into, from its begin to its end. */
   target: Buffer | null = null
   targetSize = 0
 
   constructor(connection: Connection) {
     this.connection = connection
-    connection.start({
+    this.events = {
       onBytes: (bytes) => {
         if (this.target?.buffer === bytes.buffer) {
           this.targetSize += bytes.length
@@ -50,7 +51,8 @@ class Peer {
         this.error = error?.code ?? null
         this.onChange()
       },
-    })
+    }
+    connection.start(this.events)
   }
 
   get received(): Buffer {
@@ -283,6 +285,19 @@ for (const subject of [...plain, secured]) {
       await complete(Promise.all([client, server].map((peer) => peer.until(({ closes }) => closes > 0))))
       t.equal(client.receivedSize, size)
       t.equal(client.error ?? server.error, null)
+      await complete(listener.close())
+    })
+
+    t.test('an owner that listens for the end of its peer can still write', async (t) => {
+      const { client, server, listener } = await complete(pair(network))
+      server.events.onEnd = () =>
+        timers.after(5, () => {
+          server.send('late')
+          server.connection.end()
+        })
+      client.connection.end()
+      await complete(Promise.all([client, server].map((peer) => peer.until(({ closes }) => closes > 0))))
+      t.strictSame([client.received.toString(), client.error, server.error], ['late', null, null])
       await complete(listener.close())
     })
 

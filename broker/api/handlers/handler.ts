@@ -30,8 +30,11 @@ export interface RequestContext {
   readonly requestSize: number
   /** The identity that quotas are charged to. */
   readonly quotaClient: QuotaClient
-  /** Registers a callback for a connection that closes before the response, to cancel work that only waits. */
-  onDisconnect(run: () => void): void
+  /**
+   * Registers a callback for a connection that closes before the response, to cancel work that only waits. A half-close
+   * cancels it too, unless `longPoll` can respond early.
+   */
+  onDisconnect(run: () => void, longPoll?: { respondEarly(): void }): void
 }
 
 /** A placeholder throttle time; served-call.ts raises it when a quota is exceeded. */

@@ -231,6 +231,13 @@ export class DelayedFetch extends Deadline {
     if (this.#waiting) this.#readAgain()
   }
 
+  /** As if the maximum wait were over. */
+  respondEarly(): void {
+    if (this.#isDone || this.#isTimeUp) return
+    this.#deadlines.remove(this)
+    this.onDue()
+  }
+
   /** The connection is gone: no response is sent. */
   cancel(): void {
     if (this.#isDone) return

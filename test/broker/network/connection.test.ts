@@ -538,6 +538,15 @@ t.test('pipelined requests are spread over turns, in order, also after their pee
   t.same([closed, budget.used], [[null], 0])
 })
 
+t.test('a peer that has half-closed gets the responses of requests that wait for their turn', async (t) => {
+  const { connection, client, receive, loop, closed } = openSlow()
+  receive(concat(...[1, 2, 3, 4, 5, 6, 7, 8].map((id) => frame(id))))
+  client.onEnd()
+  t.notOk(connection.ended)
+  await loop.turns(4)
+  t.same([concat(...connection.writes).length, closed], [8, [null]])
+})
+
 t.test('requests that wait for their turn stop the reading, and are dropped if the broker closes', async (t) => {
   const { client, connection, dispatcher, receive, loop, closed, budget } = openSlow()
   for (let count = 0; count < 5; count++) receive(concat(prefixOf(40_000), new Uint8Array(40_000)))

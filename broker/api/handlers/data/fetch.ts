@@ -121,10 +121,12 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   }
   if (session !== null) leaveOutIdle(services, session, delayed, isFollower)
   checkedCount = targets.length
-  call.onDisconnect(() => {
+  const cancel = (): void => {
     delayed.cancel()
     context.end()
-  })
+  }
+  // A follower never half-closes, so it has left.
+  call.onDisconnect(cancel, isFollower ? undefined : delayed)
   delayed.start()
 })
 
