@@ -50,6 +50,10 @@ spread:
 # How long a broker that is told to stop waits for other brokers' replicas that are out of sync.
 stopWaitSeconds: 300
 
+# After all brokers were down, the first to start is not ready until a second has accepted its metadata, which could
+# have old ACLs. This applies from three replicas on. With auto, a new release waits, and an upgrade changes nothing.
+loneStartWait: auto
+
 scaleDown:
   # Bytes per second for each broker. It must exceed the write rate of the partitions that move.
   throttle: 50MiB

@@ -109,6 +109,21 @@ await variant('a new release has no recovery timer, and an upgrade adds or remov
   assert.equal((await checkedProperties(namespace))[name], undefined)
 })
 
+const LONE_WAIT = 'milena.lone.start.wait=true'
+await variant('a lone broker of a new release waits, unless no other would come', {}, async (namespace) => {
+  for (const [values, waits] of [
+    [{ replicas: 1 }, false],
+    [{ config: { 'milena.lone.start.wait': false } }, false],
+    [{}, true],
+    [{ loneStartWait: false }, false],
+    [{}, false],
+  ] as const) {
+    await apply(namespace, values)
+    const { podManagementPolicy, template } = (await brokerSet(namespace)).spec
+    assert.deepEqual([podManagementPolicy, template.spec.containers[0].args.includes(LONE_WAIT)], ['Parallel', waits])
+  }
+})
+
 await variant('the defaults give three brokers and three etcd members', {}, async (namespace, properties) => {
   const sets = (await plane.get(namespace, 'statefulsets')).items
   assert.deepEqual(
@@ -197,7 +212,7 @@ await variant('with an existing Secret, etcd checks names on both ports', OWN_SE
   // Pods of release 0.3 read this file during an upgrade, and would not start with that property.
   assert.equal((await checkedProperties(namespace))['milena.node.certificate.host'], undefined)
   await apply(namespace, { ...OWN_SECRETS, internalTls: { existingSecret: 'b', dedicatedCa: true } })
-  assert.match(await lastArgument(), /server\.properties$/)
+  assert.equal(await lastArgument(), LONE_WAIT)
   assert.deepEqual(await allowed(), [])
 })
 
@@ -373,7 +388,7 @@ await variant('pod 0 restores a named point, and the other empty pods wait', RES
 
   await apply(namespace, BACKUP)
   const after = await podOf()
-  assert.deepEqual([after.containers[0].args.slice(3), after.initContainers.length], [['milena.backup.enable=true'], 1])
+  assert.deepEqual([after.containers[0].args.slice(3), after.initContainers.length], [[LONE_WAIT, 'milena.backup.enable=true'], 1])
 })
 
 const monitoringFile = (name: string) => join(repository, 'deploy/monitoring', name)

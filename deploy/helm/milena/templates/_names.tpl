@@ -88,3 +88,11 @@ labels: {{- include "milena.labels" (concat (list $root (index . 1) $managed) (s
 {{- if and $isWanted (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy") }}true{{ end }}
 {{- else if .Values.scaleDown.guard }}true{{ end }}
 {{- end }}
+
+{{- /* Not empty if loneStartWait is on. The ConfigMap notes that for the next upgrade. */}}
+{{- define "milena.hasLoneStartWait" -}}
+{{- if eq (toString .Values.loneStartWait) "auto" }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "milena.name" .) }}
+{{- if or (not $installed) (dig "metadata" "annotations" "milena/lone-start-wait" "" $installed) }}true{{ end }}
+{{- else if .Values.loneStartWait }}true{{ end }}
+{{- end }}
