@@ -39,6 +39,15 @@ t.test('a deleted topic comes back with its tier, its settings, its replicas and
   t.strictSame(await recordsOf(await restored(cluster, RESTORE), TOPIC), THREE, 'it is backed up again')
 })
 
+t.test('on a node that has started alone, the confirmation of a topic shows what all topics would lose', async (t) => {
+  const cluster = await backedUp({}, 60_000)
+  await beginRestore(cluster, 'copy')
+  await untilServed(cluster)
+  cluster.nodes.services(1).config.setAlone(true)
+  await cluster.configure({ 'retention.ms': '1000' })
+  t.has(await ask(cluster, 'pending'), { isAlone: true, topics: [{ name: TOPIC, expiredCount: 3 }] })
+})
+
 t.test('earlier releases are kept out until the last restored topic is confirmed or deleted', async (t) => {
   const cluster = await backedUp()
   const level = () => imageOf(cluster).features.get('milena.unfinished.restore')

@@ -52,10 +52,11 @@ export async function pendingDeletions(services: Services): Promise<PendingDelet
   const bucket = await tiering?.backups.inherited()
   const instances = heldInstances(services)
   return {
-    topics: await overLimits(services, held, bucket),
+    topics: await overLimits(services, config.isAlone ? [...metadata.image.topics.values()] : held, bucket),
     deletedTopics: config.isSetBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
     points: bucket?.points ?? [],
     ...(instances.length > 0 && { instances }),
+    ...(isOfTopics && config.isAlone && { isAlone: true }),
     ...(isOfTopics && { restoredTopics: held.map(({ name }) => name) }),
     ...(config.isSetBack && { setBack: setBackDeletions(services, held, bucket) }),
   }
