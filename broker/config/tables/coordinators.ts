@@ -264,7 +264,7 @@ export const coordinatorConfigs = {
   'offsets.topic.num.partitions': int(50, { min: 1, doc: 'Partitions of __consumer_offsets when it is created.' }),
   'offsets.topic.replication.factor': short(3, {
     min: 1,
-    doc: 'Replicas of __consumer_offsets. If it is not set, the topic gets one for each node, up to 3.',
+    doc: 'Replicas of __consumer_offsets. By default one for each node, up to 3. On etcd it needs 3 nodes.',
   }),
   'offsets.topic.segment.bytes': int(104_857_600, {
     min: 1,
@@ -301,7 +301,7 @@ export const coordinatorConfigs = {
   }),
   'share.coordinator.state.topic.replication.factor': short(3, {
     min: 1,
-    doc: 'Replicas of __share_group_state. If it is not set, the topic gets one for each node, up to 3.',
+    doc: 'Replicas of __share_group_state. By default one for each node, up to 3. On etcd it needs 3 nodes.',
   }),
   'share.coordinator.state.topic.segment.bytes': int(104_857_600, {
     min: 1,
@@ -340,7 +340,7 @@ export const coordinatorConfigs = {
   }),
   'transaction.state.log.replication.factor': short(3, {
     min: 1,
-    doc: 'Replicas of __transaction_state. If it is not set, the topic gets one for each node, up to 3.',
+    doc: 'Replicas of __transaction_state. By default one for each node, up to 3. On etcd it needs 3 nodes.',
   }),
   'transaction.state.log.segment.bytes': int(104_857_600, {
     min: 1,
