@@ -5,7 +5,13 @@ import { DiskError } from '../../host/disk.ts'
 import type { FilePart } from '../../host/file-part.ts'
 import type { Timers } from '../../host/host.ts'
 import { SlabPool } from '../../host/memory/slab.ts'
-import { type Connection, type ConnectionEvents, canonicalAddress, type Listener, type Network } from '../../host/network.ts'
+import {
+  type Connection,
+  type ConnectionEvents,
+  canonicalAddress,
+  type Listener,
+  type Network,
+} from '../../host/network.ts'
 import { hasSocketInternals } from '../../host/real/internals.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { Authority, clientOptions } from '../harness/certificates.ts'

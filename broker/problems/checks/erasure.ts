@@ -9,8 +9,7 @@ export const erasure = check({
       severity: 'warning',
       section: 'Removed records are not erased',
       title: 'Deleted records cannot be erased',
-      meaning:
-        'They share a tiered object, or a batch of message format 0 or 1, with records that are kept.',
+      meaning: 'They share a tiered object, or a batch of message format 0 or 1, with records that are kept.',
       remedy:
         'If they must be erased, export the other records and delete those too, with the `milena topics trim` ' +
         'command that the problem names.',

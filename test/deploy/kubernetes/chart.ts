@@ -388,7 +388,10 @@ await variant('pod 0 restores a named point, and the other empty pods wait', RES
 
   await apply(namespace, BACKUP)
   const after = await podOf()
-  assert.deepEqual([after.containers[0].args.slice(3), after.initContainers.length], [[LONE_WAIT, 'milena.backup.enable=true'], 1])
+  assert.deepEqual(
+    [after.containers[0].args.slice(3), after.initContainers.length],
+    [[LONE_WAIT, 'milena.backup.enable=true'], 1],
+  )
 })
 
 const monitoringFile = (name: string) => join(repository, 'deploy/monitoring', name)
