@@ -70,7 +70,8 @@ async function trim(context: TieringContext, partition: Partition, { value: copy
   await ownership.verify()
   const segment = await readForBackup(host, log, copy.startOffset, endOffset, Number.POSITIVE_INFINITY)
   // After an unclean election the log may have other records, and the next cut begins a new copy.
-  const isSameLog = partition.leader === leader && !isCompacted(log) && alignmentOf(log, copy) === 'continues'
+  const isAligned = alignmentOf(log, { ...copy, lastCrcEnd: copy.endOffset }) === 'continues'
+  const isSameLog = partition.leader === leader && !isCompacted(log) && isAligned
   const isWhole = segment?.endOffset === endOffset && log.segments[0]!.baseOffset <= copy.startOffset
   if (!isSameLog || !isWhole) return releaseAll(segment?.blocks ?? [])
   const sealed = sealSegment(copy, segment, host.random)
