@@ -32,15 +32,16 @@ export interface Condition {
   readonly alerts?: readonly string[]
 }
 
-export const SUBJECT_TYPES = ['cluster', 'node', 'etcd', 'mirror', 'topic', 'group'] as const
+export const SUBJECT_TYPES = ['cluster', 'node', 'etcd', 'mirror', 'instance', 'topic', 'group'] as const
 
 /**
- * A caller must be allowed to describe the topic or the group, and for any other type the cluster. The topics and
- * groups of a queue go by their Kafka names here, and get the queue's names when they are shown.
+ * A caller must be allowed to describe the topic or the group, to alter the cluster for a dedicated instance, and to
+ * describe the cluster for any other type. The topics and groups of a queue go by their Kafka names here, and get the
+ * queue's names when they are shown.
  */
 export interface Subject {
   readonly type: (typeof SUBJECT_TYPES)[number]
-  /** A node's id, an etcd member's address, or a name. It is empty for the cluster, and for etcd as a whole. */
+  /** An id, an etcd member's address, or a name. It is empty for the cluster, and for etcd as a whole. */
   readonly id: string
 }
 
@@ -54,7 +55,7 @@ export interface Finding<Name extends string = string> {
   readonly subject: Subject
   /** The topic in which a group or a mirror has the problem. A caller must be allowed to describe it too. */
   readonly topic?: string
-  /** Tells the problems of one subject apart: a directory, a listener or a job. It names no topic or group. */
+  /** Tells the problems of one subject apart: a directory, a listener or a job. It names no resource of a user. */
   readonly part?: string
   readonly count?: number
   /** The reason or the error. It can name anything, so by default only those who may alter the cluster see it. */

@@ -13,6 +13,7 @@ export interface Viewer {
 /** A caller who may not know what was left unchecked is still told that something was. */
 export function visibleTo(viewer: Viewer, problems: readonly Problem[]): Problem[] {
   const { shown = [], hidden = [] } = Object.groupBy(problems, ({ subject: { type, id }, topic }) => {
+    if (type === 'instance' && !viewer.seesAllDetails) return 'hidden'
     const seesSubject = type === 'topic' || type === 'group' ? viewer.sees(type, id) : viewer.seesCluster
     return seesSubject && (topic === '' || viewer.sees('topic', topic)) ? 'shown' : 'hidden'
   })

@@ -13,14 +13,14 @@ import { INSTANCES_PREFIX } from './open-store.ts'
 /** In units of remote.log.manager.task.interval.ms; an hour by default. */
 const SEARCH_INTERVALS = 120
 
-/** The instances that a restore would lack, and why the backup of one of them fails. */
+/** The instances that a restore would lack, and whether the backup of one of them fails. */
 export function unsavedInstances({ catalog }: Pick<TieringContext, 'catalog'>) {
   const unsaved = catalog
     .list(SAVED_INSTANCES)
-    .flatMap(({ key, value }) => (isEnding(value) ? [] : { id: key, ...catalog.get(INSTANCE_BACKUPS, key)?.value }))
+    .flatMap(({ key, value }) => (isEnding(value) ? [] : { ...catalog.get(INSTANCE_BACKUPS, key)?.value }))
     .filter(({ isSaved }) => !isSaved)
-  const failing = unsaved.find(({ problem }) => problem)
-  return { count: unsaved.length, problem: failing ? `the backup of the instance ${failing.id} fails` : null }
+  const isFailing = unsaved.some(({ problem }) => problem)
+  return { count: unsaved.length, problem: isFailing ? 'the backup of an instance fails' : null }
 }
 
 export class EndedInstances {

@@ -36,7 +36,7 @@ import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { startCopyTrimmer } from './copy-trimmer.ts'
 import { holdUntilAdopted } from './holds.ts'
 import { unsavedInstances } from './instance-prefixes.ts'
-import { openStore } from './open-store.ts'
+import { INSTANCES_PREFIX, openStore } from './open-store.ts'
 import { Backups } from './operations/backups.ts'
 import { Ownership } from './ownership.ts'
 import { BackupUploader } from './points/backup-uploader.ts'
@@ -170,9 +170,10 @@ export class Tiering implements TierGate, TieringStatus {
   get bucketProblem(): string | null {
     const keeper = this.#keeper
     if (keeper === null || !this.#context.catalog.isLeader) return null
-    // Callers who may not describe a topic see this too.
+    // Callers who may not describe a topic or an instance see this too.
     if (checkStatus(this.#context).damage !== undefined) return 'the bucket has lost objects of the backup'
-    return keeper.problem ?? unsavedInstances(this.#context).problem ?? keeper.deletions.problem
+    const problem = keeper.problem ?? unsavedInstances(this.#context).problem ?? keeper.deletions.problem
+    return problem?.replace(new RegExp(`(?<=${INSTANCES_PREFIX})[0-9a-f-]+`, 'g'), 'ID') ?? null
   }
 
   get snapshotAgeMs(): number | null {

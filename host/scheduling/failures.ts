@@ -9,11 +9,13 @@ const ATTEMPT_MS = 15_000
 const LOG_INTERVAL_MS = 60_000
 const MAX_ENTRIES = 10_000
 
+/** What a job does, such as "uploading segments". Every viewer sees that text, so it names nothing of a user's. */
+export type Job = string | { readonly name: string; readonly instanceId: string }
+
 export interface Failure {
   /** `stopped`: nothing will try again. `logged`: `job` is the message of a log line. */
   readonly kind: 'failing' | 'stopped' | 'logged'
-  /** What the job does, such as "uploading segments". */
-  readonly job: string
+  readonly job: Job
   /** Empty unless the job works on one topic. */
   readonly topic: string
   readonly error: string
@@ -43,7 +45,7 @@ export class Failures {
   }
 
   /** The owner calls `clear` when the job succeeds or ends. */
-  failed(owner: object, job: string, error: unknown): void {
+  failed(owner: object, job: Job, error: unknown): void {
     this.#note(owner, { kind: 'failing', job, topic: '', error: textOf(error) }, LASTING_MS, Infinity)
   }
 
@@ -57,7 +59,7 @@ export class Failures {
   }
 
   /** For a job that is tried again within `retryMs`, or on demand. It counts as working once it stops failing. */
-  repeated(job: string, error: unknown, retryMs = 0, topic = ''): void {
+  repeated(job: Job, error: unknown, retryMs = 0, topic = ''): void {
     this.#noteRepeated({ kind: 'failing', job, topic, error: textOf(error) }, retryMs)
   }
 
@@ -82,7 +84,7 @@ export class Failures {
   /** Successes are not known here, so it takes a third failure to rule out a coincidence. */
   #noteRepeated(failure: Omit<Failure, 'forMs'>, retryMs: number): void {
     const keptMs = retryMs + ATTEMPT_MS
-    this.#note(`${failure.topic}/${failure.job}`, failure, Math.max(LASTING_MS, keptMs + 1), keptMs)
+    this.#note(JSON.stringify([failure.topic, failure.job]), failure, Math.max(LASTING_MS, keptMs + 1), keptMs)
   }
 
   #note(key: object | string, failure: Omit<Failure, 'forMs'>, lastingMs: number, keptMs: number): void {

@@ -4,6 +4,7 @@
 import type { Host, Timer } from '../host.ts'
 import { LogRateLimiter } from '../logging/log-rate-limiter.ts'
 import { type BackoffLimits, backoffMs } from './backoff.ts'
+import type { Job } from './failures.ts'
 
 export type TaskHost = Pick<Host, 'clock' | 'timers' | 'failures'>
 
@@ -15,7 +16,7 @@ export interface FailurePolicy {
    * What the step does, such as "uploading segments". While it keeps failing, it is listed as a problem by this name.
    * null: its owner lists a more exact problem.
    */
-  readonly job: string | null
+  readonly job: Job | null
   readonly retry: BackoffLimits
   /** A failure is logged only once the delay before the retry has grown to this. The default is 0. */
   readonly logFromMs?: number

@@ -2,7 +2,9 @@
 
 import type { Failure } from '../../../host/scheduling/failures.ts'
 import { DEAD_LETTER_JOB } from '../../delivery/share/dead-letters.ts'
-import { check, nodeSubject, topicSubject } from '../condition.ts'
+import { check, nodeSubject, type Subject, topicSubject } from '../condition.ts'
+
+const NAMES = { stopped: 'job_stopped', failing: 'job_failing', logged: 'errors_repeating' } as const
 
 export const jobs = check({
   what: 'the background jobs',
@@ -41,19 +43,20 @@ export const jobs = check({
   },
   start: ({ host, nodeId, shares }) =>
     function* () {
-      const subject = nodeSubject(nodeId)
-      const { logged = [], failing = [], stopped = [] } = Object.groupBy(host.failures?.lasting() ?? [], kindOf)
-      const leavingCounts = failing.some(({ job }) => job === DEAD_LETTER_JOB) ? shares.leavingCounts() : null
-      for (const { job, error, forMs } of stopped)
-        yield { name: 'job_stopped', subject, part: job, detail: error, forMs }
-      for (const { job, topic, error: detail, forMs } of failing) {
-        const found = { subject: topic === '' ? subject : topicSubject(topic), detail, forMs }
+      const failures = host.failures?.lasting() ?? []
+      const leavingCounts = failures.some(({ job }) => job === DEAD_LETTER_JOB) ? shares.leavingCounts() : null
+      for (const failure of failures) {
+        const { kind, job, topic, error, forMs } = failure
+        const found = { subject: subjectOf(failure, nodeId), detail: kind === 'logged' ? '' : error, forMs }
         const count = leavingCounts?.get(topic) ?? 0
-        if (job !== DEAD_LETTER_JOB) yield { name: 'job_failing', part: job, ...found }
+        const part = typeof job === 'string' ? job : `${job.name} on node ${nodeId}`
+        if (job !== DEAD_LETTER_JOB) yield { name: NAMES[kind], part, ...found }
         else if (count > 0) yield { name: 'dead_letters_blocked', count, ...found }
       }
-      for (const { job, forMs } of logged) yield { name: 'errors_repeating', subject, part: job, forMs }
     },
 })
 
-const kindOf = ({ kind }: Failure) => kind
+function subjectOf({ job, topic }: Failure, nodeId: number): Subject {
+  if (typeof job !== 'string') return { type: 'instance', id: job.instanceId }
+  return topic === '' ? nodeSubject(nodeId) : topicSubject(topic)
+}

@@ -272,7 +272,7 @@ export class Supervisor {
   #onFailure(problem: string): void {
     const { clock, logger, failures } = this.#node.services.host
     const retryInMs = this.#backoff.next()
-    failures?.repeated(`running a broker of the instance ${this.#id}`, problem, RESTART.maxMs)
+    failures?.repeated({ name: 'running a broker of the instance', instanceId: this.#id }, problem, RESTART.maxMs)
     if (problem !== this.#problem) {
       const fields = { instance: this.#id, problem, log: this.#directory.logPath }
       logger.warn('instances: a broker is down, and is started again', fields)

@@ -10,5 +10,6 @@ const LOG_FROM_MS = 2000
 export function instanceWorker(host: Host, instanceId: string, step: Step): Task {
   const log = (error: unknown) =>
     host.logger.error('instances: a step has failed; retrying', { instance: instanceId, error })
-  return new Task(host, step, { job: `managing the instance ${instanceId}`, retry: RETRY, logFromMs: LOG_FROM_MS, log })
+  const job = { name: 'managing the instance', instanceId }
+  return new Task(host, step, { job, retry: RETRY, logFromMs: LOG_FROM_MS, log })
 }

@@ -4,6 +4,7 @@ import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { callBackups } from '../../../client/admin/backups.ts'
+import { listProblems } from '../../../client/admin/problems.ts'
 import { describeTiers } from '../../../client/admin/tiers.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { BACKUP_CALLS } from '../../../protocol/messages/cluster/backup-calls.ts'
@@ -74,6 +75,40 @@ await t.test('a broker writes only below its prefix, and its tenant learns nothi
   )
   t.match(JSON.stringify(seen), /milena\.backup\.enable/)
   t.notMatch(JSON.stringify(seen), /OPERATOR|hush|store\/bucket|responds with/)
+
+  await simulation.complete(createTopic(tenant, { name: 'events', partitions: 1 }))
+  for (let count = 0; count < 4; count++) {
+    nodes.services(1).host.failures.repeated('compacting', '/data/of/the/operator', 0, 'events')
+    await simulation.run(8000)
+  }
+  const all = await simulation.complete(nodes.services(1).problems.ofCluster())
+  t.match(JSON.stringify(all), /bucket_failing.*of\/the\/operator/)
+  t.has(await simulation.complete(listProblems(tenant, [1])), {
+    isClusterShown: false,
+    kinds: [{ name: 'job_failing', findings: [{ subjectId: 'events', part: 'compacting', detail: '' }] }],
+  })
+})
+
+await t.test('the list of problems names an instance only to administrators', async (t) => {
+  const service = await start({})
+  await service.order()
+  const instanceId = service.brokers[0]!.properties['milena.remote.instance']!
+  const reader = await service.api.addUser('ada', 'read-only')
+  await service.api.expect(204, 'PUT', `/v3/domains/default/users/${reader.userId}/roles/read-only`)
+  for (let count = 0; count < 10; count++) {
+    service.brokers.at(-1)!.kill()
+    await service.run(10)
+  }
+  const listOf = async (api) => (await api.expect(200, 'GET', '/milena/v1/problems')).body.problems
+  t.has(
+    (await listOf(service.api)).find(({ name }) => name === 'job_failing'),
+    { findings: [{ subject: { type: 'instance', id: instanceId }, detail: 'it has ended' }] },
+  )
+  t.has(await listOf(reader), [{ name: 'bucket_failing', findings: [{ detail: 'the backup of an instance fails' }] }])
+
+  const { tiering } = service.nodes.services(1)
+  tiering.keeper.problem = `DELETE v1/instances/${instanceId}/v1/owner: refused`
+  t.equal(tiering.bucketProblem, 'DELETE v1/instances/ID/v1/owner: refused')
 })
 
 await t.test('a restore starts the instance that has a point, and never starts one empty', async (t) => {

@@ -5,7 +5,7 @@ import { Subject as OverviewSubject } from '../overview/schemas.ts'
 
 const Subject = Type.Object({
   ...OverviewSubject.properties,
-  type: Type.String({ description: 'cluster, broker, etcd, mirror, topic, group or queue; more may follow' }),
+  type: Type.String({ description: 'cluster, broker, etcd, mirror, instance, topic, group or queue; more may follow' }),
 })
 export type Subject = Static<typeof Subject>
 
