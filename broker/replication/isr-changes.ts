@@ -51,7 +51,7 @@ export class IsrChanges {
 
   constructor(options: IsrChangesOptions) {
     this.#options = options
-    this.#task = new Task(options.host, () => this.#sendWaiting())
+    this.#task = new Task(options.host, () => this.#sendWaiting(), 'changing in-sync replicas')
   }
 
   submit(proposer: IsrProposer): void {

@@ -88,7 +88,7 @@ export class ReplicaRepairs {
 
   constructor(options: ReplicaRepairsOptions) {
     this.#options = options
-    this.#task = new Task(options.host, () => this.#repairAll())
+    this.#task = new Task(options.host, () => this.#repairAll(), 'repairing replicas')
     this.#warnings = new LogRateLimiter(options.host.clock)
   }
 
@@ -151,7 +151,7 @@ export class ReplicaRepairs {
     const { host, placement, maxBytesPerSecond } = this.#options
     const log = placement.directoryHolding(shown)?.log(topic, index)
     if (!log) return null
-    return { log, pace: new Pace(host, maxBytesPerSecond, () => this.#task.isStopped || log.isEnding) }
+    return { log, pace: new Pace(host, maxBytesPerSecond, () => this.#task.isStopped || log.isEnding, this.#task) }
   }
 
   /** Resolves to true if the damage's first offset can be read again. */
@@ -159,6 +159,7 @@ export class ReplicaRepairs {
     const { host } = this.#options
     const work = this.#workOn(partition)
     if (work === null) return false
+    this.#task.advance()
     const { log } = work
     const answers = { reasons: new Map(), served: new Set<number>(), refusals: new Map() }
     const repair: Repair = { partition, found, ...work, ...answers }

@@ -1,5 +1,6 @@
 // The background jobs of one node that keep failing. A job does so if two of its attempts have failed some time apart,
 // with no success between them. A single failure says nothing, however long it is until the next attempt.
+// A job hangs if one attempt has neither ended nor advanced for a long time.
 
 /** A change of leader or controller explains shorter failures. */
 const LASTING_MS = 20_000
@@ -7,6 +8,8 @@ const LASTING_MS = 20_000
 const ATTEMPT_MS = 15_000
 /** Most errors that recur are logged once a minute. */
 const LOG_INTERVAL_MS = 60_000
+/** The longest time limit of a single wait, which is for the bucket, is 10 minutes. */
+const HUNG_MS = 900_000
 const MAX_ENTRIES = 10_000
 
 /** What a job does, such as "uploading segments". Every viewer sees that text, so it names nothing of a user's. */
@@ -14,7 +17,7 @@ export type Job = string | { readonly name: string; readonly instanceId: string 
 
 export interface Failure {
   /** `stopped`: nothing will try again. `logged`: `job` is the message of a log line. */
-  readonly kind: 'failing' | 'stopped' | 'logged'
+  readonly kind: 'failing' | 'hung' | 'stopped' | 'logged'
   readonly job: Job
   /** Empty unless the job works on one topic. */
   readonly topic: string
@@ -28,6 +31,12 @@ interface Entry extends Omit<Failure, 'forMs'> {
   readonly expiresAtMs: number
 }
 
+interface Attempt {
+  readonly job: Job
+  /** On the monotonic clock. */
+  advancedAtMs: number
+}
+
 interface Clock {
   monotonic(): number
 }
@@ -35,6 +44,8 @@ interface Clock {
 const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 export class Failures {
+  /** The attempts that are under way. Their owners add and delete them. */
+  readonly attempts = new Map<object, Attempt>()
   readonly #clock: Clock
   readonly #entries = new Map<object | string, Entry>()
   /** A job logs its error right after it has noted it here, and is not to be listed twice. */
@@ -77,6 +88,10 @@ export class Failures {
     for (const [key, { firstMs, isLasting, expiresAtMs, ...failure }] of this.#entries) {
       if (expiresAtMs < nowMs) this.#entries.delete(key)
       else if (isLasting) found.push({ ...failure, forMs: nowMs - firstMs })
+    }
+    for (const { job, advancedAtMs } of this.attempts.values()) {
+      const forMs = nowMs - advancedAtMs
+      if (forMs >= HUNG_MS) found.push({ kind: 'hung', job, topic: '', error: '', forMs })
     }
     return found
   }

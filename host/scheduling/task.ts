@@ -12,11 +12,10 @@ export type TaskHost = Pick<Host, 'clock' | 'timers' | 'failures'>
 export type Step = () => Promise<number | null> | number | null
 
 export interface FailurePolicy {
-  /**
-   * What the step does, such as "uploading segments". While it keeps failing, it is listed as a problem by this name.
-   * null: its owner lists a more exact problem.
-   */
+  /** While the step keeps failing or hangs, it is listed as a problem by this name. null: a more exact one shows it. */
   readonly job: Job | null
+  /** Whether the owner lists the step's failures itself, so that only a hang is listed by `job`. */
+  readonly listsOwnFailures?: boolean
   readonly retry: BackoffLimits
   /** A failure is logged only once the delay before the retry has grown to this. The default is 0. */
   readonly logFromMs?: number
@@ -28,6 +27,7 @@ export class Task {
   readonly #host: TaskHost
   readonly #step: Step
   readonly #policy: FailurePolicy | undefined
+  readonly #job: Job | null
   readonly #errors: LogRateLimiter
   #timer: Timer | null = null
   /** The delay that `schedule` was given during the running step. */
@@ -39,11 +39,12 @@ export class Task {
   #isRunning = false
   #isStopped = false
 
-  /** Without a policy, an error of the step is a bug, which nothing catches. */
-  constructor(host: TaskHost, step: Step, policy?: FailurePolicy) {
+  /** Without a policy, an error of the step is a bug, which nothing catches. A text is only the job's name. */
+  constructor(host: TaskHost, step: Step, policy?: FailurePolicy | string) {
     this.#host = host
     this.#step = step
-    this.#policy = policy
+    this.#policy = typeof policy === 'string' ? undefined : policy
+    this.#job = typeof policy === 'string' ? policy : (policy?.job ?? null)
     this.#errors = new LogRateLimiter(host.clock)
   }
 
@@ -73,7 +74,14 @@ export class Task {
   stop(): void {
     this.#isStopped = true
     this.#host.failures?.clear(this)
+    this.#host.failures?.attempts.delete(this)
     this.#cancelTimer()
+  }
+
+  /** A step that is long by design calls this as it goes, so that it does not count as hung. */
+  advance(): void {
+    const attempt = this.#host.failures?.attempts.get(this)
+    if (attempt !== undefined) attempt.advancedAtMs = this.#host.clock.monotonic()
   }
 
   /** For a failure that does not end the step. */
@@ -84,7 +92,7 @@ export class Task {
 
   #onFailure(error: unknown, isLogged: boolean): void {
     if (this.#isStopped || this.#policy === undefined) return
-    if (this.#policy.job !== null) this.#host.failures?.failed(this, this.#policy.job, error)
+    if (this.#job !== null && !this.#policy.listsOwnFailures) this.#host.failures?.failed(this, this.#job, error)
     if (isLogged && this.#errors.take()) this.#policy.log(error)
   }
 
@@ -106,10 +114,12 @@ export class Task {
   }
 
   async #attempt(): Promise<number | null> {
+    const { clock, failures } = this.#host
     this.#hasReported = false
+    if (this.#job !== null) failures?.attempts.set(this, { job: this.#job, advancedAtMs: clock.monotonic() })
     try {
       const delayMs = await this.#step()
-      if (!this.#hasReported || delayMs === null) this.#host.failures?.clear(this)
+      if (!this.#hasReported || delayMs === null) failures?.clear(this)
       this.#failureCount = 0
       return delayMs
     } catch (error) {
@@ -117,6 +127,8 @@ export class Task {
       const delayMs = backoffMs(this.#policy.retry, this.#failureCount++)
       this.#onFailure(error, delayMs >= (this.#policy.logFromMs ?? 0))
       return delayMs
+    } finally {
+      failures?.attempts.delete(this)
     }
   }
 }

@@ -44,7 +44,7 @@ export class ClosedQueues implements AclSource {
   constructor(services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>) {
     const { host, catalog, metadata } = services
     this.#services = services
-    this.#checks = new Task(host, () => this.#check())
+    this.#checks = new Task(host, () => this.#check(), 'checking the access to queues')
     this.#userStore = new UserStore(catalog)
     catalog.subscribe(QUEUES, () => {
       this.#queues = null

@@ -69,10 +69,11 @@ export class LogCleaner {
     this.#environment = environment
     this.#directories = new Map(directories.map((directory) => [directory, directory.visits.forJob()]))
     this.#settings = settings
-    this.#task = new Task(environment.host, async () => {
+    const step = async (): Promise<number> => {
       this.#round = this.clean()
       return (await this.#round) > 0 ? 0 : settings().backoffMs
-    })
+    }
+    this.#task = new Task(environment.host, step, 'compacting')
   }
 
   /** Kafka's max-dirty-percent, as a fraction. */
@@ -123,6 +124,7 @@ export class LogCleaner {
       host,
       () => this.#settings().maxBytesPerSecond,
       () => this.#task.isStopped,
+      this.#task,
     )
     await this.#sampleInlets(pace)
     let best: { target: LogToClean; directory: CleanedDirectory } | null = null
@@ -190,7 +192,7 @@ export class LogCleaner {
       !isCompacted(log) ||
       directory.isClosed ||
       directory.isOffline
-    const pace = new Pace(host, () => this.#settings().maxBytesPerSecond, isAborted)
+    const pace = new Pace(host, () => this.#settings().maxBytesPerSecond, isAborted, this.#task)
     const startMs = host.clock.monotonic()
     try {
       const error = await directory.persistRecoveryPoint(log)

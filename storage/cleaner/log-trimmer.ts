@@ -150,7 +150,7 @@ export class LogTrimmer {
     }
     const isAborted = (): boolean =>
       this.#task.isStopped || directory.isClosed || !log.isCleanable || log.truncationCount !== truncationCount
-    const pace = new Pace(host, () => this.#settings().maxBytesPerSecond, isAborted)
+    const pace = new Pace(host, () => this.#settings().maxBytesPerSecond, isAborted, this.#task)
     const error = (await directory.persistLogStartOffsets()) ?? (await directory.persistRecoveryPoint(log))
     if (error !== null) throw error
     pace.resumed()

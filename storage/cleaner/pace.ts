@@ -4,6 +4,7 @@
 import type { Host } from '../../host/host.ts'
 import { type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
+import type { Task } from '../../host/scheduling/task.ts'
 
 /** The work takes at most this share of the thread, even if nothing else wants it. */
 const MAX_SHARE = 1 / 3
@@ -19,6 +20,7 @@ export class Pace {
   readonly #host: Host
   readonly #maxBytesPerSecond: () => number
   readonly #isAborted: () => boolean
+  readonly #task: Task | undefined
   readonly #budget: TimeBudget
   #sliceStartMs: number
   /** The earliest time at which the work done so far is within its share. */
@@ -26,11 +28,13 @@ export class Pace {
   /** The earliest time at which the I/O done so far is within the rate limit. */
   #allowedMs: number
 
-  constructor(host: Host, maxBytesPerSecond: () => number, isAborted: () => boolean) {
+  /** `task` is told that its step advances. */
+  constructor(host: Host, maxBytesPerSecond: () => number, isAborted: () => boolean, task?: Task) {
     this.#host = host
     this.#budget = new TimeBudget(host, 'background', 'compaction, scrub or repair')
     this.#maxBytesPerSecond = maxBytesPerSecond
     this.#isAborted = isAborted
+    this.#task = task
     this.#sliceStartMs = host.clock.monotonic()
     this.#allowedMs = this.#sliceStartMs
   }
@@ -85,6 +89,7 @@ export class Pace {
 
   check(): void {
     if (this.#isAborted()) throw new CleaningAborted()
+    this.#task?.advance()
   }
 
   async #wait(delayMs: number): Promise<void> {

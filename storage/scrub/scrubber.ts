@@ -61,7 +61,7 @@ export class Scrubber {
     this.#host = host
     this.#directories = directories
     this.#settings = settings
-    this.#task = new Task(host, () => this.#step())
+    this.#task = new Task(host, () => this.#step(), 'scrubbing')
   }
 
   /** No stored byte has gone unread for longer. 0 until the scrub has begun. */
@@ -112,7 +112,7 @@ export class Scrubber {
   /** Runs a pass, or the rest of an interrupted one. Resolves to false if the scrub is stopped or disabled. */
   async pass(): Promise<boolean> {
     const isAborted = (): boolean => this.#task.isStopped || !this.#settings().isEnabled
-    const pace = new Pace(this.#host, () => this.#settings().maxBytesPerSecond, isAborted)
+    const pace = new Pace(this.#host, () => this.#settings().maxBytesPerSecond, isAborted, this.#task)
     try {
       pace.check()
       const resumed = this.#begin()

@@ -56,3 +56,17 @@ await t.test('an error is listed while it recurs in the log, and neither a burst
   }
   t.strictSame(counts, [0, 0, 0, 0, 0, 0, 1, 0])
 })
+
+await t.test('a step hangs 15 minutes after it has last advanced, until it ends or its task stops', async (t) => {
+  const { host, after } = setUp()
+  const end = Promise.withResolvers<null>()
+  const tasks = ['named', policy(1000)].map((one) => new Task(host, () => end.promise, one))
+  for (const task of tasks) task.wake()
+  t.strictSame(await after(890), [])
+  tasks[1].advance()
+  t.strictSame([await after(890), await after(20)], [['named: '], ['named: ', 'working: ']])
+  tasks[0].stop()
+  t.strictSame(await after(0), ['working: '])
+  end.resolve(null)
+  t.strictSame(await after(1), [])
+})

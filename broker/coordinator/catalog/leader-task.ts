@@ -53,6 +53,11 @@ export class LeaderTask {
     }
   }
 
+  /** See `Task.advance`. */
+  advance(): void {
+    this.#task.advance()
+  }
+
   /** For a failure that does not end the step. */
   report(error: unknown): void {
     this.#task.report(error)

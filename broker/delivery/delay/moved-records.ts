@@ -45,7 +45,7 @@ export class MovedRecords implements LogMoves {
   constructor(parts: Parts) {
     const { host, metadata } = parts
     this.#parts = parts
-    this.#task = new Task(host, () => this.#readWanted())
+    this.#task = new Task(host, () => this.#readWanted(), 'reading the progress of delayed records')
     for (const [resource] of metadata.image.configs) this.#notice(resource)
     metadata.subscribe((_image, { changedConfigs, createdTopics, deletedTopics }) => {
       for (const { id } of deletedTopics) {

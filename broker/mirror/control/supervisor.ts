@@ -171,7 +171,8 @@ export class Supervisor {
       const fields = { mirror: this.source.definition.name, job, problem: this.#failures.get(job)?.message }
       host.logger.warn('a job of a mirror keeps failing', fields)
     }
-    this.#tasks.push(new Task(host, recorded, { job: null, retry: RETRY, logFromMs: RETRY.maxMs, log }))
+    const listing = { job: `mirror ${this.source.definition.name}: ${job}`, listsOwnFailures: true }
+    this.#tasks.push(new Task(host, recorded, { ...listing, retry: RETRY, logFromMs: RETRY.maxMs, log }))
   }
 
   #forSize(intervalMs: number): number {

@@ -1,10 +1,10 @@
-// Background jobs that keep failing or have stopped, and errors that recur in the log.
+// Background jobs that keep failing, hang or have stopped, and errors that recur in the log.
 
 import type { Failure } from '../../../host/scheduling/failures.ts'
 import { DEAD_LETTER_JOB } from '../../delivery/share/dead-letters.ts'
 import { check, nodeSubject, type Subject, topicSubject } from '../condition.ts'
 
-const NAMES = { stopped: 'job_stopped', failing: 'job_failing', logged: 'errors_repeating' } as const
+const NAMES = { stopped: 'job_stopped', failing: 'job_failing', hung: 'job_hung', logged: 'errors_repeating' } as const
 
 export const jobs = check({
   what: 'the background jobs',
@@ -22,6 +22,13 @@ export const jobs = check({
       title: 'A background job keeps failing',
       meaning: 'Its attempts have failed for at least 20 seconds. The node goes on trying.',
       remedy: 'Solve the other problems first, because they are the usual cause. Otherwise act on the error.',
+    },
+    job_hung: {
+      section: 'A background job fails',
+      severity: 'warning',
+      title: 'A background job hangs',
+      meaning: 'It has neither advanced nor failed for 15 minutes.',
+      remedy: "Check the node's disks. If they respond, restart the node, and report this as a bug.",
     },
     dead_letters_blocked: {
       alerts: ['MilenaDeadLettersBlocked'],

@@ -91,6 +91,7 @@ export class KeyMaintenance {
     await this.#rewrapAll().catch((error) => this.#report(error))
     for (const entry of catalog.list(DATA_KEYS)) {
       if (!this.#isResponsible) return
+      this.#task.advance()
       if (entry.key !== SECRETS) await this.#maintainTopic(entry).catch((error) => this.#report(error))
     }
   }
@@ -108,7 +109,10 @@ export class KeyMaintenance {
         .list(DATA_KEYS)
         .filter(({ value }) => value.versions.some((key) => masterVersionOf(key.wrapped) !== current))
     const entries = outdated()
-    for (const entry of entries) if (this.#isResponsible) await store.rewrap(entry)
+    for (const entry of entries) {
+      if (this.#isResponsible) await store.rewrap(entry)
+      this.#task.advance()
+    }
     if (entries.length > 0 && outdated().length === 0) {
       host.logger.info(
         'encryption: all data keys are wrapped by the current master key; older backups need the old one',

@@ -34,7 +34,7 @@ export class KeyWatch {
 
   constructor(options: KeyWatchOptions) {
     this.#options = options
-    this.#task = new Task(options.host, () => this.#check(this.#watchedId!))
+    this.#task = new Task(options.host, () => this.#check(this.#watchedId!), 'watching the master key')
     options.calls.serve(TryKey, async ({ topicId }) => ({
       isUnwrapped: this.#exists(topicId) && (await this.#tryKey(topicId)) === null,
     }))

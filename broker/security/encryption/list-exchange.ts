@@ -52,7 +52,7 @@ export class ListExchange {
   constructor(options: ListExchangeOptions) {
     const { metadata, catalog, calls, topicIds } = options
     this.#options = options
-    this.#task = new Task(options.host, () => this.#askAll())
+    this.#task = new Task(options.host, () => this.#askAll(), 'asking for the encrypted topics')
     this.hasAsked = this.#peers().length === 0
     calls.serve(ListEncrypted, () => ({ topicIds: [...topicIds], hasLoadedCatalog: catalog.isLoaded }))
     metadata.subscribe((_image, { changedBrokers }) => {

@@ -58,9 +58,9 @@ export class BackupCheck {
     this.#newest = new NewestPoint(context, snapshots, keeper)
     this.#losses = new Losses(context, this.#newest)
     this.#startedMs = context.host.clock.now()
-    this.#tasks = [() => this.#repair(), () => this.#scan('sizes'), () => this.#scan('contents')].map((work) => {
+    this.#tasks = (['repair', 'sizes', 'contents'] as const).map((work, index) => {
       const step = async (): Promise<number> => {
-        if (keeper.newest !== null) await work()
+        if (keeper.newest !== null) await (work === 'repair' ? this.#repair() : this.#scan(work, this.#tasks[index]!))
         return renewalMs(context.config)
       }
       // A change of keeper fails one step.
@@ -92,7 +92,7 @@ export class BackupCheck {
     await this.#losses.followUp()
   }
 
-  async #scan(name: ScanName): Promise<void> {
+  async #scan(name: ScanName, task: LeaderTask): Promise<void> {
     const { host, catalog } = this.#context
     if (!this.#isDue(name)) return
     await catalog.sync()
@@ -110,6 +110,7 @@ export class BackupCheck {
           if (!this.#isDue(name)) return
         }
         offset = await this.#step(name, { part, offset })
+        task.advance()
       }
     }
     await record({ endedMs: host.clock.now(), clearedCount: from.foundCount, running: null })

@@ -24,6 +24,7 @@ export interface DownloadOptions extends Pick<TieringContext, 'host' | 'catalog'
   readonly store: Pick<ObjectStore, 'get'>
   readonly replicas: Pick<ReplicaManager, 'find' | 'partitionById' | 'directories' | 'copies'>
   readonly signal: AbortSignal
+  readonly onAdvance?: () => void
 }
 
 export interface Job extends Source {
@@ -138,6 +139,7 @@ export class Download {
         this.#readSizes.set(job.partition, (this.#readSizes.get(job.partition) ?? 0) + batches.length)
       }
       await filler.synced()
+      this.#options.onAdvance?.()
     }
     if (log.logEndOffset === 0) log.truncateFullyAndStartAt(startOffset)
     return gaps

@@ -122,7 +122,7 @@ export class LocalFills {
       })
     }
     const jobs = [...this.#held.values()].flatMap(({ job }) => job ?? [])
-    this.#download = new Download(this.#options)
+    this.#download = new Download({ ...this.#options, onAdvance: () => this.#task?.advance() })
     try {
       await this.#download.run(jobs, ({ partition }, problem) => fail(partition, problem))
     } catch (error) {

@@ -83,3 +83,16 @@ await t.test('a job of the broker is listed with its error while it fails', asyn
   nodes.writeFile(1, KEY_PATH, masterKey(1))
   t.strictSame(await listedAfter(10), [])
 })
+
+await t.test('a compaction that hangs is listed, and one that is throttled is not', async (t) => {
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' }
+  for (const hangs of [false, true]) {
+    const { nodes, produce, listedAfter } = await setUp(1, { 'log.cleaner.io.max.bytes.per.second': '1' }, configs)
+    const { replicas, host } = nodes.services(1)
+    if (hangs) replicas.directories[0].persistRecoveryPoint = () => new Promise(() => {})
+    await nodes.simulation.run(1000)
+    await produce()
+    t.strictSame(await listedAfter(1000), hangs ? ['job_hung 1 (compacting)'] : [])
+    t.ok([...host.failures.attempts.values()].some(({ job }) => job === 'compacting'))
+  }
+})

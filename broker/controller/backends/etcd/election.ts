@@ -105,7 +105,7 @@ export class Election {
 
   constructor(options: ElectionOptions) {
     this.#options = options
-    this.#task = new Task(options.host, () => this.#pollOnce())
+    this.#task = new Task(options.host, () => this.#pollOnce(), 'polling etcd')
     this.#inquiry = new ControllerInquiry(options.host.timers, (leader) => this.#followReported(leader))
     this.#complaints = new Complaints({ ...options, keys: options.store.keys })
     this.#outage = new OutageLog(options.host, {
