@@ -116,7 +116,7 @@ export class LogDirectory {
   }
 
   /** After an unclean shutdown, a new log may exist only in the journal. */
-  get journal(): Pick<Journal, 'has' | 'opening'> {
+  get journal(): Pick<Journal, 'has' | 'opening' | 'problem'> {
     return this.#state.journal
   }
 

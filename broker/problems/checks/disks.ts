@@ -1,4 +1,4 @@
-// Log directories that have failed or are filling up.
+// Log directories that have failed, in whole or in part, or are filling up.
 
 import { check, nodeSubject } from '../condition.ts'
 import { trends } from '../trend.ts'
@@ -22,6 +22,15 @@ export const disks = check({
       meaning: 'Their log directories stay offline until the broker restarts.',
       remedy: "Read the kernel's log, repair or replace the disk, and restart the broker.",
       manual: 'guides/troubleshoot.md#failed-disk',
+    },
+    journal_off: {
+      severity: 'warning',
+      section: 'A disk has failed',
+      title: 'Journals have switched themselves off',
+      meaning: 'Writes with `acks=all` are as durable, but slower. Deleted records may stay in the journal.',
+      remedy: 'Make space on the disk or repair it, and restart the broker.',
+      manual: 'internals/durability.md#the-journal',
+      hasPlainDetail: true,
     },
     disk_full: {
       ...FILLING,
@@ -56,8 +65,9 @@ export const disks = check({
     return function* () {
       for (const part of replicas.placement.offlinePaths) yield { name: 'log_dir_offline', subject, part }
       if (replicas.copies.waitingForSpaceCount > 0) yield { name: 'copies_without_space', subject }
-      for (const { path, isOffline } of replicas.directories) {
+      for (const { path, isOffline, journal } of replicas.directories) {
         if (isOffline) continue
+        if (journal.problem !== null) yield { name: 'journal_off', subject, part: path, detail: journal.problem }
         const { totalSize, freeSize } = host.disk.space(path)
         const percent = Math.floor((100 * (totalSize - freeSize)) / totalSize)
         const lastsOneDay = growthOf(path, totalSize - freeSize) * DAY_SECONDS <= freeSize

@@ -103,6 +103,15 @@ export const copies = check({
       remedy: 'Raise `replica.alter.log.dirs.io.max.bytes.per.second` above the rate of the producers.',
       unit: 'partition',
     },
+    move_failed: {
+      section,
+      hasPlainDetail: true,
+      severity: 'warning',
+      title: 'A move between disks has failed',
+      meaning: 'The log stays on its old disk, and the broker does not try again.',
+      remedy: 'Act on the error, and request the move again. To give it up, request the directory that has the log.',
+      unit: 'partition',
+    },
   },
   start({ host, nodeId, replicas, tiering }) {
     const progress = new Progress(host.clock)
@@ -110,18 +119,16 @@ export const copies = check({
       for (const { name, problem } of tiering?.restores?.unfinished() ?? []) {
         if (problem !== null) yield { name: 'restore_waiting', subject: topicSubject(name), detail: problem }
       }
+      const ofTopic = (topic: string) => ({ subject: topicSubject(topic), part: `broker ${nodeId}`, count: 1 })
+      for (const [{ topic }, detail] of replicas.placement.moves.failures) {
+        yield { name: 'move_failed', ...ofTopic(topic), detail }
+      }
       const moves = [...replicas.placement.moves.values()]
       const lag = moves.reduce((sum, { offsetLag }) => sum + offsetLag, 0)
       const forMs = progress.stuckForMs(String(moves.length), lag)
       progress.endRound()
       for (const { partition } of forMs < STUCK_MS ? [] : moves) {
-        yield {
-          name: 'move_waiting',
-          subject: topicSubject(partition.topic),
-          part: `broker ${nodeId}`,
-          count: 1,
-          forMs,
-        }
+        yield { name: 'move_waiting', ...ofTopic(partition.topic), forMs }
       }
     }
   },

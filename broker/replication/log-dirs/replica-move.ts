@@ -50,10 +50,10 @@ export class ReplicaMove {
   readonly #future: Log
   readonly #filler: LogFiller
   readonly #pace: CopyPace
-  readonly #onEnd: (move: ReplicaMove, isMoved: boolean) => void
+  readonly #onEnd: (move: ReplicaMove, reason: string | null) => void
   #isOver = false
 
-  /** `onEnd` receives whether the log has moved or the move was abandoned. Throws DiskError. */
+  /** `onEnd` receives why the move was abandoned, or null if the log has moved. Throws DiskError. */
   constructor(
     host: Host,
     partition: MovableReplica,
@@ -61,7 +61,7 @@ export class ReplicaMove {
     source: LogDirectory,
     target: LogDirectory,
     pace: CopyPace,
-    onEnd: (move: ReplicaMove, isMoved: boolean) => void,
+    onEnd: (move: ReplicaMove, reason: string | null) => void,
   ) {
     this.#host = host
     this.partition = partition
@@ -158,7 +158,7 @@ export class ReplicaMove {
       from,
       to: target.path,
     })
-    this.#onEnd(this, true)
+    this.#onEnd(this, null)
     return true
   }
 
@@ -174,6 +174,6 @@ export class ReplicaMove {
       to: this.target.path,
       reason,
     })
-    this.#onEnd(this, false)
+    this.#onEnd(this, reason)
   }
 }

@@ -14,6 +14,8 @@ const PIECE_SIZE = 1024 * 1024
 const MAX_PREFERRED = 10_000
 
 export class ReplicaMoves {
+  /** Why a partition's last move has failed. The next request for the partition, or its removal, ends the entry. */
+  readonly failures = new Map<MovableReplica, string>()
   readonly #host: Host
   readonly #directories: readonly LogDirectory[]
   readonly #onMoved: (partition: MovableReplica, directory: LogDirectory) => void
@@ -96,13 +98,15 @@ export class ReplicaMoves {
         path: target.path,
         error: error.message,
       })
+      this.failures.set(partition, error.message)
       return ErrorCode.KAFKA_STORAGE_ERROR
     }
   }
 
-  readonly #ended = (move: ReplicaMove, isMoved: boolean): void => {
+  readonly #ended = (move: ReplicaMove, reason: string | null): void => {
     if (this.#moves.get(move.partition) === move) this.#moves.delete(move.partition)
-    if (isMoved) this.#onMoved(move.partition, move.target)
+    if (reason === null) this.#onMoved(move.partition, move.target)
+    else this.failures.set(move.partition, reason)
   }
 
   /** Restarts the moves that were running before the last shutdown. */
@@ -119,14 +123,15 @@ export class ReplicaMoves {
   restart(partition: MovableReplica): void {
     const move = this.#moves.get(partition)
     if (move === undefined) return
-    move.cancel('the log was truncated; the move restarts')
+    this.cancel(partition, 'the log was truncated; the move restarts')
     this.#host.timers.endOfTurn(() => {
       if (!partition.isClosed && !this.#isStopped && !this.#moves.has(partition)) this.begin(partition, move.target)
     })
   }
 
-  cancel(partition: MovableReplica): void {
-    this.#moves.get(partition)?.cancel('a later request replaced or cancelled the move')
+  cancel(partition: MovableReplica, reason = 'a later request replaced or cancelled the move'): void {
+    this.#moves.get(partition)?.cancel(reason)
+    this.failures.delete(partition)
   }
 
   directoryFailed(directory: LogDirectory): void {

@@ -47,6 +47,8 @@ const MAX_ENTRY_SIZE = 96 * 1024
 export class Journal implements PreallocationOwner {
   /** The most bytes of one log in one record. */
   readonly maxEntrySize: number
+  /** Why the journal has switched itself off until the next start; otherwise null. */
+  problem: string | null = null
   readonly #environment: StorageEnvironment
   readonly #onFailed: (error: DiskError) => void
   readonly #files: JournalFiles
@@ -131,6 +133,7 @@ export class Journal implements PreallocationOwner {
     if (this.isNeeded) {
       const fields = { directory: this.#files.directory, logs: this.#recovery.unopenedCount }
       this.#environment.host.logger.warn('the journal is kept for logs that are not open, and not used', fields)
+      this.problem = 'it is kept for logs that could not be opened at the start'
       this.#state = 'off'
       return
     }
@@ -298,6 +301,7 @@ export class Journal implements PreallocationOwner {
 
   #switchOff(error: DiskError): void {
     this.#state = 'off'
+    this.problem ??= error.message
     const fields = { directory: this.#files.directory, error: error.message }
     this.#environment.host.logger.warn('the journal is not used', fields)
     this.#writer.schedule()

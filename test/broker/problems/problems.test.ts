@@ -132,7 +132,11 @@ t.test('lasting trends are problems until they end', async (t) => {
     const disk = { space: () => ({ totalSize: 100_000, freeSize: 39_000 - seconds() / 2 }) }
     return {
       host: { clock, disk, usage: () => ({ busySeconds: 0.9 * seconds() }) },
-      replicas: { directories: [{ path: '/data' }], placement: { offlinePaths: [] }, copies: {} },
+      replicas: {
+        directories: [{ path: '/data', journal: { problem: null } }],
+        placement: { offlinePaths: [] },
+        copies: {},
+      },
       certificates: new Map([['SSL', () => expiryMs]]),
       logins: {
         get counts() {

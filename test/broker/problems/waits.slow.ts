@@ -50,19 +50,37 @@ await t.test('a reassignment says why its target does not get in sync', async (t
   t.strictSame([await run(command), warnings[0]], [true, 'moves wait for broker 2: it is down'])
 })
 
-await t.test('a move between disks waits if it is slower than the producers', async (t) => {
+await t.test('a move between disks waits if it is slower than the producers, and fails on a full disk', async (t) => {
   const { nodes, kafka, run, produce, listedAfter } = await setUp(1, { 'log.dirs': '/data/a,/data/b' })
   const throttle = (rate: string) =>
     run(alterConfigs(kafka, { type: 'broker', name: '1' }, { 'replica.alter.log.dirs.io.max.bytes.per.second': rate }))
   await throttle('10')
   for (let count = 0; count < 5; count++) await produce()
   const { path } = nodes.services(1).replicas.directories.find((one) => !one.log('orders', 0))
-  await run(
-    kafka.toBroker(1, 'AlterReplicaLogDirs', { dirs: [{ path, topics: [{ name: 'orders', partitions: [0] }] }] }),
-  )
+  const dirs = [{ path, topics: [{ name: 'orders', partitions: [0] }] }]
+  const move = () => run(kafka.toBroker(1, 'AlterReplicaLogDirs', { dirs }))
+  await move()
   t.strictSame(await listedAfter(80), ['move_waiting orders (broker 1)'])
+  const { disk } = nodes.node(1)
+  disk.options.capacity = 1
+  await nodes.simulation.run(200_000)
+  delete disk.options.capacity
+  t.match(await listedAfter(100), [/^move_failed orders \(broker 1\) ./])
   await throttle('1000000')
+  await move()
   t.strictSame(await listedAfter(5), [])
+})
+
+await t.test('a journal that has found no space is listed until the broker restarts', async (t) => {
+  const { nodes, produce, listedAfter } = await setUp(1, { 'milena.journal.after.syncs': '10' })
+  const { disk } = nodes.node(1)
+  disk.options.capacity = disk.usedSize + 100_000
+  for (let count = 0; count < 15; count++) await produce()
+  delete disk.options.capacity
+  t.match(await listedAfter(20), [/^journal_off 1 \(\/data.*\) ./])
+  await nodes.stop(1)
+  await nodes.start(1, {})
+  t.strictSame(await listedAfter(20), [])
 })
 
 await t.test('a hold on a log is listed once it has stood still for 15 minutes', async (t) => {

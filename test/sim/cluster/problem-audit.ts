@@ -36,6 +36,12 @@ const AFTERMATH: readonly string[] = [
 const mayStay = ({ name, topic }: Listed): boolean =>
   AFTERMATH.includes(name) || (name === 'group_beyond_end' && topic === 'consumed')
 
+/** A fault of a disk leaves these behind until the broker restarts. Each is true only if the log has its cause. */
+const UNTIL_RESTART: Readonly<Record<string, readonly string[]>> = {
+  journal_off: ['the journal is not used', 'the journal is kept for logs that are not open, and not used'],
+  move_failed: ['a move between log directories has stopped', 'a move between log directories cannot start'],
+}
+
 const textOf = (problems: readonly Listed[] | null): string =>
   problems
     ?.map(({ name, subjectId, topic, part, detail }) => `${name} ${subjectId} ${topic} ${part} ${detail}`)
@@ -65,20 +71,34 @@ export class ProblemAudit {
     await this.#pace.easing(MAX_ROUND_MS, () => this.#untilNamed())
   }
 
-  /** All faults have ended. `isTrue` picks the problems that the run's clients have left behind. */
-  async checkHealed(isTrue: (problem: Listed) => boolean = () => false): Promise<void> {
+  /** All faults have ended, and each group has finished or has a consumer. */
+  async checkHealed(): Promise<void> {
+    const cluster = this.#cluster
+    correctClock(cluster)
+    // A condition is listed only once it has lasted, so an early look cannot find every false alarm.
+    const left = await this.#untilOnly(this.#watchMs, ({ name }) =>
+      (UNTIL_RESTART[name] ?? []).some((message) => cluster.countLogged(message) > 0),
+    )
+    const brokerOf = ({ subjectType, subjectId, part }: Listed) =>
+      subjectType === 'node' ? subjectId : part.split(' ')[1]
+    for (const id of new Set(left.map((one) => Number(brokerOf(one))))) {
+      cluster.takeDown(id, 'stop')
+      await cluster.startAll()
+      this.counts['remedies'] = (this.counts['remedies'] ?? 0) + 1
+    }
+    if (left.length > 0) await this.#untilOnly(0, () => false)
+  }
+
+  /** Waits until all listed problems are expected, and resolves to them. */
+  async #untilOnly(firstWaitMs: number, isExpected: (problem: Listed) => boolean): Promise<Listed[]> {
     const cluster = this.#cluster
     const { simulation } = cluster
-    const listedAfter = async (waitMs: number): Promise<string> => {
-      await simulation.run(waitMs)
-      const problems = await cluster.runUntilSettled(problemsAt(cluster, this.#random.pick(cluster.nodeIds)))
-      return textOf(problems?.filter((one) => !mayStay(one) && !isTrue(one)) ?? null)
-    }
-    correctClock(cluster)
     const endMs = simulation.nowMs + EMPTY_WITHIN_MS
-    // A condition is listed only once it has lasted, so an early look cannot find every false alarm.
-    for (let text = await listedAfter(this.#watchMs); text !== ''; text = await listedAfter(FIRST_ROUND_MS)) {
-      assert.ok(simulation.nowMs < endMs, `a healed cluster has problems: ${text}`)
+    for (await simulation.run(firstWaitMs); ; await simulation.run(FIRST_ROUND_MS)) {
+      const all = await cluster.runUntilSettled(problemsAt(cluster, this.#random.pick(cluster.nodeIds)))
+      const problems = all?.filter((one) => !mayStay(one)) ?? null
+      if (problems?.every(isExpected)) return problems
+      assert.ok(simulation.nowMs < endMs, `a healed cluster has problems: ${textOf(problems)}`)
     }
   }
 
