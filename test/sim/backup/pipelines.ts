@@ -76,6 +76,7 @@ export async function startPipeline(stage: BackupStage, isTransactional: boolean
   }
   return {
     stop,
+    consume: () => start(stage.pace),
     check() {
       for (const { fault } of processors) if (fault !== null) throw fault
     },

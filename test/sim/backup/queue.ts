@@ -66,16 +66,14 @@ class Jobs implements BackupWorkload {
   readonly #sentMs = new Map<number, number>()
   readonly #acknowledgedMs = new Map<number, number>()
   #count = 0
-  #isStopped = false
+  #running = new AbortController()
 
   constructor(stage: BackupStage, call: Call, jobs: Paths, letters: Paths | null) {
     this.#stage = stage
     this.#jobs = jobs
     this.#letters = letters
-    const repeat = async (operation: () => Promise<void>): Promise<void> => {
-      for (; !this.#isStopped; await new Promise<void>((resolve) => stage.pace.later(resolve))) await operation()
-    }
-    stage.cluster.watch(Promise.all([repeat(() => this.#send(call)), repeat(() => this.#work(call))]))
+    this.#repeat(() => this.#send(call))
+    this.#repeat((signal) => this.#work(call, signal))
   }
 
   check(): void {
@@ -83,7 +81,13 @@ class Jobs implements BackupWorkload {
   }
 
   stop(): void {
-    this.#isStopped = true
+    this.#running.abort()
+  }
+
+  async consume(): Promise<void> {
+    const { call } = await logIn(this.#stage.cluster, () => 1)
+    this.#running = new AbortController()
+    this.#repeat((signal) => this.#work(call, signal))
   }
 
   async verify({ cluster, point: { timeMs, completeMs } }: Restored): Promise<void> {
@@ -105,6 +109,15 @@ class Jobs implements BackupWorkload {
     assert.ok(completeMs !== timeMs || repeated.length === 0, `the jobs ${repeated} are delivered twice`)
   }
 
+  #repeat(operation: (signal: AbortSignal) => Promise<void>): void {
+    const { cluster, pace } = this.#stage
+    const { signal } = this.#running
+    const run = async (): Promise<void> => {
+      for (; !signal.aborted; await new Promise<void>((resolve) => pace.later(resolve))) await operation(signal)
+    }
+    cluster.watch(run())
+  }
+
   async #send(call: Call): Promise<void> {
     const { simulation, clientHost } = this.#stage.cluster
     const { random } = simulation
@@ -118,14 +131,14 @@ class Jobs implements BackupWorkload {
     }
   }
 
-  async #work(call: Call): Promise<void> {
+  async #work(call: Call, signal: AbortSignal): Promise<void> {
     const { group } = this.#jobs
     for (const {
       message: { body: job },
       handler,
     } of await receive(call, `${group}/messages`, 3)) {
-      const isDone = job % POISON_INTERVAL !== 0 && !this.#isStopped && (await this.#writeResult(job))
-      if (this.#isStopped) return
+      const isDone = job % POISON_INTERVAL !== 0 && !signal.aborted && (await this.#writeResult(job))
+      if (signal.aborted) return
       const reply = await call('POST', `${group}/ack`, { message: [{ handler, status: isDone ? 'success' : 'fail' }] })
       if (isDone && reply?.body.success === 1) this.#acknowledgedMs.set(job, this.#stage.cluster.clientHost.clock.now())
     }

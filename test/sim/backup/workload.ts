@@ -29,6 +29,8 @@ export interface BackupWorkload {
   /** Throws what a client has found wrong so far. */
   check(): void
   stop(): void
+  /** After `stop`: starts the consumers again, without the producers. */
+  consume?(): void | Promise<void>
   /** No client has used the restored cluster yet. */
   verify(restored: Restored): Promise<void>
   /** Goes on in the restored cluster, which has all its nodes again, and checks the result. */

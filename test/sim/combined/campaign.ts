@@ -5,7 +5,6 @@
 //         ──▶ with tiering alone, perhaps: lose all nodes ──▶ restore ──▶ the orphans go ──▶ read the tiers again
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import type { Listed } from '../../harness/problems.ts'
 import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResume } from '../backup/campaign.ts'
 import { withFrequentMerges } from '../backup/merges.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
@@ -26,7 +25,7 @@ import { LATER_PLACES, Mirror, MOVE_ROWS } from './mirror.ts'
 import { type CombinedStage, createStage, STAGE_ROWS } from './stage.ts'
 import { concludeTiers, TIERING_ROWS, tierTopics } from './tiering.ts'
 import { isInternal } from './topics.ts'
-import { startFinishing, startLasting } from './workloads.ts'
+import { deleteShareGroup, startFinishing, startLasting } from './workloads.ts'
 
 /** The names that `only` may have. */
 export const COMBINED_ROWS = { ...FEATURES, ...FAULT_ROWS, ...MOVE_ROWS, ...STAGE_ROWS, ...TIERING_ROWS, ...WATCHES }
@@ -62,9 +61,6 @@ const EVIDENCE: Partial<Record<Feature, string>> = {
   mirror: 'copiedOffsets',
   directIo: 'directWrites',
 }
-
-/** The lasting workloads and the mirror's consumers stop wherever they are. */
-const isAbandoned = ({ name }: Listed): boolean => name === 'group_stalled'
 
 /** Returns counts of what happened. Throws if a check fails. */
 export async function runCombined(seed: number, { only = [], onLog, meetings }: CombinedOptions = {}): Promise<Counts> {
@@ -159,7 +155,7 @@ async function survive(run: Run): Promise<Counts> {
   }
   const resting = has.restore ? run.finished : [...run.partitions, ...LATER_PLACES]
   const verified = finishing.verify(await readLogs(cluster, replicas, resting))
-  await problems.checkHealed(isAbandoned)
+  await checkHealed(run, has.restore ? [] : run.workloads)
   const faults = Object.values(injected).reduce((a, b) => a + b)
   return { faults, liveWrites: liveness.writeCount, ...verified, ...moved, ...problems.counts }
 }
@@ -184,6 +180,16 @@ async function loseAndRestore(run: Run): Promise<Counts> {
   const partitions = await lastingPartitions(cluster)
   const keptOffset = (topic: string) => (finishing.keptOffset!(topic) > 0 ? Number.POSITIVE_INFINITY : 0)
   await readLogs(cluster, await auditOf(cluster, partitions, keptOffset), partitions)
-  await run.problems.checkHealed(isAbandoned)
+  if (run.has.shareGroups && !hasAll) await deleteShareGroup(cluster)
+  await checkHealed(run, run.workloads)
   return { restores: 1, ...moved }
+}
+
+/** Records that nobody consumes are a problem, so the groups that have stopped get their consumers back. */
+async function checkHealed({ problems, mirror }: Run, stopped: Run['workloads']): Promise<void> {
+  for (const workload of stopped) await workload.consume?.()
+  const stopReader = mirror?.consume()
+  await problems.checkHealed()
+  stopReader?.()
+  for (const workload of stopped) workload.stop()
 }

@@ -2,12 +2,16 @@
 
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { loadMirrors } from '../../../broker/mirror/on-demand.ts'
+import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { offsetRanges } from '../../../client/admin/offsets.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { type Choices, retry, whyNotInSync } from '../cluster/campaign.ts'
 import type { Fault } from '../cluster/faults.ts'
 import { checkMove } from '../mirror/checks.ts'
 import { DIVERGENCES, ENDINGS, FRAGILE_NODE, Move } from '../mirror/move.ts'
 import { createSource, sourceFaults } from '../mirror/source.ts'
-import { ADDED, FRAGILE, forbidWrites, LATE } from '../mirror/world.ts'
+import { ADDED, EVENTS, FRAGILE, forbidWrites, GROUP, LATE, persist } from '../mirror/world.ts'
 import type { CombinedStage } from './stage.ts'
 
 await loadMirrors()
@@ -24,6 +28,7 @@ const ENCRYPTED = { 'milena.encryption.enable': 'true' }
 const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'milena.remote.max.delay.ms': '0' }
 /** The virtual time that a phase of the move may take once the faults have ended. */
 const PHASE_LIMIT_MS = 120_000
+const COMMIT_MS = 5000
 
 export class Mirror {
   readonly isStandby: boolean
@@ -97,6 +102,27 @@ export class Mirror {
     await retry(source, () => whyNotInSync(source))
     source.check()
     return await target.runUntilSettled(checkMove(this.#move, await target.partitions()))
+  }
+
+  /** Once the move is done, its group reads at the target. Returns the function that ends that. */
+  consume(): () => void {
+    const { world, phase, atTarget } = this.#move
+    let isReading = phase === 'done'
+    const commitEnd = async (client: KafkaClient): Promise<void> => {
+      if (!isReading) return
+      const { end: offset } = (await offsetRanges(client, [EVENTS]))[0]!
+      if (!isReading || offset === null) return
+      atTarget.commits.push({ offset: Number(offset) })
+      await setGroupOffsets(client, GROUP, [{ ...EVENTS, offset }])
+    }
+    const read = async (): Promise<void> => {
+      for (; isReading; await sleep(world.target.clientHost.timers, COMMIT_MS))
+        await persist(world, world.target, commitEnd)
+    }
+    world.target.watch(read())
+    return () => {
+      isReading = false
+    }
   }
 
   /** The point may be from during a pause. A forced promotion must not end below what the consumer had read. */

@@ -1,11 +1,14 @@
 // The workloads that a run's features call for. Those of the cluster campaign finish after the faults. Those of the
 // backup campaign work on until the disaster, and can judge any restore point.
 
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { GROUP } from '../../broker/delivery/share/share-workload.ts'
+import { sendOnce } from '../../harness/send-once.ts'
 import { startArchive } from '../backup/archive.ts'
 import { startPipeline } from '../backup/pipelines.ts'
 import { startJobs } from '../backup/queue.ts'
 import type { BackupWorkload } from '../backup/workload.ts'
-import { WORKLOADS } from '../cluster/campaign.ts'
+import { retry, WORKLOADS } from '../cluster/campaign.ts'
 import type { Workload } from '../cluster/workload.ts'
 import type { TieredStage, TieredWorkload } from '../tiered/topics.ts'
 import { startOldFormats } from './old-formats.ts'
@@ -78,4 +81,15 @@ export async function startLasting(stage: CombinedStage): Promise<BackupWorkload
     ...(has.transactions ? [await startPipeline(stage, true)] : []),
     ...(has.queues ? [await startJobs(stage)] : []),
   ]
+}
+
+/** For a restore point from before the share group had finished. It may also be from before the group existed. */
+export async function deleteShareGroup(cluster: CombinedStage['cluster']): Promise<void> {
+  const gone: unknown[] = [ErrorCode.NONE, ErrorCode.GROUP_ID_NOT_FOUND]
+  await retry(cluster, async () => {
+    if (!(await cluster.partitions()).some(({ topic }) => topic === '__consumer_offsets')) return true
+    const sent = cluster.nodeIds.map((id) => sendOnce(cluster, id, 'DeleteGroups', 2, { groupsNames: [GROUP] }))
+    const codes = (await cluster.runUntilSettled(Promise.all(sent))).map((one) => one?.results[0]?.errorCode)
+    return codes.some((code) => gone.includes(code)) || `the deletion of the share group gets ${codes}`
+  })
 }

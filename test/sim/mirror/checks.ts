@@ -160,7 +160,7 @@ function checkNewWrites({ move, place, target, cut, request }: Copied): void {
 }
 
 /** The group skips nothing, and after a planned promotion it repeats nothing. */
-async function checkGroup({ move: { world, atSource }, cut, request }: Copied): Promise<void> {
+async function checkGroup({ move: { world, atSource, atTarget }, cut, request }: Copied): Promise<void> {
   const [stored] = await persist(world, world.target, (client) => groupOffsets(client, GROUP))
   const { commits } = atSource
   const lastIndex = request.isForced ? -1 : commits.findLastIndex((one) => one.acknowledgedAtMs! <= request.atMs)
@@ -169,5 +169,7 @@ async function checkGroup({ move: { world, atSource }, cut, request }: Copied): 
   const offsets = possible.map(({ offset }) => Math.min(offset, cut))
   const offset = Number(stored?.offset ?? -1)
   const isRight = lastIndex < 0 ? offset <= Math.max(...offsets) : offsets.includes(offset)
-  assert.ok(isRight, `the group goes on at ${offset}, and has committed ${offsets}`)
+  // When a restore repeats this check, the group may have read on at the target.
+  const isOwn = atTarget.commits.some((one) => one.offset === offset)
+  assert.ok(isRight || isOwn, `the group goes on at ${offset}, and has committed ${offsets}`)
 }

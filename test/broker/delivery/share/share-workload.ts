@@ -23,7 +23,7 @@ import { batch, type Delivered, ShareMember } from './harness.ts'
 
 export const TOPIC = 'q'
 export const DEAD_LETTERS = 'dlq.q'
-const GROUP = 'g'
+export const GROUP = 'g'
 const RECORDS_A_BATCH = 50
 const HEARTBEAT_MS = 3_000
 
