@@ -36,6 +36,10 @@ import { checkParams, parseBody, parseQuery } from './validation.ts'
 /** Denials with these codes are decided by roles. Those by ACLs are audited where they are decided. */
 const ROLE_DENIALS: readonly number[] = [DMS_ERROR.otherProject, DMS_ERROR.readOnly, DMS_ERROR.role]
 
+/** The caller may be anybody, because credentials are checked against the catalog. So this tells no cause. */
+const NO_CATALOG =
+  'Logins, queues and the console depend on it. If this lasts, the command "milena problems" still says why.'
+
 export interface Authentication {
   /**
    * `projectId` is that of the path. If the caller that this node knows is not `isSufficient`, the node catches up
@@ -164,7 +168,7 @@ export class RestDispatcher {
     }
     if (error instanceof ShareExceeded) return shareFailure(error)
     if (error instanceof ClientError) return clientFailure(error)
-    if (error instanceof CatalogUnavailable) return unavailableFailure(`Try again: ${error.message}.`)
+    if (error instanceof CatalogUnavailable) return unavailableFailure(`Try again: ${error.message}. ${NO_CATALOG}`)
     if (signal.aborted && error === signal.reason) return clientGone()
     const { logger } = this.#services.host
     if (error instanceof KeyUnavailable || error instanceof DiskError) {

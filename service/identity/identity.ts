@@ -58,7 +58,7 @@ export class Identity {
   async ready(): Promise<void> {
     const { clock, timers } = this.services.host
     if (!this.#isSetUp) await within(timers, SETUP_WAIT_MS, this.#setupEnded, undefined)
-    if (!this.#isSetUp) throw unavailable("The service is not set up yet; see the broker's log.")
+    if (!this.#isSetUp) throw unavailable('The service is not set up yet. The command "milena problems" says why.')
     const ageMs = clock.monotonic() - this.#syncedAtMs
     if (ageMs > MAX_VIEW_AGE_MS) await this.sync()
     else if (ageMs > SYNC_AFTER_MS && this.#runningSync === null) this.#startSync()

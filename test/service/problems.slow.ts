@@ -107,3 +107,11 @@ await t.test('the last node gives its list, although it keeps disconnecting its 
   t.match(nodes.log(2), 'disconnecting clients')
   t.match(findings[0], { status: 'problem', problem: 'no_controller' })
 })
+
+await t.test('without the catalog, the REST API admits nobody, and names the command that works', async (t) => {
+  await nodes.simulation.run(40_000)
+  const { status, body } = await admin.at(2).call('GET', '/milena/v1/problems')
+  t.equal(status, 503)
+  t.match(body.error_msg, /the catalog is unavailable: .* "milena problems"/)
+  t.match((await doctor())[0], { status: 'problem', problem: 'no_controller' })
+})

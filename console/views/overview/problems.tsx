@@ -14,6 +14,7 @@ import { Card } from '../../ui/layout.tsx'
 import { isInOtherProject, linkTo, POLL_MS } from './model.ts'
 
 const FIRST_COUNT = 4
+const UNCHECKED = 'This page may be out of date. Run `milena problems`, which needs only one running broker.'
 
 export function SubjectLink({ subject, queueTab }: { subject: Subject; queueTab?: string }) {
   const link = linkTo(subject, queueTab)
@@ -44,7 +45,7 @@ export function Problems({ path, allClear, risks = [] }: ProblemsProps) {
   return (
     <Card flush>
       {error ? (
-        <Row tone="warning" title="The problems could not be checked" text="Try `milena problems`, or another node." />
+        <Row tone="warning" title="The problems could not be checked" text={UNCHECKED} />
       ) : data === undefined ? (
         <Row tone="info" title="Checking for problems" text="Every broker is being asked." />
       ) : (
