@@ -57,7 +57,9 @@ const conditions = {
     severity: 'warning',
     title: 'A member of etcd cannot be checked',
     meaning: 'It could fail or fill up unnoticed.',
-    remedy: "List each member's own client URL in `milena.etcd.endpoints`, and restart the nodes one by one.",
+    remedy:
+      "List each member's own client URL in `milena.etcd.endpoints`, and restart the nodes one by one. " +
+      'A load balancer will do instead, if it also passes on `POST /metrics`.',
     afterMs: 30_000,
     isSeenByAll: true,
   },

@@ -10,9 +10,9 @@ const { etcd, simulation } = cluster
 await cluster.start(1, { 'milena.etcd.endpoints': `${etcd.endpoints},http://etcd1:1` })
 
 /** The node's settings ask for three nodes, and without etcd it has no controller. */
-async function listedAfter(seconds: number): Promise<string[]> {
-  await simulation.run(seconds * 1000)
-  const problems = await simulation.complete(problemsAt(cluster, 1))
+async function listedAfter(seconds: number, of = cluster): Promise<string[]> {
+  await of.simulation.run(seconds * 1000)
+  const problems = await of.simulation.complete(problemsAt(of, 1))
   const lines = problems.map(({ name, subjectId, part }) => `${name} ${subjectId}${part}`.trim())
   return lines.filter((line) => !/^(setting_unusable|no_controller)/.test(line))
 }
@@ -64,4 +64,17 @@ await t.test('members that no endpoint leads to do not pass for healthy', async 
 await t.test('an etcd that has come back empty is listed, although all its members serve', async (t) => {
   etcd.store.restore()
   t.strictSame(await listedAfter(5), ['metadata_lost 1'])
+})
+
+await t.test('behind a load balancer, a healthy etcd is no problem, and a dead member is named', async (t) => {
+  const balanced = new EtcdCluster({}, 3)
+  await balanced.start(1, { 'milena.etcd.endpoints': balanced.etcd.startBalancer() })
+  t.strictSame(await listedAfter(50, balanced), [])
+  balanced.etcd.kill(['etcd2'])
+  t.strictSame(await listedAfter(50, balanced), [down('etcd2')])
+  balanced.etcd.start()
+  balanced.etcd.learners.add('etcd2')
+  t.strictSame(await listedAfter(25, balanced), [down('etcd2')])
+  balanced.etcd.learners.clear()
+  t.strictSame(await listedAfter(0, balanced), [])
 })

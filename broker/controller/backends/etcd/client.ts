@@ -14,6 +14,7 @@ const SMALL_CALL: CallLimits = { resendMs: 500, timeoutMs: 5000, attemptsPerMemb
 const RANGE_CALL: CallLimits = { resendMs: 2000, timeoutMs: 30_000, attemptsPerMember: 1 }
 /** A lease that is not revoked expires. */
 const REVOKE_CALL: CallLimits = { resendMs: 250, timeoutMs: 1000, attemptsPerMember: 1 }
+const ACTIVE_PEER = /^etcd_network_active_peers\{Local="([0-9a-f]{1,16})",Remote="([0-9a-f]{1,16})"\} [1-9]/gm
 /** The revision of a key that does not exist. */
 export const ABSENT = '0'
 
@@ -42,6 +43,15 @@ export interface ListedMember {
   readonly id: string
   /** For clients. Empty until it has started. */
   readonly urls: readonly string[]
+  readonly isLearner: boolean
+}
+
+export interface MemberMetrics {
+  /** Of its database. A value that the metrics lack is NaN. */
+  readonly size: number
+  readonly quota: number
+  /** The members that are connected to it, and with any of them the member itself. */
+  readonly connectedIds: readonly string[]
 }
 
 /** Every method rejects with EtcdError. Reads are linearizable. */
@@ -110,7 +120,11 @@ export class EtcdClient {
 
   async members(): Promise<ListedMember[]> {
     const { members } = await this.#call('/v3/cluster/member/list', {}, SMALL_CALL)
-    return objectsIn(members).map(({ ID, clientURLs }) => ({ id: String(ID), urls: stringsIn(clientURLs) }))
+    return objectsIn(members).map(({ ID, clientURLs, isLearner }) => ({
+      id: String(ID),
+      urls: stringsIn(clientURLs),
+      isLearner: isLearner === true,
+    }))
   }
 
   /** Reads a key at one endpoint, and returns the id of the member there. */
@@ -128,11 +142,17 @@ export class EtcdClient {
     return { size: Number(dbSize), alarms }
   }
 
-  /** From the member's metrics. A value that they lack is NaN. */
-  async sizesAt(endpoint: EtcdEndpoint): Promise<{ size: number; quota: number }> {
+  async metricsAt(endpoint: EtcdEndpoint): Promise<MemberMetrics> {
     const text = await this.#callAt(endpoint, (member, attempt) => member.metrics(attempt))
     const read = (name: string) => Number(new RegExp(`^${name} (.+)$`, 'm').exec(text)?.[1])
-    return { size: read('etcd_mvcc_db_total_size_in_bytes'), quota: read('etcd_server_quota_backend_bytes') }
+    const connectedIds = [...text.matchAll(ACTIVE_PEER)].flatMap(([, ...ids]) =>
+      ids.map((id) => `${BigInt(`0x${id}`)}`),
+    )
+    return {
+      size: read('etcd_mvcc_db_total_size_in_bytes'),
+      quota: read('etcd_server_quota_backend_bytes'),
+      connectedIds,
+    }
   }
 
   close(): void {

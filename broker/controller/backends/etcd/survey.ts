@@ -1,24 +1,28 @@
 // Whether each member of etcd works, and how full it is. A member works if it serves a linearizable read to this node.
 //
 // etcd's own list says which members exist, because milena.etcd.endpoints may also name former and future ones.
+// Behind a load balancer a node cannot choose the member. There, one works if the member that responds is connected to
+// it. No address that etcd advertises is ever called, because the call would carry this node's password.
 
 import type { Clock } from '../../../../host/host.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
-import type { EtcdClient, ListedMember } from './client.ts'
+import type { EtcdClient, ListedMember, MemberMetrics } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 
 /** Before release 3.6 only etcd's metrics tell its quota, and they are over 100 kB. */
 const METRICS_INTERVAL_MS = 300_000
+/** For a load balancer, whose metrics also tell which members work. */
+const PEERS_INTERVAL_MS = 15_000
 /** Fewer members do not survive the loss of one. */
 const REDUNDANT_COUNT = 3
 
 export interface MemberState {
-  /** Its URL in milena.etcd.endpoints. */
+  /** Its URL in milena.etcd.endpoints, or behind a load balancer the one that it advertises. */
   readonly address: string
   /** Why it does not serve; null if it does. */
   readonly problem: string | null
   readonly alarms: readonly string[]
-  /** Of its database. Both are NaN if it does not tell them. */
+  /** Of its database. Both are NaN if it does not tell them, and -1 if those of a load balancer stand for them. */
   readonly size: number
   readonly quota: number
 }
@@ -35,7 +39,7 @@ export class EtcdSurvey {
   readonly #clock: Clock
   readonly #client: EtcdClient
   readonly #key: string
-  readonly #metrics = new Map<EtcdEndpoint, { readonly size: number; readonly quota: number; readonly atMs: number }>()
+  readonly #metrics = new Map<EtcdEndpoint, MemberMetrics & { readonly atMs: number }>()
   #listed: readonly ListedMember[] | null = null
   #running: Promise<void> | null = null
 
@@ -61,13 +65,30 @@ export class EtcdSurvey {
     this.#listed = listed ?? this.#listed
     const failed = probed.filter(({ problem }) => problem !== null)
     const missing = this.#listed?.filter(({ id }) => !probed.some((one) => one.id === id)) ?? []
-    const isAt = (member: ListedMember, { address }: Probed) => member.urls.includes(address)
     // A member may advertise another address than the one by which this node knows it.
     const unmatched = missing.filter((member) => !failed.some((one) => isAt(member, one)))
     const spare = failed.filter((one) => !missing.some((member) => isAt(member, one)))
     const areAllFound = unmatched.length === 0 && (this.#listed?.length ?? 0) >= REDUNDANT_COUNT
-    this.members = areAllFound ? probed.filter((one) => !spare.includes(one)) : probed
-    this.unreached = unmatched.length > spare.length ? unmatched.map(({ urls, id }) => urls[0] ?? id) : []
+    const unreached = unmatched.length > spare.length ? unmatched : []
+    const balanced = unreached.length > 0 ? await this.#behindBalancer(probed, this.#listed!) : []
+    this.members = areAllFound ? probed.filter((one) => !spare.includes(one)) : [...probed, ...balanced]
+    this.unreached = balanced.length > 0 ? [] : unreached.map(({ urls, id }) => urls[0] ?? id)
+  }
+
+  /** The members without an endpoint of their own. Empty unless an endpoint that is no member's own tells of them. */
+  async #behindBalancer(probed: readonly Probed[], listed: readonly ListedMember[]): Promise<MemberState[]> {
+    // All members may advertise the balancer's address too.
+    const isOwn = (address: string) => listed.filter((member) => isAt(member, { address })).length === 1
+    const balancer = this.#client.endpoints.find(({ url }, index) => probed[index]!.problem === null && !isOwn(url))
+    const connectedIds = balancer ? (await this.#metricsAt(balancer, PEERS_INTERVAL_MS)).connectedIds : []
+    if (connectedIds.length === 0) return []
+    return listed
+      .filter((member) => !probed.some((one) => isOwn(one.address) && isAt(member, one)))
+      .map(({ id, urls, isLearner }) => {
+        const absence = connectedIds.includes(id) ? null : 'the member that responds has no connection to it'
+        const problem = isLearner ? 'it is a learner' : absence
+        return { address: urls.find(isOwn) ?? BigInt(id).toString(16), problem, alarms: [], size: -1, quota: -1 }
+      })
   }
 
   async #probe(endpoint: EtcdEndpoint): Promise<Probed> {
@@ -76,7 +97,7 @@ export class EtcdSurvey {
       const id = await this.#client.readAt(endpoint, this.#key)
       // Some releases tell their status only to etcd's root user.
       const status = await this.#client.statusAt(endpoint).catch(asUnknown)
-      const { size, quota } = await this.#sizesAt(endpoint)
+      const { size, quota } = await this.#metricsAt(endpoint, METRICS_INTERVAL_MS)
       return { id, address, problem: null, alarms: status?.alarms ?? [], size: status?.size ?? size, quota }
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
@@ -86,15 +107,17 @@ export class EtcdSurvey {
     }
   }
 
-  async #sizesAt(endpoint: EtcdEndpoint) {
+  async #metricsAt(endpoint: EtcdEndpoint, maxAgeMs: number): Promise<MemberMetrics> {
     const atMs = this.#clock.monotonic()
     const known = this.#metrics.get(endpoint)
-    if (known !== undefined && atMs - known.atMs < METRICS_INTERVAL_MS) return known
-    const sizes = await this.#client.sizesAt(endpoint).catch(asUnknown)
-    if (sizes !== null) this.#metrics.set(endpoint, { ...sizes, atMs })
-    return sizes ?? { size: NaN, quota: NaN }
+    if (known !== undefined && atMs - known.atMs < maxAgeMs) return known
+    const metrics = await this.#client.metricsAt(endpoint).catch(asUnknown)
+    if (metrics !== null) this.#metrics.set(endpoint, { ...metrics, atMs })
+    return metrics ?? { size: NaN, quota: NaN, connectedIds: [] }
   }
 }
+
+const isAt = ({ urls }: ListedMember, { address }: { address: string }) => urls.includes(address.replace(/\/$/, ''))
 
 function asUnknown(error: unknown): null {
   if (error instanceof EtcdError) return null

@@ -14,6 +14,7 @@ const PORT = 2379
 const LEASE_CHECK_MS = 500
 
 export const urlOf = (member: string): string => `http://${member}:${PORT}`
+const idOf = (member: string): number => 0xabc0 + Number(member.slice('etcd'.length))
 
 interface Received {
   readonly member: string
@@ -69,6 +70,18 @@ export class EtcdModel {
       this.#up.add(name)
     }
     if (!hadQuorum) this.store.renewLeases()
+  }
+
+  /** Starts a load balancer, which gives each connection to the next member that serves. Returns its URL. */
+  startBalancer(): string {
+    const { host } = this.#simulation.node('balancer')
+    let count = 0
+    void host.network.listen({ host: 'balancer', port: PORT }, (connection) => {
+      const serving = [...this.#up].filter((one) => !this.learners.has(one))
+      const member = serving[count++ % serving.length]!
+      this.#serve(member, this.#simulation.node(member).host, connection)
+    })
+    return urlOf('balancer')
   }
 
   /** kill -9; nothing that was committed is lost. */
@@ -133,13 +146,25 @@ export class EtcdModel {
     const { store } = this
     const request = JSON.parse(body)
     const unary = (fields: object) =>
-      sized(JSON.stringify({ header: { ...store.header, member_id: member }, ...fields }))
+      sized(JSON.stringify({ header: { ...store.header, member_id: String(idOf(member)) }, ...fields }))
     if (path === '/metrics') {
-      return sized(`etcd_mvcc_db_total_size_in_bytes ${this.size}\netcd_server_quota_backend_bytes 1.048576e+08\n`)
+      const peers = this.members
+        .filter((one) => one !== member)
+        .map((one) => {
+          const labels = `Local="${idOf(member).toString(16)}",Remote="${idOf(one).toString(16)}"`
+          return `etcd_network_active_peers{${labels}} ${Number(this.#up.has(one))}`
+        })
+      const sizes = [`etcd_mvcc_db_total_size_in_bytes ${this.size}`, 'etcd_server_quota_backend_bytes 1.048576e+08']
+      return sized(`${[...sizes, ...peers].join('\n')}\n`)
     }
+    const describe = (one: string) => ({
+      ID: String(idOf(one)),
+      clientURLs: [urlOf(one)],
+      isLearner: this.learners.has(one),
+    })
     const routes: Readonly<Record<string, () => string>> = {
       '/v3/auth/authenticate': () => unary({ token: this.auth.logIn(request) }),
-      '/v3/cluster/member/list': () => unary({ members: this.listed.map((ID) => ({ ID, clientURLs: [urlOf(ID)] })) }),
+      '/v3/cluster/member/list': () => unary({ members: this.listed.map(describe) }),
       '/v3/maintenance/status': () =>
         unary({ dbSize: String(this.size), ...(store.isFull && { errors: ['memberID:1 alarm:NOSPACE '] }) }),
       '/v3/kv/txn': () => unary(store.txn(request)),

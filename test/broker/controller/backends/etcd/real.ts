@@ -196,6 +196,13 @@ async function memberLost(etcd: RealEtcd, nodes: Nodes): Promise<void> {
     const { members, unreached } = await surveyOf(clientOf(etcd))
     assert.deepEqual([members.map(({ problem }) => problem === null), unreached], [[true, false, true], []])
   })
+  await retried(async () => {
+    // No member advertises this address, as with a load balancer.
+    const endpoints = etcdEndpoints([etcd.urls[2]!]).map((one) => ({ ...one, url: `http://localhost:${one.port}` }))
+    const { members, unreached } = await surveyOf(new EtcdClient(realHost(), endpoints))
+    const down = members.flatMap(({ address, problem }) => (problem === null ? [] : address))
+    assert.deepEqual([members.length, down, unreached], [4, [etcd.urls[1]], []])
+  })
   await retried(async () => assert.deepEqual(await topicsOf(client), ['frozen', 'killed']))
 }
 
