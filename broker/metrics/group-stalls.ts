@@ -52,6 +52,7 @@ export class GroupStalls {
   #standstills = new Map<string, Standstill>()
   /** It is read when a round first needs it. */
   #deadLetterTargets: ReadonlySet<string> | null = null
+  #lastRoundMs = 0
   #isBusy = false
 
   constructor(parts: GroupStallsParts) {
@@ -114,7 +115,8 @@ export class GroupStalls {
     for (const position of positions) {
       if (slices.isOver) await slices.next()
       if (lag(position) === 0 || !position.isSubscribed) continue
-      const sinceMs = position.abandonedAtMs ?? nowMs
+      // A consumer that assigns its own partitions is no member, and has no reason to commit while its topic is idle.
+      const sinceMs = Math.max(position.abandonedAtMs ?? nowMs, Math.min(this.#lastRoundMs, nowMs))
       const searchAtMs = sinceMs + STILL_MS
       const askAtMs = position.labels.type === 'share' ? searchAtMs : Number.POSITIVE_INFINITY
       const freeOffset = position.offset
@@ -124,6 +126,7 @@ export class GroupStalls {
       if (dueAtMs(one) <= nowMs) due.push(one)
     }
     this.#standstills = current
+    this.#lastRoundMs = nowMs
     due.sort((a, b) => dueAtMs(a) - dueAtMs(b))
     const endMs = clock.monotonic() + ROUND_MS
     await mapConcurrently(due, async (one) => (clock.monotonic() < endMs ? await this.#examine(one) : undefined))

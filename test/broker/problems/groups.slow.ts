@@ -102,6 +102,15 @@ await t.test('a consumer group is judged by the records that exist in the topics
   t.match(lags, [/ 3$/, / 3$/])
 })
 
+await t.test('a group without members has a minute for a new record, however old its last commit is', async (t) => {
+  const { kafka, run, produce, commit, listedAfter } = await setUp(1)
+  await run(createTopic(kafka, { name: 'rare', partitions: 1 }))
+  await commit('assigned', 'rare', 0)
+  t.strictSame(await listedAfter(100), [])
+  await produce('rare', 1)
+  t.strictSame([await listedAfter(45), await listedAfter(30)], [[], ['group_stalled assigned 1']])
+})
+
 await t.test('a share group is not stalled in a topic that its members have left', async (t) => {
   const { cluster, kafka, run, produce, listedAfter } = await setUp(1)
   for (const name of ['old', 'new']) await run(createTopic(kafka, { name, partitions: 1 }))
