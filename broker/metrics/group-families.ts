@@ -129,7 +129,8 @@ function* byTopic(
   }
   for (const gap of gaps) {
     if (gap !== null && isMisleading(sums.get(sumKey(gap.labels))?.value ?? 0, gap)) sums.delete(sumKey(gap.labels))
-    if (++count % 1000 === 0) yield null
+    // Each gap has cost a pass over the partitions of a topic.
+    yield null
   }
   yield* sums.values()
 }

@@ -87,6 +87,7 @@ export function* groupGaps(sources: GroupSources, { endOffsetOf }: LogRanges): G
   const shared = new Map<string, Gap>()
   for (const machine of machinesOf(sources.shareCoordinator)) {
     for (const { key } of machine.states.values()) {
+      yield null
       const topic = sources.metadata.image.topics.byId(key.topicId)?.name
       if (topic === undefined || endOffsetOf(topic, key.partition) !== undefined) continue
       const labels = { consumergroup: key.groupId, type: 'share', topic }

@@ -1,7 +1,7 @@
 // Metrics of topics, partitions, logs, fsyncs and compaction.
 
 import { DiskError } from '../../host/disk.ts'
-import { type Family, family, type MetricType, single } from '../../host/metrics/exposition.ts'
+import { type Family, family, type MetricType, single, total } from '../../host/metrics/exposition.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { MetricSources } from './sources.ts'
 
@@ -119,13 +119,12 @@ function counts({ replicas, metadata, controller, nodeId }: MetricSources): Fami
       'Number of partitions led by this broker.',
       partitions(({ isLeader }) => isLeader),
     ),
-    gauge('kafka_server_replicamanager_offlinereplicacount', 'Number of offline replicas on this broker.', () => {
-      let count = 0
-      for (const { name, partitions } of metadata.image.topics.values()) {
-        for (let index = 0; index < partitions.length; index++) if (replicas.isOffline(name, index)) count++
-      }
-      return count
-    }),
+    total(
+      'kafka_server_replicamanager_offlinereplicacount',
+      'Number of offline replicas on this broker.',
+      () => metadata.image.topics.values(),
+      ({ name, partitions }) => partitions.filter((_, index) => replicas.isOffline(name, index)).length,
+    ),
     gauge(
       'kafka_log_logmanager_offlinelogdirectorycount',
       'Number of offline log directories.',

@@ -1,6 +1,6 @@
 // Metrics of the scrub, and of damage in logs however it was found.
 
-import { type Family, single } from '../../host/metrics/exposition.ts'
+import { type Family, single, total } from '../../host/metrics/exposition.ts'
 import type { MetricSources } from './sources.ts'
 
 export function scrubFamilies({ scrubber, environment, replicas }: MetricSources): Family[] {
@@ -27,11 +27,11 @@ export function scrubFamilies({ scrubber, environment, replicas }: MetricSources
       '1 if the scrub has not covered all logs within milena.scrub.period.ms, or cannot at its rate.',
       () => Number(scrubber.isBehind),
     ),
-    single(
+    total(
       'milena_log_damage_outstanding',
-      'gauge',
       'Damaged or missing stretches of logs that are not repaired yet. Their records cannot be read here.',
-      () => [...replicas.partitions()].reduce((sum, { log }) => sum + log.damage.length, 0),
+      () => replicas.partitions(),
+      ({ log }) => log.damage.length,
     ),
     single(
       'milena_log_damage_found_total',

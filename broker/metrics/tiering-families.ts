@@ -1,6 +1,6 @@
 // Metrics of tiered storage. Those of a partition come from its leader.
 
-import { type Family, family, single } from '../../host/metrics/exposition.ts'
+import { type Family, family, single, total } from '../../host/metrics/exposition.ts'
 import type { PartitionStatus, TieringStatus } from '../tiering/status.ts'
 
 const KAFKA = 'kafka_server_brokertopicmetrics'
@@ -14,7 +14,6 @@ export function tieringFamilies(tiering: TieringStatus | null): Family[] {
       for (const one of tiering.partitions())
         yield { labels: { topic: one.topic, partition: one.index }, value: value(one) }
     })
-  const failing = () => [...tiering.partitions()].filter(({ problem }) => problem !== null).length
   return [
     perPartition(
       `${KAFKA}_remotelogsizebytes`,
@@ -46,11 +45,14 @@ export function tieringFamilies(tiering: TieringStatus | null): Family[] {
     family('milena_remote_errors_total', 'counter', 'Failures of tiered storage, by the work that has failed.', () =>
       Object.entries(tiering.errorCounts).map(([work, value]) => ({ labels: { work }, value })),
     ),
-    single(
+    total(
       'milena_remote_failing',
-      'gauge',
       'Partitions whose last upload or retention has failed, plus 1 if the bucket cannot be maintained.',
-      () => failing() + Number(tiering.bucketProblem !== null),
+      function* () {
+        yield* tiering.partitions()
+        yield { problem: tiering.bucketProblem }
+      },
+      ({ problem }) => Number(problem !== null),
     ),
     family(
       'milena_remote_snapshot_age_seconds',

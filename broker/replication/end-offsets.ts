@@ -1,5 +1,8 @@
 // Either end of partitions, wherever they are led: the lag of a group is computed by its coordinator.
 
+import type { Host } from '../../host/host.ts'
+import { getOrCreate } from '../../host/memory/maps.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { ReplicaManager } from './replica-manager.ts'
@@ -8,6 +11,8 @@ const CONSUMER = -1
 const TIMESTAMPS = { start: -2n, end: -1n }
 /** A scrape of the metrics waits for it. */
 const TIMEOUT_MS = 2000
+/** A request and its response are each encoded and decoded in one turn. */
+const PARTITIONS_PER_REQUEST = 1000
 
 export interface TopicPartition {
   readonly topic: string
@@ -17,33 +22,44 @@ export interface TopicPartition {
 /** undefined: the partition has no leader, or the leader did not respond. */
 export type EndOffsetOf = (topic: string, index: number) => number | undefined
 
-/** Sends one ListOffsets request to each other leader. Partitions that are led here are looked up on use. */
+interface Parts {
+  readonly host: Pick<Host, 'timers'>
+  readonly router: PeerRouter
+  readonly replicas: Pick<ReplicaManager, 'partition'>
+}
+
+/** Asks each other leader with ListOffsets. Partitions that are led here are looked up on use. */
 export async function fetchEndOffsets(
-  { router, replicas }: { readonly router: PeerRouter; readonly replicas: Pick<ReplicaManager, 'partition'> },
+  { host, router, replicas }: Parts,
   partitions: Iterable<TopicPartition>,
   side: keyof typeof TIMESTAMPS = 'end',
 ): Promise<EndOffsetOf> {
-  const wanted = new Map<number, Map<string, Set<number>>>()
-  for (const { topic, index } of partitions) {
-    const leaderId = router.leaderOf(topic, index)
-    if (leaderId === router.nodeId) continue
-    const topics = wanted.get(leaderId) ?? new Map<string, Set<number>>()
-    wanted.set(leaderId, topics.set(topic, (topics.get(topic) ?? new Set()).add(index)))
-  }
-  const remote = new Map<string, number>()
-  const requests = Array.from(wanted, ([leaderId, topics]) =>
-    router.toBroker(leaderId, {
+  const budget = new TimeBudget(host, 'bulk', 'end offsets')
+  const wanted = new Map<number, TopicPartition[]>()
+  const remote = new Map<string, number | undefined>()
+  await budget.forEach(partitions, (partition) => {
+    const leaderId = router.leaderOf(partition.topic, partition.index)
+    const key = `${partition.topic}-${partition.index}`
+    if (leaderId === router.nodeId || remote.has(key)) return
+    remote.set(key, undefined)
+    getOrCreate(wanted, leaderId, () => []).push(partition)
+  })
+  const ask = (leaderId: number, asked: readonly TopicPartition[]) =>
+    router.toBroker<'ListOffsets', boolean>(leaderId, {
       api: 'ListOffsets',
       mayBeRelayed: true,
       timeoutMs: TIMEOUT_MS,
-      local: () => {},
+      local: () => false,
       request: () => ({
         replicaId: CONSUMER,
         timeoutMs: TIMEOUT_MS,
-        topics: Array.from(topics, ([name, indexes]) => ({
-          name,
-          partitions: Array.from(indexes, (partitionIndex) => ({ partitionIndex, timestamp: TIMESTAMPS[side] })),
-        })),
+        topics: Array.from(
+          Map.groupBy(asked, ({ topic }) => topic),
+          ([name, own]) => ({
+            name,
+            partitions: own.map(({ index }) => ({ partitionIndex: index, timestamp: TIMESTAMPS[side] })),
+          }),
+        ),
       }),
       result: (response) => {
         for (const { name, partitions } of response.topics) {
@@ -51,10 +67,16 @@ export async function fetchEndOffsets(
             if (errorCode === ErrorCode.NONE) remote.set(`${name}-${partitionIndex}`, Number(offset))
           }
         }
+        return true
       },
-      unavailable: () => {},
-    }),
-  )
+      unavailable: () => false,
+    })
+  const requests = Array.from(wanted, async ([leaderId, left]) => {
+    for (let responds = true; responds && left.length > 0; ) {
+      if (budget.isOver) await budget.next()
+      responds = await ask(leaderId, left.splice(0, PARTITIONS_PER_REQUEST))
+    }
+  })
   await Promise.all(requests)
   return (topic, index) => {
     const partition = replicas.partition(topic, index)

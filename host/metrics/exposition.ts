@@ -6,6 +6,8 @@
 //
 // A family is a generator of samples, so that whoever writes them may pause between any two.
 
+const ITEMS_PER_STEP = 16
+
 export type MetricType = 'counter' | 'gauge' | 'histogram'
 
 /** Values of labels may be any text; names are ours. */
@@ -33,6 +35,23 @@ export function family(name: string, type: MetricType, help: string, samples: Fa
 /** A family of one sample without labels. */
 export function single(name: string, type: MetricType, help: string, value: () => number): Family {
   return { name, type, help, samples: () => [{ value: value() }] }
+}
+
+/** A gauge of one sample, which is a sum over so many items that its writer has to pause among them. */
+export function total<Item>(
+  name: string,
+  help: string,
+  items: () => Iterable<Item>,
+  read: (item: Item) => number,
+): Family {
+  return family(name, 'gauge', help, function* () {
+    let [value, count] = [0, 0]
+    for (const item of items()) {
+      value += read(item)
+      if (++count % ITEMS_PER_STEP === 0) yield null
+    }
+    yield { value }
+  })
 }
 
 /** Lines, each with its newline, and '' where the caller may pause. A family without samples is left out. */

@@ -81,7 +81,7 @@ export class Scrapes {
       for (const chunk of chunks(lines(families.filter(isWanted)))) {
         size += chunk.length
         if (size > maxSize) return this.#fail(500, tooLarge(maxSize))
-        body.push(chunk)
+        if (chunk.length > 0) body.push(chunk)
         if (slices.isOver) await slices.next()
         if (this.#isStopped) return textResponse(503, 'stopping\n')
       }
