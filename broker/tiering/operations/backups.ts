@@ -168,7 +168,9 @@ export class Backups {
 
 /** Without backups, a cut is complete only when the uploads of the slowest tiered topic are due. */
 function expectedAgeMs({ config }: TieringContext, { isBackup, tiered }: Scope): number {
-  const delayOf = (name: string) => config.topicValues(config.topicConfigs(name))['milena.remote.max.delay.ms']
-  const delayMs = isBackup ? 0 : tiered.reduce((longest, { name }) => Math.max(longest, delayOf(name)), 0)
+  const key = 'milena.remote.max.delay.ms'
+  // Every scrape asks, and parsing a topic's configs is slow, so one topic stands for all with the same value.
+  const alike = Map.groupBy(isBackup ? [] : tiered, ({ name }) => config.topicConfigs(name).get(key)).values()
+  const delayMs = Math.max(0, ...Array.from(alike, ([one]) => config.topicValues(config.topicConfigs(one!.name))[key]))
   return delayMs + AGE_MARGIN.intervals * intervalOf(config, isBackup) + AGE_MARGIN.ms
 }
