@@ -120,14 +120,18 @@ export class ReplicaAudit {
       const wait = isBehind ? { maxWaitMs: BUCKET_WAIT_MS, minBytes: 1 } : {}
       const response = await client.send('Fetch', 11, { ...fetchRequest(left, isolationLevel), ...wait })
       if (response === null) break
-      left = left.filter((reading, index) => {
+      const advanced = left.filter((reading, index) => {
         // Another sample of this node may have overtaken this one.
         if (reading.offset !== offsets[index]) return false
         const partitions = response.responses.flatMap((one) => (one.topic === reading.topic ? one.partitions : []))
         const fetched = partitions.find(({ partitionIndex }) => partitionIndex === reading.partition)!
         this.#take(nodeId, reading, fetched)
-        return reading.offset > offsets[index]! && reading.offset < fetched.highWatermark
+        return reading.offset > offsets[index]!
       })
+      // The first partition with records ends that wait, so the others may not have had their turn.
+      left = (isBehind && advanced.length > 0 ? left : advanced).filter(
+        ({ offset, last }) => offset < last!.highWatermark,
+      )
     }
     if (client !== null && isolationLevel === READ_UNCOMMITTED) await this.#tails.get(nodeId)!.poll(client, readings)
     client?.close()
