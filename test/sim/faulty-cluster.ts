@@ -39,7 +39,7 @@ const EXPLAINED = [
   // The first key of a dead letter topic needs the controller. The liveness checker finds a wait that has no cause.
   /dead letters cannot be written.*cannot be encrypted: the controller has not yet recorded/,
   // A coordinator or the controller has been unavailable for a while.
-  /the resources of a queue cannot be updated.*(no response|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
+  /the resources of a queue cannot be updated.*(no response|does not respond|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // The dead letter queue, or the group that is forwarded to it, has been unavailable for a while.
   /messages cannot be moved; retrying.*(NOT_|TIMED_OUT|LOAD_IN_PROGRESS|STORAGE_ERROR)/,
   // A controller learns from a refused write that it has been replaced.
