@@ -78,7 +78,7 @@ export const milenaConfigs = {
   'milena.set.aside.retention.ms': long(604_800_000, {
     min: -1,
     dynamic: 'cluster',
-    doc: 'How long records that were cut from a log stay on disk for an export; -1 keeps them until they are removed.',
+    doc: 'How long records that were set aside stay on disk for an export; -1 keeps them until they are removed.',
   }),
   'milena.erasure.delay.ms': long(86_400_000, {
     min: 100,
