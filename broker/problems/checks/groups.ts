@@ -51,7 +51,7 @@ const conditions = {
     alerts: ['MilenaConsumerGroupStalled'],
     severity: 'warning',
     title: 'Messages are waiting for a group',
-    meaning: 'For a minute the group has not taken a message that it could. Locked messages do not count.',
+    meaning: 'The group has read none of its waiting messages for a minute. Locked messages do not count.',
     remedy: 'Start or repair its consumers. Delete the group if it is no longer used.',
     unit: 'message',
   },
