@@ -20,6 +20,7 @@ import {
   join,
   LOG_SUFFIX,
   leadingOffset,
+  SEGMENT_SUFFIXES,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
   segmentFileName,
@@ -36,13 +37,18 @@ export interface CompletedSwaps {
 
 /**
  * For a replacement that will not join its log. The next start would complete the swap as long as the .log.swap file
- * exists, so that must be gone durably before its indexes are removed or the log is truncated. Throws DiskError.
+ * exists, so that must be gone durably before its indexes are removed or the log is truncated. Until the indexes are
+ * gone too, a .cleaned file keeps a start from giving them to the old segment. Throws DiskError.
  */
 export function withdrawSwap(disk: Disk, replacement: Segment): void {
   const path = replacement.path(LOG_SUFFIX)
   if (!path.endsWith(SWAP_SUFFIX) || !disk.exists(path)) return
-  disk.remove(path)
+  const unfinished = path.slice(0, -SWAP_SUFFIX.length) + CLEANED_SUFFIX
+  disk.rename(path, unfinished)
   disk.syncDirectory(replacement.directory)
+  for (const suffix of SEGMENT_SUFFIXES) disk.remove(replacement.path(suffix))
+  disk.syncDirectory(replacement.directory)
+  disk.remove(unfinished)
 }
 
 /** `removeLater`: LogOptions.removeOnceRecovered. */
