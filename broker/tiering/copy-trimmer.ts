@@ -20,6 +20,11 @@ import { isCompacted, readForBackup } from './points/backup-uploader.ts'
 import { putPage, putSegment } from './upload.ts'
 
 const RETRY = { firstMs: 1000, maxMs: 60_000 }
+/**
+ * The time between two trims of a copy, in multiples of milena.erasure.delay.ms. Retention makes nearly every copy due,
+ * and each search of the collector looks up the replaced objects in the restore points, so trims have to be rare.
+ */
+const PERIOD = { delays: 6, maxMs: 6 * 24 * 3_600_000 }
 
 export function startCopyTrimmer(context: TieringContext, replicas: Pick<ReplicaManager, 'partitions'>): Task {
   const { host, config } = context
@@ -48,7 +53,9 @@ function dueCopyOf({ host, config, catalog }: TieringContext, { isLeader, log, t
   const entry = erasedOffset > 0 ? catalog.get(COPIES, partitionKey(topicId, index)) : undefined
   if (entry?.value.format !== FORMAT || entry.value.extents.length === 0) return undefined
   const { startOffset, createdMs, trimmed = { timeMs: createdMs, offset: 0 } } = entry.value
-  const isOld = host.clock.now() - trimmed.timeMs >= config.get('milena.erasure.delay.ms')
+  if (entry.value.extents[0]!.baseOffset > erasedOffset) return undefined
+  const periodMs = Math.min(PERIOD.delays * config.get('milena.erasure.delay.ms'), PERIOD.maxMs)
+  const isOld = host.clock.now() - trimmed.timeMs >= periodMs
   // Only a cut moves the start of a copy.
   return isOld && trimmed.offset < erasedOffset && erasedOffset <= startOffset ? entry : undefined
 }

@@ -9,6 +9,7 @@ import { backedUp, configureCluster, keeperOf, restored } from './backup-steps.t
 import type { TieredCluster } from './harness.ts'
 
 const SOON = { 'milena.erasure.delay.ms': '2000', 'log.cleaner.backoff.ms': '200' }
+const PERIOD_MS = 12_000
 const CLEAR = { 'milena.encryption.key.file': undefined }
 const ONE_POINT = { 'milena.backup.retention.ms': '0' }
 /** The time from one search for orphans to the next. */
@@ -51,11 +52,22 @@ t.test('a trimmed copy stays encrypted, and later records extend it', async (t) 
   const cluster = await backedUp(SOON)
   const { id } = copyOf(cluster)
   await cluster.deleteRecords(1)
-  await cluster.run(5000)
+  await cluster.run(PERIOD_MS + 1000)
   await cluster.produce(3, { size: 40 })
   await takePoint(cluster)
   t.has(copyOf(cluster), { id, extents: [{ baseOffset: 1 }, { baseOffset: 3 }] })
   t.strictSame([hasText(cluster, cluster.written[1]!), await rehearsed(cluster, 1)], [false, cluster.written.slice(1)])
+})
+
+t.test('a copy is trimmed once in a period, however often the disk erases records', async (t) => {
+  const cluster = await backedUp(SOON)
+  await cluster.deleteRecords(1)
+  await cluster.nodes.simulation.runUntil(() => copyOf(cluster).trimmed !== undefined)
+  await cluster.deleteRecords(2)
+  await cluster.run(PERIOD_MS - 2000)
+  t.has(copyOf(cluster), { startOffset: 2, extents: [{ baseOffset: 1 }] })
+  await cluster.run(4000)
+  t.has(copyOf(cluster), { extents: [{ baseOffset: 2 }] })
 })
 
 t.test('a compacted record leaves the copy after a week, even if the log has not become smaller', async (t) => {

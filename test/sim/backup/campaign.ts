@@ -123,8 +123,8 @@ function backupProperties(random: SeededRandom, isBackup: boolean, keepsPoints: 
     'remote.log.manager.task.interval.ms': random.pick(['500', '1000']),
     'log.cleaner.backoff.ms': random.pick(['100', '500']),
     'milena.scrub.period.ms': '86400000',
+    'milena.erasure.delay.ms': '200',
     // No fault loses an object, so a loss that the check reports fails the run as an unexplained error.
-    'milena.erasure.delay.ms': '1000',
     'milena.backup.check.interval.ms': '2000',
     'milena.backup.check.read.interval.ms': '5000',
     'milena.backup.enable': String(isBackup),
