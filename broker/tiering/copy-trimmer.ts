@@ -35,7 +35,9 @@ export function startCopyTrimmer(context: TieringContext, replicas: Pick<Replica
       if (budget.isOver) await budget.next()
       if (task.isStopped) break
       const entry = dueCopyOf(context, partition)
-      if (entry !== undefined) await trim(context, partition, entry).catch((error) => task.report(error))
+      if (entry === undefined) continue
+      await trim(context, partition, entry).catch((error) => task.report(error))
+      task.advance()
     }
     return intervalMs()
   }
