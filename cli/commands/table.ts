@@ -47,7 +47,11 @@ export const commands: readonly CommandRow[] = [
   { name: 'backups', summary: 'List, take and verify restore points', load: () => import('./backups.ts') },
   { name: 'metadata', summary: 'Recover lost metadata from its copies', load: () => import('./metadata.ts') },
   { name: 'mirrors', summary: 'Copy another cluster with the same offsets', load: () => import('./mirrors.ts') },
-  { name: 'set-aside', summary: 'List and export records that recovery has set aside', load: () => import('./set-aside.ts') },
+  {
+    name: 'set-aside',
+    summary: 'List and export records that recovery has set aside',
+    load: () => import('./set-aside.ts'),
+  },
   { name: 'login', summary: 'Log in to the REST API', load: () => import('./login.ts') },
   { name: 'logout', summary: 'Revoke and forget the tokens of the REST API', load: () => import('./logout.ts') },
   { name: 'secrets', summary: 'Rotate the keys behind tokens and instances', load: () => import('./secrets.ts') },
