@@ -102,8 +102,11 @@ async function sync(disk: Disk, cleaned: Segment): Promise<void> {
 function rename(disk: Disk, segment: Segment, from: string, to: string): void {
   segment.closeFile()
   const paths = SEGMENT_SUFFIXES.map((suffix) => segment.path(suffix)).filter((path) => disk.exists(path))
-  // If a rename fails, no .log.swap may be left without its indexes.
-  if (to === SWAP_SUFFIX) paths.reverse()
+  if (to === SWAP_SUFFIX) {
+    // If a rename fails, the log is still .cleaned, and `withdrawSwap` finds the indexes under either name.
+    paths.reverse()
+    segment.renamed(to)
+  }
   for (const path of paths) disk.rename(path, path.slice(0, path.length - from.length) + to)
   segment.renamed(to)
 }

@@ -8,7 +8,8 @@
 //                failed attempt, and is removed
 //
 // Replaced segments are removed durably before their replacement is renamed: a segment beside one that covers its
-// offsets cannot be distinguished from damage.
+// offsets cannot be distinguished from damage. A .cleaned file is what marks .swap files as unfinished, so it is
+// removed only after they are gone durably. Otherwise the old segment could take their indexes.
 
 import type { Disk } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -37,18 +38,20 @@ export interface CompletedSwaps {
 
 /**
  * For a replacement that will not join its log. The next start would complete the swap as long as the .log.swap file
- * exists, so that must be gone durably before its indexes are removed or the log is truncated. Until the indexes are
- * gone too, a .cleaned file keeps a start from giving them to the old segment. Throws DiskError.
+ * exists, so that must be gone durably before its indexes are removed or the log is truncated.
+ * Some of its files may still have the suffix .cleaned. Throws DiskError.
  */
 export function withdrawSwap(disk: Disk, replacement: Segment): void {
-  const path = replacement.path(LOG_SUFFIX)
-  if (!path.endsWith(SWAP_SUFFIX) || !disk.exists(path)) return
-  const unfinished = path.slice(0, -SWAP_SUFFIX.length) + CLEANED_SUFFIX
-  disk.rename(path, unfinished)
+  const logPath = replacement.path(LOG_SUFFIX)
+  if (!logPath.endsWith(SWAP_SUFFIX)) return
+  const paths = SEGMENT_SUFFIXES.map((suffix) => replacement.path(suffix))
+  const unfinished = (path: string): string => path.slice(0, -SWAP_SUFFIX.length) + CLEANED_SUFFIX
+  if (disk.exists(logPath)) disk.rename(logPath, unfinished(logPath))
+  if (!disk.exists(unfinished(logPath))) return
   disk.syncDirectory(replacement.directory)
-  for (const suffix of SEGMENT_SUFFIXES) disk.remove(replacement.path(suffix))
+  for (const path of paths) disk.remove(path)
   disk.syncDirectory(replacement.directory)
-  disk.remove(unfinished)
+  for (const path of paths) disk.remove(unfinished(path))
 }
 
 /** `removeLater`: LogOptions.removeOnceRecovered. */
@@ -76,11 +79,13 @@ export function* completeSwaps(
   if (temporary.length === 0) return { names, replaced: [] }
   const cleaned = temporary.filter((name) => name.endsWith(CLEANED_SUFFIX)).map(leadingOffset)
   const lowestCleaned = Math.min(...cleaned, Number.POSITIVE_INFINITY)
-  const swaps: string[] = []
-  for (const name of temporary) {
-    if (name.endsWith(SWAP_SUFFIX) && leadingOffset(name) < lowestCleaned) swaps.push(name)
-    else remove(name)
-  }
+  const { swaps = [], unfinished = [] } = Object.groupBy(
+    temporary.filter((name) => name.endsWith(SWAP_SUFFIX)),
+    (name) => (leadingOffset(name) < lowestCleaned ? 'swaps' : 'unfinished'),
+  )
+  for (const name of unfinished) remove(name)
+  if (unfinished.length > 0) yield syncOfDirectory(disk, directory)
+  for (const name of temporary) if (!name.endsWith(SWAP_SUFFIX)) remove(name)
   const lasting = names.filter((name) => !temporary.includes(name))
   const logs = swaps.filter((swap) => swap.endsWith(LOG_SUFFIX + SWAP_SUFFIX))
   for (const name of logs) {
@@ -96,7 +101,8 @@ export function* completeSwaps(
   }
   if (logs.length > 0) yield syncOfDirectory(disk, directory)
   const hasLog = (swap: string): boolean => logs.some((name) => leadingOffset(name) === leadingOffset(swap))
-  for (const swap of swaps) {
+  // The logs come first: after an interruption, a .log.swap would replace the indexes that were renamed before it.
+  for (const swap of new Set([...logs, ...swaps])) {
     const name = swap.slice(0, -SWAP_SUFFIX.length)
     const followsLog = !lasting.includes(name) && lasting.includes(segmentFileName(leadingOffset(name), LOG_SUFFIX))
     if (hasLog(swap) || followsLog) disk.rename(join(directory, swap), join(directory, name))
