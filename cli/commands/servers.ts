@@ -183,5 +183,5 @@ async function status(job: Job): Promise<void> {
     if (!isCurrent) job.note(`To bring all up to date: milena servers apply ${root}`)
     for (const command of unfinished) job.note(`Still to do: ${command}`)
   })
-  if (!isCurrent) context.exitCode = ExitCode.FAILED
+  if (!isCurrent || isMixed) context.exitCode = ExitCode.FAILED
 }

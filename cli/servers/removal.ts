@@ -52,9 +52,10 @@ function accepts({ directory }: Job, node: PlannedNode): Promise<boolean> {
 /** A drain does not move the records that a node has set aside, and only a running node can export them. */
 export async function warnOfSetAside(job: Job, id: number): Promise<void> {
   const ids = (await brokersOf(job, id)).filter(({ isFenced }) => !isFenced).map((broker) => broker.id)
-  const { entries } = await job.withKafka((client) => listSetAside(client, ids), id)
-  if (entries.length === 0) return
-  job.context.output.warn(`node ${id} has set records aside, which will not move; see milena set-aside list`)
+  const { entries, failures } = await job.withKafka((client) => listSetAside(client, ids), id)
+  if (entries.length + failures.length === 0) return
+  const has = entries.length > 0 ? 'has' : 'may have'
+  job.context.output.warn(`node ${id} ${has} set records aside, which will not move; see milena set-aside list`)
 }
 
 export async function drain(job: Job, id: number, throttle?: number): Promise<void> {
