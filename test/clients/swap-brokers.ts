@@ -64,12 +64,6 @@ export class SwapDirectory {
     assert.equal(await child.exited(startLimitMs), 0, child.lines.join('\n'))
   }
 
-  /** Kafka does not start before the running Milena has been told this. */
-  async confirmMetadata(): Promise<void> {
-    const child = new MilenaProcess(['metadata', 'confirm', '--bootstrap', `127.0.0.1:${this.#port}`])
-    assert.equal(await child.exited(startLimitMs), 0, child.lines.join('\n'))
-  }
-
   async #kafka(): Promise<Running> {
     // Milena was killed while it used its journal, and the manual says to start and stop it once.
     if (existsSync(join(this.#dir, 'data', JOURNAL_MARKER))) await (await this.#milena()).stop(true)

@@ -44,15 +44,14 @@ class Swap {
     const turns: readonly BrokerName[] = ['Kafka', 'Milena', 'Kafka', 'Milena', 'Kafka']
     for (const [turn, name] of turns.entries()) {
       const what = turn === 0 ? 'begins' : 'serves what the other left, and goes on'
-      const recovers = this.#isClean && turn === 3
-      const passed = await this.#report.check(`${how}: ${turn + 1}. ${name} ${what}`, () => this.#turn(name, recovers))
+      if (this.#isClean && turn === 3) await this.#directory.recoverMetadata()
+      const passed = await this.#report.check(`${how}: ${turn + 1}. ${name} ${what}`, () => this.#turn(name))
       if (!passed) return
     }
     await this.#report.check(`${how}: dump-log finds every byte in order`, () => this.#directory.dumpLog('stage-'))
   }
 
-  async #turn(name: BrokerName, recovers: boolean): Promise<void> {
-    if (recovers) await this.#directory.recoverMetadata()
+  async #turn(name: BrokerName): Promise<void> {
     const broker = await this.#directory.start(name)
     try {
       const client = await this.#directory.connect()
@@ -60,7 +59,6 @@ class Swap {
         const last = this.#last
         await this.#settled(client, (now) => assertServed(now, last))
       }
-      if (recovers) await this.#directory.confirmMetadata()
       this.#load ??= new SwapLoad(client)
       await this.#load.run(client)
       await this.#settled(client, (now) => {
