@@ -2,12 +2,23 @@
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { Child } from '../../harness/child.ts'
+import { eventually } from '../../harness/until.ts'
 import { accepts, freePorts } from '../brokers.ts'
 import { run, sleep } from '../harness.ts'
 
 const MAX_POLLS = 240
+const PROBE_LIMIT_MS = 5000
+
+/** ZooKeeper accepts connections before it serves them, and Burrow gives up if its first session fails. */
+async function isServing(port: number): Promise<boolean> {
+  const socket = connect({ host: '127.0.0.1', port, signal: AbortSignal.timeout(PROBE_LIMIT_MS) })
+  socket.write('srvr')
+  return (await text(socket)).includes('Mode: standalone')
+}
 
 /** `java` are the options of a JVM that has ZooKeeper on its class path. */
 export async function checkBurrow(bootstrap: string, dir: string, java: readonly string[]): Promise<void> {
@@ -31,7 +42,7 @@ export async function checkBurrow(bootstrap: string, dir: string, java: readonly
     new Child('java', [...java, 'org.apache.zookeeper.server.ZooKeeperServerMain', join(dir, 'zoo.cfg')]),
   ]
   try {
-    for (let poll = 0; poll < MAX_POLLS && !(await accepts(zooKeeperPort!)); poll++) await sleep(250)
+    await eventually('ZooKeeper serves', () => isServing(zooKeeperPort!))
     const burrow = new Child('Burrow', ['-config-dir', dir], { cwd: dir })
     children.push(burrow)
     let lag: unknown
