@@ -71,19 +71,33 @@ export type Tool = (tool: string, args: readonly string[], options?: RunOptions)
 
 export class KafkaTools {
   readonly #classPath: string
+  readonly #classArchive: string
 
-  private constructor(classPath: string) {
-    this.#classPath = classPath
+  private constructor(jarDir: string) {
+    this.#classPath = `${jarDir}/*`
+    this.#classArchive = `${jarDir}.jsa`
   }
 
   static async resolve(): Promise<KafkaTools> {
-    return new KafkaTools(`${await jars('tools')}/*`)
+    return new KafkaTools(await jars('tools'))
+  }
+
+  /**
+   * A tool spends most of its time on loading classes. This saves those of an admin client, a producer and a consumer
+   * in the form that later JVMs map into memory. A JVM ignores an archive that another version has written.
+   */
+  async archiveClasses(bootstrap: string): Promise<void> {
+    const incomplete = `${this.#classArchive}.${process.pid}`
+    const jvm = [...toolJvm, `-XX:ArchiveClassesAtExit=${incomplete}`, '-cp', this.#classPath]
+    await run('java', [...jvm, mainClasses['kafka-e2e-latency']!, bootstrap, 'archive', '10', '1', '100'])
+    renameSync(incomplete, this.#classArchive)
   }
 
   #arguments(tool: string, args: readonly string[]): string[] {
     const main = mainClasses[tool]
     if (main === undefined) throw new Error(`no main class for ${tool}`)
-    return [...toolJvm, '-cp', this.#classPath, main, ...args]
+    const archive = existsSync(this.#classArchive) ? [`-XX:SharedArchiveFile=${this.#classArchive}`] : []
+    return [...toolJvm, ...archive, '-Xlog:disable', '-cp', this.#classPath, main, ...args]
   }
 
   /** For a shell script: the words before the tool's own arguments. */
@@ -133,7 +147,7 @@ export async function startKafka(
   port: number,
   controllerPort: number,
   overrides: readonly string[] = [],
-  jvm: readonly string[] = ['-Xms512M', '-Xmx1G'],
+  jvm: readonly string[] = [...toolJvm, '-Xms512M', '-Xmx1G'],
   jarDir?: string,
 ): Promise<Child> {
   const classPath = `${jarDir ?? (await jars('broker'))}/*`
