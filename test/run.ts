@@ -14,6 +14,7 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { type Counts, report } from './report.ts'
@@ -41,11 +42,19 @@ const HIGH_RISK = [
   'test/storage/durability/journal/journal-crash.slow.ts',
 ]
 
-/** The quick files within each folder that this matches share a process, so the broker is loaded and optimized once. */
-const SHARING_FOLDER = /^test\/(broker\/[^/]+|client|service|sim|storage)(?=\/.*\.test\.ts$)/
+/** The quick files within each of these folders share a process, so the broker is loaded and optimized once. */
+const SHARING_FOLDERS = [
+  ...['test/sim', 'test/broker/replication', 'test/broker/controller', 'test/broker', 'test/service', 'test/storage'],
+  ...['test/bench', 'test/cli', 'test/client', 'test/host', 'test/protocol', 'test/schemas', 'test/system'],
+]
+/** The same for slow files. */
+const SHARING_SLOW_FOLDERS = ['test/broker/controller', 'test/broker/tiering']
 /** The signs of a file that uses the real machine, or changes the process or tap's root test. */
-const NEEDS_OWN_PROCESS =
-  /host\/real\/|'node:(child_process|module|net|tls|https?)'|process\.(?!env\['SEED)|^t\.(?!test|setTimeout)/m
+const NEEDS_OWN_PROCESS = [
+  /host\/real\/|'node:(child_process|module|net|tls|https?)'/,
+  /process\.(?!env\['SEED|roles)/,
+  /^t\.(?!test|setTimeout|comment)/m,
+]
 
 /** The other tests expect the paths, modes, signals or shell of a POSIX system. */
 const TESTS_ON_WINDOWS = [
@@ -60,14 +69,11 @@ const TESTS_ON_WINDOWS = [
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
 /** Silent when it succeeds. */
-function check(name: string, script: string, args: readonly string[]): boolean {
-  const result = spawnSync(process.execPath, [join(modules, script), ...args], { cwd: root, encoding: 'utf8' })
-  if (result.status === 0) {
-    print(`ok ${name}`)
-    return true
-  }
-  print(`FAILED ${name}\n${result.stdout}${result.stderr}`)
-  return false
+async function check(name: string, script: string, args: readonly string[]): Promise<boolean> {
+  const child = spawn(process.execPath, [join(modules, script), ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
+  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
+  print(code === 0 ? `ok ${name}` : `FAILED ${name}\n${stdout}${stderr}`)
+  return code === 0
 }
 
 /**
@@ -96,8 +102,10 @@ function testFiles(names: readonly string[], kinds: string): string[] {
 /** The files of each process, by its name. Those likely to take long come first, so that none runs alone at the end. */
 function processesOf(files: readonly string[]): [name: string, files: string[]][] {
   const processes = Map.groupBy(files, (file) => {
-    const folder = SHARING_FOLDER.exec(file)?.[0]
-    return folder === undefined || NEEDS_OWN_PROCESS.test(readFileSync(file, 'utf8')) ? file : folder
+    const folders = file.endsWith('.test.ts') ? SHARING_FOLDERS : SHARING_SLOW_FOLDERS
+    const folder = folders.find((one) => file.startsWith(`${one}/`))
+    const source = readFileSync(file, 'utf8')
+    return folder === undefined || NEEDS_OWN_PROCESS.some((sign) => sign.test(source)) ? file : folder
   })
   const isLong = (name: string) => Number(!name.endsWith('.test.ts'))
   return [...processes].sort(([left], [right]) => isLong(right) - isLong(left))
@@ -115,11 +123,12 @@ async function runProcess(name: string, files: readonly string[]): Promise<Count
       ...process.env,
     },
     stdio: ['ignore', 'pipe', 'inherit'],
-    // For a file that blocks its event loop, or does not end.
-    timeout: (FILE_LIMIT_SECONDS + 30) * 1000,
-    killSignal: 'SIGKILL',
   })
+  // For a file that blocks its event loop, or does not end.
+  const silence = setTimeout(() => child.kill('SIGKILL'), (FILE_LIMIT_SECONDS + 30) * 1000)
+  child.stdout.on('data', () => silence.refresh())
   const [counts, [code, signal]] = await Promise.all([report(name, child.stdout, print), once(child, 'close')])
+  clearTimeout(silence)
   if (counts.failed > 0) return counts
   if (code === 0 && counts.passed > 0) {
     print(`ok ${name}  ${counts.passed} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
@@ -151,9 +160,13 @@ const { values, positionals: names } = parseArgs({ options, allowPositionals: tr
 if (values.remaining && names.length === 0) names.push('test')
 let failed = 0
 if (names.length === 0) {
-  if (!check('types', 'typescript/bin/tsc', [])) failed++
-  if (!check('types of the console', 'typescript/bin/tsc', ['-p', 'console'])) failed++
-  if (!check('lint', '@biomejs/biome/bin/biome', ['check'])) failed++
+  // With several threads, the type checker works out the common types in each of them.
+  const results = await Promise.all([
+    check('types', 'typescript/bin/tsc', ['--singleThreaded']),
+    check('types of the console', 'typescript/bin/tsc', ['--singleThreaded', '-p', 'console']),
+    check('lint', '@biomejs/biome/bin/biome', ['check']),
+  ])
+  failed += results.filter((isOk) => !isOk).length
 }
 const isPartial = names.length === 0 && process.platform === 'win32'
 if (isPartial) print('Windows runs only a part of the tests; use WSL 2 for all of them')
