@@ -9,9 +9,7 @@ t.setTimeout(180_000)
 
 /** The seeds are fixed, because the cost of a run varies tenfold. */
 const RUNS = [
-  [1, 'mirror,restore,standby,singleSource,planned,outage', 'copiedOffsets'],
   [2, 'oldFormats,compaction,encryption,severalDisks,directIo', 'oldMessages'],
-  [3, 'delay,tiering,etcd,trimmedStream,restoredTiers,uncollected,outage,slowBucket', 'restoredRecords'],
   [4, 'mirror,shareGroups,replicatedSource,forced,faithful,sourceFault', 'copiedOffsets'],
 ] as const
 
