@@ -173,7 +173,7 @@ export class Move {
     await this.rest(3)
     await end?.(this)
     if (end !== null) this.promoted = await operator.awaitPromotion(null)
-    if (end === null || random.chance(0.3)) await operator.delete()
+    if (end === null || random.chance(0.3) || this.#hasLeftBehind()) await operator.delete()
     const stopped = Promise.all([this.atSource.stop(), atTarget.stop()])
     for (const place of diverge === null ? first : [...first, FRAGILE]) await late!(place)
     await stopped
@@ -200,6 +200,14 @@ export class Move {
     return persist(this.world, source, async (client) => {
       await createTopic(client, topic).catch(doneIf(/already exists/))
       await describeTopic(client, place.topic)
+    })
+  }
+
+  /** A forced promotion may come before a new partition is copied. That is a problem until the mirror is deleted. */
+  #hasLeftBehind(): boolean {
+    return this.places.some(({ topic, partition }) => {
+      const copy = this.promoted!.topics.find(({ name }) => name === topic)?.partitions[partition]
+      return copy === undefined && this.operator.requestFor(topic).isForced
     })
   }
 
