@@ -100,7 +100,15 @@ async function checkRenewal(): Promise<void> {
   expect(await bash(`${asAdmin} -C -e -q -t orders`), /^hello$/m)
 }
 
-const upgrade = () => site.follow('backup-and-upgrade.md', 'Upgrading the files of milena init')
+/** The upgrade keeps the cluster's timer for elections, so the operator follows the doctor's advice on it. */
+async function upgrade(): Promise<void> {
+  await site.follow('backup-and-upgrade.md', 'Upgrading the files of milena init')
+  const withProfile = (script: string) => bash(`MILENA_PROFILES_FILE=$PWD/prod/admin/profiles.json ${script}`)
+  await retried(async () => {
+    const review = await withProfile('milena doctor --production || true')
+    await withProfile(/milena configs set .*recovery.wait.ms=-1/.exec(review)?.[0] ?? assert.fail(review))
+  })
+}
 
 /** Asks from a member's own server, because etcd also compares a peer's address with its certificate. */
 async function checkEtcdAccess(): Promise<void> {
