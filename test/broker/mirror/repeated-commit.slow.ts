@@ -94,6 +94,8 @@ t.test('a copied commit can be repeated, and needs no source if it has raised th
   world.target = new Side(world, world.bootstrap)
   t.strictSame(await repeatAll(world.target), ['NONE', 'NONE', 'NONE', 'NONE'], 'after a restart')
   await world.operate('delete')
+  // Until the deletion has reached its node, a coordinator still asks the source.
+  await world.simulation.run(1000)
   t.strictSame(await repeatAll(world.target), [UNPROVEN, 'NONE', UNPROVEN, UNPROVEN])
   t.match(refusalIn(world), { transactionalId: 'other', reason: 'its mirror is deleted', remedy: STEPS })
 })
