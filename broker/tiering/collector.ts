@@ -42,6 +42,14 @@ export function censusOf({ catalog }: Pick<TieringContext, 'catalog'>): Trees {
   ])
 }
 
+/** Objects that are dead by the census, and to which no restore point up to `checkedKey` refers. */
+interface Suspects {
+  readonly keys: Set<string>
+  /** A later term of the keeper has other references, and leaves these objects to its next search. */
+  readonly references: References
+  readonly checkedKey: string
+}
+
 export class Collector {
   readonly #context: TieringContext
   readonly #deletions: Deletions
@@ -49,6 +57,7 @@ export class Collector {
   readonly #collected = new Map<string, string>()
   /** The key after which the search for orphans goes on; null between two searches. */
   #searchedTo: string | null = null
+  #suspects: Suspects | null = null
   #roundCount = 0
   #steps = 0
   /** On the monotonic clock. */
@@ -77,12 +86,13 @@ export class Collector {
         this.#collected.delete(prefix)
       }
     }
+    if (this.#suspects?.references === references) return !(await this.#deleteOrphans(this.#suspects))
     if (this.#searchedTo === null && ++this.#roundCount % ROUNDS_PER_SEARCH === 0) {
       this.#searchedTo = ''
       this.#deletions.sweepAgain()
     }
-    if (this.#searchedTo !== null) await this.#deleteOrphans(await this.#search(census, floors), references)
-    return false
+    const keys = new Set(this.#searchedTo === null ? [] : await this.#search(census, floors))
+    return keys.size > 0 && !(await this.#deleteOrphans({ keys, references, checkedKey: '' }))
   }
 
   /** Makes all copies begin anew, for a bucket in which another cluster may have deleted their objects. */
@@ -182,15 +192,22 @@ export class Collector {
     return dead
   }
 
-  /** After the restore of an older point, the later points refer to other objects at the same offsets. */
-  async #deleteOrphans(keys: readonly string[], references: References): Promise<void> {
-    if (keys.length === 0) return
-    const orphans = new Set(keys)
-    for await (const trees of references.trees()) {
-      for (const key of orphans) if (await this.#refersTo(trees, key)) orphans.delete(key)
-      if (orphans.size === 0) return
+  /**
+   * A point can refer to other objects than the census at the same offsets, after a trim or the restore of an older
+   * point. Reading all points can take minutes, so this resolves to false if the round ends first.
+   */
+  async #deleteOrphans(suspects: Suspects): Promise<boolean> {
+    const { keys, references } = suspects
+    this.#suspects = null
+    for await (const { pointKey, trees, isNewest } of references.treesAfter(suspects.checkedKey)) {
+      for (const key of keys) if (await this.#refersTo(trees, key)) keys.delete(key)
+      if (keys.size === 0) return true
+      if (!this.#isTimeUp || isNewest) continue
+      this.#suspects = { ...suspects, checkedKey: pointKey }
+      return false
     }
-    await this.#delete([...orphans])
+    await this.#delete([...keys])
+    return true
   }
 
   async #refersTo(trees: Trees, key: string): Promise<boolean> {

@@ -57,10 +57,12 @@ export class References {
   }
 
   /** One point at a time, oldest first. */
-  async *trees(): AsyncGenerator<Trees> {
-    for (const point of this.#writer.points) {
+  async *treesAfter(afterKey: string): AsyncGenerator<{ pointKey: string; trees: Trees; isNewest: boolean }> {
+    const { points } = this.#writer
+    for (const point of points.filter(({ key }) => key > afterKey)) {
       const opened = await this.#open(point)
-      if (opened !== null) yield treesOf(opened.snapshot)
+      if (opened === null) continue
+      yield { pointKey: point.key, trees: treesOf(opened.snapshot), isNewest: point === points.at(-1) }
     }
   }
 

@@ -4,7 +4,8 @@ import t from 'tap'
 import { COPIES } from '../../../broker/tiering/context.ts'
 import { PACKING } from '../../../broker/tiering/packs/tails.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
-import { FANOUT } from '../../../storage/remote/manifest.ts'
+import { copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
+import { FANOUT, objectName } from '../../../storage/remote/manifest.ts'
 import { backedUp, configureCluster, keeperOf, restored } from './backup-steps.ts'
 import type { TieredCluster } from './harness.ts'
 
@@ -46,6 +47,31 @@ t.test('a deleted record leaves the bucket with the last restore point that has 
     cluster.written.slice(4),
   )
   t.strictSame(await rehearsed(cluster, 4, CLEAR), cluster.written.slice(4))
+})
+
+t.test('cuts go on while the replaced objects are looked up in many restore points', async (t) => {
+  const cluster = await backedUp(SOON)
+  const { bucket, topicId } = cluster
+  for (let count = 0; count < 60; count++) await takePoint(cluster)
+  await cluster.produce(3, { size: 40 })
+  const { id } = await takePoint(cluster)
+  await cluster.deleteRecords(4)
+  await cluster.until(() => copyOf(cluster).trimmed !== undefined)
+  const orphan = copyPrefixOf(`${topicId}/0`, copyOf(cluster)) + objectName(0, 6, 0, new Uint8Array(8))
+  bucket.objects.set(orphan, new Uint8Array(1))
+  bucket.faults.latencyMs = [100, 100]
+  const readsByCut = new Map<number, number>()
+  let reads = bucket.counts.get
+  await cluster.until(() => {
+    const { completeMs } = keeperOf(cluster)
+    readsByCut.set(completeMs, (readsByCut.get(completeMs) ?? 0) + bucket.counts.get - reads)
+    reads = bucket.counts.get
+    return !bucket.objects.has(orphan)
+  }, 10 * SEARCH_MS)
+  const most = Math.max(...readsByCut.values())
+  t.ok(most < 30, `at most ${most} objects are read between two cuts`)
+  await cluster.run(1000)
+  t.strictSame(await rehearsed(cluster, 0, { 'milena.remote.restore.point': id }), cluster.written)
 })
 
 t.test('a trimmed copy stays encrypted, and later records extend it', async (t) => {

@@ -21,9 +21,17 @@ export const TIERING_MUTATIONS = {
   },
   'tiering: orphans are deleted': {
     file: 'broker/tiering/collector.ts',
-    original: 'await this.#delete([...orphans])',
+    original: 'await this.#delete([...keys])',
     broken: 'await this.#delete([])',
     ...tiered(['keptStream', 'collected'], ['flakyBucket']),
+  },
+  'tiering: an object that a trim has replaced stays while a kept point refers to it': {
+    file: 'broker/tiering/collector.ts',
+    original: 'if (await this.#refersTo(trees, key)) keys.delete(key)',
+    broken: 'await this.#refersTo(trees, key)',
+    test: 'test/broker/tiering/copy-trimmer.slow.ts',
+    workloads: [],
+    faults: [],
   },
   'tiering: a read from the bucket names the aborted transactions': {
     file: 'broker/tiering/partition-tier.ts',
