@@ -64,6 +64,17 @@ export class SwapDirectory {
     assert.equal(await child.exited(startLimitMs), 0, child.lines.join('\n'))
   }
 
+  /** Kafka must not start while a recovery is open, because it would apply the old retention at once. */
+  async confirmRecovery(): Promise<void> {
+    const kafka = await startKafka(this.#dir, this.#port, this.#controllerPort, this.#settings)
+    assert.notEqual(await kafka.exited(startLimitMs), 0)
+    assert.match(kafka.lines.join('\n'), /milena\.unfinished\.restore/)
+    const milena = await this.#milena()
+    const child = new MilenaProcess(['metadata', 'confirm', '--yes', '-b', `127.0.0.1:${this.#port}`])
+    assert.equal(await child.exited(startLimitMs), 0, child.lines.join('\n'))
+    await milena.stop(true)
+  }
+
   async #kafka(): Promise<Running> {
     // Milena was killed while it used its journal, and the manual says to start and stop it once.
     if (existsSync(join(this.#dir, 'data', JOURNAL_MARKER))) await (await this.#milena()).stop(true)

@@ -1,7 +1,7 @@
 // One data directory, two brokers in turn, with load on each: Kafka → Milena → Kafka → Milena, stopped cleanly or
 // killed when the load is done: what one serves last, the next one serves first. And Milena → Kafka → Milena → Kafka,
 // killed under load (swap-under-load.ts). Then dump-log looks at every byte. swap-direct.ts swaps with direct I/O.
-// With clean stops, the metadata is recovered before Milena's second turn.
+// With clean stops, the metadata is recovered before Milena's second turn, and confirmed after it.
 //
 //   node --conditions=milena-source test/clients/swap.ts [clean] [killed] [loaded] [direct] [--seed N]
 
@@ -45,6 +45,9 @@ class Swap {
     for (const [turn, name] of turns.entries()) {
       const what = turn === 0 ? 'begins' : 'serves what the other left, and goes on'
       if (this.#isClean && turn === 3) await this.#directory.recoverMetadata()
+      if (this.#isClean && turn === 4) {
+        await this.#report.check('Kafka refuses an unconfirmed recovery', () => this.#directory.confirmRecovery())
+      }
       const passed = await this.#report.check(`${how}: ${turn + 1}. ${name} ${what}`, () => this.#turn(name))
       if (!passed) return
     }
