@@ -81,13 +81,13 @@ print_times() {
 # Waits for the queue and prints `N passed, N failed`. Fails if a step or a check failed, or if no check ran.
 summarize() {
   wait
-  local counts='^([a-z-]+: )?[0-9]+ passed, [0-9]+ failed'
+  local counts='^([a-z0-9 .-]+: )?[0-9]+ passed, [0-9]+ failed'
   printf '\n'
   grep -hE "$counts" "$results"/*.log
   print_times
   [ ! -e "$results/failed" ] || cat "$results/failed"
   printf 'in %s s\n' "$SECONDS"
-  grep -hoE "$counts" "$results"/*.log | sed 's/^[a-z-]*: //' | awk '
+  grep -hoE "$counts" "$results"/*.log | sed 's/^[^:]*: //' | awk '
     { passed += $1; failed += $3 }
     END { printf "%d passed, %d failed\n", passed, failed; exit failed > 0 || passed == 0 }' &&
     [ ! -e "$results/failed" ]
