@@ -1,5 +1,6 @@
 // Opens the log directories, and starts the background work on them.
 
+import { within } from '../../host/scheduling/sleep.ts'
 import { LogCleaner } from '../../storage/cleaner/log-cleaner.ts'
 import { LogTrimmer } from '../../storage/cleaner/log-trimmer.ts'
 import { createStorageEnvironment } from '../../storage/environment.ts'
@@ -106,6 +107,9 @@ export async function expireSetAside(
   for (const { setAside } of directories) await setAside.reconcile(hasTopic, !isHeld() && hasMetadataCopy)
 }
 
+/** A segment swap that waits for disk space or file descriptors ends only when its log is closed. */
+const REWRITE_STOP_MS = 10_000
+
 /** Compaction and erasure in the background, now that the logs are open. */
 export function startCleaner(
   { config, hostOf, shutdownHooks }: NodeSetup,
@@ -117,7 +121,7 @@ export function startCleaner(
   const trimmer = new LogTrimmer(ofCleaner, directories, settings)
   for (const job of [cleaner, trimmer]) {
     job.start()
-    shutdownHooks.push(() => job.stop())
+    shutdownHooks.push(() => within(ofCleaner.host.timers, REWRITE_STOP_MS, job.stop(), undefined))
   }
   return { cleaner, trimmer }
 }

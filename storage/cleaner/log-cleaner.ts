@@ -231,8 +231,7 @@ export class LogCleaner {
     if (!(error instanceof DiskError) && !(error instanceof StorageFault) && !lacksMeans) throw error
     const { logger } = this.#environment.host
     const passes = error instanceof DiskError && (error.reason === 'full' || error.reason === 'exhausted')
-    const isSwapping = log.segments.some(({ isTemporary }) => isTemporary)
-    if ((passes || lacksMeans) && !isSwapping) {
+    if (passes || lacksMeans) {
       this.#postponed.add(log)
       this.#environment.host.failures?.repeated('compacting', error, this.#settings().backoffMs, log.topic)
       logger.warn('compaction failed and will be retried', { log: log.directory, error: error.message })

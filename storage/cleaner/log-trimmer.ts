@@ -173,6 +173,6 @@ function turnOf({ directory }: Log, { noticedMs, isInherited }: Remainder, delay
 function mayTrim(log: Log): boolean {
   const { segments, logStartOffset, highWatermark, recoveryPoint } = log
   const endOffset = segments[1]!.baseOffset
-  const isSettled = endOffset <= Math.min(highWatermark, recoveryPoint) && !segments[0]!.isTemporary
+  const isSettled = endOffset <= Math.min(highWatermark, recoveryPoint)
   return logStartOffset < endOffset && isSettled && log.isCleanable && heldFrom(log.holds, 'files') >= logStartOffset
 }

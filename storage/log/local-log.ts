@@ -74,6 +74,8 @@ export class LocalLog implements SyncedLog {
   restoring: Promise<void> | null = null
   /** Incremented when such a repair begins. */
   restoreCount = 0
+  /** The end of the segment whose files are being swapped in, or 0. No record below it may be removed meanwhile. */
+  swapEndOffset = 0
   readonly topicId: string | null
   readonly partition: number
   readonly #environment: StorageEnvironment
@@ -488,9 +490,9 @@ export class LocalLog implements SyncedLog {
    * segment must be durable before the batches that it summarizes are deleted.
    */
   isOldestDeletable(offset: number): boolean {
-    return (
-      this.segments[0] !== this.writing && this.segments[1]!.baseOffset <= Math.min(offset, this.sync.recoveryPoint)
-    )
+    if (this.segments[0] === this.writing) return false
+    const endOffset = this.segments[1]!.baseOffset
+    return endOffset <= Math.min(offset, this.sync.recoveryPoint) && endOffset > this.swapEndOffset
   }
 
   /** The segment's files are removed after `delayMs`, when no reader uses them. */
@@ -525,6 +527,7 @@ export class LocalLog implements SyncedLog {
     this.sync.releaseFiles()
     const after = this.segments.slice(first + old.length)
     this.segments = [...this.segments.slice(0, first), cleaned, ...after]
+    this.swapEndOffset = after[0]!.baseOffset
     this.sync.deleted()
     this.sync.recordsRemoved(after[0]!.baseOffset)
     this.tail.clearBelow(after[0]!.baseOffset)

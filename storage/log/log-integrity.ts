@@ -7,8 +7,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX } from '../file-names.ts'
 import type { OpenTransaction } from '../producers/producer-state.ts'
-import type { Segment } from '../segment/segment.ts'
-import { newSegment } from '../segment/segment-files.ts'
+import { Segment } from '../segment/segment.ts'
+import { newSegment, removeSegmentFiles } from '../segment/segment-files.ts'
 import { visit } from '../segment/segment-visit.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
 import { rollUnlessBlocking } from './log-append.ts'
@@ -20,10 +20,13 @@ import type { SegmentList } from './segment-list.ts'
 import { fitsInPlace, patchSegment, type SegmentDamage, separateHole } from './segment-patch.ts'
 import { producersAt, repairSegment } from './segment-repair.ts'
 import { replayFrom } from './segment-replay.ts'
+import { completeSwap } from './swap-renames.ts'
 
 export class LogIntegrity {
   readonly #state: LogState
   #isRewritten = false
+  /** The base offset of the last replacement, unless it has joined the log. */
+  #unusedOffset: number | null = null
 
   constructor(state: LogState) {
     this.#state = state
@@ -61,8 +64,20 @@ export class LogIntegrity {
   /** Begins a segment within `exclusively`. Its file is closed with the log's, before a deletion renames the folder. */
   newReplacement(baseOffset: number): Segment {
     const state = this.#state
-    state.replacement = newSegment(state.environment, state.local.directory, baseOffset, CLEANED_SUFFIX)
+    const { environment, local } = state
+    // A .cleaned file that a failed attempt has left would make a start discard the .swap files of this one.
+    if (this.#unusedOffset !== null) {
+      removeSegmentFiles(environment, [new Segment(environment, local.directory, this.#unusedOffset, CLEANED_SUFFIX)])
+    }
+    this.#unusedOffset = baseOffset
+    state.replacement = newSegment(environment, local.directory, baseOffset, CLEANED_SUFFIX)
     return state.replacement
+  }
+
+  /** Resolves to false if the log has been closed or has gone offline meanwhile. */
+  completeSwap(replacement: Segment, old: readonly Segment[]): Promise<boolean> {
+    this.#unusedOffset = null
+    return completeSwap(this.#state, replacement, old)
   }
 
   /** Rolls the log unless that would block the event loop, in which case the caller tries again. Throws DiskError. */

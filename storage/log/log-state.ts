@@ -180,9 +180,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   runTruncation(steps: Coroutine): Promise<void> {
     this.truncation?.finish()
     const onError = (error: unknown): void => {
-      if (!(error instanceof Error) || !isDiskFailure(error) || this.isOffline || this.isClosed) return
-      this.local.sync.stop()
-      this.onSyncFailed(error)
+      if (error instanceof Error && isDiskFailure(error)) this.onFilesUnknown(error)
     }
     return new Promise((resolve, reject) => {
       const onEnded = (error: unknown): void => {
@@ -197,6 +195,13 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   }
 
   // Going offline
+
+  /** A change of the log's files has failed halfway, which only the next start can sort out. */
+  onFilesUnknown(error: Error): void {
+    if (this.isOffline || this.isClosed) return
+    this.local.sync.stop()
+    this.onSyncFailed(error)
+  }
 
   goOffline(error: Error): void {
     if (this.isOffline || this.isClosed) return

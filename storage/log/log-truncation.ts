@@ -6,11 +6,11 @@
 // Each step is durable before the next begins, and nothing is appended until the last has ended. Between two steps the
 // log is consistent and can be read. The steps throw DiskError; truncation-run.ts runs them without blocking.
 
+import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
-import { withdrawSwap } from './swap-files.ts'
 
 /** `beforeRemoval` is called whenever records are about to be removed. */
 export function* truncatingTo(log: LogState, wantedOffset: number, beforeRemoval: () => void = () => {}): Coroutine {
@@ -37,6 +37,7 @@ export function* restartingAt(
 
 function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
   const { local, cleanedOffset } = log
+  if (fromOffset < local.swapEndOffset) throw new DiskError('exhausted', local.directory, 'a segment is being replaced')
   local.sync.truncatingFrom = fromOffset
   try {
     // A checkpoint beyond the log's end would make the next start report lost records.
@@ -87,12 +88,10 @@ function* restarting(log: LogState, offset: number, beforeRemoval: () => void, p
 
 /** Brings what is derived from the records into line with them, even if `remove` fails halfway. */
 function removeRecords(log: LogState, beforeRemoval: () => void, remove: () => void): void {
-  const { replacement, local, environment } = log
   beforeRemoval()
   log.truncationCount++
   log.listener.onChanged?.()
   try {
-    if (replacement !== null && !local.segments.includes(replacement)) withdrawSwap(environment.host.disk, replacement)
     remove()
   } finally {
     log.range.truncated()

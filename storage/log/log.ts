@@ -400,7 +400,7 @@ export class Log {
 
   // Truncation and retention
 
-  /** Removes all batches from `offset` on. Throws DiskError, with reason 'exhausted' while a write is in flight. */
+  /** Removes all batches from `offset` on. Throws DiskError, with reason 'exhausted' during a write or a swap. */
   truncateTo(offset: number): void {
     this.#truncateBlocking(truncatingTo(this.#state, offset))
   }
@@ -527,11 +527,10 @@ export class Log {
     return heldFrom(this.holds, 'purging') > 0
   }
 
-  /** Swaps the segments in memory only. Returns false if `old` are no longer segments of this log. */
+  /** Swaps the segments in memory; `integrity.completeSwap` must follow. Returns false if `old` have left this log. */
   replaceSegments(cleaned: Segment, old: readonly Segment[]): boolean {
     if (!this.isCleanable || !this.#local.replaceSegments(cleaned, old)) return false
     this.#changed()
-    this.producers.merged(old)
     return true
   }
 

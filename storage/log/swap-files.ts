@@ -11,7 +11,6 @@
 // offsets cannot be distinguished from damage. A .cleaned file is what marks .swap files as unfinished, so it is
 // removed only after they are gone durably. Otherwise the old segment could take their indexes.
 
-import type { Disk } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -21,12 +20,10 @@ import {
   join,
   LOG_SUFFIX,
   leadingOffset,
-  SEGMENT_SUFFIXES,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
   segmentFileName,
 } from '../file-names.ts'
-import type { Segment } from '../segment/segment.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 
 export interface CompletedSwaps {
@@ -34,24 +31,6 @@ export interface CompletedSwaps {
   readonly names: readonly string[]
   /** Base offsets of segments that were being replaced, or had been in the last minute. */
   readonly replaced: readonly number[]
-}
-
-/**
- * For a replacement that will not join its log. The next start would complete the swap as long as the .log.swap file
- * exists, so that must be gone durably before its indexes are removed or the log is truncated.
- * Some of its files may still have the suffix .cleaned. Throws DiskError.
- */
-export function withdrawSwap(disk: Disk, replacement: Segment): void {
-  const logPath = replacement.path(LOG_SUFFIX)
-  if (!logPath.endsWith(SWAP_SUFFIX)) return
-  const paths = SEGMENT_SUFFIXES.map((suffix) => replacement.path(suffix))
-  const unfinished = (path: string): string => path.slice(0, -SWAP_SUFFIX.length) + CLEANED_SUFFIX
-  if (disk.exists(logPath)) disk.rename(logPath, unfinished(logPath))
-  if (!disk.exists(unfinished(logPath))) return
-  disk.syncDirectory(replacement.directory)
-  for (const path of paths) disk.remove(path)
-  disk.syncDirectory(replacement.directory)
-  for (const path of paths) disk.remove(unfinished(path))
 }
 
 /** `removeLater`: LogOptions.removeOnceRecovered. */
@@ -88,6 +67,8 @@ export function* completeSwaps(
   for (const name of temporary) if (!name.endsWith(SWAP_SUFFIX)) remove(name)
   const lasting = names.filter((name) => !temporary.includes(name))
   const logs = swaps.filter((swap) => swap.endsWith(LOG_SUFFIX + SWAP_SUFFIX))
+  // After a kill the names .swap may not be durable yet.
+  if (logs.length > 0) yield syncOfDirectory(disk, directory)
   for (const name of logs) {
     const low = leadingOffset(name)
     // A swap replaces at least the segment whose name it takes, even if it is empty.

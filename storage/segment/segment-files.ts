@@ -86,24 +86,19 @@ export function deleteSegment(
 /** Renames the files of a released segment to .deleted. Throws DiskError. */
 export function markSegmentDeleted(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
   // A reader that has just read the records may still ask for their aborted transactions.
-  segment.indexes.transactions.load()
-  removeLater(environment, renameFiles(environment.host.disk, segment, SEGMENT_SUFFIXES), delayMs)
+  void segment.indexes.transactions.readableEntries
+  for (const suffix of SEGMENT_SUFFIXES) markDeleted(environment, segment.path(suffix), delayMs)
 }
 
 /** Renames only the closed .log file, by which recovery finds the segment. Throws DiskError. */
 export function markLogFileDeleted(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
-  removeLater(environment, renameFiles(environment.host.disk, segment, [LOG_SUFFIX]), delayMs)
+  markDeleted(environment, segment.path(LOG_SUFFIX), delayMs)
 }
 
-function renameFiles(disk: Disk, segment: Segment, suffixes: readonly string[]): string[] {
-  const paths = suffixes.map((suffix) => segment.path(suffix)).filter((path) => disk.exists(path))
-  for (const path of paths) disk.rename(path, path + DELETED_SUFFIX)
-  return paths.map((path) => path + DELETED_SUFFIX)
-}
-
-function removeLater({ host, removals }: StorageEnvironment, paths: readonly string[], delayMs: number): void {
-  host.timers.after(delayMs, () => {
-    // If a removal fails, the next start removes the .deleted file.
-    for (const path of paths) removals.add({ path, isDirectory: false, what: 'a deleted segment' })
-  })
+function markDeleted({ host, removals }: StorageEnvironment, original: string, delayMs: number): void {
+  if (!host.disk.exists(original)) return
+  const path = original + DELETED_SUFFIX
+  host.disk.rename(original, path)
+  // If the removal fails, the next start removes the file.
+  host.timers.after(delayMs, () => removals.add({ path, isDirectory: false, what: 'a deleted segment' }))
 }

@@ -12,7 +12,7 @@ import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts
 import { looksLikeFiller } from '../../protocol/records/gaps.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { join, segmentFileName } from '../file-names.ts'
+import { join, SEGMENT_SUFFIXES, segmentFileName } from '../file-names.ts'
 import { ReadPositions } from './read-positions.ts'
 import type { Damage } from './segment-damage.ts'
 import { SegmentFile } from './segment-file.ts'
@@ -62,8 +62,8 @@ export class Segment {
   readonly #file: SegmentFile
   readonly #buffer = new WriteBuffer()
   readonly #timestamps = new SegmentTimestamps(this)
-  /** Appended to all file names while compaction is writing the segment; empty otherwise. */
-  #nameSuffix: string
+  /** For a segment that replaces others: what each file's name has appended until the swap is complete. */
+  readonly #nameSuffixes: Map<string, string> | null
   /** Created by this process, so there are no index files to read. */
   #isNew = false
   #indexes: SegmentIndexes | null = null
@@ -76,7 +76,7 @@ export class Segment {
   constructor(environment: StorageEnvironment, directory: string, baseOffset: number, nameSuffix = '') {
     this.#environment = environment
     this.#file = new SegmentFile(environment, this)
-    this.#nameSuffix = nameSuffix
+    this.#nameSuffixes = nameSuffix === '' ? null : new Map(SEGMENT_SUFFIXES.map((suffix) => [suffix, nameSuffix]))
     this.directory = directory
     this.baseOffset = baseOffset
     this.createdMs = environment.host.clock.now()
@@ -105,18 +105,20 @@ export class Segment {
   }
 
   path(suffix: string): string {
-    return join(this.directory, segmentFileName(this.baseOffset, suffix) + this.#nameSuffix)
+    return this.#pathWith(suffix, this.#nameSuffixes?.get(suffix) ?? '')
   }
 
-  /** The files do not have their final names yet. */
-  get isTemporary(): boolean {
-    return this.#nameSuffix !== ''
-  }
-
-  /** The caller has renamed the files, none of which is open. */
-  renamed(nameSuffix: string): void {
-    this.#nameSuffix = nameSuffix
+  /** The file must not be open, and need not exist. `path` stays right if this throws DiskError. */
+  renameFile(suffix: string, nameSuffix: string): void {
+    const { disk } = this.#environment.host
+    const [from, to] = [this.path(suffix), this.#pathWith(suffix, nameSuffix)]
+    if (from !== to && disk.exists(from)) disk.rename(from, to)
+    this.#nameSuffixes!.set(suffix, nameSuffix)
     this.#indexes?.moved()
+  }
+
+  #pathWith(suffix: string, nameSuffix: string): string {
+    return join(this.directory, segmentFileName(this.baseOffset, suffix) + nameSuffix)
   }
 
   // Sizes

@@ -3,7 +3,7 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 1000             seeds 1 to 1000, of logs and of brokers
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
-//   … --kind log|compaction|broker|txn|cluster|backup|recovery|combined     without it, the first five
+//   … --kind log|compaction|swap|broker|txn|cluster|backup|recovery|combined     without it, the first six
 //   … --only share,rot,blackout                  only these workloads and faults of the last four kinds
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
@@ -17,6 +17,7 @@ import { Meetings } from './combined/meetings.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runRecovery } from './recovery/campaign.ts'
+import { runSwapCrash } from './swap-crash.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
 
 const { values } = parseArgs({
@@ -33,7 +34,7 @@ const { values } = parseArgs({
 
 /** Failures shown in full; of the rest a line says enough. */
 const maxShown = 5
-const defaultKinds = ['log', 'compaction', 'broker', 'txn', 'cluster']
+const defaultKinds = ['log', 'compaction', 'swap', 'broker', 'txn', 'cluster']
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 type Run = (seed: number, onLog?: (line: string) => void) => Promise<object>
@@ -44,6 +45,7 @@ const kinds: Record<string, Run> = {
   log: runLogCrash,
   compaction: runCompactionCrash,
   broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
+  swap: runSwapCrash,
   txn: runTransactionCrash,
   cluster: (seed, onLog) => runCampaign(seed, { onLog, ...onlyRows(only) }),
   backup: (seed, onLog) => runBackup(seed, only, onLog),

@@ -2,6 +2,7 @@
 
 import { strict as assert } from 'node:assert'
 import t from 'tap'
+import { retry } from '../../../host/scheduling/retry.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { buildEndTransactionBatch } from '../../../protocol/records/control.ts'
@@ -68,6 +69,12 @@ class World {
     this.log.deleteRecordsBefore(3)
     await this.simulation.complete(this.directory.persistLogStartOffsets())
     return this
+  }
+
+  /** Tries again as a follower does. */
+  truncate(offset: number): Promise<void> {
+    const options = { firstMs: 1, maxMs: 1, maxAttempts: 100, isRetried: ({ reason }) => reason === 'exhausted' }
+    return this.simulation.complete(retry(this.node.host, options, () => this.log.truncateLater(offset, () => {})))
   }
 
   async restart(how: 'crash' | 'kill'): Promise<void> {
@@ -160,7 +167,7 @@ t.test('a truncation at any moment of the rewrite stands, with the records that 
     await simulation.runUntil(() => node.disk.names(log.directory).some((name) => name.endsWith('.cleaned')))
     await simulation.run(waitMs)
     isPastEnd = world.lines(/records erased/).length > 0
-    await simulation.complete(log.truncateLater(5, () => {}))
+    await world.truncate(5)
     for (const value of ['d', 'e']) await world.append(batchOf([value]))
     await world.restart('crash')
     assert.deepEqual(valuesOf(world.log), ['a', 'b', 'd', 'e'], `after ${waitMs} ms`)
@@ -168,24 +175,24 @@ t.test('a truncation at any moment of the rewrite stands, with the records that 
   t.ok(waitMs > 2)
 })
 
-t.test('a swap that a truncation has overtaken is not completed after a power failure', async (t) => {
+t.test('a truncation waits for a swap, and stands after a power failure', async (t) => {
   for (let seed = 0; seed < 8; seed++) {
     const world = await new World(seed).fill()
     const resume = await world.stallSwap()
-    world.log.truncateTo(5)
-    if (seed % 2 === 0) resume()
+    t.throws(() => world.log.truncateTo(5), { reason: 'exhausted' })
+    resume()
+    await world.truncate(5)
     for (const value of ['d', 'e']) await world.append(batchOf([value]))
     await world.restart('crash')
     t.strictSame([valuesOf(world.log), world.lines(/missing/)], [['a', 'b', 'd', 'e'], []], `seed ${seed}`)
   }
 })
 
-t.test('a crash in the removal of an abandoned swap loses no aborted transaction', async (t) => {
-  for (let point = 0; point < 6; point++) {
+t.test('a swap that fails halfway loses no aborted transaction', async (t) => {
+  for (let point = 0; point < 12; point++) {
     const world = await new World(point).fill()
     const { state, node, log, simulation } = world
     const resume = await world.stallSwap()
-    log.listener = { ...IDLE_LISTENER, holds: [{ reason: 'move', rewriting: 0 }] }
     // Recovery rebuilds the indexes of the last segments, so the first must not be among them.
     await world.append(batchOf(['d']))
     log.roll()
@@ -194,7 +201,7 @@ t.test('a crash in the removal of an abandoned swap loses no aborted transaction
     let count = 0
     node.disk.fault = () => (count++ >= point ? 'failed' : null)
     resume()
-    await simulation.run(1)
+    await simulation.run(50)
     node.disk.fault = null
     await world.restart('kill')
     t.strictSame([world.state.aborted, world.lines(/missing/)], [state.aborted, []], `at ${point}`)

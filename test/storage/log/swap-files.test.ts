@@ -6,8 +6,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readFile, writeFile } from '../../../storage/checkpoint.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { CLEANED_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../../../storage/file-names.ts'
-import { completeSwaps, withdrawSwap } from '../../../storage/log/swap-files.ts'
-import { Segment } from '../../../storage/segment/segment.ts'
+import { completeSwaps } from '../../../storage/log/swap-files.ts'
 
 t.test('a compaction that was interrupted is completed or forgotten', async (t) => {
   const batch = (offset: number): Uint8Array =>
@@ -67,8 +66,8 @@ function survives(node, point: number, act: () => void): boolean {
   }
 }
 
-/** The first `cleanedCount` files of the replacement have not been renamed to .swap. */
-function interruptTwice(cleanedCount: number, inWithdrawal: number, inStart: number) {
+/** The first `swapCount` files of the replacement have been renamed to .swap. */
+function interruptTwice(swapCount: number, inStart: number) {
   const node = simulate(1).node('a')
   const { disk } = node.host
   const environment = createStorageEnvironment(node.host)
@@ -77,32 +76,18 @@ function interruptTwice(cleanedCount: number, inWithdrawal: number, inStart: num
   disk.makeDirectory('/data/t-0')
   writeFile(disk, `${base}.log`, 'old')
   for (const [at, suffix] of SEGMENT_SUFFIXES.entries()) {
-    writeFile(disk, base + suffix + (at < cleanedCount ? CLEANED_SUFFIX : SWAP_SUFFIX), 'new')
+    writeFile(disk, base + suffix + (at < swapCount ? SWAP_SUFFIX : CLEANED_SUFFIX), 'new')
   }
-  const replacement = new Segment(environment, '/data/t-0', 0, SWAP_SUFFIX)
-  const isWithdrawn = survives(node, inWithdrawal, () => withdrawSwap(disk, replacement))
   const hasStarted = survives(node, inStart, start)
   const texts = start().names.map((name) => Buffer.from(readFile(disk, `/data/t-0/${name}`, 3)!).toString())
-  return { isWithdrawn, hasStarted, left: texts.join() }
+  return { hasStarted, left: texts.join() }
 }
 
-t.test('no segment gets the indexes of another, wherever a withdrawal and the next start end', async (t) => {
-  const lastPoint = 24
-  const wrong: string[] = []
-  for (let cleanedCount = 0; cleanedCount <= SEGMENT_SUFFIXES.length; cleanedCount++) {
-    for (let first = 0, isOver = false; !isOver && first <= lastPoint; first++) {
-      for (let second = 0; second <= lastPoint; second++) {
-        const { isWithdrawn, hasStarted, left } = interruptTwice(cleanedCount, first, second)
-        const isRight = left === 'old' || (left === 'new,new,new,new' && !isWithdrawn && cleanedCount === 0)
-        if (!isRight) wrong.push(`${cleanedCount} ${first} ${second}: ${left}`)
-        isOver = isWithdrawn
-        if (hasStarted) break
-      }
-    }
+t.test('no segment gets the indexes of another, wherever a swap and the next start end', async (t) => {
+  for (let swapCount = 0; swapCount <= SEGMENT_SUFFIXES.length; swapCount++) {
+    const runs = Array.from({ length: 24 }, (_, point) => interruptTwice(swapCount, point))
+    const expected = swapCount === SEGMENT_SUFFIXES.length ? 'new,new,new,new' : 'old'
+    t.strictSame([...new Set(runs.map(({ left }) => left))], [expected])
+    t.ok(runs.at(-1)!.hasStarted, 'all points are tried')
   }
-  t.same(wrong, [])
-  t.ok(
-    interruptTwice(0, lastPoint, 0).isWithdrawn && interruptTwice(0, 0, lastPoint).hasStarted,
-    'all points are tried',
-  )
 })
