@@ -1,5 +1,6 @@
 // Where the groups that this broker coordinates stand in their partitions.
 
+import { keyPart } from '../../host/memory/text-key.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { isSubscriber } from '../../protocol/subscribers.ts'
 import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/end-offsets.ts'
@@ -99,7 +100,8 @@ export function* groupGaps(sources: GroupSources, { endOffsetOf }: LogRanges): G
 }
 
 /** Topics and types have no slash. */
-export const sumKey = ({ consumergroup, type, topic }: Gap['labels']): string => `${topic}/${type}/${consumergroup}`
+export const sumKey = ({ consumergroup, type, topic }: Gap['labels']): string =>
+  `${topic}/${type}/${keyPart(consumergroup)}`
 
 /** A sum that has lost partitions would look like progress, and one of 0 would look like no lag. */
 export const isMisleading = (sum: number, { unreadableCount, uncommittedCount }: Omit<Gap, 'labels'>): boolean =>

@@ -4,6 +4,7 @@
 import { mapConcurrently } from '../../client/admin/batches.ts'
 import { type NextRecord, nextRecord } from '../../client/admin/next-record.ts'
 import type { Host } from '../../host/host.ts'
+import { keyPart } from '../../host/memory/text-key.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { isQueueGroup, isQueueTopic } from '../metadata/derived-topics.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
@@ -31,7 +32,7 @@ interface Standstill {
   next: NextRecord | null
 }
 
-const keyOf = ({ labels }: Position) => `${labels.topic}/${labels.partition}/${labels.consumergroup}`
+const keyOf = ({ labels }: Position) => `${labels.topic}/${labels.partition}/${keyPart(labels.consumergroup)}`
 const doneOf = ({ offset, doneCount }: Position) => offset + doneCount
 /** A partition that cannot be searched must not hide a stalled group. */
 const mayBeReadable = (next: NextRecord | null | undefined) => next?.kind === 'readable' || next?.kind === 'unknown'

@@ -1,5 +1,6 @@
 // Joins the findings that are one problem, within the limit on problems.
 
+import { keyPart } from '../../host/memory/text-key.ts'
 import type { Finding } from './condition.ts'
 
 /** For each condition, on a node and in the cluster's list. */
@@ -7,7 +8,7 @@ export const MAX_PROBLEMS = 1000
 
 /** The subject's id is last, because only a group's name can hold any character. */
 export const keyOf = ({ name, subject, topic = '', part = '' }: Finding): string =>
-  `${name}\0${subject.type}\0${topic}\0${part}\0${subject.id}`
+  `${name}\0${subject.type}\0${topic}\0${part}\0${keyPart(subject.id)}`
 
 function added<One extends Finding>(known: One, next: One): One {
   const older = (next.forMs ?? 0) > (known.forMs ?? 0) ? next : known

@@ -162,7 +162,9 @@ class SwapRun {
   async #swapSome(sparedCount: number): Promise<void> {
     const { random } = this.#simulation
     const { segments, recoveryPoint, isCleanable } = this.#log
-    const settled = segments.filter((_, at) => (segments[at + 1 + sparedCount]?.baseOffset ?? Infinity) <= recoveryPoint)
+    const settled = segments.filter(
+      (_, at) => (segments[at + 1 + sparedCount]?.baseOffset ?? Infinity) <= recoveryPoint,
+    )
     if (settled.length === 0 || !isCleanable) return
     try {
       await this.#merge(this.#log, settled.slice(random.below(settled.length)).slice(0, random.between(1, 3)))

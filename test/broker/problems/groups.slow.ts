@@ -135,3 +135,12 @@ await t.test('a group that advances too slowly for half an hour falls behind', a
   }
   t.strictSame([lists[30], lists[39]], [[], ['group_lag_growing slow 11040']])
 })
+
+await t.test('groups whose long ids differ only at the end are told apart', async (t) => {
+  const { kafka, run, produce, commit, listedAfter } = await setUp(1)
+  const ids = ['a', 'b'].map((end) => end.padStart(32_000, 'y'))
+  await run(createTopic(kafka, { name: 'busy', partitions: 1 }))
+  await produce('busy', 2)
+  for (const [offset, id] of ids.entries()) await commit(id, 'busy', offset)
+  t.strictSame(await listedAfter(80), [`group_stalled ${ids[0]} 2`, `group_stalled ${ids[1]} 1`])
+})
