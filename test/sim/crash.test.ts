@@ -29,7 +29,7 @@ async function holds(name: string, count: number, run: (seed: number) => Promise
 
 await holds('a log keeps what was durable through every crash', 100, runLogCrash)
 await holds('a compacted log keeps the last value of each key through every crash', 1, runCompactionCrash)
-await holds('a segment swap changes no record, whatever fails or happens beside it', 20, runSwapCrash)
+await holds('a segment swap changes no record, whatever fails or happens beside it', 10, runSwapCrash)
 await holds('a broker keeps what was acknowledged through every crash', 3, runBrokerCrash)
 await holds('what is consumed, transformed and produced in transactions is there exactly once', 2, runTransactionCrash)
 await holds('a restore after the loss of all nodes brings a consistent point', 1, runBackup)

@@ -98,6 +98,8 @@ class SwapRun {
 
   #injectErrors(reason: DiskError['reason'], chance: number): void {
     this.node.disk.fault = (operation, path) => {
+      // The fsync of an open file needs no descriptor.
+      if (reason === 'exhausted' && operation === 'sync' && path !== FOLDER) return null
       const isOfSwap = /\.(cleaned|swap)$/.test(path) || (operation === 'rename' && /\.(log|\w*index)$/.test(path))
       if (!(isOfSwap || path === FOLDER) || operation === 'read' || !this.#simulation.random.chance(chance)) return null
       this.counts.errors++
