@@ -75,6 +75,8 @@ export class BucketKeeper {
   #renewedAtMs = 0
   #cutAtMs = Number.NEGATIVE_INFINITY
   #cutDurationMs = 0
+  /** By partition: the first of the cuts in a row that have missed it. */
+  #lackingSinceMs = new Map<string, number>()
 
   /** `client` acts as the broker. */
   constructor(
@@ -281,7 +283,7 @@ export class BucketKeeper {
       compose(cut, { previous: writer.newest, tierOf, expires, ...settings }),
     )
     if (unreadable !== undefined && !isComplete) {
-      this.#noteLacking(problems)
+      this.#noteLacking(problems, isBackup)
       throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions`)
     }
     const isWritten = await writer.write(this.#marker!, {
@@ -294,16 +296,19 @@ export class BucketKeeper {
     })
     if (isWritten) await this.#renewTerm()
     announce(this.#context, snapshot)
-    this.#noteLacking(problems)
+    this.#noteLacking(problems, isBackup)
     this.#areUploadsLeftOut = [...tiers].some(
       ([key, { size, endOffset }]) => size > 0 && endOffset > (snapshot.partitions[key]?.endOffset ?? 0),
     )
     if (isWritten) await this.deletions.delete(writer.takeDropped())
   }
 
-  /** A change of leader makes a cut miss a partition, so only a second miss in a row is a problem. */
-  #noteLacking(problems: readonly string[]): void {
-    const isLasting = problems.length > 0 && this.lacking.length > 0
+  /** A cut misses a partition that is being created, deleted or handed over, so only a lasting miss is a problem. */
+  #noteLacking(problems: readonly string[], isBackup: boolean): void {
+    const names = problems.map((problem) => problem.split(':', 1)[0]!)
+    this.#lackingSinceMs = new Map(names.map((name) => [name, this.#lackingSinceMs.get(name) ?? this.#cutAtMs]))
+    const limitMs = intervalOf(this.#context.config, isBackup) / 2
+    const isLasting = [...this.#lackingSinceMs.values()].some((sinceMs) => this.#cutAtMs - sinceMs >= limitMs)
     const named = problems.slice(0, MAX_NAMED_PROBLEMS).join('; ')
     this.lacking = problems
     this.#lastingProblem = isLasting ? `restore points lack ${problems.length} of the partitions` : null

@@ -78,6 +78,8 @@ t.test('each broker asks the keeper, even a new one, and a partial point names w
   }
   await cluster.nodes.stop(3)
   t.match((await take(2)).lacking.join(), `${TOPIC}-0`)
+  await take(2)
+  t.equal((await statusOf(cluster, 2)).problem, null, 'two misses in a moment are no problem yet')
   await cluster.run(160_000)
   t.match(risksOf(await statusOf(cluster, 2)).join(), /^problem: the last complete .* 3 minutes old: .*events-0/)
 
