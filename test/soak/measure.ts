@@ -28,6 +28,8 @@ export const FIGURES = {
   'code MiB': { unit: MIB, allowance: 8 },
   'external MiB': { unit: MIB, allowance: 2 },
   'native MiB': { unit: MIB, allowance: 32 },
+  // If this stays level while the native memory jumps, V8 has only emptied pages of its heap.
+  'resident MiB': { unit: MIB, allowance: null },
   descriptors: { unit: 1, allowance: 10 },
   'metric lines': { unit: 1, allowance: 50 },
   files: { unit: 1, allowance: 30 },
@@ -66,6 +68,7 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
     'code MiB': memories.map(({ code }) => code),
     'external MiB': memories.map(({ external }) => external),
     'native MiB': memories.map(({ native }) => native),
+    'resident MiB': memories.map(({ resident }) => resident),
     descriptors: processes.map(({ pid }) => readdirSync(`/proc/${pid}/fd`).length),
     'metric lines': metrics.map((text) => text.split('\n').length),
     files: disks.map((files) => files.length),

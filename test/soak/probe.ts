@@ -11,15 +11,17 @@ export interface Memory {
   /** Bytecode, machine code, and the data that V8 needs to leave optimised code. */
   readonly code: number
   readonly external: number
-  /** The resident memory outside the heap. */
+  /** The resident memory outside the heap. It includes the empty pages that V8 keeps for the heap. */
   readonly native: number
+  readonly resident: number
 }
 
 function memory(): Memory {
   const { heapUsed, external, rss } = process.memoryUsage()
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => /code|trusted/.test(space_name))
   const code = spaces.reduce((size, space) => size + space.space_used_size, 0)
-  return { heap: heapUsed - code, code, external, native: rss - getHeapStatistics().total_physical_size }
+  const native = rss - getHeapStatistics().total_physical_size
+  return { heap: heapUsed - code, code, external, native, resident: rss }
 }
 
 const collect: unknown = Reflect.get(globalThis, 'gc')
