@@ -25,7 +25,7 @@ import { readBatch } from '../../protocol/records/record.ts'
 import { readFile, replaceLater } from '../../storage/checkpoint.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { recordsOf } from '../metadata/image-records.ts'
-import type { MetadataRecord } from '../metadata/records.ts'
+import type { EncodedRecord } from '../metadata/records.ts'
 import type { QuorumVoters, SnapshotId } from './quorum.ts'
 
 const SUFFIX = '.checkpoint'
@@ -59,7 +59,7 @@ export function voterRecords({ kraftVersion, voters }: QuorumVoters): RecordInpu
 
 /** The whole snapshot as batches. `timestamp` is that of the last record that it covers. */
 export function* snapshotBatches(
-  records: Iterable<MetadataRecord>,
+  records: Iterable<EncodedRecord>,
   epoch: number,
   timestamp: number,
   now: number,

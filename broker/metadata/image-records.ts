@@ -3,23 +3,23 @@
 
 import { CORDONED_METADATA_VERSION, KRAFT_VERSION } from './features.ts'
 import type { BrokerImage, MetadataImage, TopicImage } from './image.ts'
-import { type MetadataRecord, newRecord } from './records.ts'
+import { type EncodedRecord, encodedRecord, type MetadataRecord, newRecord } from './records.ts'
 
-export function* recordsOf(image: MetadataImage): IterableIterator<MetadataRecord> {
+export function* recordsOf(image: MetadataImage): IterableIterator<EncodedRecord> {
   const version = image.metadataVersion
   // metadata.version decides in which versions the rest is written, so it comes first; the version of the quorum stands
   // in a control record.
   const features = [...image.features].filter(([name]) => name !== KRAFT_VERSION)
   features.sort(([left], [right]) => rank(left) - rank(right) || (left < right ? -1 : 1))
   for (const [name, featureLevel] of features) {
-    yield newRecord('FeatureLevelRecord', version, { name, featureLevel })
+    yield encodedRecord('FeatureLevelRecord', version, { name, featureLevel })
   }
   for (const broker of image.brokers.values()) yield brokerRecord(version, broker)
   yield* keyedRecords(image, 'controller/')
   for (const topic of image.topics.values()) yield* topicRecords(version, topic)
   for (const [{ type, name: resourceName }, values] of image.configs) {
     for (const [name, value] of values) {
-      yield newRecord('ConfigRecord', version, { resourceType: type, resourceName, name, value })
+      yield encodedRecord('ConfigRecord', version, { resourceType: type, resourceName, name, value })
     }
   }
   yield* keyedRecords(image, 'quota/')
@@ -52,11 +52,11 @@ export function brokerRecord(metadataVersion: number, broker: BrokerImage): Meta
   })
 }
 
-export function* topicRecords(metadataVersion: number, topic: TopicImage): IterableIterator<MetadataRecord> {
-  yield newRecord('TopicRecord', metadataVersion, { name: topic.name, topicId: topic.id })
+export function* topicRecords(metadataVersion: number, topic: TopicImage): IterableIterator<EncodedRecord> {
+  yield encodedRecord('TopicRecord', metadataVersion, { name: topic.name, topicId: topic.id })
   for (const [partitionId, partition] of topic.partitions.entries()) {
     const { eligibleLeaderReplicas: elr, lastKnownElr, ...rest } = partition
-    yield newRecord('PartitionRecord', metadataVersion, {
+    yield encodedRecord('PartitionRecord', metadataVersion, {
       ...rest,
       partitionId,
       topicId: topic.id,

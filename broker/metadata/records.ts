@@ -62,9 +62,20 @@ export function newRecord<Type extends MetadataRecordType>(
   metadataVersion: number,
   value: InputOf<Type>,
 ): MetadataRecord {
+  return decodeRecord(encodedRecord(type, metadataVersion, value).bytes)
+}
+
+export type EncodedRecord = Pick<MetadataRecord, 'bytes'>
+
+/** For a record that is only stored. V8 puts decoded ones into its old generation, because most of them live long. */
+export function encodedRecord<Type extends MetadataRecordType>(
+  type: Type,
+  metadataVersion: number,
+  value: InputOf<Type>,
+): EncodedRecord {
   // The table ties the type to its fields; that the triple is one of the union is beyond what inference follows.
   const record = { type, version: recordVersion(type, metadataVersion), value } as MetadataRecordInput
-  return decodeRecord(encodeMetadataRecord(record))
+  return { bytes: encodeMetadataRecord(record) }
 }
 
 const messages = new Map<number, Message>(Object.values<Message>(metadataRecords).map((one) => [one.apiKey, one]))

@@ -9,6 +9,7 @@ import { isHistory } from '../../../broker/metadata/history.ts'
 import type { MetadataImage } from '../../../broker/metadata/image.ts'
 import { recordsOf } from '../../../broker/metadata/image-records.ts'
 import { MetadataLoader } from '../../../broker/metadata/loader.ts'
+import { decodeRecord } from '../../../broker/metadata/records.ts'
 import type { Host } from '../../../host/host.ts'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../../host/simulated/simulation.ts'
@@ -117,7 +118,7 @@ export function createTopicsRequest(...topics: Topic[]): RequestOf<'CreateTopics
 export function contentsOf(image: MetadataImage): string[] {
   // Each start of a controller adds a term.
   const isTerm = (one) => one.type === 'ConfigRecord' && isHistory(one.value.resourceType, one.value.resourceName)
-  return [...recordsOf(image)]
+  return Array.from(recordsOf(image), ({ bytes }) => decodeRecord(bytes))
     .filter((one) => !isTerm(one))
     .map(({ bytes }) => Buffer.from(bytes).toString('hex'))
     .sort()

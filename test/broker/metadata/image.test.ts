@@ -11,6 +11,8 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { expectedTopics, install, kafkaFiles } from '../../storage/kafka-data.ts'
 import { contentsOf, createTopicsRequest, MetadataMachine, topicOf } from '../controller/harness.ts'
 
+const fromSnapshot = (image) => imageOf(Array.from(recordsOf(image), ({ bytes }) => decodeRecord(bytes)))
+
 const VERSION = 33
 
 function imageOf(records: readonly MetadataRecord[], from: MetadataImage = MetadataImage.empty): MetadataImage {
@@ -26,7 +28,7 @@ t.test('an image is the same as that of the records which it is written as', asy
   const topics = createTopicsRequest(topicOf('a', { numPartitions: 3, configs }), topicOf('b'))
   await machine.simulation.complete(channel.send('CreateTopics', topics))
   await machine.simulation.run(100)
-  t.same(contentsOf(imageOf([...recordsOf(metadata.image)])), contentsOf(metadata.image))
+  t.same(contentsOf(fromSnapshot(metadata.image)), contentsOf(metadata.image))
 })
 
 t.test(
@@ -172,7 +174,7 @@ t.test("Apache Kafka's metadata log loads with all that is in it", async (t) => 
   const kinds = [...new Set([...image.keyedRecords.keys()].map((key) => key.split('/')[0]))].sort()
   t.same(kinds, ['acl', 'controller', 'quota', 'scram'])
   t.equal(image.unknown.length, 0)
-  t.same(contentsOf(imageOf([...recordsOf(image)])), contentsOf(image), 'a snapshot of it loses nothing')
+  t.same(contentsOf(fromSnapshot(image)), contentsOf(image), 'a snapshot of it loses nothing')
   t.ok(image.nextProducerId > 0n)
   // The broker's id and cluster are its own: it can go on from there.
   await machine.simulation.complete(running.lifecycle.register())

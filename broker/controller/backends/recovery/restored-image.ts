@@ -16,6 +16,7 @@ import {
 } from '../../../metadata/history.ts'
 import type { MetadataImage, PartitionImage } from '../../../metadata/image.ts'
 import { brokerRecord, topicRecords } from '../../../metadata/image-records.ts'
+import { decodeRecord } from '../../../metadata/records.ts'
 import { MetadataReplay } from '../../../metadata/replay.ts'
 import { EPOCH_GAP, PRODUCER_ID_GAP } from '../../../metadata/restore-progress.ts'
 import { noteFormerIsr } from '../../former-isrs.ts'
@@ -32,7 +33,8 @@ export function restoredImage(host: Host, image: MetadataImage, generation: numb
   const version = image.metadataVersion
   const partitions = [...image.topics.values()].flatMap((topic) => {
     const restored = { ...topic, partitions: topic.partitions.map((one) => restoredPartition(one, gaps)) }
-    return [...topicRecords(version, restored)].filter(({ type }) => type === 'PartitionRecord')
+    const decoded = Array.from(topicRecords(version, restored), ({ bytes }) => decodeRecord(bytes))
+    return decoded.filter(({ type }) => type === 'PartitionRecord')
   })
   const records = [
     ...termRecords(image, term),
