@@ -28,8 +28,8 @@ export const FIGURES = {
   'code MiB': { unit: MIB, allowance: 8 },
   'external MiB': { unit: MIB, allowance: 2 },
   'native MiB': { unit: MIB, allowance: 32 },
-  // If this stays level while the native memory jumps, V8 has only emptied pages of its heap.
-  'resident MiB': { unit: MIB, allowance: null },
+  // A leak could hide in the native memory while the heap takes its empty pages back.
+  'resident MiB': { unit: MIB, allowance: 32 },
   descriptors: { unit: 1, allowance: 10 },
   'metric lines': { unit: 1, allowance: 50 },
   files: { unit: 1, allowance: 30 },
