@@ -59,7 +59,10 @@ export class ClientList {
     if (earlier !== undefined) client.traffic.add(earlier.traffic, nowMs)
     departed.delete(client.key)
     departed.set(client.key, client)
-    if (departed.size > MAX_DEPARTED_CLIENTS) departed.delete(departed.keys().next().value!)
+    for (const [key, { traffic }] of departed) {
+      if (departed.size <= MAX_DEPARTED_CLIENTS && !traffic.isIdle(nowMs)) break
+      departed.delete(key)
+    }
   }
 
   trafficOf(peer: Peer): Traffic | null {
