@@ -48,7 +48,10 @@ const SHARING_FOLDERS = [
   ...['test/bench', 'test/cli', 'test/client', 'test/host', 'test/protocol', 'test/schemas', 'test/system'],
 ]
 /** The same for slow files. */
-const SHARING_SLOW_FOLDERS = ['test/broker/controller', 'test/broker/tiering']
+const SHARING_SLOW_FOLDERS = [
+  ...['test/broker/controller', 'test/broker/replication', 'test/broker/tiering'],
+  ...['test/service/queues', 'test/storage'],
+]
 /** The signs of a file that uses the real machine, or changes the process or tap's root test. */
 const NEEDS_OWN_PROCESS = [
   /host\/real\/|'node:(child_process|module|net|tls|https?)'/,

@@ -99,7 +99,7 @@ export const RECOVERY_MUTATIONS = {
     broken: '',
     workloads: [],
     faults: [],
-    test: 'test/broker/replication/recovery-rule.test.ts',
+    test: 'test/broker/replication/recovery-rule.slow.ts',
   },
   'a replicated log checks its leader epochs when it is opened': {
     file: 'storage/log/recovery.ts',
