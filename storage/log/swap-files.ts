@@ -88,6 +88,7 @@ export function* completeSwaps(
     const followsLog = !lasting.includes(name) && lasting.includes(segmentFileName(leadingOffset(name), LOG_SUFFIX))
     if (hasLog(swap) || followsLog) disk.rename(join(directory, swap), join(directory, name))
     else disk.remove(join(directory, swap))
+    if (swap === logs.at(-1)) yield syncOfDirectory(disk, directory)
   }
   logger.info('an interrupted compaction or deletion was completed', { log: directory, files: temporary.join(',') })
   yield syncOfDirectory(disk, directory)
