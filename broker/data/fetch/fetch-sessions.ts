@@ -122,6 +122,7 @@ export class FetchSessions {
     if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH) {
       if (session !== undefined) this.#forget(sessionId)
       if (sessionEpoch === FINAL_EPOCH) return sessionless(topics)
+      if (isFollower) this.#forgetAbandoned()
       const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
       return this.#makeRoom(1, count, isFollower) ? this.#open(topics, usesTopicIds, isFollower) : sessionless(topics)
     }
@@ -143,6 +144,15 @@ export class FetchSessions {
     session.targets.wakeAll()
     this.#targetCount -= session.targets.count
     this.#sessions.delete(id)
+  }
+
+  /** A follower that gives up a full fetch never learns the id of its session, which holds all its partitions. */
+  #forgetAbandoned(): void {
+    const staleBeforeMs = this.#clock.monotonic() - EVICTION_MS
+    for (const { id, isFollower, lastUsed } of this.#sessions.values()) {
+      if (lastUsed > staleBeforeMs) return
+      if (isFollower) this.#forget(id)
+    }
   }
 
   #open(topics: readonly AskedTopic[], usesTopicIds: boolean, isFollower: boolean): FetchContext {

@@ -183,6 +183,17 @@ t.test('sessions are bounded by all their partitions, too', (t) => {
   t.end()
 })
 
+t.test('the sessions that followers abandon do not pile up, and that of a paused consumer stays', async (t) => {
+  const { cache, resolve, pass } = sessions(1000)
+  const { sessionId } = resolve(0, 0, [asked(0)])
+  const topics = [{ topic, topicId, partitions: [asked(0)] }]
+  for (let count = 0; count < 20; count++) {
+    pass(60_000)
+    cache.resolve({ sessionId: 0, sessionEpoch: 0, topics, forgottenTopicsData: [] }, false, true).end()
+  }
+  t.strictSame([cache.count, resolve(sessionId, 1).errorCode], [3, ErrorCode.NONE])
+})
+
 t.test('a follower takes the room of a consumer, and no consumer takes, uses or closes its session', async (t) => {
   const { cache, resolve } = sessions(2, 4)
   const follow = (sessionId: number, sessionEpoch: number, indexes: number[]) => {
