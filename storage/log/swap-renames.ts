@@ -13,14 +13,11 @@
 
 import { awaitIo, DiskError, type DiskErrorReason } from '../../host/disk.ts'
 import { retry } from '../../host/scheduling/retry.ts'
-import { sleep } from '../../host/scheduling/sleep.ts'
 import { LOG_SUFFIX, parentOf, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
 import { markSegmentDeleted } from '../segment/segment-files.ts'
 import type { LogState } from './log-state.ts'
 
-/** The retry interval while a reader keeps the new segment's file open. */
-const CLOSE_AGAIN_MS = 5
 const RETRY = { firstMs: 5, maxMs: 1000 }
 
 /** The folder of such a log may have been renamed, and its paths may belong to another log. */
@@ -34,13 +31,13 @@ export async function completeSwap(log: LogState, replacement: Segment, old: rea
     for (const suffix of suffixes) replacement.renameFile(suffix, nameSuffix)
   }
   try {
-    await step(log, () => rename(SEGMENT_SUFFIXES, SWAP_SUFFIX), replacement)
+    await step(log, () => rename(SEGMENT_SUFFIXES, SWAP_SUFFIX))
     await released
     await step(log, () => {
       producers.merged(old)
       for (const segment of old) markSegmentDeleted(environment, segment, log.config.fileDeleteDelayMs)
     })
-    await step(log, () => rename([LOG_SUFFIX], ''), replacement)
+    await step(log, () => rename([LOG_SUFFIX], ''))
     await step(log, () => rename(SEGMENT_SUFFIXES, ''))
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
@@ -51,12 +48,11 @@ export async function completeSwap(log: LogState, replacement: Segment, old: rea
   return true
 }
 
-/** Makes a change, which must be safe to repeat, once the file of `closed` is not open. Then fsyncs the folder. */
-async function step(log: LogState, change: () => void, closed?: Segment): Promise<void> {
+/** Makes a change, which must be safe to repeat, and then fsyncs the folder. */
+async function step(log: LogState, change: () => void): Promise<void> {
   const { host, space } = log.environment
   const { directory } = log.local
   await retried(log, ['exhausted', 'full'], async () => {
-    while (!isEnding(log) && closed?.closeFile() === false) await sleep(host.timers, CLOSE_AGAIN_MS)
     if (!isEnding(log)) space.spendOn(parentOf(directory), 'segment', change)
   })
   // An fsync reports a lost write only once, so it is repeated only if it could not begin.

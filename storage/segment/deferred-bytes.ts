@@ -1,5 +1,5 @@
 // The last bytes of an active segment, kept in memory so that many small appends share one write. They count as
-// written: readers get them through `DeferredView`. Only bytes that are not acknowledged until the journal or an fsync
+// written: readers get them through `SegmentView`. Only bytes that are not acknowledged until the journal or an fsync
 // has made them durable are deferred (docs/internals/decisions/deferred-writes.md).
 //
 //   .log   0 ──────────────── position ──────────── end
@@ -7,7 +7,6 @@
 //
 // A failed write may leave some of the bytes in the file as well. That is harmless, because they never change.
 
-import type { DiskCallback, DiskError, DiskFile } from '../../host/disk.ts'
 import type { DeferralBuffers } from '../limits/deferral-buffers.ts'
 
 export class DeferredBytes {
@@ -97,91 +96,5 @@ export class DeferredBytes {
       this.#pool.giveBack(this.#buffers.shift()!)
       this.#base += bufferSize
     }
-  }
-}
-
-export interface DeferringFile {
-  /** null once the bytes are in the file. */
-  readonly deferred: DeferredBytes | null
-}
-
-/**
- * A segment's file as it will be once its deferred bytes are written. Only reads and sizes differ: a write, an fsync or
- * a truncation concerns the file alone.
- */
-export class DeferredView implements DiskFile {
-  readonly path: string
-  readonly isLinked: boolean
-  readonly #file: DiskFile
-  readonly #owner: DeferringFile
-
-  constructor(file: DiskFile, owner: DeferringFile) {
-    this.path = file.path
-    this.isLinked = file.isLinked
-    this.#file = file
-    this.#owner = owner
-  }
-
-  size(): number {
-    return this.#withDeferred(this.#file.size())
-  }
-
-  currentSize(): number | null {
-    const size = this.#file.currentSize()
-    return size === null ? null : this.#withDeferred(size)
-  }
-
-  /** A file that somebody has truncated keeps its size, so that the damage is noticed. */
-  #withDeferred(fileSize: number): number {
-    const { deferred } = this.#owner
-    return deferred === null || fileSize < deferred.position ? fileSize : Math.max(fileSize, deferred.end)
-  }
-
-  readSync(target: Uint8Array, position: number): number {
-    const copiedSize = this.#owner.deferred?.copyTo(target, position) ?? 0
-    const inFile = this.#partInFile(target, position)
-    const readSize = this.#file.readSync(inFile, position)
-    return readSize < inFile.length ? readSize : readSize + copiedSize
-  }
-
-  read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void {
-    const copiedSize = this.#owner.deferred?.copyTo(target, position) ?? 0
-    const inFile = this.#partInFile(target, position)
-    this.#file.read(inFile, position, (error, readSize) => {
-      done(error, readSize < inFile.length ? readSize : readSize + copiedSize)
-    })
-  }
-
-  #partInFile(target: Uint8Array, position: number): Uint8Array {
-    const { deferred } = this.#owner
-    return deferred === null ? target : target.subarray(0, Math.max(0, deferred.position - position))
-  }
-
-  writeSync(chunks: readonly Uint8Array[], position: number): void {
-    this.#file.writeSync(chunks, position)
-  }
-
-  write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
-    this.#file.write(chunks, position, done)
-  }
-
-  sync(done: DiskCallback): void {
-    this.#file.sync(done)
-  }
-
-  syncSync(): void {
-    this.#file.syncSync()
-  }
-
-  truncate(size: number): void {
-    this.#file.truncate(size)
-  }
-
-  truncateLater(size: number, done: DiskCallback): void {
-    this.#file.truncateLater(size, done)
-  }
-
-  close(): void {
-    this.#file.close()
   }
 }

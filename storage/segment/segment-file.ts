@@ -6,17 +6,19 @@ import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { FileHolder } from '../limits/open-files.ts'
-import { DeferredBytes, DeferredView, type DeferringFile } from './deferred-bytes.ts'
+import { DeferredBytes } from './deferred-bytes.ts'
 import { DirectWriter } from './direct-writer.ts'
+import { SegmentView, type ViewedFile } from './segment-view.ts'
 
 /** A busy log checks its file this often, and not at every write: the check is a system call. */
 const FILE_CHECK_MS = 2
 
 interface NamedSegment {
+  readonly hasTemporaryName: boolean
   path(suffix: string): string
 }
 
-export class SegmentFile implements FileHolder, DeferringFile {
+export class SegmentFile implements FileHolder, ViewedFile {
   /** Bytes appended through the page cache. Whoever starts an fsync resets it. */
   dirtySize = 0
   readonly #environment: StorageEnvironment
@@ -68,7 +70,11 @@ export class SegmentFile implements FileHolder, DeferringFile {
    */
   open(isForWriting = false): DiskFile {
     const file = this.#handle(isForWriting)
-    return this.deferred === null ? file : new DeferredView(file, this)
+    return this.deferred === null && !this.#segment.hasTemporaryName ? file : new SegmentView(this)
+  }
+
+  currentHandle(): DiskFile {
+    return this.#file ?? this.#handle(false)
   }
 
   #handle(isForWriting: boolean): DiskFile {
@@ -225,10 +231,15 @@ export class SegmentFile implements FileHolder, DeferringFile {
   /** Returns false if the file is pinned. */
   closeFile(): boolean {
     if (this.#pins > 0) return false
+    this.closeHandle()
+    return true
+  }
+
+  /** Closes even a pinned file. Its calls in the thread pool complete, and a `SegmentView` opens it again. */
+  closeHandle(): void {
     this.#direct?.close()
     this.#file?.close()
     this.#file = null
-    return true
   }
 
   /** As `closeFile`, and frees the file's place among the open files. */
@@ -254,9 +265,7 @@ export class SegmentFile implements FileHolder, DeferringFile {
   abandon(): void {
     this.#isReleased = true
     this.#dropDeferred()
-    this.#direct?.close()
-    this.#file?.close()
-    this.#file = null
+    this.closeHandle()
     this.#environment.files.forget(this)
   }
 }

@@ -12,7 +12,7 @@ import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts
 import { looksLikeFiller } from '../../protocol/records/gaps.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { join, SEGMENT_SUFFIXES, segmentFileName } from '../file-names.ts'
+import { join, LOG_SUFFIX, SEGMENT_SUFFIXES, segmentFileName } from '../file-names.ts'
 import { ReadPositions } from './read-positions.ts'
 import type { Damage } from './segment-damage.ts'
 import { SegmentFile } from './segment-file.ts'
@@ -108,10 +108,15 @@ export class Segment {
     return this.#pathWith(suffix, this.#nameSuffixes?.get(suffix) ?? '')
   }
 
-  /** The file must not be open, and need not exist. `path` stays right if this throws DiskError. */
+  get hasTemporaryName(): boolean {
+    return Boolean(this.#nameSuffixes?.get(LOG_SUFFIX))
+  }
+
+  /** The file may have readers, and need not exist. `path` stays right if this throws DiskError. */
   renameFile(suffix: string, nameSuffix: string): void {
     const { disk } = this.#environment.host
     const [from, to] = [this.path(suffix), this.#pathWith(suffix, nameSuffix)]
+    if (suffix === LOG_SUFFIX && this.hasTemporaryName) this.#file.closeHandle()
     if (from !== to && disk.exists(from)) disk.rename(from, to)
     this.#nameSuffixes!.set(suffix, nameSuffix)
     this.#indexes?.moved()

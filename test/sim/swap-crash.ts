@@ -5,6 +5,8 @@
 import { strict as assert } from 'node:assert'
 import { awaitIo, DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
+import { type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
@@ -16,7 +18,9 @@ import { createStorageEnvironment } from '../../storage/environment.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig } from '../../storage/log/log-config.ts'
 import { IDLE_LISTENER } from '../../storage/log/log-options.ts'
+import { reading } from '../../storage/segment/file-reads.ts'
 import type { Segment } from '../../storage/segment/segment.ts'
+import { visit } from '../../storage/segment/segment-visit.ts'
 import { id, valuesOf } from '../storage/durability/journal/journaled-logs.ts'
 
 const LIVES = 6
@@ -187,10 +191,30 @@ class SwapRun {
       await awaitIo((done) => merged.startWriting(done))
       merged.keepWritten()
       if (log.truncationCount !== truncationCount) throw new CleaningAborted()
+      if (this.#simulation.random.chance(0.2)) void this.#readDuringSwap(log, merged)
       await swapIn(integrity.environment, log, merged, old, 0)
     } catch (error) {
       if (!log.segments.includes(merged)) removeCleaned(integrity.environment, merged)
       throw error
+    }
+  }
+
+  /** Keeps the new segment's file pinned until it has its final name, as an unbroken series of readers does. */
+  async #readDuringSwap(log: Log, merged: Segment): Promise<void> {
+    const expected = this.node.disk.bytes(merged.path('.log'))
+    while (!log.segments.includes(merged) && !merged.isReleased) await sleep(this.node.host.timers, 1)
+    function* reads(): Coroutine {
+      const file = merged.file()
+      while (!merged.path('.log').endsWith('.log') && !log.isOffline) {
+        const bytes = new Uint8Array(expected.length)
+        yield* reading(file, bytes, 0)
+        assert.equal(Buffer.compare(bytes, expected), 0, 'a read during a swap has returned other bytes')
+      }
+    }
+    try {
+      await new TimeBudget(this.node.host, 'background', 'reader').run(visit(merged, reads()))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
     }
   }
 
