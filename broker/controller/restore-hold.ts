@@ -2,7 +2,7 @@
 
 import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { supports } from '../metadata/features.ts'
+import { isKafka, supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { REHEARSAL, SET_BACK, setBackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
@@ -43,8 +43,8 @@ export function holdForBucket(
 function stateRecords(image: MetadataImage, value: string): MetadataRecord[] {
   const present = unconfirmedRestore(image.configs)
   if (present === REHEARSAL || present === value) return []
-  // A cluster that still has an earlier release must be able to start all its nodes.
-  const isUpgraded = [...image.brokers.values()].every((broker) => supports(broker, 'holdsSetBack'))
+  // A node of an earlier release holds retention, and must be able to start. Kafka holds nothing, so it must not.
+  const isUpgraded = [...image.brokers.values()].every((one) => isKafka(one) || supports(one, 'holdsSetBack'))
   return [
     recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value }),
     ...(isUpgraded ? [restoreLevel(image, 1)] : []),

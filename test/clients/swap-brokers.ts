@@ -59,8 +59,6 @@ export class SwapDirectory {
 
   /** Replaces the metadata log of the stopped broker by a restored one. */
   async recoverMetadata(): Promise<void> {
-    // A recovery lets Kafka start if Kafka was the last to register.
-    await (await this.#milena()).stop(true)
     const config = writeProperties(this.#dir, this.#port, this.#controllerPort, this.#settings)
     const child = new MilenaProcess(['metadata', 'recover', config, '--from', 'log'])
     assert.equal(await child.exited(startLimitMs), 0, child.lines.join('\n'))

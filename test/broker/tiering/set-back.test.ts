@@ -4,7 +4,7 @@ import t from 'tap'
 import { confirmRestore, pendingDeletions } from '../../../broker/api/handlers/operator/confirm-restore.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
-import { RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
+import { MILENA_FEATURE, RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
 import { SET_BACK, UNCONFIRMED, unconfirmedRestore } from '../../../broker/metadata/restore-progress.ts'
 import { recoveryFamilies } from '../../../broker/metrics/recovery-families.ts'
 import { DATA_KEYS } from '../../../broker/security/encryption/key-store.ts'
@@ -218,9 +218,12 @@ t.test('an adoption holds from the start, outlasts its property, and is confirme
 t.test('earlier releases are kept out until the confirmation, unless the cluster still has one', async (t) => {
   const cluster = await withoutBucket()
   const { metadata } = cluster.nodes.services(1)
-  const brokers = new Map([[2, { features: [] }]])
-  const mixed = Object.create(metadata.image, { brokers: { value: brokers } })
-  t.notOk(holdDeletions(mixed).some(({ type }) => type === 'FeatureLevelRecord'))
+  const locksOut = (features: object[]) => {
+    const mixed = Object.create(metadata.image, { brokers: { value: new Map([[2, { features }]]) } })
+    return holdDeletions(mixed).some(({ type }) => type === 'FeatureLevelRecord')
+  }
+  t.notOk(locksOut([{ name: MILENA_FEATURE.name, maxSupportedVersion: 2 }]))
+  t.ok(locksOut([]), 'Kafka is kept out even if it is registered')
   await hold(cluster)
   await admin(cluster, deleteTopic, TOPIC)
   await configureCluster(cluster, { 'log.retention.ms': '1000' })
