@@ -183,7 +183,8 @@ function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Corouti
       if (end.reason !== null) sound = yield* findSound(segment, end, endPosition, endOffset - 1)
     }
   } catch (error) {
-    if (!isUnreadable(error)) throw error
+    // A swap may have closed the file, and a failure to reopen it is not damage.
+    if (!isUnreadable(error) || !segment.isFileOpen) throw error
     // The next scan begins with a small read, which may still end before the unreadable sector.
     if (scan.end.position > startPosition) return
     reason = error.message

@@ -219,7 +219,7 @@ export function* findReadable(
     try {
       return yield* findSound(segment, { ...from, position: from.position + skipped }, endPosition, maxOffset)
     } catch (error) {
-      if (!isUnreadable(error)) throw error
+      if (!isUnreadable(error) || !segment.isFileOpen) throw error
     }
   }
   return null
