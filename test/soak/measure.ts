@@ -42,6 +42,7 @@ export const FIGURES = {
   'bucket KiB': { unit: KIB, allowance: 200 },
   // An upload to a topic that is being deleted stays until the next search for orphans, which takes 20 minutes.
   objects: { unit: 1, allowance: 30 },
+  // etcd's file never shrinks. Without any leak, it grows by a snapshot's size if no run of free pages is that long.
   'etcd KiB': { unit: KIB, allowance: 200 },
   'etcd keys': { unit: 1, allowance: 30 },
 } satisfies Record<string, Figure>
