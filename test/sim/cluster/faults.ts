@@ -150,7 +150,7 @@ const ADMIN_ERRORS: ReadonlySet<number> = new Set([
 ])
 
 /** The controller refuses to drop the last replica that has all committed records, and cannot write to a full disk. */
-const ADMIN_REFUSALS = /^None of the replicas|no space left/
+const ADMIN_REFUSALS = /^None of the replicas|would require an unclean leader election|no space left/
 
 function checkAdminResult({ errorCode, errorMessage }: { errorCode: number; errorMessage: string | null }): void {
   const isExpected = ADMIN_ERRORS.has(errorCode) || ADMIN_REFUSALS.test(errorMessage ?? '')
