@@ -21,6 +21,7 @@ import { CLAIM_KEY, CLAIMS, isOutdatedMarker, MarkerLost, NotOwner, OWNER_PREFIX
 import { KeptPacks } from './packs/kept-packs.ts'
 import { announce, takeCut } from './points/cluster-cut.ts'
 import { compose } from './points/compose.ts'
+import { PointHolds } from './points/point-holds.ts'
 import { PointWriter } from './points/point-writer.ts'
 import { References } from './points/references.ts'
 import { scopeOf } from './points/scope.ts'
@@ -55,6 +56,7 @@ export class BucketKeeper {
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
   readonly #client: KafkaClient
+  readonly #holds: PointHolds
   readonly #collector: Collector
   readonly #endedInstances: EndedInstances
   readonly #task: LeaderTask
@@ -90,6 +92,7 @@ export class BucketKeeper {
     this.#snapshots = snapshots
     this.#client = client
     this.deletions = new Deletions(context, (error) => this.#task.report(error))
+    this.#holds = new PointHolds(context)
     this.#collector = new Collector(context, this.deletions)
     this.#endedInstances = new EndedInstances(context, this.deletions)
     // A restore takes a cluster whose marker is not renewed for dead.
@@ -286,14 +289,8 @@ export class BucketKeeper {
       this.#noteLacking(problems, isBackup)
       throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions`)
     }
-    const isWritten = await writer.write(this.#marker!, {
-      snapshot,
-      isComplete,
-      isBackup,
-      isManual,
-      usesPacks,
-      timeMs: cut.timeMs,
-    })
+    const point = { snapshot, isComplete, isBackup, isManual, usesPacks, timeMs: cut.timeMs }
+    const isWritten = await this.#holds.writing((keepsAll) => writer.write(this.#marker!, point, keepsAll))
     if (isWritten) await this.#renewTerm()
     announce(this.#context, snapshot)
     this.#noteLacking(problems, isBackup)

@@ -92,7 +92,7 @@ export class PointWriter {
   }
 
   /** Resolves to false if the bucket has that state already. Rejects as `open`. */
-  async write(marker: string, point: NewPoint): Promise<boolean> {
+  async write(marker: string, point: NewPoint, keepsAll: boolean): Promise<boolean> {
     const { snapshot, timeMs, isComplete } = point
     const { host, store } = this.#context
     const budget = pointBudget(host)
@@ -103,10 +103,8 @@ export class PointWriter {
     const last = this.points.at(-1)
     const isSame = isEqual && !point.isManual && point.isBackup === last?.isBackup
     const isWhole = !isComplete || last?.completeMs === last?.timeMs
-    const points = keptPoints(
-      isSame && isWhole ? this.points : this.#followedBy(marker, point),
-      keepingOf(this.#context),
-    )
+    const all = isSame && isWhole ? this.points : this.#followedBy(marker, point)
+    const points = keepsAll ? all : keptPoints(all, keepingOf(this.#context))
     const isNeeded = points.at(-1) !== last || points.length < this.points.length || keyVersion !== this.#keyVersion
     if (isNeeded) {
       await budget.run(assertRestorable(snapshot))

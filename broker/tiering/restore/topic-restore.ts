@@ -14,6 +14,7 @@ import { RESOURCE } from '../../metadata/image.ts'
 import { CHANGE_FILL, EPOCH_GAP, type NewFill } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
 import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
+import { withPointsHeld } from '../points/point-holds.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import type { KeyWrapper, SnapshotStore } from '../points/snapshot-store.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
@@ -30,7 +31,11 @@ export interface TopicRestoreParts {
 }
 
 /** Resolves once the topic exists. Rejects with BackupError, StoreError, KeyUnavailable or ClientError. */
-export async function restoreTopic(parts: TopicRestoreParts, request: TopicRestore): Promise<RestoredTopic> {
+export function restoreTopic(parts: TopicRestoreParts, request: TopicRestore): Promise<RestoredTopic> {
+  return withPointsHeld(parts.context, () => createFromPoint(parts, request))
+}
+
+async function createFromPoint(parts: TopicRestoreParts, request: TopicRestore): Promise<RestoredTopic> {
   const { context, snapshots, master, client } = parts
   const { name, acceptsGaps, validateOnly } = request
   checkNames(context, request)

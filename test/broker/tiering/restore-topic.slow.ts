@@ -1,6 +1,7 @@
 // One topic comes back into a running cluster, and a restore takes what a damaged bucket still has.
 
 import t from 'tap'
+import { SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
@@ -110,6 +111,23 @@ t.test(
     await cluster.until(() => cluster.partition?.log.logStartOffset === 3, 10_000)
   },
 )
+
+t.test('a point that expires while a restore begins stays for it, and goes afterwards', async (t) => {
+  const cluster = await backedUp({ 'milena.backup.retention.ms': '0' })
+  const { read } = SnapshotStore.prototype
+  const used = keeperOf(cluster).points.at(-1).id
+  SnapshotStore.prototype.read = async function (...given) {
+    SnapshotStore.prototype.read = read
+    const snapshot = await read.apply(this, given)
+    await keeperOf(cluster).takePoint()
+    return snapshot
+  }
+  t.match(await beginRestore(cluster, 'copy'), { point: { id: used } })
+  t.not(keeperOf(cluster).points.at(-1).id, used)
+  await untilServed(cluster)
+  t.strictSame(await recordsOf(cluster, 'copy'), THREE)
+  await cluster.until(() => keeperOf(cluster).points.every(({ id }) => id !== used), 10_000)
+})
 
 t.test('no client can mark a topic as one to be filled', async (t) => {
   const cluster = await backedUp()
