@@ -8,7 +8,7 @@ import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
-import { type Entry, remove } from '../../coordinator/catalog/entries.ts'
+import { CatalogUnavailable, type Entry, remove } from '../../coordinator/catalog/entries.ts'
 import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { isListedByAny, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
@@ -54,7 +54,9 @@ export class KeyMaintenance {
       retry: { firstMs: intervalMs, maxMs: intervalMs },
       log: (error) => {
         const text = error instanceof Error ? error.message : String(error)
-        options.host.logger.error('encryption: key maintenance failed; retrying', { error: text })
+        // An outage of the catalog is no fault of the keys. If it lasts, this job is listed as a problem.
+        const level = error instanceof CatalogUnavailable ? 'warn' : 'error'
+        options.host.logger[level]('encryption: key maintenance failed; retrying', { error: text })
       },
     })
   }
