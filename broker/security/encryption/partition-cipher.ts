@@ -1,6 +1,7 @@
 // The cipher of one partition of an encrypted topic: its keys, and the rule that every replica must be a Milena. Apache
 // Kafka could copy sealed batches, but as a leader it would store new records in the clear.
 
+import { verifyCrc, viewOf } from '../../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { KeyUnavailable, type LogCipher } from '../../../storage/log-cipher.ts'
 import { isMilena } from '../../metadata/features.ts'
@@ -61,8 +62,8 @@ export class PartitionCipher implements LogCipher {
     try {
       this.#sealer.open(sealed, target)
     } catch (error) {
-      // A key that is not loaded is reported by the load, if that fails.
-      const isLasting = error instanceof KeyUnavailable && this.#ring.hasKey
+      // A key that is not loaded is reported by the load, if that fails. A damaged batch may name any key.
+      const isLasting = error instanceof KeyUnavailable && this.#ring.hasKey && verifyCrc(sealed, viewOf(sealed), 0)
       if (error instanceof CorruptBatch || isLasting) this.#reported(error.message)
       throw error
     }
