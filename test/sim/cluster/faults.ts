@@ -6,6 +6,7 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 import { connectTo, type Requester } from '../routing-client.ts'
 import type { BurstPace } from './pace.ts'
+import { JUSTIFIED_REFUSAL } from './refused-moves.ts'
 
 export interface Target {
   readonly cluster: FaultyCluster
@@ -149,11 +150,9 @@ const ADMIN_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE,
 ])
 
-/** The controller refuses to drop the last replica that has all committed records, and cannot write to a full disk. */
-const ADMIN_REFUSALS = /^None of the replicas|would require an unclean leader election|no space left/
-
 function checkAdminResult({ errorCode, errorMessage }: { errorCode: number; errorMessage: string | null }): void {
-  const isExpected = ADMIN_ERRORS.has(errorCode) || ADMIN_REFUSALS.test(errorMessage ?? '')
+  const isExpected =
+    ADMIN_ERRORS.has(errorCode) || errorMessage === JUSTIFIED_REFUSAL || errorMessage?.includes('no space left')
   assert.ok(isExpected, `an admin request fails with ${errorName(errorCode)}: ${errorMessage}`)
 }
 
