@@ -90,8 +90,8 @@ export interface PendingDeletions {
   readonly points: readonly PointSummary[]
   /** Present if the metadata was set back, or a bucket was adopted. */
   readonly setBack?: SetBackDeletions
-  /** Present if the node has started alone, and no restore awaits a confirmation. */
-  readonly isAlone?: true
+  /** Present if the node has waited for other nodes since its start, and no restore awaits a confirmation. */
+  readonly awaitsNodes?: true
   /** Present if only single topics were restored. */
   readonly restoredTopics?: readonly string[]
   /** Those that were restored with the cluster. `deletions` is null until an instance has reported them. */

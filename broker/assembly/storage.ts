@@ -93,7 +93,7 @@ export async function expireSetAside(
   const isHeld = (): boolean => unconfirmedRestore(metadata.image.configs) !== null
   const applyRetention = (): void => {
     environment.options.setAsideRetentionMs =
-      isHeld() || config.isAlone ? -1 : config.get('milena.set.aside.retention.ms')
+      isHeld() || config.awaitsNodes ? -1 : config.get('milena.set.aside.retention.ms')
   }
   applyRetention()
   config.onLogConfigChange(applyRetention)

@@ -43,6 +43,9 @@ export type LogConfigListener = (topics: readonly string[] | null) => void
 
 const SECURITY_KEY = /(^|\.)(ssl|sasl|reauth)\./
 
+/** assembly/lone-start.ts explains the states. */
+export type StartState = 'alone' | 'incomplete' | 'confirmed'
+
 /** Why a node admits no clients. */
 export const LONE_START = 'this node has started alone: start another one, or run milena metadata confirm'
 
@@ -57,7 +60,7 @@ export class BrokerConfig {
   #dynamicValues: ReadonlyMap<string, string> | undefined
   readonly #logConfigListeners: LogConfigListener[] = []
   #isAdopting = false
-  #isAlone = false
+  #startState: StartState = 'confirmed'
 
   /** `properties` have passed checkProperties. */
   constructor(properties: Properties = {}) {
@@ -198,7 +201,7 @@ export class BrokerConfig {
   /** The settings of a topic's logs. The object stays the same until a change. */
   logConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
-    if (own.size === 0 && topic !== AUDIT_TOPIC && !this.#isAdopting && !this.#isAlone) {
+    if (own.size === 0 && topic !== AUDIT_TOPIC && !this.#isAdopting && !this.awaitsNodes) {
       this.#defaultLogConfig ??= this.#logConfigOf(own)
       return this.#defaultLogConfig
     }
@@ -210,7 +213,7 @@ export class BrokerConfig {
       const compaction = isSetBack && !isInternalTopic(topic) ? 0 : undefined
       if (this.awaitsConfirmation(topic)) config = withHold(config, { reason: 'restore', compaction })
       if (isSetBack) config = { ...config, uncleanLeaderElectionEnable: false }
-      if (this.#isAlone) {
+      if (this.awaitsNodes) {
         config = { ...config, holds: [...config.holds, { reason: 'alone', retention: 0, compaction: 0 }] }
       }
       this.#logConfigs.set(topic, config)
@@ -232,7 +235,7 @@ export class BrokerConfig {
 
   /** The topic's records may have been written under later settings than the metadata has. */
   hasOldSettings(topic: string): boolean {
-    return this.#isAlone || this.#isTopicSetBack(topic)
+    return this.awaitsNodes || this.#isTopicSetBack(topic)
   }
 
   #isTopicSetBack(topic: string): boolean {
@@ -253,18 +256,19 @@ export class BrokerConfig {
     this.#changeBroker()
   }
 
-  /** Neither another node nor the operator has confirmed the metadata since this start (assembly/lone-start.ts). */
-  get isAlone(): boolean {
-    return this.#isAlone
+  /** Neither the other nodes nor the operator have confirmed the metadata since this start. */
+  get awaitsNodes(): boolean {
+    return this.#startState !== 'confirmed'
   }
 
   get admitsClients(): boolean {
-    return !this.#isAlone || !this.get('milena.lone.start.wait')
+    return this.#startState !== 'alone' || !this.get('milena.lone.start.wait')
   }
 
-  setAlone(isAlone: boolean): void {
-    this.#isAlone = isAlone
-    this.#changeBroker()
+  setStartState(state: StartState): void {
+    const { awaitsNodes } = this
+    this.#startState = state
+    if (this.awaitsNodes !== awaitsNodes) this.#changeBroker()
   }
 
   /** As `logConfigFor`, but with all that an unconfirmed restore turns off. */

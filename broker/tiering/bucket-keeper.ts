@@ -231,7 +231,7 @@ export class BucketKeeper {
       await this.deletions.sweep(OWNER_PREFIX, (key) => isOutdatedMarker(key, this.#marker!))
       await this.deletions.sweep(keyOf(''), (key) => writer.isDropped(key))
     }
-    if (config.isAlone || unconfirmedRestore(metadata.image.configs) !== null) this.#hasDeletionsLeft = false
+    if (config.awaitsNodes || unconfirmedRestore(metadata.image.configs) !== null) this.#hasDeletionsLeft = false
     else await this.#endedInstances.collect()
     if (this.#hasDeletionsLeft) {
       const referred = await references.referred()

@@ -23,20 +23,20 @@ async function confirm(context: Context): Promise<void> {
   if (pending === null) return output.result({ is_confirmed: true }, 'No restore awaits a confirmation.')
   if (!output.isJson) printPending(output, pending)
   await context.confirm(
-    pending.setBack || pending.restoredTopics || pending.isAlone
+    pending.setBack || pending.restoredTopics || pending.awaitsNodes
       ? 'Are all settings up to date, and may the cluster delete that?'
       : 'Is the old cluster gone for good, and may this one delete that?',
   )
   if (!isDryRun) await callBackups(client, 'confirm')
   output.result(
     snakeCase({ ...pending, isConfirmed: !isDryRun }),
-    isDryRun ? 'Nothing was changed.' : `Confirmed the ${pending.isAlone ? 'metadata' : 'restore'}.`,
+    isDryRun ? 'Nothing was changed.' : `Confirmed the ${pending.awaitsNodes ? 'metadata' : 'restore'}.`,
   )
 }
 
 function printPending(output: Output, pending: PendingDeletions): void {
-  const { topics, deletedTopics, points, setBack, restoredTopics, instances, isAlone } = pending
-  if (isAlone) output.line('This node has started alone. The others may have newer settings, users and ACLs.')
+  const { topics, deletedTopics, points, setBack, restoredTopics, instances, awaitsNodes } = pending
+  if (awaitsNodes) output.line('Some nodes have not started. They may have newer settings, users and ACLs.')
   if (restoredTopics) output.line(`These topics were restored: ${restoredTopics.join(', ')}.`)
   output.line(topics.length === 0 ? 'Retention would delete no record now.' : 'Retention would delete up to this much:')
   if (topics.length > 0) {
@@ -51,7 +51,7 @@ function printPending(output: Output, pending: PendingDeletions): void {
   if (instances) printInstances(output, instances)
   if (deletedTopics.length > 0) output.line(`These topics were deleted after the restore: ${deletedTopics.join(', ')}.`)
   if (setBack) printSetBack(output, setBack)
-  if (isAlone || restoredTopics || setBack?.hasBucket === false) return
+  if (awaitsNodes || restoredTopics || setBack?.hasBucket === false) return
   output.line(`${countOf(points.length, 'inherited restore point')} would expire now.`)
   if (points.length > 0) printPoints(output, points)
   output.line(

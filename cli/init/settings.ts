@@ -138,7 +138,7 @@ const NO_RECOVERY_TIMER = `
 milena.replica.recovery.wait.ms=-1
 
 # Nor does one end the wait for a node that may have newer ACLs: the first node of a cluster to start admits only super
-# users until a second one runs, or until milena metadata confirm.
+# users until a second one runs, and retention waits for all nodes. The command milena metadata confirm ends both.
 milena.lone.start.wait=true
 `
 

@@ -35,7 +35,7 @@ export const milenaConfigs = {
     doc: 'File outside the data disks where the node lists its directories. A listed one that is empty stops a start.',
   }),
   'milena.lone.start.wait': boolean(false, {
-    doc: "Whether a cluster's first node admits only super users until its metadata is confirmed.",
+    doc: "Whether a cluster's first node admits only super users, and deletions wait until all nodes have started.",
   }),
   'milena.node.certificate.host': string(null, {
     nonEmpty: true,

@@ -4,7 +4,7 @@ import { type Condition, check, nodeSubject } from '../condition.ts'
 
 const WAIT = {
   remedy:
-    'Start another node. If all others are gone for good, check the topics, users and ACLs, and run ' +
+    'Start the other nodes. If they are gone for good, check the topics, users and ACLs, and run ' +
     '`milena metadata confirm` as a super user.',
   manual: 'guides/recover-the-metadata.md#a-node-that-starts-alone',
 }
@@ -23,14 +23,14 @@ export const loneStart = check({
     lone_node_holds_deletions: {
       ...WAIT,
       severity: 'warning',
-      title: 'A node has started alone',
-      meaning: 'The other nodes may have newer ACLs and settings. It serves clients, but deletes nothing for an hour.',
+      title: 'The cluster has started without some of its nodes',
+      meaning: 'They may have newer ACLs and settings, so retention and compaction are paused, and disks can fill.',
       afterMs: 30_000,
     },
   },
   start: ({ config, nodeId }) =>
     function* () {
-      if (!config.isAlone || !config.admitsClients) return
+      if (!config.awaitsNodes || !config.admitsClients) return
       yield { name: 'lone_node_holds_deletions', subject: nodeSubject(nodeId) }
     },
 })

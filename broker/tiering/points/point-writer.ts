@@ -150,7 +150,7 @@ export class PointWriter {
 }
 
 export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
-  const marker = config.isAlone ? SET_BACK : inheritedMarker(metadata.image.configs)
+  const marker = config.awaitsNodes ? SET_BACK : inheritedMarker(metadata.image.configs)
   return {
     nowMs: earliestTime(host.clock),
     backupRetentionMs: config.get('milena.backup.retention.ms'),

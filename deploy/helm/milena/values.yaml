@@ -51,7 +51,8 @@ spread:
 stopWaitSeconds: 300
 
 # After all brokers were down, the first to start is not ready until a second has accepted its metadata, which could
-# have old ACLs. This applies from three replicas on. With auto, a new release waits, and an upgrade changes nothing.
+# have old ACLs, and retention waits for all brokers. This applies from three replicas on. With auto, a new release
+# waits, and an upgrade changes nothing.
 loneStartWait: auto
 
 scaleDown:

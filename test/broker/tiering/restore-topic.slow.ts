@@ -44,9 +44,9 @@ t.test('on a node that has started alone, the confirmation of a topic shows what
   const cluster = await backedUp({}, 60_000)
   await beginRestore(cluster, 'copy')
   await untilServed(cluster)
-  cluster.nodes.services(1).config.setAlone(true)
+  cluster.nodes.services(1).config.setStartState('alone')
   await cluster.configure({ 'retention.ms': '1000' })
-  t.has(await ask(cluster, 'pending'), { isAlone: true, topics: [{ name: TOPIC, expiredCount: 3 }] })
+  t.has(await ask(cluster, 'pending'), { awaitsNodes: true, topics: [{ name: TOPIC, expiredCount: 3 }] })
 })
 
 t.test('earlier releases are kept out until the last restored topic is confirmed or deleted', async (t) => {

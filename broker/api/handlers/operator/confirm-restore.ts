@@ -32,7 +32,7 @@ export async function confirmRestore(services: Services): Promise<null> {
     await alterConfigs(client, topicResource(name), { [CHANGE_FILL]: JSON.stringify(change) })
   }
   await alterConfigs(client, { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
-  if (services.config.isAlone) services.config.setAlone(false)
+  services.config.setStartState('confirmed')
   return null
 }
 
@@ -43,20 +43,20 @@ export async function pendingDeletions(services: Services): Promise<PendingDelet
   const held = heldTopics(services)
   const isOfTopics = unconfirmedRestore(metadata.image.configs) === null
   if (isOfTopics && !held.some(({ name }) => topicNotes(metadata.image.configs, name).isUnconfirmed)) {
-    if (!config.isAlone) return null
+    if (!config.awaitsNodes) return null
     const topics = await overLimits(services, [...metadata.image.topics.values()], undefined)
-    return { topics, deletedTopics: [], points: [], isAlone: true }
+    return { topics, deletedTopics: [], points: [], awaitsNodes: true }
   }
   if (config.isSetBack) await catalog.sync()
   if (tiering?.backups === null) throw new BackupError('the broker is still starting')
   const bucket = await tiering?.backups.inherited()
   const instances = heldInstances(services)
   return {
-    topics: await overLimits(services, config.isAlone ? [...metadata.image.topics.values()] : held, bucket),
+    topics: await overLimits(services, config.awaitsNodes ? [...metadata.image.topics.values()] : held, bucket),
     deletedTopics: config.isSetBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
     points: bucket?.points ?? [],
     ...(instances.length > 0 && { instances }),
-    ...(isOfTopics && config.isAlone && { isAlone: true }),
+    ...(isOfTopics && config.awaitsNodes && { awaitsNodes: true }),
     ...(isOfTopics && { restoredTopics: held.map(({ name }) => name) }),
     ...(config.isSetBack && { setBack: setBackDeletions(services, held, bucket) }),
   }

@@ -6,18 +6,21 @@ import { assemble } from '../../../../broker/assembly/assembly.ts'
 import { createAcls, deleteAcls } from '../../../../client/admin/acls.ts'
 import { callBackups } from '../../../../client/admin/backups.ts'
 import { connectWith } from '../../../../client/connection/stored-login.ts'
+import { batchOf } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
+import { createReplicated } from '../../../harness/nodes.ts'
 import { passwordOf, plainListener } from '../../../harness/sasl-client.ts'
 import { AUTHORIZER, aclOf } from '../../mirror/acl-lines.ts'
 import { ScriptedSource } from '../../mirror/scripted-source.ts'
 import { EtcdCluster } from './etcd/etcd-cluster.ts'
 
 const WAITS = { 'milena.lone.start.wait': 'true' }
+const EAGER = { 'log.retention.check.interval.ms': '1000' }
 const SECURED = { ...plainListener('admin', 'ida'), ...AUTHORIZER, 'super.users': 'User:admin' }
 const HTTP = { 'milena.http.listeners': 'http://0.0.0.0:9644', 'milena.registry.listeners': 'http://0.0.0.0:8081' }
 const IDAS = [aclOf('allow ida alter cluster kafka-cluster')]
 
-const isAlone = (cluster) => cluster.brokers.get(1).services.config.isAlone
+const awaitsNodes = (cluster) => cluster.brokers.get(1).services.config.awaitsNodes
 const callAs = (cluster, user, kind) => runAs(cluster, user, callBackups, kind)
 
 async function runAs({ simulation }, user, operation, argument) {
@@ -65,26 +68,64 @@ t.test('an empty node on an old etcd applies no revoked ACL until a super user c
     t.match([status, Buffer.concat(body).toString()], [503, /has started alone/])
   }
   t.strictSame(await problemsOf(cluster), ['lone_node_refuses_clients'])
-  t.has(await callAs(cluster, 'admin', 'pending'), { isAlone: true })
+  t.has(await callAs(cluster, 'admin', 'pending'), { awaitsNodes: true })
   await callAs(cluster, 'admin', 'confirm')
   t.equal(await callAs(cluster, 'ida', 'pending'), null)
   t.strictSame(await problemsOf(cluster), [])
 })
 
-t.test('a second node ends the wait', async (t) => {
+t.test('a node admits clients once a second one has started', async (t) => {
   const cluster = await secured()
   await killAll(cluster)
   await restartFirst(cluster)
   await t.rejects(callAs(cluster, 'ida', 'pending'), { kind: 'closed' })
   await cluster.start(2)
-  t.equal(await callAs(cluster, 'ida', 'pending'), null)
+  t.has(await callAs(cluster, 'ida', 'pending'), { awaitsNodes: true })
+})
+
+t.test('two nodes apply their retention only when the third has started, or the operator confirms', async (t) => {
+  const endings = [
+    (cluster) => cluster.start(3),
+    async ({ simulation }) => {
+      const client = await connectWith(simulation.node('client').host, ['node1:9092'], {}, { timeoutMs: 1000 })
+      await simulation.complete(callBackups(client, 'confirm')).finally(() => client.close())
+    },
+  ]
+  for (const endWait of endings) {
+    const cluster = new EtcdCluster(WAITS)
+    await cluster.startAll()
+    for (const id of [1, 2]) {
+      await createReplicated(await cluster.connect(id), `t${id}`, [id], { 'retention.ms': '1000' })
+      await cluster.simulation.run(500)
+      await (await cluster.connect(id)).produce(`t${id}`, batchOf(['old']))
+    }
+    const startOffset = async (id) => (await (await cluster.connect(id)).fetch(`t${id}`, 1)).logStartOffset
+    await killAll(cluster)
+    await restartFirst(cluster, EAGER)
+    await cluster.start(2, EAGER)
+    await cluster.simulation.run(60_000)
+    t.strictSame([await startOffset(1), await startOffset(2)], [0n, 0n])
+    t.strictSame(await problemsOf(cluster), ['lone_node_holds_deletions'])
+    await endWait(cluster)
+    await cluster.simulation.run(10_000)
+    t.strictSame([await startOffset(1), await startOffset(2)], [1n, 1n])
+  }
+})
+
+t.test('a node that restarts in a running cluster does not wait for one that is down', async (t) => {
+  const cluster = await EtcdCluster.withTopic(WAITS)
+  await cluster.simulation.run(1500)
+  await cluster.stop(3)
+  await restartFirst(cluster)
+  await cluster.simulation.run(1500)
+  t.equal(awaitsNodes(cluster), false)
 })
 
 t.test('running nodes confirm a controller that has restarted, unless they have newer metadata', async (t) => {
   const sound = await SimulatedCluster.start(2, WAITS)
   await restartFirst(sound)
   await sound.simulation.run(1500)
-  t.equal(isAlone(sound), false)
+  t.equal(awaitsNodes(sound), false)
   const cluster = await EtcdCluster.withTopic(WAITS)
   const backup = cluster.etcd.store.backup()
   await cluster.create('newer')
@@ -93,10 +134,10 @@ t.test('running nodes confirm a controller that has restarted, unless they have 
   cluster.etcd.store.restore(backup)
   await restartFirst(cluster, { 'log.dirs': '/empty' })
   await cluster.simulation.run(20_000)
-  t.equal(isAlone(cluster), true)
+  t.equal(awaitsNodes(cluster), true)
 })
 
-t.test('only a node that serves clients gives up after an hour', async (t) => {
+t.test('a node gives up after an hour, unless it is told to wait', async (t) => {
   for (const waits of [true, false]) {
     const cluster = await SimulatedCluster.start(2, { 'milena.lone.start.wait': String(waits) })
     await killAll(cluster)
@@ -107,7 +148,7 @@ t.test('only a node that serves clients gives up after an hour', async (t) => {
     await cluster.simulation.run(3_600_000)
     cluster.node(1).resume()
     await cluster.simulation.run(2000)
-    t.equal(isAlone(cluster), waits)
+    t.equal(awaitsNodes(cluster), waits)
   }
 })
 
@@ -120,7 +161,7 @@ t.test("a mirror deletes nothing at its source's word while the node is alone", 
   const { config, replicas } = world.brokers.get(1).services
   log.startOffset = 1
   for (const isHeld of [true, false]) {
-    config.setAlone(isHeld)
+    config.setStartState(isHeld ? 'alone' : 'confirmed')
     await world.simulation.run(5000)
     t.equal(replicas.partition('a', 0).log.earliestOffset, isHeld ? 0 : 1)
   }
