@@ -2,6 +2,7 @@
 // point while a restore chooses one and creates the topic.
 
 import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { every } from '../../../host/scheduling/every.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { bool, string, versions } from '../../../protocol/schema.ts'
@@ -11,18 +12,22 @@ import type { TieringContext } from '../context.ts'
 const HoldPoints = privateCall('HoldPoints', versions(0, 0, { flexible: 0 }), { id: string(), isHeld: bool() }, {})
 
 const CALL_TIMEOUT_MS = 10_000
+/** The search for a point can outlast a hold, and a new keeper learns of the hold only from its renewal. */
+const RENEWAL_MS = 5000
 const CATCH_UP_MS = 5000
 /** The holder may die before it ends its hold. */
 const MAX_HOLD_MS = 120_000
 
-/** `work` runs even if no keeper responds, and a new keeper knows no hold. The download then reports a lost point. */
+/** `work` runs even if no keeper responds. If the point is dropped after all, the download reports that. */
 export async function withPointsHeld<Result>({ host, calls }: TieringContext, work: () => Promise<Result>) {
   const id = randomUuid(host.random)
   const send = (isHeld: boolean) => calls.toLeader(CATALOG_TOPIC, 0, HoldPoints, { id, isHeld }, CALL_TIMEOUT_MS)
   await send(true)
+  const renewal = every(host.timers, RENEWAL_MS, () => void send(true))
   try {
     return await work()
   } finally {
+    renewal.cancel()
     await send(false)
   }
 }

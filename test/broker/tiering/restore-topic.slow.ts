@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
@@ -112,13 +113,14 @@ t.test(
   },
 )
 
-t.test('a point that expires while a restore begins stays for it, and goes afterwards', async (t) => {
+t.test('a point that expires while a slow restore begins stays for it, and goes afterwards', async (t) => {
   const cluster = await backedUp({ 'milena.backup.retention.ms': '0' })
   const { read } = SnapshotStore.prototype
   const used = keeperOf(cluster).points.at(-1).id
   SnapshotStore.prototype.read = async function (...given) {
     SnapshotStore.prototype.read = read
     const snapshot = await read.apply(this, given)
+    await sleep(cluster.nodes.services(1).host.timers, 130_000)
     await keeperOf(cluster).takePoint()
     return snapshot
   }
