@@ -60,8 +60,9 @@ export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: Pr
       witnesses.add(nodeOf(brokerId))
       respondedMs.set(brokerId, host.clock.monotonic())
     }
-    // This is also how the operator's confirmation spreads from the one broker that it reaches.
-    if (response !== UNKNOWN_CALL && !response.awaitsNodes) config.setStartState('confirmed')
+    // This is also how the operator's confirmation spreads from the one broker that it reaches. A node of 0.4 lacks the
+    // call, and never waits.
+    if (response === UNKNOWN_CALL || !response.awaitsNodes) config.setStartState('confirmed')
     else review()
   }
   metadata.subscribe(review)

@@ -51,6 +51,7 @@ function printPending(output: Output, pending: PendingDeletions): void {
   if (instances) printInstances(output, instances)
   if (deletedTopics.length > 0) output.line(`These topics were deleted after the restore: ${deletedTopics.join(', ')}.`)
   if (setBack) printSetBack(output, setBack)
+  if (awaitsNodes) output.line('If the cluster takes backups, those beyond milena.backup.retention.ms would expire.')
   if (awaitsNodes || restoredTopics || setBack?.hasBucket === false) return
   output.line(`${countOf(points.length, 'inherited restore point')} would expire now.`)
   if (points.length > 0) printPoints(output, points)

@@ -6,7 +6,7 @@ import { call } from './operator-call.ts'
 /** For each reason, the event that ends the hold. The texts follow the word "until". */
 export const HOLD_REASONS = {
   restore: 'you run milena backups confirm',
-  alone: 'a second node has started, or you run milena metadata confirm',
+  alone: 'the other nodes have started, or you run milena metadata confirm',
   mirror: "the mirror's source deletes the records",
   upload: 'the records are in the bucket and in a restore point',
   backup: 'a restore point is uploaded',

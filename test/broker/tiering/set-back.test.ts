@@ -156,6 +156,18 @@ t.test('a node that is alone keeps a tier that appears turned off, until the con
   t.strictSame(cluster.keys, [])
 })
 
+t.test('a node that waits for others keeps the data key of a topic that its metadata lacks', async (t) => {
+  const cluster = await withoutBucket({ 'milena.encryption.enable': 'true' })
+  await cluster.produce(1)
+  const { catalog, config } = cluster.nodes.services(1)
+  config.setStartState('incomplete')
+  await admin(cluster, deleteTopic, TOPIC)
+  await cluster.run(12_000)
+  t.equal(catalog.list(DATA_KEYS, cluster.topicId).length, 1)
+  await confirm(cluster)
+  t.equal(catalog.list(DATA_KEYS, cluster.topicId).length, 0)
+})
+
 t.test('a node that is alone lets no restore point expire', async (t) => {
   const cluster = await backedUp()
   const ids = () => keeperOf(cluster).points.map(({ id }) => id)
