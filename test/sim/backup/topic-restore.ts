@@ -14,8 +14,10 @@ await loadOperatorCalls()
 
 const NAME = 'archive-again'
 
-export async function restoreArchive({ cluster, audit, placement }: BackupStage): Promise<void> {
+export async function restoreArchive({ cluster, audit }: BackupStage): Promise<void> {
   await retry(cluster, () => whyNotInSync(cluster))
+  // A fault may have reassigned the archive to another number of replicas.
+  const { replicas } = (await cluster.partitions()).find(({ topic }) => topic === ARCHIVE)!
   const savedCount = audit.saved(ARCHIVE, 0)?.endOffset ?? 0
   const client = new WireClient(cluster.clientHost, { bootstrap: [{ host: cluster.machine(1), port: 9092 }] })
   const request = { topic: ARCHIVE, name: NAME, point: null, acceptsGaps: false, validateOnly: false }
@@ -26,7 +28,7 @@ export async function restoreArchive({ cluster, audit, placement }: BackupStage)
   assert.ok(count >= savedCount, `the topic is served with ${count} of its ${savedCount} records`)
   await retry(cluster, async () => {
     const { isr } = (await cluster.partitions()).find(({ topic }) => topic === NAME)!
-    return isr.length === placement(ARCHIVE, 0).length ? undefined : `${NAME} has only the replicas ${isr}`
+    return isr.length === replicas.length ? undefined : `${NAME} has the replicas ${isr}, and not ${replicas.length}`
   })
   assert.equal(await checkArchive(cluster, NAME), count)
 }
