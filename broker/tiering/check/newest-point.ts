@@ -50,8 +50,10 @@ export class NewestPoint {
     return [STATE, ...(await this.#newestParts()).keys()].sort()
   }
 
+  /** Rejects with NotOwner if this node has been replaced as the keeper. */
   async has(place: Place): Promise<boolean> {
-    return place.part === STATE || hasPlace(await this.#newestParts(), place)
+    const parts = await this.#newestParts()
+    return place.part === STATE || hasPlace(parts, place)
   }
 
   /** An object that only a replaced point needs may be deleted during the step, which is no fault. */

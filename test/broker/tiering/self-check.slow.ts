@@ -1,7 +1,10 @@
 // A running cluster finds what its bucket has lost, uploads it again, and can begin anew in an empty bucket.
 
 import t from 'tap'
+import { BROKER } from '../../../broker/api/local-client/broker-requester.ts'
 import { backupRisks } from '../../../client/admin/backup-review.ts'
+import { startReassignments } from '../../../client/admin/reassignments.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster } from './harness.ts'
 
@@ -83,6 +86,30 @@ t.test('the check keeps to its rate, and a failing store is no loss', async (t) 
   live.bucket.faults.refused = 0.5
   await live.run(10_000)
   t.notMatch(live.nodes.log(1), /has lost an object/)
+})
+
+t.test('a keeper that is cut off reports no loss when its successor deletes a point', async (t) => {
+  const properties = { ...BACKUP, ...OFTEN, 'milena.backup.retention.ms': '0' }
+  const live = await TieredCluster.start({ 'remote.storage.enable': 'false' }, [1, 3], properties)
+  const { nodes } = live
+  const { simulation } = nodes
+  await live.run(2000)
+  for (const to of [[2], [2, 1, 3]]) {
+    const move = { topic: CATALOG_TOPIC, partition: 0, to }
+    await simulation.complete(startReassignments(nodes.localClient(1).as(BROKER), [move]))
+    await live.run(3000)
+  }
+  const { key } = nodes.services(2).tiering.keeper.newest.point
+  const links = ['node1>node2', 'node2>node1', 'node2>node3', 'node3>node2'].map((link) => link.split('>'))
+  for (const link of links) simulation.network.cut(...link)
+  for (let second = 0; second < 40; second++) {
+    await live.produce(1)
+    await live.run(1000)
+  }
+  t.notOk(live.bucket.objects.has(key))
+  for (const link of links) simulation.network.heal(...link)
+  await live.run(10_000)
+  t.notMatch(nodes.log(2), /has lost an object/)
 })
 
 t.test('a tiered segment comes back from the disk, and is named once it has left that too', async (t) => {
