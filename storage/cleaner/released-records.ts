@@ -16,7 +16,7 @@ import { requireSound } from './checked-cleaning.ts'
 import { asFault } from './clean-log.ts'
 import { cleanable, type LogToClean } from './cleanable.ts'
 import { codecToSpare, underCodec } from './long-codecs.ts'
-import type { Pace } from './pace.ts'
+import { CleaningAborted, type Pace } from './pace.ts'
 import { SegmentReader } from './segment-reader.ts'
 
 const SAMPLES_PER_SEGMENT = 64
@@ -101,7 +101,8 @@ async function sampleOf({ host }: StorageEnvironment, log: Log, segment: Segment
   await reader.read(segment, 0, takeFromChunk).catch(async (error: unknown) => {
     const fault = asFault(segment, error)
     const check = () => requireSound({ log, upperOffset: segment.baseOffset + 1 }, pace)
-    if (fault instanceof StorageFault) await log.integrity.exclusively(check)
+    // Without the check nobody would repair the damage, so the sample is taken again after the other rewrite.
+    if (fault instanceof StorageFault && (await log.integrity.exclusively(check)) === null) throw new CleaningAborted()
     throw fault
   })
   return sample
