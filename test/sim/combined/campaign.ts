@@ -174,7 +174,7 @@ async function loseAndRestore(run: Run): Promise<Counts> {
     run.mayDestroyCopy = false
     await injectFaults(run, run.faults, run.pace, { audit: null, workload: finishing, liveness: null })
   }
-  const moved = hasAll || mirror?.isStandby ? await mirror?.finish() : await mirror?.awaitCopy()
+  const moved = hasAll || mirror?.isStandby ? await mirror?.finish() : await mirror?.afterOlderPoint()
   await checkFiles(run)
   if (hasAll) finishing.verify(await readLogs(cluster, run.replicas, run.finished))
   const partitions = await lastingPartitions(cluster)

@@ -19,7 +19,13 @@ const failedDisk: Fault = ({ cluster, random }) => {
   cluster.note(`the second disk of node ${id} fails`)
   cluster.expectErrors(id, /input\/output error|its log cannot be loaded yet.*KAFKA_STORAGE_ERROR/)
   disk.fault = (_call, path) => (path.startsWith(SEVERAL_DISKS[1]!) ? 'failed' : null)
+  const firstLine = cluster.log().length
   return () => {
+    // A move that has ended meanwhile could not delete its old log, which the next start sets aside.
+    const moved = new RegExp(`^${cluster.machine(id)} .*a log has moved (.*) from=${SEVERAL_DISKS[1]} `, 'gm')
+    for (const [, partition] of cluster.log().slice(firstLine).join('\n').matchAll(moved)) {
+      cluster.expectErrors(id, new RegExp(`two log directories: one is set aside ${partition} in=${SEVERAL_DISKS[1]} `))
+    }
     disk.fault = null
     cluster.takeDown(id, 'crash')
   }

@@ -3,6 +3,7 @@
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { loadMirrors } from '../../../broker/mirror/on-demand.ts'
 import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { callMirrors } from '../../../client/admin/mirrors.ts'
 import { offsetRanges } from '../../../client/admin/offsets.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
@@ -86,6 +87,19 @@ export class Mirror {
   async awaitCopy(): Promise<void> {
     await this.#move.world.source.startAll()
     await awaitEndOf('copying', this.#move)
+  }
+
+  /** The restore may have undone the forced promotion of a topic whose source has diverged, so that is repeated. */
+  async afterOlderPoint(): Promise<void> {
+    const { world, operator, original } = this.#move
+    const { target } = world
+    await this.awaitCopy()
+    if (original === null) return
+    const mirrors = await target.runUntilSettled(persist(world, target, (client) => callMirrors(client, 'list')))
+    if (mirrors.length === 0) return
+    const { topics } = await target.runUntilSettled(operator.until(() => true))
+    if (!topics.some(({ name, state }) => name === FRAGILE.topic && state !== 'promoted')) return
+    await target.runUntilSettled(operator.promote([FRAGILE.topic], true))
   }
 
   /** Lets the move of a standby go on. */
