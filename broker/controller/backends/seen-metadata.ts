@@ -111,7 +111,8 @@ export class SeenMetadata implements Seen {
     const { copied, applied } = this
     const isContinued = applied === null || continues(image, applied)
     this.isContinuous = copied !== null && isContinued
-    const restores = termsOf(image).filter(({ offset }) => applied !== null && offset >= applied.endOffset)
+    // A broker can serve a fork and crash before it has written any position, so without one every restore counts.
+    const restores = termsOf(image).filter(({ offset }) => offset >= (applied?.endOffset ?? 0))
     const isForked = restores.some(({ restore }) => restore?.forkedIds.includes(this.#brokerId))
     if (isForked) this.#distrustReplicas(image)
     if (isContinued) return

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { type RecoveryOptions, recoverMetadata } from '../../../../broker/assembly/recover-metadata.ts'
+import { METADATA_POSITION } from '../../../../broker/controller/backends/metadata-copy.ts'
 import { readFile, writeFile } from '../../../../storage/checkpoint.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { createReplicated } from '../../../harness/nodes.ts'
@@ -260,7 +261,8 @@ for (const isRestored of [false, true]) {
   })
 }
 
-t.test('the log of a fork loses the election although its metadata is all that is left', async (t) => {
+/** All nodes are down. Node 1 has taken records on an old etcd, and lacks the record `true`. */
+async function withFork(t): Promise<EtcdCluster> {
   const cluster = await withReplicas([1, 2, 3], { 'unclean.leader.election.enable': 'true' })
   await killAll(cluster)
   const backup = cluster.etcd.store.backup()
@@ -274,11 +276,27 @@ t.test('the log of a fork loses the election although its metadata is all that i
   t.equal((await (await cluster.connect(1)).produce('t', batchOf(['forked', 'too']), { acks: 1 })).errorCode, 0)
   await killAll(cluster)
   await cluster.simulation.run(10_000)
+  return cluster
+}
+
+t.test('the log of a fork loses the election although its metadata is all that is left', async (t) => {
+  const cluster = await withFork(t)
   for (const id of [2, 3]) cluster.node(id).restart().disk.remove(COPY)
   await t.rejects(recover(cluster, 3), /no copy was found/)
   t.strictSame((await recover(cluster, 2, { withoutIds: [1] })).forkedIds, [1])
   await cluster.startAll()
   await cluster.simulation.run(10_000)
+  t.strictSame(await cluster.read(), ['first', 'true'])
+})
+
+t.test('the log of a fork loses the election although its node has not recorded any metadata', async (t) => {
+  const cluster = await withFork(t)
+  const { disk } = cluster.node(1).restart()
+  for (const path of [COPY, `/data/${METADATA_POSITION}`]) disk.remove(path)
+  t.strictSame((await recover(cluster, 2, { from: '2', withoutIds: [1, 3] })).forkedIds, [1])
+  await cluster.startAll()
+  await cluster.simulation.run(10_000)
+  t.equal(cluster.logged(1, /replicas that have served other metadata/), 1)
   t.strictSame(await cluster.read(), ['first', 'true'])
 })
 
