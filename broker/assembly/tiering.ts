@@ -42,13 +42,18 @@ export async function startTiering(
   { config, hostOf, shutdownHooks }: NodeSetup,
   { clusterId }: LogStorage,
   { metadata }: ControlPlane,
-  { replicas, calls }: Replication,
+  { replicas, calls, leadership }: Replication,
   { catalog }: CatalogAndKeys,
 ): Promise<Tiering | null> {
   shutdownHooks.push(remindOfConfirmation(hostOf('tiering'), metadata))
   if (!config.get('remote.log.storage.system.enable')) return null
   const { Tiering } = await loadTiering()
-  const tiering = new Tiering({ host: hostOf('tiering'), config, metadata, catalog, calls, clusterId, replicas })
+  const confirmKeeper = async (): Promise<boolean> => {
+    const partition = replicas.partition(CATALOG_TOPIC, 0)
+    return partition !== undefined && (await leadership.confirm(partition))
+  }
+  const host = hostOf('tiering')
+  const tiering = new Tiering({ host, config, metadata, catalog, calls, confirmKeeper, clusterId, replicas })
   shutdownHooks.push(() => tiering.stop())
   replicas.tiers = tiering
   return tiering

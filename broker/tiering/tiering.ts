@@ -58,7 +58,8 @@ const TRIM_MS = 30_000
 /** The leaderRecoveryState after an unclean election. */
 const RECOVERING = 1
 
-export interface TieringOptions extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog' | 'calls'> {
+export interface TieringOptions
+  extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog' | 'calls' | 'confirmKeeper'> {
   readonly clusterId: string
   readonly replicas: Pick<
     ReplicaManager,
@@ -98,7 +99,7 @@ export class Tiering implements TierGate, TieringStatus {
   readonly #requests = new AbortController()
   #isStopped = false
 
-  constructor({ host, config, metadata, catalog, calls, clusterId, replicas }: TieringOptions) {
+  constructor({ host, config, metadata, catalog, calls, confirmKeeper, clusterId, replicas }: TieringOptions) {
     const store = counted(openStore(host, config, this.#requests.signal), this.counts)
     const reader = new BucketReader({
       host,
@@ -109,6 +110,7 @@ export class Tiering implements TierGate, TieringStatus {
     })
     this.#context = {
       ...{ host, config, metadata, catalog, calls, store, reader },
+      confirmKeeper,
       syncCatalog: sharedRuns(() => catalog.sync()),
       repairs: replicas.repairs,
       placement: replicas.placement,

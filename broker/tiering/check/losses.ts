@@ -18,7 +18,6 @@ import { requestSegment } from './segment-repair.ts'
 /** The losses that the catalog lists. Further ones are repaired too, and the next scan finds those that are left. */
 const MAX_LOSSES = 100
 const MAX_MESSAGE_LENGTH = 300
-const CATCH_UP_MS = 5000
 const KEY = 'losses'
 
 type Loss = Pick<Fault, 'part' | 'offset' | 'partitionKey' | 'message'>
@@ -83,18 +82,13 @@ export class Losses {
       (await this.#newest.has(place)) ? (await this.#newest.check(place, DEPTHS.suspect)).faults[0] : undefined
     const found = await read()
     // A keeper that has been replaced misses objects that its successor was right to delete.
-    if (found !== undefined) await this.#catchUp()
+    if (found !== undefined && !(await this.#context.confirmKeeper())) {
+      throw new CatalogUnavailable('another node may be checking the backup')
+    }
     if (found === undefined || !(await this.#newest.has(found))) return await this.#note(place, undefined, undefined)
     const isUploaded = isOfTier(found) && (await requestSegment(this.#context, found))
     await this.#note(place, found, isUploaded ? await read() : found)
     await this.#replace(found)
-  }
-
-  /** A keeper that is cut off still leads its own copy of the catalog. Only the controller knows of a successor. */
-  async #catchUp(): Promise<void> {
-    const { catalog, metadata } = this.#context
-    if (!(await metadata.catchUp(CATCH_UP_MS))) throw new CatalogUnavailable('the controller does not respond')
-    await catalog.sync()
   }
 
   /** `left` is what remains of the fault `found`. */

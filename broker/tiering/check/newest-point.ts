@@ -50,10 +50,8 @@ export class NewestPoint {
     return [STATE, ...(await this.#newestParts()).keys()].sort()
   }
 
-  /** Rejects with NotOwner if this node has been replaced as the keeper. */
   async has(place: Place): Promise<boolean> {
-    const parts = await this.#newestParts()
-    return place.part === STATE || hasPlace(parts, place)
+    return place.part === STATE || hasPlace(await this.#newestParts(), place)
   }
 
   /** An object that only a replaced point needs may be deleted during the step, which is no fault. */
