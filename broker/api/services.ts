@@ -41,6 +41,7 @@ import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { Quotas } from '../network/quotas/quotas.ts'
 import type { Problems } from '../problems/problems.ts'
+import type { LeadershipCheck } from '../replication/leadership-check.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Authorizer } from '../security/acl/authorizer.ts'
 import type { Audit, Requester } from '../security/audit/audit.ts'
@@ -100,6 +101,7 @@ export interface Services extends ControlServices {
   readonly catalog: Catalog
   readonly encryption: Encryption
   readonly validations: ValidationQueue
+  readonly leadership: LeadershipCheck
   readonly storageLimit: StorageLimit
   /** The quota of bytes for each project's queues. */
   readonly queueStorage: TopicQuota & { usedBy(projectId: string): Promise<number> }

@@ -43,7 +43,7 @@ export function createServices(
   const queueStorage = new StorageQuota({ host: hostOf('service'), nodeId, config, metadata, replicas, catalog, calls })
   shutdownHooks.push(() => queueStorage.stop())
   const validations = new ValidationQueue(host, requestMemory)
-  const producing = { replicas, router, verifier, requestMemory, validations, queueStorage }
+  const producing = { replicas, router, leadership, verifier, requestMemory, validations, queueStorage }
   const shares = createSharePartitions({
     ...producing,
     host: hostOf('shares'),

@@ -29,8 +29,6 @@ import { OffsetQueue } from './offset-queue.ts'
 import type { IsrProposer, Replica } from './role.ts'
 
 export const ACKS_ALL = -1
-/** Twice the default time for which an idle follower's fetch waits. */
-const FOLLOWER_SILENCE_MS = 1000
 const BELOW_ALL_OFFSETS = -1
 
 export interface OffsetWaiter {
@@ -159,25 +157,12 @@ export class Leader implements LogListener, IsrProposer {
       return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `in-sync replicas: ${this.#isr.members.length}; ${needed}`)
     }
     const result = log.append(records, this.#epoch, origin)
-    // A replaced leader lacks the batches that its successor took, and most producers cannot recover from this error.
-    if (result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && this.#mayBeReplaced()) {
-      return appendError(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'a sequence is missing, and an in-sync follower is silent')
-    }
     if (result.errorCode !== ErrorCode.NONE) return result
     if (!result.duplicate) this.#replica.onAppended(records.length)
     // A duplicate is fsynced too: its first copy may have been sent with acks=1.
     if (requiredAcks === ACKS_ALL && log.config.flushOnAcksAll) log.requestSync()
     else if (!result.duplicate) this.#visibleOnceWritten = log.logEndOffset
     return result
-  }
-
-  /** A successor is one of the in-sync followers, and has stopped fetching. */
-  #mayBeReplaced(): boolean {
-    const sinceMs = this.#replica.broker.clock.monotonic() - FOLLOWER_SILENCE_MS
-    for (const { brokerId, lastFetchMs, caughtUpMs } of this.#isr.followers) {
-      if (Math.max(lastFetchMs, caughtUpMs) < sinceMs && this.#isr.members.includes(brokerId)) return true
-    }
-    return false
   }
 
   /** A hand-over or a stop calls `step` until it returns true. Returns the function that removes it. */

@@ -20,6 +20,8 @@ export const ReadLeaderEpoch = privateCall(
   { leaderEpoch: int32() },
 )
 
+/** Bounds the calls that one request causes. Its client is told to ask again for any further partition. */
+export const MAX_CONFIRMATIONS = 100
 const TIMEOUT_MS = 2000
 const POLL_MS = 100
 

@@ -8,15 +8,12 @@ import type { Clock } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Leader } from '../../replication/leader.ts'
-import type { LeadershipCheck } from '../../replication/leadership-check.ts'
+import { type LeadershipCheck, MAX_CONFIRMATIONS } from '../../replication/leadership-check.ts'
 import { NO_LEADER_EPOCH, type Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { DelayedFetch, type FetchLimits, type FetchMemory } from './delayed-fetch.ts'
 import type { FetchTarget } from './fetch-target.ts'
 import type { FollowerIdentity } from './session-reader.ts'
-
-/** Bounds the calls that one fetch causes. The consumer is told to ask again for any further partition. */
-const MAX_CONFIRMATIONS = 100
 
 export interface FetchServiceOptions {
   readonly clock: Clock

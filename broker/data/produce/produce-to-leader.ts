@@ -9,6 +9,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import { ACKS_ALL } from '../../replication/leader.ts'
 import { Produce, type ProduceContext } from './produce.ts'
+import { confirmGaps } from './sequence-gaps.ts'
 
 export const PRODUCE_TIMEOUT_MS = 20_000
 
@@ -53,10 +54,12 @@ function proofFor({ metadata, router }: ProduceRoute, topic: string): string | n
 }
 
 export class LocalProduce extends Produce {
+  readonly #context: ProduceContext
   readonly #done: (result: Appended) => void
 
   constructor(context: ProduceContext, done: (result: Appended) => void) {
     super(context, ACKS_ALL, apis.Produce.maxVersion)
+    this.#context = context
     this.#done = done
   }
 
@@ -65,7 +68,7 @@ export class LocalProduce extends Produce {
   }
 
   protected override onDone(): void {
-    this.#done(resultOf(this))
+    confirmGaps(this.#context, this.responses, () => this.#done(resultOf(this)))
   }
 
   protected override onBug(): void {

@@ -15,6 +15,7 @@ import type { Acceptance, AppendOrigin } from '../../../storage/log/append-valid
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import { ACKS_ALL } from '../../replication/leader.ts'
+import type { LeadershipCheck } from '../../replication/leadership-check.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { DelayedProduce, ProducedPartition } from './delayed-produce.ts'
 import {
@@ -34,6 +35,7 @@ export interface TopicQuota {
 
 export interface ProduceContext extends TransactionalProduceContext {
   readonly host: Host
+  readonly leadership: LeadershipCheck
   readonly validations: ValidationQueue
   /** Absent for the broker's own writes, which are not refused. */
   readonly storageLimit?: StorageLimit

@@ -39,6 +39,5 @@ await t.test('a leader that may have been replaced does not tell a producer that
   t.equal(await produce(5), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
   cluster.simulation.network.partition('node2', 'node1')
   cluster.simulation.network.partition('node2', 'node3')
-  await cluster.simulation.run(2000)
   t.equal(await produce(5), ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })

@@ -12,6 +12,7 @@ import type { LogConfig } from '../../../../storage/log/log-config.ts'
 import type { ProducedTopic } from '../../../data/produce/delayed-produce.ts'
 import { Produce } from '../../../data/produce/produce.ts'
 import { BATCHES_SINCE } from '../../../data/produce/produced-records.ts'
+import { confirmGaps } from '../../../data/produce/sequence-gaps.ts'
 import { isBrokerProof } from '../../../metadata/broker-proof.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
@@ -66,6 +67,13 @@ class ProduceCall extends Produce {
     if (!isFine || refusedPartitions?.isEmpty === false) {
       refusedPartitions?.review(this.#requestNumber, responses, this.#services.host.clock.monotonic())
     }
+    // The review comes first, because a later request may end during the confirmation.
+    if (isFine || this.acks === 0) this.#respond(isFine)
+    else confirmGaps(this.#services, responses, () => this.#respond(false))
+  }
+
+  #respond(isFine: boolean): void {
+    const { responses } = this
     if (!isFine && hasFailed(responses)) this.#services.requestMetrics.failedProduces++
     this.#call.diskMs = this.diskMs
     this.#call.replicationMs = this.replicationMs
