@@ -3,7 +3,7 @@
 //
 //   alone ── one witness ──▶ incomplete ── all nodes are witnesses, or one has ended its own wait ──▶ confirmed
 //
-// A node deletes nothing by itself before it is confirmed, and the operator can confirm it at any time. With
+// A node pauses retention and compaction until it is confirmed, and the operator can confirm it at any time. With
 // milena.lone.start.wait it admits only brokers and super users while it is alone. Without that, one witness confirms.
 
 import { every } from '../../host/scheduling/every.ts'

@@ -67,7 +67,7 @@ class ProduceCall extends Produce {
     if (!isFine || refusedPartitions?.isEmpty === false) {
       refusedPartitions?.review(this.#requestNumber, responses, this.#services.host.clock.monotonic())
     }
-    // The review comes first, because a later request may end during the confirmation.
+    // Refused partitions are reviewed first, because a later request may end while the leadership is being confirmed.
     if (isFine || this.acks === 0) this.#respond(isFine)
     else confirmGaps(this.#services, responses, () => this.#respond(false))
   }
