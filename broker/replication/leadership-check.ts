@@ -6,6 +6,7 @@
 
 import type { Timers } from '../../host/host.ts'
 import { every } from '../../host/scheduling/every.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { int32, uuid, versions } from '../../protocol/schema.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
@@ -21,9 +22,11 @@ export const ReadLeaderEpoch = privateCall(
 )
 
 /** Bounds the calls that one request causes. Its client is told to ask again for any further partition. */
-export const MAX_CONFIRMATIONS = 100
+const MAX_CONFIRMATIONS = 100
 const TIMEOUT_MS = 2000
 const POLL_MS = 100
+
+export type UnconfirmedResult = readonly [result: { errorCode: number }, partition: Partition | null]
 
 export class LeadershipCheck {
   readonly #timers: Timers
@@ -57,6 +60,20 @@ export class LeadershipCheck {
       if (agrees === false || (agrees && --neededCount === 0)) resolve(agrees)
     })
     return Promise.race([promise, Promise.all(questions).then(() => false)])
+  }
+
+  /** Gives a retriable error to each result whose leader is not confirmed. Returns null if nobody has to be asked. */
+  confirmEach(results: readonly UnconfirmedResult[]): Promise<unknown> | null {
+    const confirmations: Promise<void>[] = []
+    for (const [result, partition] of results) {
+      const take = (isLeader: boolean): void => {
+        if (!isLeader) result.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+      }
+      const isLeader = partition !== null && confirmations.length < MAX_CONFIRMATIONS && this.confirm(partition)
+      if (typeof isLeader === 'boolean') take(isLeader)
+      else confirmations.push(isLeader.then(take))
+    }
+    return confirmations.length === 0 ? null : Promise.all(confirmations)
   }
 
   /** Undefined: the broker has not responded. Kafka and earlier releases cannot be asked, and count as agreeing. */

@@ -8,7 +8,7 @@ import type { Clock } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Leader } from '../../replication/leader.ts'
-import { type LeadershipCheck, MAX_CONFIRMATIONS } from '../../replication/leadership-check.ts'
+import type { LeadershipCheck } from '../../replication/leadership-check.ts'
 import { NO_LEADER_EPOCH, type Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { DelayedFetch, type FetchLimits, type FetchMemory } from './delayed-fetch.ts'
@@ -71,17 +71,8 @@ export class FetchService {
    * leader would make the consumer reset its position, and so skip records or read all of them again.
    */
   #confirmEnds(fetch: DelayedFetch, targets: readonly FetchTarget[]): void {
-    const confirmations: Promise<void>[] = []
-    for (const target of targets) {
-      const { partition } = target
-      const take = (isLeader: boolean): void => {
-        if (!isLeader) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
-      }
-      const result = confirmations.length < MAX_CONFIRMATIONS && this.#options.leadership.confirm(partition!)
-      if (typeof result === 'boolean') take(result)
-      else confirmations.push(result.then(take))
-    }
-    if (confirmations.length > 0) fetch.holdUntil(Promise.all(confirmations))
+    const confirming = this.#options.leadership.confirmEach(targets.map((target) => [target, target.partition]))
+    if (confirming !== null) fetch.holdUntil(confirming)
   }
 
   /** Holds back records from a follower that is catching up. Returns `done`, extended to count what is sent. */

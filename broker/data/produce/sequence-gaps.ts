@@ -2,7 +2,7 @@
 // sequence. Most producers cannot recover from that error, so only a confirmed leader returns it.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { MAX_CONFIRMATIONS } from '../../replication/leadership-check.ts'
+import type { UnconfirmedResult } from '../../replication/leadership-check.ts'
 import type { ProducedTopic } from './delayed-produce.ts'
 import type { ProduceContext } from './produce.ts'
 
@@ -12,19 +12,15 @@ export function confirmGaps(
   responses: readonly ProducedTopic[],
   done: () => void,
 ): void {
-  const confirmations: Promise<void>[] = []
+  const gaps: UnconfirmedResult[] = []
   for (const { name, topicId, partitionResponses } of responses) {
     for (const produced of partitionResponses) {
       if (produced.errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) continue
-      const take = (isLeader: boolean): void => {
-        if (!isLeader) produced.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
-      }
       const found = replicas.find(name, topicId, produced.index)
-      const result = typeof found !== 'number' && confirmations.length < MAX_CONFIRMATIONS && leadership.confirm(found)
-      if (typeof result === 'boolean') take(result)
-      else confirmations.push(result.then(take))
+      gaps.push([produced, typeof found === 'number' ? null : found])
     }
   }
-  if (confirmations.length === 0) done()
-  else void Promise.all(confirmations).then(done)
+  const confirming = leadership.confirmEach(gaps)
+  if (confirming === null) done()
+  else void confirming.then(done)
 }
