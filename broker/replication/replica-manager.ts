@@ -120,6 +120,7 @@ export class ReplicaManager {
       },
     }
     for (const directory of this.directories) directory.onOffline = this.#onDirectoryFailed
+    placement.reopen = ({ topicId, index }) => this.#closeAndReopen(this.partitionById(topicId, index)!)
   }
 
   get directories(): readonly LogDirectory[] {
@@ -331,9 +332,7 @@ export class ReplicaManager {
       return
     }
     if (partition !== undefined && this.placement.incomplete.mustGiveWay(partition, state)) {
-      this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
-      this.placement.markUnopened(topic.id, index)
-      this.#reopenLater(0)
+      this.#closeAndReopen(partition)
       return
     }
     partition ??= yield* this.#open(topic, index)
@@ -397,6 +396,12 @@ export class ReplicaManager {
     if (before === undefined || after?.leader !== this.#options.nodeId) return
     if (after.isr.some((id) => !before.isr.includes(id))) this.isrCounts.expands++
     if (before.isr.some((id) => !after.isr.includes(id))) this.isrCounts.shrinks++
+  }
+
+  #closeAndReopen(partition: Partition): void {
+    this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    this.placement.markUnopened(partition.topicId, partition.index)
+    this.#reopenLater(0)
   }
 
   #reopenLater(delayMs = REOPEN_MS): void {

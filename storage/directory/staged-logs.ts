@@ -157,11 +157,20 @@ export class StagedLogs {
       names.release(name)
       throw error
     }
-    source.#directory.deleteLog(old)
-    source.#state.attempt('directory fsync', () => state.environment.host.disk.syncDirectory(source.#state.path))
-    // The old log had to stay complete until its deletion was durable.
-    source.#state.cancelJournalEntries(old)
+    source.#deleteMoved(name, old)
     return log
+  }
+
+  /** Afterwards the log is durably gone, or this directory is offline. */
+  #deleteMoved(name: string, old: Log): void {
+    const state = this.#state
+    this.#directory.deleteLog(old)
+    const failure = state.partitions.has(name)
+      ? new DiskError('failed', old.directory, 'cannot be renamed')
+      : state.attempt('directory fsync', () => state.environment.host.disk.syncDirectory(state.path))
+    // The old log has to stay complete until its deletion is durable.
+    if (failure === null) state.cancelJournalEntries(old)
+    else state.goOffline(failure)
   }
 
   /** The old log has to free its name first. Whatever needs disk space comes before the first rename, or may fail. */

@@ -42,6 +42,10 @@ export class DirectoryAssignments {
     this.#schedule(COLLECT_MS)
   }
 
+  isPending(topicId: string, index: number): boolean {
+    return this.#waiting.has(`${topicId}-${index}`)
+  }
+
   /** Resolves to the controller's error code. Rejects with NotCommitted. */
   async sendOnce(topicId: string, index: number, directoryId: string): Promise<number> {
     const { errorCode, directories } = await this.#send(grouped([{ topicId, index, directoryId }]))

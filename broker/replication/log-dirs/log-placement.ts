@@ -12,7 +12,7 @@ import { DIRECTORY, type TopicImage } from '../../metadata/image.ts'
 import { DirectoryAssignments, type SendAssignments } from './directory-assignments.ts'
 import { IncompleteReplicas } from './incomplete-replicas.ts'
 import { MissingLogs } from './missing-logs.ts'
-import type { MovableReplica } from './replica-move.ts'
+import type { MovableReplica, ReplicaMove } from './replica-move.ts'
 import { ReplicaMoves } from './replica-moves.ts'
 
 export interface LogPlacementOptions {
@@ -45,12 +45,16 @@ export class LogPlacement {
   readonly moves: ReplicaMoves
   readonly incomplete: IncompleteReplicas
   readonly missing: MissingLogs
+  /** Closes a replica, and tries to open it again. Its log stays open. */
+  reopen: ((replica: ReplicaId) => void) | null = null
   readonly #options: LogPlacementOptions
   readonly #assignments: DirectoryAssignments
   /** Replicas whose log could not be opened yet, on a full disk for example; by `topicId-index`. */
   readonly #unopened = new Map<string, ReplicaId>()
   /** Replicas whose log lies, or may lie, in a directory that is offline. */
   readonly #offline = new Set<string>()
+  /** Replicas that have moved off a failed directory, and are closed until the controller has accepted the new one. */
+  readonly #evacuated = new Map<string, MovableReplica>()
   #hasStarted = false
 
   constructor(options: LogPlacementOptions) {
@@ -73,10 +77,7 @@ export class LogPlacement {
           this.#assignments.add(topicId, index, directoryId)
       },
     })
-    const onMoved = ({ topicId, index }: MovableReplica, { directoryId }: LogDirectory): void => {
-      this.#assignments.add(topicId, index, directoryId)
-    }
-    this.moves = new ReplicaMoves(host, directories, onMoved, options.moveBytesPerSecond)
+    this.moves = new ReplicaMoves(host, directories, (move) => this.#onMoved(move), options.moveBytesPerSecond)
   }
 
   get offlinePaths(): readonly string[] {
@@ -119,6 +120,8 @@ export class LogPlacement {
   *openLog(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
     const key = keyOf(topic.id, index)
     if (this.#offline.has(key)) return undefined
+    if (this.#evacuated.has(key) && this.#assignments.isPending(topic.id, index)) return undefined
+    this.#evacuated.delete(key)
     const directory = this.#directoryFor(topic, index)
     if (directory !== undefined) {
       try {
@@ -160,6 +163,9 @@ export class LogPlacement {
 
   /** The broker has no such replica any more. */
   forget(topicId: string, index: number): void {
+    const evacuated = this.#evacuated.get(keyOf(topicId, index))
+    if (evacuated !== undefined) this.deleteLog(evacuated, 'reassigned')
+    this.#evacuated.delete(keyOf(topicId, index))
     this.incomplete.forget(topicId, index)
     this.missing.forget(topicId, index)
     this.#offline.delete(keyOf(topicId, index))
@@ -216,6 +222,20 @@ export class LogPlacement {
   stop(): void {
     this.#assignments.stop()
     this.moves.stop()
+  }
+
+  /**
+   * Until the controller has accepted the new directory, a start prefers the old one. It must not begin an empty log
+   * there. If the old log could not be deleted, that start serves it, so the new log must take no records meanwhile.
+   */
+  #onMoved({ partition, source, target }: ReplicaMove): void {
+    const { topicId, index, log } = partition
+    this.#assignments.add(topicId, index, target.directoryId)
+    // A log that is empty now may have records by the next start.
+    this.missing.reassigned.add(topicId, index, Math.max(1, log.logEndOffset))
+    if (!source.isOffline) return
+    this.#evacuated.set(keyOf(topicId, index), partition)
+    this.reopen?.(partition)
   }
 
   /**

@@ -1,5 +1,5 @@
-// Lists the logs with records that this broker has deleted because their replicas moved to other brokers. Metadata from
-// before such a move gives this broker the replica again, and its lack of a folder must not pass for an empty log.
+// Lists the logs that this broker has deleted because their replicas moved to another broker or directory. Metadata
+// from before such a move names the old place, where the lack of a folder must not pass for an empty log.
 
 import type { Host } from '../../../host/host.ts'
 import { LogList } from '../../../storage/directory/log-list.ts'

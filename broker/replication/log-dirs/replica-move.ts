@@ -26,7 +26,7 @@ export interface MovableReplica {
   readonly topic: string
   readonly topicId: string
   readonly index: number
-  readonly log: Pick<Log, 'directory'>
+  readonly log: Pick<Log, 'directory' | 'logEndOffset'>
   readonly isClosed: boolean
   hold(hold: Hold): () => void
   replaceLog(log: Log): void
@@ -43,7 +43,7 @@ export interface CopyPace {
 export class ReplicaMove {
   readonly partition: MovableReplica
   readonly target: LogDirectory
-  readonly #source: LogDirectory
+  readonly source: LogDirectory
   readonly #host: Host
   readonly #release: () => void
   readonly #log: Log
@@ -65,7 +65,7 @@ export class ReplicaMove {
   ) {
     this.#host = host
     this.partition = partition
-    this.#source = source
+    this.source = source
     this.target = target
     this.#pace = pace
     this.#onEnd = onEnd
@@ -93,7 +93,7 @@ export class ReplicaMove {
   }
 
   isOf(directory: LogDirectory): boolean {
-    return directory === this.#source || directory === this.target
+    return directory === this.source || directory === this.target
   }
 
   /** For shutdown. The partial copy stays on disk, which makes the next start restart the move. */
@@ -143,22 +143,23 @@ export class ReplicaMove {
     this.#isOver = true
     let moved: Log
     try {
-      moved = target.staged.swap(this.#source.staged, log, this.#future)
+      moved = target.staged.swap(this.source.staged, log, this.#future)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#giveUp(error.message)
       return true
     }
     this.#release()
+    // This may close the replica, which must then not acknowledge the records that only the new log has on disk.
+    this.#onEnd(this, null)
     partition.replaceLog(moved)
-    const from = this.#source.path
+    const from = this.source.path
     this.#host.logger.info('a log has moved', {
       topic: partition.topic,
       partition: partition.index,
       from,
       to: target.path,
     })
-    this.#onEnd(this, null)
     return true
   }
 

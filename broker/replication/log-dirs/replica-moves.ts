@@ -18,7 +18,7 @@ export class ReplicaMoves {
   readonly failures = new Map<MovableReplica, string>()
   readonly #host: Host
   readonly #directories: readonly LogDirectory[]
-  readonly #onMoved: (partition: MovableReplica, directory: LogDirectory) => void
+  readonly #onMoved: (move: ReplicaMove) => void
   readonly #bytesPerSecond: () => number
   /** The bytes copied ahead of the rate limit, and when that was computed. */
   #owed = { size: 0, at: 0 }
@@ -29,7 +29,7 @@ export class ReplicaMoves {
   constructor(
     host: Host,
     directories: readonly LogDirectory[],
-    onMoved: (partition: MovableReplica, directory: LogDirectory) => void,
+    onMoved: (move: ReplicaMove) => void,
     bytesPerSecond: () => number,
   ) {
     this.#host = host
@@ -105,7 +105,7 @@ export class ReplicaMoves {
 
   readonly #ended = (move: ReplicaMove, reason: string | null): void => {
     if (this.#moves.get(move.partition) === move) this.#moves.delete(move.partition)
-    if (reason === null) this.#onMoved(move.partition, move.target)
+    if (reason === null) this.#onMoved(move)
     else this.failures.set(move.partition, reason)
   }
 
