@@ -16,6 +16,7 @@ import {
   type FillChange,
   isSetBack,
   isUnfinished,
+  keeperEpochOf,
   type NewFill,
   UNCONFIRMED,
   unfinishedTopics,
@@ -35,13 +36,17 @@ export function createFilledTopic(
   const topic = principal === BROKER_PRINCIPAL && request.topics.length === 1 ? request.topics[0] : undefined
   const order = topic?.configs.find(({ name }) => name === CHANGE_FILL)
   if (topic === undefined || !order?.value) return null
+  const refuse = (reason: string) => ({
+    records: [],
+    response: { throttleTimeMs: 0, topics: [refusal(topic.name, apiError(ErrorCode.POLICY_VIOLATION, reason))] },
+  })
   // Such a broker would lead an empty partition, or let the restore point expire.
   const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'fills'))
-  if (unable !== undefined) {
-    const error = apiError(ErrorCode.POLICY_VIOLATION, `Broker ${unable.id} runs an earlier release, or has no bucket.`)
-    return { records: [], response: { throttleTimeMs: 0, topics: [refusal(topic.name, error)] } }
+  if (unable !== undefined) return refuse(`Broker ${unable.id} runs an earlier release, or has no bucket.`)
+  const { fill, replicationFactor, leaderEpoch, keeper }: NewFill = JSON.parse(order.value)
+  if (keeper && keeperEpochOf(image, keeper.nodeId) !== keeper.epoch) {
+    return refuse('Another node keeps the bucket now, and may have dropped the restore point. Try again.')
   }
-  const { fill, replicationFactor, leaderEpoch }: NewFill = JSON.parse(order.value)
   const configs = topic.configs.filter((config) => config !== order)
   const decision = createTopics(state, { ...request, topics: [{ ...topic, configs }] })
   if (decision.records.length === 0) return decision

@@ -4,6 +4,7 @@
 
 import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
 import type { Fill, Notes } from '../../protocol/controller-notes.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { notesIn } from './controller-notes.ts'
 import { type ConfigsImage, type MetadataImage, RESOURCE, type TopicImage } from './image.ts'
 
@@ -65,6 +66,14 @@ export interface NewFill {
   readonly fill: Fill
   readonly replicationFactor: number
   readonly leaderEpoch: number
+  /** Who keeps the restore point until the topic exists; null in a request that only validates. */
+  readonly keeper: { readonly nodeId: number; readonly epoch: number } | null
+}
+
+/** The keeper of the bucket is the catalog's leader. Returns its leader epoch, or null if it is not this broker. */
+export function keeperEpochOf({ topics }: MetadataImage, nodeId: number): number | null {
+  const partition = topics.byName(CATALOG_TOPIC)?.partitions[0]
+  return partition?.leader === nodeId ? partition.leaderEpoch : null
 }
 
 export interface FillChange {

@@ -7,11 +7,12 @@
 // restore, will find this point. A cluster without backups that has never had a tiered topic leaves the bucket alone.
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import { BackupError } from '../../protocol/backups.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { awaitsUpgrade } from '../metadata/features.ts'
-import { unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { keeperEpochOf, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { Deletions } from './deletions.ts'
@@ -34,6 +35,7 @@ import { pointBudget } from './state/tables.ts'
 /** Within these bounds, the uploads of a cut may take twice as long as the last ones did. */
 const UPLOAD_LIMIT = { minMs: 5000, maxMs: 600_000 }
 const MAX_NAMED_PROBLEMS = 3
+const POLL_MS = 100
 
 /** The time between two cuts. */
 export const intervalOf = (config: TieringContext['config'], isBackup: boolean): number =>
@@ -64,6 +66,8 @@ export class BucketKeeper {
   /** Since this node's markers have followed each other without a break. */
   #term: Term | null = null
   #marker: string | null = null
+  /** The catalog's leader epoch at the start of the last round that has ended. */
+  #roundEpoch: number | null = null
   #requests: PromiseWithResolvers<RestorePoint> | null = null
   /** The requests include one to begin anew in an empty bucket. */
   #isStartingOver = false
@@ -138,6 +142,16 @@ export class BucketKeeper {
     return promise
   }
 
+  /** Drops no point while `work` runs. Rejects with NotOwner if this node is not the keeper. */
+  async holdingPoints<Result>(work: () => Promise<Result>): Promise<Result> {
+    // Until this keeper has written a point, a late write of its predecessor can shorten the list of points.
+    while (this.#roundEpoch !== this.#epoch) {
+      if (!this.#task.isActive) throw deposed()
+      await sleep(this.#context.host.timers, POLL_MS)
+    }
+    return await this.#holds.holding(work)
+  }
+
   /** For the keys of packs and layers that the bucket has lost. The next complete point does without them. */
   uploadAgain(keys: readonly string[]): void {
     if (this.#term === null) return
@@ -155,6 +169,10 @@ export class BucketKeeper {
     this.#task.stop()
     this.#creation.stop()
     this.#resign()
+  }
+
+  get #epoch(): number | null {
+    return keeperEpochOf(this.#context.metadata.image, this.#context.config.nodeId)
   }
 
   #resign(): void {
@@ -177,7 +195,7 @@ export class BucketKeeper {
   }
 
   async #step(): Promise<number> {
-    const [requests, startsOver] = [this.#requests, this.#isStartingOver]
+    const [requests, startsOver, epoch] = [this.#requests, this.#isStartingOver, this.#epoch]
     this.#requests = null
     this.#isStartingOver = false
     try {
@@ -190,6 +208,8 @@ export class BucketKeeper {
       this.problem = messageOf(error)
       this.isMarkerLost ||= error instanceof MarkerLost
       throw error
+    } finally {
+      this.#roundEpoch = epoch
     }
   }
 

@@ -46,7 +46,7 @@ import { type KeyWrapper, SnapshotStore } from './points/snapshot-store.ts'
 import { FillCoordinator } from './restore/fill-coordinator.ts'
 import { FillSources } from './restore/fill-sources.ts'
 import { LocalFills } from './restore/local-fills.ts'
-import { restoreTopic } from './restore/topic-restore.ts'
+import { RestoreRequests } from './restore/restore-requests.ts'
 import type { PartitionStatus, TieringStatus, WorkKind } from './status.ts'
 import { type Election, TieredLeader } from './tiered-leader.ts'
 
@@ -223,8 +223,9 @@ export class Tiering implements TierGate, TieringStatus {
     const sources = new FillSources(context, snapshots)
     this.#fills.start(sources, master)
     const coordinator = new FillCoordinator(context, sources, client, this.#requests.signal)
+    const requests = new RestoreRequests({ context, snapshots, master, client }, () => this.#keeper)
     this.restores = {
-      begin: (request) => restoreTopic({ context, snapshots, master, client }, request),
+      begin: (request) => requests.begin(request),
       progress: (topic) => coordinator.progress(topic),
       unfinished: () => coordinator.unfinished,
     }

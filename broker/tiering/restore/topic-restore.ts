@@ -14,7 +14,6 @@ import { RESOURCE } from '../../metadata/image.ts'
 import { CHANGE_FILL, EPOCH_GAP, type NewFill } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
 import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
-import { withPointsHeld } from '../points/point-holds.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import type { KeyWrapper, SnapshotStore } from '../points/snapshot-store.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
@@ -31,11 +30,11 @@ export interface TopicRestoreParts {
 }
 
 /** Resolves once the topic exists. Rejects with BackupError, StoreError, KeyUnavailable or ClientError. */
-export function restoreTopic(parts: TopicRestoreParts, request: TopicRestore): Promise<RestoredTopic> {
-  return withPointsHeld(parts.context, () => createFromPoint(parts, request))
-}
-
-async function createFromPoint(parts: TopicRestoreParts, request: TopicRestore): Promise<RestoredTopic> {
+export async function createFromPoint(
+  parts: TopicRestoreParts,
+  request: TopicRestore,
+  keeper: NewFill['keeper'],
+): Promise<RestoredTopic> {
   const { context, snapshots, master, client } = parts
   const { name, acceptsGaps, validateOnly } = request
   checkNames(context, request)
@@ -49,10 +48,8 @@ async function createFromPoint(parts: TopicRestoreParts, request: TopicRestore):
   // A master key that is missing is reported now, and not by a download that cannot end.
   await unwrapSavedKeys(master, snapshot, sourceId)
   const fill = { point: point.id, sourceId, ...(acceptsGaps && { acceptsGaps }) }
-  const order: NewFill = { fill, replicationFactor, leaderEpoch: leaderEpoch + EPOCH_GAP }
+  const order: NewFill = { fill, replicationFactor, leaderEpoch: leaderEpoch + EPOCH_GAP, keeper }
   const configs = { ...configsOf(snapshot, topic, context.config), [CHANGE_FILL]: JSON.stringify(order) }
-  // The catalog's leader has the topic filled.
-  if (!context.catalog.exists && !validateOnly) await context.catalog.write([])
   await createTopic(client, { name, partitions: partitionCount, replicationFactor: 1, configs }, { validateOnly })
   return { name, point: summaryOf(point), partitionCount, size: sum(saved.map(({ size }) => size)) }
 }

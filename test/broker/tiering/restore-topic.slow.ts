@@ -2,15 +2,26 @@
 
 import t from 'tap'
 import { SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
+import { startReassignments } from '../../../client/admin/reassignments.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
-import { ask, beginRestore, imageOf, recordsOf, stallDownloads, transact, untilServed } from './restore-steps.ts'
+import {
+  adminOf,
+  ask,
+  beginRestore,
+  imageOf,
+  recordsOf,
+  stallDownloads,
+  transact,
+  untilServed,
+} from './restore-steps.ts'
 
 const THREE = ['0=v0', '1=v1', '2=v2']
 const deleteTopic = async (cluster: TieredCluster, name = TOPIC) =>
@@ -129,6 +140,35 @@ t.test('a point that expires while a slow restore begins stays for it, and goes 
   await untilServed(cluster)
   t.strictSame(await recordsOf(cluster, 'copy'), THREE)
   await cluster.until(() => keeperOf(cluster).points.every(({ id }) => id !== used), 10_000)
+})
+
+t.test('a restore begins again if a new keeper has dropped the point that it chose', async (t) => {
+  const properties = { ...BACKUP, 'milena.backup.retention.ms': '0' }
+  const cluster = await TieredCluster.start({ 'remote.storage.enable': 'false' }, [1, 2], properties)
+  const { nodes } = cluster
+  await cluster.produce(3)
+  await ask(cluster, 'take')
+  const { leader, replicas } = imageOf(cluster).topics.byName(CATALOG_TOPIC).partitions[0]
+  const successor = leader === 1 ? 2 : 1
+  const { read } = SnapshotStore.prototype
+  let dropped: string | undefined
+  SnapshotStore.prototype.read = async function (point) {
+    SnapshotStore.prototype.read = read
+    const snapshot = await read.call(this, point)
+    await startReassignments(adminOf(cluster), [
+      { topic: CATALOG_TOPIC, partition: 0, from: replicas, to: [successor] },
+    ])
+    await sleep(nodes.services(1).host.timers, 1000)
+    const { keeper } = nodes.services(successor).tiering
+    for (let count = 0; count < 3; count++) await keeper.takePoint()
+    if (keeper.points.every(({ id }) => id !== point.id)) dropped = point.id
+    return snapshot
+  }
+  const { point } = await beginRestore(cluster, 'copy')
+  t.ok(dropped)
+  t.not(point.id, dropped)
+  await untilServed(cluster)
+  t.strictSame(await recordsOf(cluster, 'copy'), THREE)
 })
 
 t.test('no client can mark a topic as one to be filled', async (t) => {

@@ -1,0 +1,89 @@
+// Hands the restore of a topic to the keeper of the bucket, which alone drops points. The controller creates the topic
+// only in the leader epoch in which the keeper has chosen the point. So every later keeper sees the topic in its
+// metadata, and keeps the point for it.
+
+import { ClientError } from '../../../client/errors.ts'
+import { Retries } from '../../../client/retries.ts'
+import { StoreError } from '../../../host/object-store.ts'
+import { BackupError, NoSuchPoint, type RestoredTopic, type TopicRestore } from '../../../protocol/backups.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
+import { bytes, versions } from '../../../protocol/schema.ts'
+import { keeperEpochOf } from '../../metadata/restore-progress.ts'
+import { privateCall } from '../../network/peers/private-calls.ts'
+import type { BucketKeeper } from '../bucket-keeper.ts'
+import { messageOf } from '../context.ts'
+import { createFromPoint, type TopicRestoreParts } from './topic-restore.ts'
+
+/** The request is a TopicRestore, and the response an Outcome. */
+const BeginRestore = {
+  ...privateCall('BeginRestore', versions(0, 0, { flexible: 0 }), { json: bytes() }, { json: bytes() }),
+  lane: 'BeginRestore',
+  mayBeRelayed: false,
+}
+
+/** A search for a topic reads every point. */
+const CALL_TIMEOUT_MS = 1_260_000
+const NEW_KEEPER_MS = 20_000
+const CATCH_UP_MS = 5000
+
+const FAILURES = {
+  noPoint: (message: string) => new NoSuchPoint(message),
+  refused: (message: string) => new BackupError(message),
+  failed: (message: string) => new StoreError('failed', message),
+}
+
+/** null: the node is not the keeper, or has ceased to be. */
+type Outcome = RestoredTopic | { failure: keyof typeof FAILURES; message: string } | null
+
+const encode = (value: TopicRestore | Outcome) => ({ json: Buffer.from(JSON.stringify(value)) })
+const decode = ({ json }: { json: Uint8Array }) => JSON.parse(Buffer.from(json).toString())
+
+export class RestoreRequests {
+  readonly #parts: TopicRestoreParts
+  readonly #keeper: () => BucketKeeper | null
+
+  /** A rehearsal has no keeper. */
+  constructor(parts: TopicRestoreParts, keeper: () => BucketKeeper | null) {
+    this.#parts = parts
+    this.#keeper = keeper
+    parts.context.calls.serve(BeginRestore, async (request) => encode(await this.#beginHere(decode(request))))
+  }
+
+  /** Resolves once the topic exists. Rejects as `createFromPoint`, or with CatalogUnavailable. */
+  async begin(request: TopicRestore): Promise<RestoredTopic> {
+    const { host, catalog, calls, metadata } = this.#parts.context
+    if (request.validateOnly || !catalog.exists) {
+      const planned = await createFromPoint(this.#parts, { ...request, validateOnly: true }, null)
+      if (request.validateOnly) return planned
+      await catalog.write([])
+    }
+    let retries: Retries | undefined
+    do {
+      const response = await calls.toLeader(CATALOG_TOPIC, 0, BeginRestore, encode(request), CALL_TIMEOUT_MS)
+      const outcome: Outcome = response && decode(response)
+      retries ??= new Retries(host, NEW_KEEPER_MS)
+      if (outcome === null) continue
+      if ('failure' in outcome) throw FAILURES[outcome.failure](outcome.message)
+      // As after CreateTopics, the broker that responds knows the topic.
+      await metadata.catchUp(CATCH_UP_MS)
+      return outcome
+    } while (await retries.wait())
+    throw new BackupError(`the leader of ${CATALOG_TOPIC} is down, runs an earlier release, or has no bucket`)
+  }
+
+  async #beginHere(request: TopicRestore): Promise<Outcome> {
+    const { catalog, config, metadata } = this.#parts.context
+    const { nodeId } = config
+    const epoch = keeperEpochOf(metadata.image, nodeId)
+    if (epoch === null || !catalog.isLeader) return null
+    const create = () => createFromPoint(this.#parts, request, { nodeId, epoch })
+    try {
+      return await (this.#keeper()?.holdingPoints(create) ?? create())
+    } catch (error) {
+      if (error instanceof ClientError) await metadata.catchUp(CATCH_UP_MS)
+      if (keeperEpochOf(metadata.image, nodeId) !== epoch) return null
+      const failure = error instanceof NoSuchPoint ? 'noPoint' : error instanceof BackupError ? 'refused' : 'failed'
+      return { failure, message: messageOf(error) }
+    }
+  }
+}
