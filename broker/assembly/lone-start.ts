@@ -4,7 +4,8 @@
 //   alone ── one witness ──▶ incomplete ── all nodes are witnesses, or one has ended its own wait ──▶ confirmed
 //
 // A node pauses retention and compaction until it is confirmed, and the operator can confirm it at any time. With
-// milena.lone.start.wait it admits only brokers and super users while it is alone. Without that, one witness confirms.
+// milena.lone.start.wait it admits only brokers and super users while it is alone, and with milena.lone.start.wait.all
+// until it is confirmed. Without either, one witness confirms.
 
 import { every } from '../../host/scheduling/every.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
@@ -29,7 +30,7 @@ const AwaitsNodes = directCall('AwaitsNodes', versions(0, 0, { flexible: 0 }), {
 export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: PrivateCalls): void {
   const { host, config, nodeId, shutdownHooks } = node
   const { metadata, channel } = control
-  const isStrict = config.get('milena.lone.start.wait')
+  const isStrict = config.get('milena.lone.start.wait') || config.get('milena.lone.start.wait.all')
   const startedMs = host.clock.monotonic()
   const startOffset = metadata.image.offset
   const witnesses = new Set<number>()

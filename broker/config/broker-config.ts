@@ -47,7 +47,7 @@ const SECURITY_KEY = /(^|\.)(ssl|sasl|reauth)\./
 export type StartState = 'alone' | 'incomplete' | 'confirmed'
 
 /** Why a node admits no clients. */
-export const LONE_START = 'this node has started alone: start another one, or run milena metadata confirm'
+export const LONE_START = 'this node has started alone: start the others, or run milena metadata confirm'
 
 export class BrokerConfig {
   readonly nodeId: number
@@ -262,6 +262,8 @@ export class BrokerConfig {
   }
 
   get admitsClients(): boolean {
+    if (!this.awaitsNodes) return true
+    if (this.get('milena.lone.start.wait.all')) return false
     return this.#startState !== 'alone' || !this.get('milena.lone.start.wait')
   }
 

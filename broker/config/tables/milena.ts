@@ -37,6 +37,9 @@ export const milenaConfigs = {
   'milena.lone.start.wait': boolean(false, {
     doc: "Whether a cluster's first node admits only super users, and deletions wait until all nodes have started.",
   }),
+  'milena.lone.start.wait.all': boolean(false, {
+    doc: 'As milena.lone.start.wait, but the cluster admits only super users until all nodes have started.',
+  }),
   'milena.node.certificate.host': string(null, {
     nonEmpty: true,
     doc: "A host name for which a caller's certificate must be valid on the inter-broker and controller TLS listeners.",

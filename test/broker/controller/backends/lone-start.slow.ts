@@ -15,6 +15,7 @@ import { ScriptedSource } from '../../mirror/scripted-source.ts'
 import { EtcdCluster } from './etcd/etcd-cluster.ts'
 
 const WAITS = { 'milena.lone.start.wait': 'true' }
+const WAITS_FOR_ALL = { 'milena.lone.start.wait.all': 'true' }
 const EAGER = { 'log.retention.check.interval.ms': '1000' }
 const SECURED = { ...plainListener('admin', 'ida'), ...AUTHORIZER, 'super.users': 'User:admin' }
 const HTTP = { 'milena.http.listeners': 'http://0.0.0.0:9644', 'milena.registry.listeners': 'http://0.0.0.0:8081' }
@@ -46,8 +47,8 @@ async function killAll(cluster): Promise<void> {
   for (const id of cluster.brokers.keys()) cluster.node(id).kill()
 }
 
-async function secured() {
-  const cluster = new EtcdCluster({ ...SECURED, ...WAITS })
+async function secured(waits: object = WAITS) {
+  const cluster = new EtcdCluster({ ...SECURED, ...waits })
   await cluster.startAll()
   await runAs(cluster, 'admin', createAcls, IDAS)
   return cluster
@@ -81,6 +82,32 @@ t.test('a node admits clients once a second one has started', async (t) => {
   await t.rejects(callAs(cluster, 'ida', 'pending'), { kind: 'closed' })
   await cluster.start(2)
   t.has(await callAs(cluster, 'ida', 'pending'), { awaitsNodes: true })
+})
+
+t.test('two empty nodes that wait for all apply no revoked ACL, and the third refuses their metadata', async (t) => {
+  const cluster = await secured(WAITS_FOR_ALL)
+  const backup = cluster.etcd.store.backup()
+  await runAs(cluster, 'admin', deleteAcls, IDAS)
+  await killAll(cluster)
+  cluster.etcd.store.restore(backup)
+  await restartFirst(cluster, { 'log.dirs': '/empty' })
+  await cluster.start(2, { 'log.dirs': '/empty' })
+  await t.rejects(cluster.start(3), /milena metadata recover/)
+  await cluster.simulation.run(20_000)
+  await t.rejects(callAs(cluster, 'ida', 'pending'), { kind: 'closed' })
+  t.strictSame(await problemsOf(cluster), ['lone_node_refuses_clients'])
+})
+
+t.test('nodes that wait for all admit clients when the last has started, or a super user confirms', async (t) => {
+  for (const endWait of [(cluster) => cluster.start(3), (cluster) => callAs(cluster, 'admin', 'confirm')]) {
+    const cluster = await secured(WAITS_FOR_ALL)
+    await killAll(cluster)
+    await restartFirst(cluster)
+    await cluster.start(2)
+    await t.rejects(callAs(cluster, 'ida', 'pending'), { kind: 'closed' })
+    await endWait(cluster)
+    t.equal(await callAs(cluster, 'ida', 'pending'), null)
+  }
 })
 
 t.test('two nodes apply their retention only when the third has started, or the operator confirms', async (t) => {
