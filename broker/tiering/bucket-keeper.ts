@@ -36,6 +36,8 @@ import { pointBudget } from './state/tables.ts'
 const UPLOAD_LIMIT = { minMs: 5000, maxMs: 600_000 }
 const MAX_NAMED_PROBLEMS = 3
 const POLL_MS = 100
+/** A topic can also be restored from a bucket that the keeper cannot write. */
+const MAX_FAILING_MS = 30_000
 
 /** The time between two cuts. */
 export const intervalOf = (config: TieringContext['config'], isBackup: boolean): number =>
@@ -66,7 +68,7 @@ export class BucketKeeper {
   /** Since this node's markers have followed each other without a break. */
   #term: Term | null = null
   #marker: string | null = null
-  /** The catalog's leader epoch at the start of the last round that has ended. */
+  /** The catalog's leader epoch at the start of the last round that has succeeded. */
   #roundEpoch: number | null = null
   #requests: PromiseWithResolvers<RestorePoint> | null = null
   /** The requests include one to begin anew in an empty bucket. */
@@ -145,8 +147,9 @@ export class BucketKeeper {
   /** Drops no point while `work` runs. Rejects with NotOwner if this node is not the keeper. */
   async holdingPoints<Result>(work: () => Promise<Result>): Promise<Result> {
     // Until this keeper has written a point, a late write of its predecessor can shorten the list of points.
-    while (this.#roundEpoch !== this.#epoch) {
+    for (let waitedMs = 0; this.#roundEpoch !== this.#epoch; waitedMs += POLL_MS) {
       if (!this.#task.isActive) throw deposed()
+      if (this.problem !== null && waitedMs >= MAX_FAILING_MS) break
       await sleep(this.#context.host.timers, POLL_MS)
     }
     return await this.#holds.holding(work)
@@ -201,6 +204,7 @@ export class BucketKeeper {
     try {
       if (startsOver) await this.#startOver()
       const delayMs = await this.#round(requests)
+      this.#roundEpoch = epoch
       this.problem = this.#lastingProblem
       return delayMs
     } catch (error) {
@@ -208,8 +212,6 @@ export class BucketKeeper {
       this.problem = messageOf(error)
       this.isMarkerLost ||= error instanceof MarkerLost
       throw error
-    } finally {
-      this.#roundEpoch = epoch
     }
   }
 
