@@ -138,7 +138,8 @@ export class LogPlacement {
         const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)
         yield* this.incomplete.onOpened(directory, log, state)
         this.#unopened.delete(key)
-        this.missing.reassigned.delete(topic.id, index)
+        if (log.logEndOffset === 0 || !this.#assignments.isPending(topic.id, index))
+          this.missing.reassigned.delete(topic.id, index)
         return log
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
@@ -236,6 +237,8 @@ export class LogPlacement {
     if (!source.isOffline) return
     this.#evacuated.set(keyOf(topicId, index), partition)
     this.reopen?.(partition)
+    // Older metadata versions record no directory, so the next start may take either log.
+    if (this.#options.metadataVersion() < DIRECTORIES_METADATA_VERSION) this.markOffline(topicId, index)
   }
 
   /**

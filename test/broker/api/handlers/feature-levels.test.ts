@@ -3,11 +3,10 @@
 
 import t from 'tap'
 import { Broker } from '../../../../broker/assembly/broker.ts'
-import { snapshotBatches, snapshotFileName } from '../../../../broker/controller/snapshot-file.ts'
-import { newRecord } from '../../../../broker/metadata/records.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { Client } from '../../../harness/broker.ts'
+import { formatAtVersion } from '../../../harness/metadata-version.ts'
 import {
   add,
   committed,
@@ -92,15 +91,7 @@ t.test('below 3.7-IV2 a start writes nothing about log directories, which its re
   for (const dirs of ['/a', '/a,/b']) {
     const simulation = simulate(seed)
     const node = simulation.node('broker')
-    const level = newRecord('FeatureLevelRecord', 14, { name: 'metadata.version', featureLevel: 14 })
-    const directory = '/a/__cluster_metadata-0'
-    node.host.disk.makeDirectory(directory)
-    const file = node.host.disk.open(`${directory}/${snapshotFileName({ endOffset: 0, epoch: 0 })}`, 'write')
-    file.writeSync([...snapshotBatches([level], 0, 1, 1, null)], 0)
-    file.close()
-    const meta = node.host.disk.open('/a/meta.properties', 'write')
-    meta.writeSync([Buffer.from('version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n')], 0)
-    meta.close()
+    formatAtVersion(node.host.disk, '/a', 14)
     const properties = { listeners: 'PLAINTEXT://broker:9092', 'log.dirs': dirs }
     const ends: number[] = []
     for (const host of [node.host, null]) {

@@ -3,14 +3,16 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batch, move, placesOf, TWO } from '../../../harness/log-dirs.ts'
+import { formatAtVersion } from '../../../harness/metadata-version.ts'
 import { seed } from '../../../host/implementations.ts'
 import { RECORD_COUNT } from '../../controller/balance/balanced.ts'
 import { Disks } from './disks.ts'
 
 /** Node 2 moves the only replica of `t` while it is cut off. `failing` is the call that fails to delete the old log. */
-async function moved({ failing = '', reason = 'failed', isFilled = true } = {}) {
+async function moved({ failing = '', reason = 'failed', isFilled = true, metadataVersion = 0 } = {}) {
   const cluster = new Disks({ ...TWO, 'metadata.log.dir': '/m' }, seed)
   const { network } = cluster.simulation
+  if (metadataVersion > 0) formatAtVersion(cluster.node(1).host.disk, '/m', metadataVersion)
   await cluster.startAll([1, 2])
   await cluster.create('t', [[2]])
   if (isFilled) await cluster.fill('t')
@@ -72,6 +74,16 @@ await t.test('a start without the new disk waits for it', async (t) => {
   t.strictSame(await cluster.waiting(), ['missing'])
   await cluster.restartSwapped(2, to)
   t.equal(await cluster.count(), RECORD_COUNT + 1)
+})
+
+await t.test('a log that has left a failed disk stays closed if the metadata records no directories', async (t) => {
+  const { cluster, client, heal, crash } = await moved({ failing: 'rename', metadataVersion: 14 })
+  heal()
+  await cluster.simulation.run(15_000)
+  t.equal((await client.produce('t', batch('late'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
+  crash()
+  await cluster.up(2)
+  t.equal(await cluster.count(), RECORD_COUNT)
 })
 
 await t.test('an empty log that has moved is not taken for missing', async (t) => {
