@@ -12,20 +12,27 @@ import { hasBucket } from './features.ts'
 import type { Mirror } from './mirror.ts'
 import type { CombinedStage } from './stage.ts'
 
+const DISK_ERRORS = ['input/output error', 'its log cannot be loaded yet.*KAFKA_STORAGE_ERROR']
+
+/** The errors with which a start sets aside the old logs that the failed disk could not delete. */
+function leftLogs(cluster: CombinedStage['cluster'], id: number): string[] {
+  const failed = new RegExp(`^${cluster.machine(id)} .* deletion of (\\S+)-(\\d+) failed `, 'gm')
+  return Array.from(
+    cluster.log().join('\n').matchAll(failed),
+    ([, topic, index]) => `one is set aside topic=${topic} partition=${index} in=${SEVERAL_DISKS[1]} `,
+  )
+}
+
 /** The disk without the metadata fails every call. A broker uses a failed directory again only after a restart. */
 const failedDisk: Fault = ({ cluster, random }) => {
   const id = random.pick(cluster.nodeIds)
   const { disk } = cluster.node(id)
   cluster.note(`the second disk of node ${id} fails`)
-  cluster.expectErrors(id, /input\/output error|its log cannot be loaded yet.*KAFKA_STORAGE_ERROR/)
+  const expectErrors = () => cluster.expectErrors(id, new RegExp([...DISK_ERRORS, ...leftLogs(cluster, id)].join('|')))
+  expectErrors()
   disk.fault = (_call, path) => (path.startsWith(SEVERAL_DISKS[1]!) ? 'failed' : null)
-  const firstLine = cluster.log().length
   return () => {
-    // A move that has ended meanwhile could not delete its old log, which the next start sets aside.
-    const moved = new RegExp(`^${cluster.machine(id)} .*a log has moved (.*) from=${SEVERAL_DISKS[1]} `, 'gm')
-    for (const [, partition] of cluster.log().slice(firstLine).join('\n').matchAll(moved)) {
-      cluster.expectErrors(id, new RegExp(`two log directories: one is set aside ${partition} in=${SEVERAL_DISKS[1]} `))
-    }
+    expectErrors()
     disk.fault = null
     cluster.takeDown(id, 'crash')
   }
