@@ -1,6 +1,5 @@
 // The four offset checkpoints of a log directory, and what they know of a log that is about to be opened.
 
-import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import {
   CLEANER_OFFSET_CHECKPOINT,
@@ -28,13 +27,7 @@ type CheckpointedLog = Pick<
 
 /** No leader epoch shows where a log of the old message formats begins, should it lose its first segment. */
 export function beginsWithoutEpoch(log: Log): boolean {
-  try {
-    return log.segments.length > 1 && log.epochForOffset(log.logStartOffset) < 0
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error
-    // A needless line does no harm, whereas an error would keep the other logs from their checkpoint.
-    return true
-  }
+  return log.segments.length > 1 && log.epochForOffset(log.logStartOffset) < 0
 }
 
 export class LogCheckpoints {

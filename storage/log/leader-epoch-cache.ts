@@ -51,13 +51,8 @@ export interface NextCheckpoint {
 
 export class LeaderEpochCache {
   readonly #disk: Disk
-  readonly #logger: Logger
   readonly #directory: string
-  /** null until the file is read. */
-  #entries: EpochEntry[] | null = null
-  /** An epoch assigned before the file was read, as for every log at startup, most of which stay idle; -1 if none. */
-  #nextEpoch = NO_LEADER_EPOCH
-  #nextStartOffset = UNDEFINED_OFFSET
+  #entries: EpochEntry[] = []
   /** The last known contents of the file. */
   #writtenText = NO_ENTRIES
   #next: NextCheckpoint | null = null
@@ -65,45 +60,35 @@ export class LeaderEpochCache {
   #isIntact = true
   #isDamaged = false
 
+  /** Throws DiskError. The file is read at once, so that no later look-up can fail. */
   constructor(host: Pick<Host, 'disk' | 'logger'>, directory: string, keepsChecksum = false) {
     this.#keepsChecksum = keepsChecksum
     this.#disk = host.disk
-    this.#logger = host.logger
     this.#directory = directory
+    this.#read(host.logger)
   }
 
   get entries(): readonly EpochEntry[] {
-    return this.#load()
+    return this.#entries
   }
 
   /** False if the file was malformed when it was read, or did not match its checksum. */
   get isIntact(): boolean {
-    this.#load()
     return this.#isIntact
   }
 
   /** The file missed its checksum by one byte. A checksum that is merely stale seldom comes so close. */
   get isDamaged(): boolean {
-    this.#load()
     return this.#isDamaged
   }
 
   get latestEpoch(): number {
-    if (this.#entries === null && this.#nextEpoch >= 0) return this.#nextEpoch
-    return this.#load().at(-1)?.epoch ?? NO_LEADER_EPOCH
+    return this.#entries.at(-1)?.epoch ?? NO_LEADER_EPOCH
   }
 
   /** Records that `epoch` starts at `startOffset`. */
   assign(epoch: number, startOffset: number): void {
-    if (this.#entries === null) {
-      if (epoch === this.#nextEpoch) return
-      if (this.#nextEpoch === NO_LEADER_EPOCH) {
-        this.#nextEpoch = epoch
-        this.#nextStartOffset = startOffset
-        return
-      }
-    }
-    addEpoch(this.#load(), epoch, startOffset)
+    addEpoch(this.#entries, epoch, startOffset)
   }
 
   /**
@@ -111,7 +96,7 @@ export class LeaderEpochCache {
    * that is not here, the next lower one and its end. Both are -1 if the epoch is unknown.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { epoch: number; endOffset: number } {
-    const entries = this.#load()
+    const entries = this.#entries
     if (epoch === NO_LEADER_EPOCH) return { epoch: NO_LEADER_EPOCH, endOffset: UNDEFINED_OFFSET }
     if (epoch === this.latestEpoch) return { epoch, endOffset: logEndOffset }
     const higher = entries.findIndex((entry) => entry.epoch > epoch)
@@ -123,7 +108,7 @@ export class LeaderEpochCache {
   }
 
   epochForOffset(offset: number): number {
-    const entries = this.#load()
+    const entries = this.#entries
     for (let index = entries.length - 1; index >= 0; index--) {
       if (entries[index]!.startOffset <= offset) return entries[index]!.epoch
     }
@@ -132,13 +117,13 @@ export class LeaderEpochCache {
 
   /** Removes the epochs that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
-    const entries = this.#load()
+    const entries = this.#entries
     while (entries.length > 0 && entries[entries.length - 1]!.startOffset >= endOffset) entries.pop()
   }
 
   /** The log starts at `startOffset`, and so does the epoch that covers that offset. */
   truncateFromStart(startOffset: number): void {
-    const entries = this.#load()
+    const entries = this.#entries
     const index = entryIndex(entries, startOffset)
     if (index >= 0) entries.splice(0, index + 1, { epoch: entries[index]!.epoch, startOffset })
   }
@@ -152,7 +137,7 @@ export class LeaderEpochCache {
   }
 
   clear(): void {
-    this.#load().length = 0
+    this.#entries.length = 0
   }
 
   /** Whether the file has entries that are no longer in the log. */
@@ -231,14 +216,12 @@ export class LeaderEpochCache {
    * becoming the leader of thousands of idle logs writes nothing.
    */
   #changedText(logEndOffset: number): string | null {
-    if (this.#entries === null && (this.#nextEpoch < 0 || this.#nextStartOffset >= logEndOffset)) return null
-    const lasting = this.#load().filter((entry) => entry.startOffset < logEndOffset)
+    const lasting = this.#entries.filter((entry) => entry.startOffset < logEndOffset)
     const text = textOf(lasting)
     return text === this.#writtenText ? null : text
   }
 
-  #load(): EpochEntry[] {
-    if (this.#entries !== null) return this.#entries
+  #read(logger: Logger): void {
     const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT)
     const checksum = this.#keepsChecksum ? readTextFile(this.#disk, join(this.#directory, CHECKSUM_FILE)) : null
     try {
@@ -248,8 +231,7 @@ export class LeaderEpochCache {
       // Without the epochs, followers truncate a little more than necessary. That is better than not serving the log.
       // Kafka leaves the file empty in a follower that has no records yet.
       const level = error.reason === EMPTY_CHECKPOINT ? 'debug' : 'warn'
-      this.#logger[level]('a damaged leader epoch checkpoint is ignored', { path, reason: error.reason })
-      this.#entries = []
+      logger[level]('a damaged leader epoch checkpoint is ignored', { path, reason: error.reason })
       this.#isIntact = false
     }
     this.#writtenText = textOf(this.#entries)
@@ -258,8 +240,6 @@ export class LeaderEpochCache {
       const bytes = readFile(this.#disk, path)
       this.#isDamaged = bytes !== null && differsInOneByte(bytes, Number.parseInt(checksum.split(' ')[1] ?? '0', 16))
     }
-    addEpoch(this.#entries, this.#nextEpoch, this.#nextStartOffset)
-    return this.#entries
   }
 }
 

@@ -53,3 +53,16 @@ t.test("the empty file of Kafka's follower causes no warning", async (t) => {
   t.same(new LeaderEpochCache(node.host, '/data').entries, [])
   t.notOk(node.logger.events.some(({ level }) => level === 'warn'))
 })
+
+t.test('a disk that fails after the cache was opened fails no look-up', async (t) => {
+  const node = simulate(1).node('a')
+  node.host.disk.makeDirectory('/data')
+  const written = new LeaderEpochCache(node.host, '/data')
+  written.assign(3, 0)
+  written.prepare(10)
+  written.commit()
+  const cache = new LeaderEpochCache(node.host, '/data')
+  node.disk.fault = () => 'failed'
+  t.same([cache.latestEpoch, cache.epochForOffset(5)], [3, 3])
+  t.throws(() => new LeaderEpochCache(node.host, '/data'), { reason: 'failed' })
+})
