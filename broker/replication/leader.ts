@@ -14,7 +14,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
-import type { AppendOrigin } from '../../storage/log/append-validator.ts'
+import { type AppendOrigin, isClient } from '../../storage/log/append-validator.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import { HandOver, LIFETIME_MS } from './hand-over.ts'
 import {
@@ -27,6 +27,7 @@ import {
 } from './isr.ts'
 import { OffsetQueue } from './offset-queue.ts'
 import type { IsrProposer, Replica } from './role.ts'
+import { lacksSequences, SequenceRepair } from './sequence-repair.ts'
 
 export const ACKS_ALL = -1
 const BELOW_ALL_OFFSETS = -1
@@ -47,6 +48,7 @@ export type IsrView = Pick<
 export class Leader implements LogListener, IsrProposer {
   readonly #replica: Replica
   readonly #isr: Isr
+  readonly #sequenceRepair: SequenceRepair | null
   #epoch: number
   #hasResigned = false
   #handOver: HandOver | null = null
@@ -70,6 +72,8 @@ export class Leader implements LogListener, IsrProposer {
     this.#replica = replica
     this.#epoch = assignment.leaderEpoch
     this.#isr = new Isr(broker.nodeId, assignment, log.logEndOffset, broker.clock.monotonic())
+    const awaitsRepair = assignment.replicas.length > 1 && lacksSequences(log)
+    this.#sequenceRepair = awaitsRepair ? new SequenceRepair(broker.clock) : null
     this.#visibleOnceWritten = isRecovered || !log.config.flushOnAcksAll ? log.logEndOffset : 0
     if (this.#visibleOnceWritten < log.logEndOffset) log.requestSync()
   }
@@ -155,6 +159,10 @@ export class Leader implements LogListener, IsrProposer {
       log.producers.refused(records)
       const needed = `min.insync.replicas is ${log.config.minInsyncReplicas}`
       return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `in-sync replicas: ${this.#isr.members.length}; ${needed}`)
+    }
+    if (this.#sequenceRepair?.holdsBack(log, records) && isClient(origin)) {
+      log.producers.refused(records)
+      return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, 'the leader waits for a replica to repair its log')
     }
     const result = log.append(records, this.#epoch, origin)
     if (result.errorCode !== ErrorCode.NONE) return result

@@ -69,6 +69,30 @@ await t.test('damage that recovery finds is replaced without a read', async (t) 
   t.strictSame(cluster.node(3).disk.bytes(SEGMENT), cluster.node(2).disk.bytes(SEGMENT))
 })
 
+for (const isRepaired of [true, false]) {
+  await t.test(`the retry of a batch that recovery has skipped waits; repaired: ${isRepaired}`, async (t) => {
+    const cluster = await filled({}, { 'log.flush.offset.checkpoint.interval.ms': '500', 'milena.journal.size': '0' })
+    const timestamp = cluster.node(2).wallClockMs()
+    const send = async (value: string, producer = {}) =>
+      (await cluster.connect(2)).produce('t', batchOf([value], { timestamp, ...producer }))
+    const retry = () => send('retried', { producerId: 7n, producerEpoch: 0, baseSequence: 0 })
+    const { baseOffset } = await retry()
+    await send('later')
+    await cluster.simulation.run(1000)
+    await stop(cluster, 3)
+    cluster.takeDown(2, 'kill')
+    damage(cluster, 2, 'retried')
+    await cluster.startAll([2])
+    for (let count = 0; count < 400 && (await send('plain')).errorCode !== ErrorCode.NONE; count++) {
+      await cluster.simulation.run(1000)
+    }
+    t.equal((await retry()).errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
+    if (isRepaired) await cluster.startAll([3])
+    await cluster.simulation.run(isRepaired ? 5000 : 30_000)
+    t.has(await retry(), { errorCode: ErrorCode.NONE, ...(isRepaired && { baseOffset }) })
+  })
+}
+
 /** The batches no longer fit their place, as after a compaction: one of them has lost a byte. */
 function shorten(cluster: Replicated, id: number, text: string): void {
   const bytes = Buffer.from(cluster.node(id).disk.bytes(SEGMENT))
