@@ -260,8 +260,8 @@ export class DiskSession implements Disk, FileSession {
 
   #checkNotOpen(path: string, node: Node): void {
     if (node instanceof FileContent) {
-      // A file with several names may be open under another one.
-      if (!this.#openCounts.has(node) || node.linkCount > 1) return
+      // A file with several names may be open under another one, even if another process has removed that name.
+      if (!this.#openCounts.has(node) || node.linkCount > 1 || node.hasLostName) return
       if (this.#disk.options.hasWindowsRules) throw diskError('denied', path)
       throw new Error(`${path} is renamed or removed while it is open`)
     } else {

@@ -64,6 +64,7 @@ export class SimulatedDisk implements Medium {
     const directory = find(this.#root, path.slice(0, separator))
     if (!(directory instanceof Directory)) throw diskError('missing', path)
     const content = this.file(path)
+    content.hasLostName = true
     if (--content.linkCount === 0) this.grow(-content.allocatedSize)
     directory.delete(path.slice(separator + 1))
     directory.sync()

@@ -43,6 +43,8 @@ export class FileContent {
   readonly unreadablePositions: number[] = []
   /** The number of names that the file has. */
   linkCount = 1
+  /** Another process has removed one of its names. */
+  hasLostName = false
   #size = 0
   #pages = new Map<number, Page>()
   #durableSize = 0
