@@ -4,6 +4,7 @@
 // A failed write rolls the log back to writtenEndOffset, with its producer state and leader epochs, before
 // listener.onFailed. A failed fsync takes the log offline, because the contents of the disk are then unknown.
 
+import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
@@ -146,7 +147,13 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   rollBackUnwritten(): void {
     this.local.rollBackUnwritten()
     this.range.truncated()
-    this.producers.writeFailed(this.range.highWatermark)
+    try {
+      this.producers.writeFailed(this.range.highWatermark)
+    } catch (error) {
+      if (!(error instanceof DiskError && error.reason === 'full')) throw error
+      // The replay of the producers first writes the deferred bytes. Unlike a failed fsync, that can be retried.
+      throw new DiskError('exhausted', this.local.directory, 'the rollback waits for disk space')
+    }
   }
 
   hideUnwritten(): void {
