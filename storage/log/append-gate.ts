@@ -1,7 +1,7 @@
 // Decides whether a log accepts appends.
 //
 //   open ──a write fails──► rolled back to writtenEndOffset, rejecting for RETRY_AFTER_MS ──► open
-//                             └ no file descriptor or space, or a write in flight ──► rejecting, and retrying the rollback
+//                             └ no descriptor or space, or a write in flight ──► rejecting, and retrying the rollback
 //                             └ the rollback failed ─────┐
 //   an fsync fails, or the log directory does ───────────┴──► offline until a restart; reads continue
 //   the log closes ──► closed
