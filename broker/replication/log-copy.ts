@@ -107,7 +107,7 @@ export class LogCopies {
       // The copy may be less compacted than the original.
       if (original.cleanedOffset !== null) log.cleanedOffset = log.logStartOffset
       placement.moves.restart(partition)
-      const replacement = staged.swap(staged, original, log, { replicatedEpoch: partition.leaderEpoch })
+      const replacement = staged.replace(original, log, { replicatedEpoch: partition.leaderEpoch })
       this.#running.delete(copy)
       partition.replaceLog(replacement)
       return true

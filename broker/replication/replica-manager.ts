@@ -120,7 +120,6 @@ export class ReplicaManager {
       },
     }
     for (const directory of this.directories) directory.onOffline = this.#onDirectoryFailed
-    placement.reopen = ({ topicId, index }) => this.#closeAndReopen(this.partitionById(topicId, index)!)
   }
 
   get directories(): readonly LogDirectory[] {
@@ -433,7 +432,8 @@ export class ReplicaManager {
   #closeAllIn(directory: LogDirectory): void {
     this.placement.moves.directoryFailed(directory)
     for (const partition of [...this.partitions()]) {
-      if (directory.log(partition.topic, partition.index) !== partition.log) continue
+      // No directory holds a log whose deletion for a move or a replacement has just failed.
+      if ((this.placement.directoryHolding(partition.log) ?? directory) !== directory) continue
       this.placement.markOffline(partition.topicId, partition.index)
       this.#close(partition, ErrorCode.KAFKA_STORAGE_ERROR)
     }
@@ -443,7 +443,7 @@ export class ReplicaManager {
     this.#toCreate.get(topic.id)?.clear()
     for (let index = 0; index < topic.partitions.length; index++) {
       this.placement.forget(topic.id, index)
-      this.placement.missing.reassigned.delete(topic.id, index)
+      this.placement.missing.moved.delete(topic.id, index)
     }
     const partitions = this.#byId.get(topic.id) ?? []
     if (this.#byName.get(topic.name)?.every((partition) => (partition?.topicId ?? topic.id) === topic.id)) {

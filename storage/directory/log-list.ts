@@ -45,6 +45,17 @@ export class LogList {
     this.#unwritten.add(name)
   }
 
+  /** Throws DiskError, and the log is then not listed. */
+  setDurably(name: string, value: number): void {
+    this.set(name, value)
+    try {
+      this.#writeFile()
+    } catch (error) {
+      this.delete(name)
+      throw error
+    }
+  }
+
   /** As `set`, unless the log has a higher number. A log that is not listed counts as 0. */
   raise(name: string, value: number): void {
     if (value > (this.get(name) ?? 0)) this.set(name, value)
@@ -69,19 +80,24 @@ export class LogList {
 
   /** Makes the changes durable. After a failure they hold for this process only. */
   write(): void {
-    if (this.#unwritten.size === 0) return
-    const { disk, logger } = this.#host
-    const lines = Array.from(this.#values, ([name, value]) => `${name} ${value}`)
     try {
-      if (lines.length > 0) replaceFile(disk, this.#directory, this.#fileName, checkpointText(lines))
-      else {
-        disk.remove(join(this.#directory, this.#fileName))
-        disk.syncDirectory(this.#directory)
-      }
-      this.#unwritten.clear()
+      this.#writeFile()
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      logger.warn('a list of incomplete logs cannot be written', { file: this.#fileName, error: error.message })
+      const fields = { file: this.#fileName, error: error.message }
+      this.#host.logger.warn('a list of incomplete logs cannot be written', fields)
     }
+  }
+
+  #writeFile(): void {
+    if (this.#unwritten.size === 0) return
+    const { disk } = this.#host
+    const lines = Array.from(this.#values, ([name, value]) => `${name} ${value}`)
+    if (lines.length > 0) replaceFile(disk, this.#directory, this.#fileName, checkpointText(lines))
+    else {
+      disk.remove(join(this.#directory, this.#fileName))
+      disk.syncDirectory(this.#directory)
+    }
+    this.#unwritten.clear()
   }
 }

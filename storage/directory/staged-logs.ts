@@ -38,6 +38,10 @@ interface Directory {
   openLog(topic: string, topicId: string, partition: number, config: LogConfig, known: Partial<LogOptions>): Log
 }
 
+function offsetsOf({ logStartOffset, highWatermark, cleanedOffset, logEndOffset }: Log): Partial<LogOptions> {
+  return { logStartOffset, highWatermark, cleanedOffset, recoveryPoint: logEndOffset }
+}
+
 export class StagedLogs {
   readonly #state: DirectoryState
   readonly #directory: Directory
@@ -49,7 +53,7 @@ export class StagedLogs {
     this.#directory = directory
   }
 
-  /** An empty log that is in no checkpoint and uses no journal. `swap` or `discard` follows. Throws DiskError. */
+  /** An empty log that is in no checkpoint and uses no journal. It is swapped in or discarded. Throws DiskError. */
   open(old: Log, known: Replication = {}): Log {
     return Log.open(this.#optionsFor(old, known))
   }
@@ -117,24 +121,11 @@ export class StagedLogs {
   }
 
   /**
-   * Returns the partition's new log. `source` belongs to the directory of the old one. Throws DiskError: the old log is
-   * then still in use, or its directory is offline and the next start finds one of the two.
+   * Returns the partition's new log. `noteMoved` records the move durably in the directory of `source`. Throws
+   * DiskError: the old log is then still in use, or it is offline and the next start finds one of the two.
    */
-  swap(source: StagedLogs, old: Log, staged: Log, given: Replication = {}): Log {
-    const { topic, topicId, partition, config } = old
-    const name = partitionDirectoryName(topic, partition)
-    const isMove = source !== this
-    const { logStartOffset, highWatermark, cleanedOffset, logEndOffset: recoveryPoint } = isMove ? old : staged
-    const known = { ...given, logStartOffset, highWatermark, cleanedOffset, recoveryPoint, cleanShutdown: true }
-    const install = (future: string): Log => {
-      this.#promote(future, name)
-      return this.#directory.openLog(topic, topicId!, partition, config, known)
-    }
-    return isMove ? this.#move(source, name, old, staged, install) : this.#replace(name, old, staged, install)
-  }
-
-  /** The copy is installed first, because a start looks for the log in the source until it finds it here. */
-  #move(source: StagedLogs, name: string, old: Log, staged: Log, install: (future: string) => Log): Log {
+  move(source: StagedLogs, old: Log, staged: Log, noteMoved: () => void): Log {
+    const name = partitionDirectoryName(old.topic, old.partition)
     const state = this.#state
     const { checkpoints, partitions, names } = state
     if (partitions.has(name)) throw new DiskError('exists', names.pathOf(name), 'is in the way of a move')
@@ -143,40 +134,75 @@ export class StagedLogs {
     }
     staged.close()
     checkpoints.purge(name)
-    let log: Log
     try {
-      log = install(staged.directory)
+      // The copy is installed first, because a start looks for the log in the source until it finds it here.
+      const log = this.#install(staged.directory, old, offsetsOf(old))
       // Only the source, which is deleted next, knows how far DeleteRecords went into the first segment.
       if (log.logStartOffset > log.segments[0]!.baseOffset) checkpoints.logStartOffsets.write([log])
+      // Recovery takes a gap in the last segment for damage, unless the checkpoints cover it.
+      if (log.integrity.mayHaveGaps) for (const checkpoint of checkpoints.all) checkpoint.write([log])
+      source.#giveUp(name, old, noteMoved)
+      return log
     } catch (error) {
       if (!partitions.has(name)) throw error
-      // The source stays in use, and the next start must not find the partition twice.
-      partitions.get(name)?.abandon()
-      state.forget(old.topic, old.partition)
-      state.environment.host.disk.rename(names.pathOf(name), staged.directory)
-      names.release(name)
+      const installed = partitions.get(name)
+      installed?.abandon()
+      if (source.#state.fault === null) this.#uninstall(name, old, staged.directory)
+      else if (installed) {
+        // The next start may take either log, so the copy stays as it is.
+        state.visits.remove(installed)
+        partitions.set(name, null)
+      }
       throw error
     }
-    source.#deleteMoved(name, old)
-    return log
   }
 
-  /** Afterwards the log is durably gone, or this directory is offline. */
-  #deleteMoved(name: string, old: Log): void {
+  /** The old log may take further records only if no start can find the copy in its place. */
+  #uninstall(name: string, old: Log, future: string): void {
     const state = this.#state
+    const { disk } = state.environment.host
+    state.forget(old.topic, old.partition)
+    const failure = state.attempt(`move of ${name}`, () => {
+      disk.rename(state.names.pathOf(name), future)
+      state.names.release(name)
+      disk.syncDirectory(state.path)
+    })
+    if (failure !== null) old.goOffline(failure)
+  }
+
+  /** Throws DiskError: the log is then untouched, or this directory is offline. */
+  #giveUp(name: string, old: Log, noteMoved: () => void): void {
+    const state = this.#state
+    // A log must be able to leave a full disk, so the note may spend the reserve.
+    const note = () => state.environment.space.spendOn(state.path, 'checkpoint', noteMoved)
+    const failure = state.attempt(`move of ${name}`, note)
+    if (failure !== null) throw failure
+    try {
+      this.#deleteDurably(name, old)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      state.goOffline(error)
+    }
+    // The old log had to stay complete until its deletion was durable.
+    if (state.fault === null) state.cancelJournalEntries(old)
+    if (state.fault !== null) throw state.fault
+  }
+
+  #deleteDurably(name: string, old: Log): void {
+    const { environment, partitions, path } = this.#state
     this.#directory.deleteLog(old)
-    const failure = state.partitions.has(name)
-      ? new DiskError('failed', old.directory, 'cannot be renamed')
-      : state.attempt('directory fsync', () => state.environment.host.disk.syncDirectory(state.path))
-    // The old log has to stay complete until its deletion is durable.
-    if (failure === null) state.cancelJournalEntries(old)
-    else state.goOffline(failure)
+    if (partitions.has(name)) throw new DiskError('failed', old.directory, 'cannot be renamed')
+    environment.host.disk.syncDirectory(path)
   }
 
-  /** The old log has to free its name first. Whatever needs disk space comes before the first rename, or may fail. */
-  #replace(name: string, old: Log, staged: Log, install: (future: string) => Log): Log {
+  /**
+   * As `move`, within this directory. The old log has to free its name first. Whatever needs disk space comes before
+   * the first rename, or may fail.
+   */
+  replace(old: Log, staged: Log, given: Replication): Log {
+    const name = partitionDirectoryName(old.topic, old.partition)
+    const known = { ...given, ...offsetsOf(staged) }
     const state = this.#state
-    const directory = this.#directory
     const { disk } = state.environment.host
     const { logStartOffset } = staged
     this.#complete(staged)
@@ -191,20 +217,21 @@ export class StagedLogs {
     disk.rename(staged.directory, future)
     try {
       disk.syncDirectory(state.path)
-      directory.deleteLog(old)
-      if (state.partitions.has(name)) throw new DiskError('failed', old.directory, 'cannot be renamed')
-      disk.syncDirectory(state.path)
-      const log = install(future)
+      this.#deleteDurably(name, old)
+      const log = this.#install(future, old, known)
       for (const checkpoint of state.checkpoints.all) state.attempt('checkpoint', () => checkpoint.write([log]))
       state.checkpoints.writeLists()
       return log
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      // The broker finds the replicas of a failed directory by their logs.
-      state.partitions.set(name, old)
       state.goOffline(error)
       throw error
     }
+  }
+
+  #install(future: string, { topic, topicId, partition, config }: Log, known: Partial<LogOptions>): Log {
+    this.#promote(future, partitionDirectoryName(topic, partition))
+    return this.#directory.openLog(topic, topicId!, partition, config, { ...known, cleanShutdown: true })
   }
 
   #complete(staged: Log): void {

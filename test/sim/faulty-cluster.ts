@@ -55,6 +55,8 @@ export class FaultyCluster extends SimulatedCluster {
   /** Each entry is formatted once, because some tests read the log after every event. */
   readonly #lines: string[] = []
   readonly #expectedErrors = new Map<number, RegExp>()
+  /** The logs whose disk has failed at the end of their move. Each explains one log that a start sets aside. */
+  readonly #failedMoves = new Set<string>()
 
   get nodeIds(): number[] {
     return [...this.#states.keys()]
@@ -196,6 +198,10 @@ export class FaultyCluster extends SimulatedCluster {
     this.#log.push(entry)
     if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
     const line = lineOf(entry)
+    const { topic, partition, transient } = event.fields
+    const moved = /^move of (\S+) failed$/.exec(event.message)?.[1]
+    if (moved !== undefined && !transient) this.#failedMoves.add(`${id}/${moved}`)
+    if (event.message.endsWith('one is set aside') && this.#failedMoves.delete(`${id}/${topic}-${partition}`)) return
     if (EXPLAINED.some((pattern) => pattern.test(line)) || this.#expectedErrors.get(id)?.test(line)) return
     this.#fail(new assert.AssertionError({ message: `a broker logs: ${line}` }))
   }

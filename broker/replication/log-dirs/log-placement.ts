@@ -12,7 +12,7 @@ import { DIRECTORY, type TopicImage } from '../../metadata/image.ts'
 import { DirectoryAssignments, type SendAssignments } from './directory-assignments.ts'
 import { IncompleteReplicas } from './incomplete-replicas.ts'
 import { MissingLogs } from './missing-logs.ts'
-import type { MovableReplica, ReplicaMove } from './replica-move.ts'
+import type { MovableReplica } from './replica-move.ts'
 import { ReplicaMoves } from './replica-moves.ts'
 
 export interface LogPlacementOptions {
@@ -45,16 +45,12 @@ export class LogPlacement {
   readonly moves: ReplicaMoves
   readonly incomplete: IncompleteReplicas
   readonly missing: MissingLogs
-  /** Closes a replica, and tries to open it again. Its log stays open. */
-  reopen: ((replica: ReplicaId) => void) | null = null
   readonly #options: LogPlacementOptions
   readonly #assignments: DirectoryAssignments
   /** Replicas whose log could not be opened yet, on a full disk for example; by `topicId-index`. */
   readonly #unopened = new Map<string, ReplicaId>()
   /** Replicas whose log lies, or may lie, in a directory that is offline. */
   readonly #offline = new Set<string>()
-  /** Replicas that have moved off a failed directory, and are closed until the controller has accepted the new one. */
-  readonly #evacuated = new Map<string, MovableReplica>()
   #hasStarted = false
 
   constructor(options: LogPlacementOptions) {
@@ -70,14 +66,11 @@ export class LogPlacement {
       hasDirectories: () => options.metadataVersion() >= DIRECTORIES_METADATA_VERSION,
       isControllerKafka: options.isControllerKafka,
     })
-    this.missing = new MissingLogs({
-      ...options,
-      assign: (topicId, index, directoryId) => {
-        if (options.metadataVersion() >= DIRECTORIES_METADATA_VERSION)
-          this.#assignments.add(topicId, index, directoryId)
-      },
-    })
-    this.moves = new ReplicaMoves(host, directories, (move) => this.#onMoved(move), options.moveBytesPerSecond)
+    const assign = (topicId: string, index: number, directoryId: string): void => {
+      if (options.metadataVersion() >= DIRECTORIES_METADATA_VERSION) this.#assignments.add(topicId, index, directoryId)
+    }
+    this.missing = new MissingLogs({ ...options, assign })
+    this.moves = new ReplicaMoves(host, directories, this.missing.moved, assign, options.moveBytesPerSecond)
   }
 
   get offlinePaths(): readonly string[] {
@@ -120,8 +113,6 @@ export class LogPlacement {
   *openLog(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
     const key = keyOf(topic.id, index)
     if (this.#offline.has(key)) return undefined
-    if (this.#evacuated.has(key) && this.#assignments.isPending(topic.id, index)) return undefined
-    this.#evacuated.delete(key)
     const directory = this.#directoryFor(topic, index)
     if (directory !== undefined) {
       try {
@@ -138,8 +129,8 @@ export class LogPlacement {
         const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)
         yield* this.incomplete.onOpened(directory, log, state)
         this.#unopened.delete(key)
-        if (log.logEndOffset === 0 || !this.#assignments.isPending(topic.id, index))
-          this.missing.reassigned.delete(topic.id, index)
+        if (!log.hasDirectory || !this.#assignments.isPending(topic.id, index))
+          this.missing.moved.delete(topic.id, index)
         return log
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
@@ -164,9 +155,6 @@ export class LogPlacement {
 
   /** The broker has no such replica any more. */
   forget(topicId: string, index: number): void {
-    const evacuated = this.#evacuated.get(keyOf(topicId, index))
-    if (evacuated !== undefined) this.deleteLog(evacuated, 'reassigned')
-    this.#evacuated.delete(keyOf(topicId, index))
     this.incomplete.forget(topicId, index)
     this.missing.forget(topicId, index)
     this.#offline.delete(keyOf(topicId, index))
@@ -178,7 +166,7 @@ export class LogPlacement {
     for (const directory of this.directories) {
       const log = directory.log(replica.topic, replica.index)
       if (log === null || log !== replica.log) continue
-      if (cause === 'reassigned') this.missing.reassigned.add(replica.topicId, replica.index, log.logEndOffset)
+      if (cause === 'reassigned') this.missing.moved.add(replica.topicId, replica.index, log.logEndOffset)
       directory.deleteLog(log, cause === 'reassigned')
     }
   }
@@ -226,24 +214,9 @@ export class LogPlacement {
   }
 
   /**
-   * Until the controller has accepted the new directory, a start prefers the old one. It must not begin an empty log
-   * there. If the old log could not be deleted, that start serves it, so the new log must take no records meanwhile.
-   */
-  #onMoved({ partition, source, target }: ReplicaMove): void {
-    const { topicId, index, log } = partition
-    this.#assignments.add(topicId, index, target.directoryId)
-    // A log that is empty now may have records by the next start.
-    this.missing.reassigned.add(topicId, index, Math.max(1, log.logEndOffset))
-    if (!source.isOffline) return
-    this.#evacuated.set(keyOf(topicId, index), partition)
-    this.reopen?.(partition)
-    // Older metadata versions record no directory, so the next start may take either log.
-    if (this.#options.metadataVersion() < DIRECTORIES_METADATA_VERSION) this.markOffline(topicId, index)
-  }
-
-  /**
    * Where the log is; for a new one, the assigned directory or the one with the fewest logs, as in Kafka. undefined:
-   * the log may lie in a directory that is offline, and must not begin anew elsewhere.
+   * the log may lie in a directory that is offline, and must not begin anew elsewhere. Or there are two logs, either
+   * of which may be the newer one.
    */
   #directoryFor(topic: TopicImage, index: number): LogDirectory | undefined {
     const online = this.directories.filter(({ isOffline }) => !isOffline)
@@ -253,7 +226,14 @@ export class LogPlacement {
     const withStray = online.find(({ setAside }) => setAside.returnable(topic.id, index) !== undefined)
     const isOfOtherTopic = (directory: LogDirectory) => directory.holdsOtherTopic(topic.name, topic.id, index)
     if (!this.#hasStarted && withStray !== undefined && having.every(isOfOtherTopic)) return withStray
-    const found = having.find((directory) => directory === wanted) ?? having[0]
+    const own = having.length > 1 ? having.filter((directory) => !isOfOtherTopic(directory)) : having
+    if (own.length > 1 && this.#options.metadataVersion() < DIRECTORIES_METADATA_VERSION) {
+      const fields = { topic: topic.name, partition: index, in: own.map(({ path }) => path).join() }
+      this.#options.host.logger.error('a partition lies in two log directories, and the metadata names none', fields)
+      return undefined
+    }
+    const candidates = own.length > 0 ? own : having
+    const found = candidates.find((directory) => directory === wanted) ?? candidates[0]
     if (found !== undefined) return found
     const isAssigned = assigned !== DIRECTORY.unassigned && assigned !== DIRECTORY.migrating
     if (isAssigned && wanted !== undefined) return wanted

@@ -13,7 +13,7 @@ import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { directoryOf } from '../../controller/decision.ts'
 import { isEligible, NO_LEADER } from '../../controller/partition-change.ts'
 import { type BrokerImage, DIRECTORY, type TopicImage } from '../../metadata/image.ts'
-import { ReassignedLogs } from './reassigned-logs.ts'
+import { MovedLogs } from './moved-logs.ts'
 
 export interface MissingLogsOptions {
   readonly nodeId: number
@@ -37,7 +37,7 @@ export interface MissingLog {
 export class MissingLogs {
   /** The registration of this broker's previous process. */
   previous: Pick<BrokerImage, 'epoch' | 'logDirs'> | undefined
-  readonly reassigned: ReassignedLogs
+  readonly moved: MovedLogs
   readonly #options: MissingLogsOptions
   readonly #warnings: LogRateLimiter
   /** By `topicId-index`. */
@@ -45,7 +45,7 @@ export class MissingLogs {
 
   constructor(options: MissingLogsOptions) {
     this.#options = options
-    this.reassigned = new ReassignedLogs(options.host, options.directories)
+    this.moved = new MovedLogs(options.host, options.directories)
     this.#warnings = new LogRateLimiter(options.host.clock)
   }
 
@@ -69,8 +69,10 @@ export class MissingLogs {
     const absentId = possible.find((id) => !this.#options.directories.some(({ directoryId }) => directoryId === id))
     // Kafka's controllers would go on waiting for a replica that has lost its folder. Once elected, it copies the log.
     if (isControllerKafka() && state.replicas.length > 1 && (absentId ?? DIRECTORY.lost) === DIRECTORY.lost) return
-    const holdsLog = () => directory.holdsLog(name, topicId, index)
-    const hasHadRecords = directory.hasHadRecords(name, index) || this.reassigned.has(topicId, index)
+    const hasMoved = this.moved.has(topicId, index)
+    // The journal may still have the first records of a log that has moved.
+    const holdsLog = () => directory.holdsLog(name, topicId, index) && (!hasMoved || directory.hasLog(name, index))
+    const hasHadRecords = hasMoved || directory.hasHadRecords(name, index)
     if (absentId === undefined && (!hasHadRecords || holdsLog())) return
     const isHere = holdsLog() && !directory.holdsOtherTopic(name, topicId, index)
     if (isHere && !(absentId === recorded && this.#isSuperseded(topic, index, directory))) return

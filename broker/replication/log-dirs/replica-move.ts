@@ -3,8 +3,8 @@
 //   old directory  topic-0                                    ──────────────┐ copied as long as it grows
 //   new directory  topic-0.<hex>-future  ◀── what is written ◀──────────────┘
 //
-// Then, in one turn, the rest is copied and the logs are swapped (storage/directory/staged-logs.ts). The swap takes two
-// fsyncs, or four after DeleteRecords, and until then only the old log counts.
+// Then, in one turn, the rest is copied and the logs are swapped (storage/directory/staged-logs.ts). The controller
+// learns of the move only later, so the new log takes records only once the old directory has durably given up its own.
 // Compaction is paused meanwhile: a copy that has a record but missed its tombstone would resurrect it. Source:
 // ReplicaAlterLogDirsThread, LogManager.
 
@@ -15,6 +15,7 @@ import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { Hold } from '../../../storage/log/holds.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { LogFiller } from '../log-filler.ts'
+import type { MovedLogs } from './moved-logs.ts'
 
 /** The pause between two chunks, which lets waiting requests run. */
 const PAUSE_MS = 1
@@ -50,6 +51,7 @@ export class ReplicaMove {
   readonly #future: Log
   readonly #filler: LogFiller
   readonly #pace: CopyPace
+  readonly #movedLogs: MovedLogs
   readonly #onEnd: (move: ReplicaMove, reason: string | null) => void
   #isOver = false
 
@@ -61,6 +63,7 @@ export class ReplicaMove {
     source: LogDirectory,
     target: LogDirectory,
     pace: CopyPace,
+    movedLogs: MovedLogs,
     onEnd: (move: ReplicaMove, reason: string | null) => void,
   ) {
     this.#host = host
@@ -68,6 +71,7 @@ export class ReplicaMove {
     this.source = source
     this.target = target
     this.#pace = pace
+    this.#movedLogs = movedLogs
     this.#onEnd = onEnd
     this.#log = log
     this.#future = target.staged.open(log)
@@ -131,7 +135,7 @@ export class ReplicaMove {
 
   /** Completes the move synchronously. False if too much has been appended meanwhile. */
   #finish(): boolean {
-    const { partition, target } = this
+    const { partition, source, target } = this
     const log = this.#log
     if (partition.isClosed || log.isOffline) {
       this.cancel('the partition is no longer on this broker')
@@ -139,27 +143,23 @@ export class ReplicaMove {
     }
     if (!this.#filler.appendRest()) return false
     this.#filler.adoptEpochs(log.integrity.epochs)
-    // A source that fails while the old log is deleted must not cancel the move.
+    const noteMoved = () =>
+      this.#movedLogs.addDurably(partition.topicId, partition.index, log.logEndOffset, source.path)
+    // A directory that fails must not discard the copy in the middle of the swap.
     this.#isOver = true
     let moved: Log
     try {
-      moved = target.staged.swap(this.source.staged, log, this.#future)
+      moved = target.staged.move(source.staged, log, this.#future, noteMoved)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#giveUp(error.message)
       return true
     }
     this.#release()
-    // This may close the replica, which must then not acknowledge the records that only the new log has on disk.
-    this.#onEnd(this, null)
     partition.replaceLog(moved)
-    const from = this.source.path
-    this.#host.logger.info('a log has moved', {
-      topic: partition.topic,
-      partition: partition.index,
-      from,
-      to: target.path,
-    })
+    this.#onEnd(this, null)
+    const fields = { topic: partition.topic, partition: partition.index, from: source.path, to: target.path }
+    this.#host.logger.info('a log has moved', fields)
     return true
   }
 

@@ -5,6 +5,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import type { MovedLogs } from './moved-logs.ts'
 import { type MovableReplica, ReplicaMove } from './replica-move.ts'
 
 const MAX_PAUSE_MS = 1000
@@ -13,12 +14,15 @@ const PIECE_SIZE = 1024 * 1024
 /** The limit on preferred directories for partitions that are not here: a client can name any partition. */
 const MAX_PREFERRED = 10_000
 
+type OnMoved = (topicId: string, index: number, directoryId: string) => void
+
 export class ReplicaMoves {
   /** Why a partition's last move has failed. The next request for the partition, or its removal, ends the entry. */
   readonly failures = new Map<MovableReplica, string>()
   readonly #host: Host
   readonly #directories: readonly LogDirectory[]
-  readonly #onMoved: (move: ReplicaMove) => void
+  readonly #movedLogs: MovedLogs
+  readonly #onMoved: OnMoved
   readonly #bytesPerSecond: () => number
   /** The bytes copied ahead of the rate limit, and when that was computed. */
   #owed = { size: 0, at: 0 }
@@ -29,12 +33,14 @@ export class ReplicaMoves {
   constructor(
     host: Host,
     directories: readonly LogDirectory[],
-    onMoved: (move: ReplicaMove) => void,
+    movedLogs: MovedLogs,
+    onMoved: OnMoved,
     bytesPerSecond: () => number,
   ) {
     this.#host = host
     this.#bytesPerSecond = bytesPerSecond
     this.#directories = directories
+    this.#movedLogs = movedLogs
     this.#onMoved = onMoved
   }
 
@@ -88,7 +94,7 @@ export class ReplicaMoves {
     this.cancel(partition)
     if (source === target) return ErrorCode.NONE
     try {
-      const move = new ReplicaMove(this.#host, partition, log, source, target, this, this.#ended)
+      const move = new ReplicaMove(this.#host, partition, log, source, target, this, this.#movedLogs, this.#ended)
       this.#moves.set(partition, move)
       move.start()
       return ErrorCode.NONE
@@ -105,7 +111,7 @@ export class ReplicaMoves {
 
   readonly #ended = (move: ReplicaMove, reason: string | null): void => {
     if (this.#moves.get(move.partition) === move) this.#moves.delete(move.partition)
-    if (reason === null) this.#onMoved(move)
+    if (reason === null) this.#onMoved(move.partition.topicId, move.partition.index, move.target.directoryId)
     else this.failures.set(move.partition, reason)
   }
 

@@ -12,27 +12,16 @@ import { hasBucket } from './features.ts'
 import type { Mirror } from './mirror.ts'
 import type { CombinedStage } from './stage.ts'
 
-const DISK_ERRORS = ['input/output error', 'its log cannot be loaded yet.*KAFKA_STORAGE_ERROR']
-
-/** The errors with which a start sets aside the old logs that the failed disk could not delete. */
-function leftLogs(cluster: CombinedStage['cluster'], id: number): string[] {
-  const failed = new RegExp(`^${cluster.machine(id)} .* deletion of (\\S+)-(\\d+) failed `, 'gm')
-  return Array.from(
-    cluster.log().join('\n').matchAll(failed),
-    ([, topic, index]) => `one is set aside topic=${topic} partition=${index} in=${SEVERAL_DISKS[1]} `,
-  )
-}
+const DISK_ERRORS = /input\/output error|its log cannot be loaded yet.*KAFKA_STORAGE_ERROR/
 
 /** The disk without the metadata fails every call. A broker uses a failed directory again only after a restart. */
 const failedDisk: Fault = ({ cluster, random }) => {
   const id = random.pick(cluster.nodeIds)
   const { disk } = cluster.node(id)
   cluster.note(`the second disk of node ${id} fails`)
-  const expectErrors = () => cluster.expectErrors(id, new RegExp([...DISK_ERRORS, ...leftLogs(cluster, id)].join('|')))
-  expectErrors()
+  cluster.expectErrors(id, DISK_ERRORS)
   disk.fault = (_call, path) => (path.startsWith(SEVERAL_DISKS[1]!) ? 'failed' : null)
   return () => {
-    expectErrors()
     disk.fault = null
     cluster.takeDown(id, 'crash')
   }

@@ -206,22 +206,19 @@ t.test('a copy that is given up is none that Kafka would go on with', async (t) 
   t.ok(copies().length <= 1, 'a second one would keep Kafka from starting')
 })
 
-t.test('a partition moves off a disk that fails at the end of the move, and is served', async (t) => {
+t.test('a partition whose disk fails at the end of a move is whole after a restart', async (t) => {
   for (const failing of ['sync', 'rename']) {
     const { world, client, from, to } = await withPartition(t, 40, 1000)
     const atEnd = [from, `${from}/t-0`]
     world.node.disk.fault = (operation, path) => (operation === failing && atEnd.includes(path) ? 'failed' : null)
     t.equal(await move(client, 't', 0, to), ErrorCode.NONE)
     await world.simulation.run(5000)
-    t.same(await placesOf(client, 't'), [to], failing)
-    t.equal((await offsets(client, 't')).length, 40)
-    t.equal((await client.produce('t', batch('v'))).errorCode, ErrorCode.NONE)
-    await world.simulation.run(1000)
+    t.equal((await client.produce('t', batch('v'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR, failing)
     world.node.disk.fault = null
     await world.stop()
     await world.restart()
     const again = await world.connect()
-    t.same(await placesOf(again, 't'), [to], 'after a restart')
+    t.equal((await again.produce('t', batch('v'))).errorCode, ErrorCode.NONE)
     t.equal((await offsets(again, 't')).length, 41)
   }
 })

@@ -8,11 +8,12 @@ import { seed } from '../../../host/implementations.ts'
 import { RECORD_COUNT } from '../../controller/balance/balanced.ts'
 import { Disks } from './disks.ts'
 
-/** Node 2 moves the only replica of `t` while it is cut off. `failing` is the call that fails to delete the old log. */
-async function moved({ failing = '', reason = 'failed', isFilled = true, metadataVersion = 0 } = {}) {
+/** Node 2 moves the only replica of `t` while it is cut off. `faultOf` returns the fault of its disks meanwhile. */
+async function moved({ faultOf = (_from, _node) => null, isFilled = true, metadataVersion = 0 } = {}) {
   const cluster = new Disks({ ...TWO, 'metadata.log.dir': '/m' }, seed)
   const { network } = cluster.simulation
   if (metadataVersion > 0) formatAtVersion(cluster.node(1).host.disk, '/m', metadataVersion)
+  cluster.node(2).disk.options.capacity = 2 ** 30
   await cluster.startAll([1, 2])
   await cluster.create('t', [[2]])
   if (isFilled) await cluster.fill('t')
@@ -22,9 +23,10 @@ async function moved({ failing = '', reason = 'failed', isFilled = true, metadat
   const to = from === '/a' ? '/b' : '/a'
   const { disk } = cluster.node(2)
   network.partition(cluster.machine(1), cluster.machine(2))
-  disk.fault = (call, path) => (call === failing && [from, `${from}/t-0`].includes(path) ? reason : null)
+  disk.fault = faultOf(from, cluster.node(2))
   await move(client, 't', 0, to)
-  await cluster.runUntil(() => cluster.logLines(2).some((line) => line.includes('a log has moved')))
+  await cluster.runUntil(() => cluster.logLines(2).some((line) => /a log has moved|a move .* has stopped/.test(line)))
+  await cluster.simulation.run(10)
   disk.fault = null
   const heal = () => network.heal(cluster.machine(1), cluster.machine(2))
   const crash = () => {
@@ -32,37 +34,79 @@ async function moved({ failing = '', reason = 'failed', isFilled = true, metadat
     network.reset(cluster.machine(1), cluster.machine(2))
     heal()
   }
-  return { cluster, client, to, heal, crash }
+  return { cluster, client, from, to, heal, crash }
 }
 
-for (const fault of [{ failing: 'rename' }, { failing: 'sync' }, { failing: 'rename', reason: 'full' }]) {
-  await t.test(`a start has all acknowledged records if the old log stayed: ${Object.values(fault)}`, async (t) => {
-    const { cluster, client, crash } = await moved(fault)
-    const { errorCode } = await client.produce('t', batch('late'))
-    crash()
-    await cluster.up(2)
-    t.equal(await cluster.count(), RECORD_COUNT + (errorCode === ErrorCode.NONE ? 1 : 0))
+const renameFails =
+  (from: string, reason = 'failed') =>
+  (call, path) =>
+    call === 'rename' && path === `${from}/t-0` ? reason : null
+
+const FAULTS = {
+  none: () => null,
+  'the old disk is full': (from) => (call, path) => (call === 'write' && path.startsWith(`${from}/`) ? 'full' : null),
+  'the first fsync fails': (from) => (call, path) => (call === 'sync' && path === from ? 'failed' : null),
+  'the rename fails': (from) => renameFails(from),
+  'the rename finds no space': (from) => renameFails(from, 'full'),
+  'the new disk fails after the rename of the copy': (from) => {
+    let syncCount = -1
+    return (call, path) => {
+      if (path.startsWith(from) || path.startsWith('/m')) return null
+      if (syncCount > 0) return 'failed'
+      if ((call === 'rename' && path.endsWith('-future')) || (call === 'sync' && syncCount === 0)) syncCount++
+      return null
+    }
+  },
+  'the fsync after the rename fails': (from) => {
+    let isRenamed = false
+    return (call, path) => {
+      isRenamed ||= renameFails(from)(call, path) !== null
+      return isRenamed && call === 'sync' && path === from ? 'failed' : null
+    }
+  },
+}
+
+for (const [name, faultOf] of Object.entries(FAULTS)) {
+  await t.test(`a start has all acknowledged records, or waits for its absent disk: ${name}`, async (t) => {
+    for (const [absent, isReported] of [[null], ['from'], ['to'], ['to', true]]) {
+      const { cluster, client, heal, crash, ...disks } = await moved({ faultOf })
+      if (isReported) {
+        heal()
+        await cluster.simulation.run(15_000)
+      }
+      const { errorCode } = await client.produce('t', batch('late'))
+      crash()
+      if (absent !== null) cluster.swap(2, disks[absent])
+      await cluster.up(2)
+      if (absent !== null && (await cluster.waiting()).length > 0) await cluster.restartSwapped(2, disks[absent])
+      const count = RECORD_COUNT + (errorCode === ErrorCode.NONE ? 1 : 0)
+      t.equal(await cluster.count(), count, `absent: ${absent}, reported: ${isReported}`)
+    }
   })
 }
 
-await t.test('a log that has left a failed disk takes records once the controller knows', async (t) => {
-  const { cluster, client, to, heal, crash } = await moved({ failing: 'rename' })
-  t.equal((await client.produce('t', batch('early'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
-  heal()
-  await cluster.fill('t')
-  crash()
-  await cluster.up(2)
-  t.strictSame([await placesOf(await cluster.connect(2), 't'), await cluster.count()], [[to], 2 * RECORD_COUNT])
+await t.test('a log leaves a full disk with the help of its reserve', async (t) => {
+  const faultOf = (from, { disk }) => {
+    const reserveSize = () => disk.bytes(`${from}/.milena-reserve`).length
+    const wholeSize = reserveSize()
+    return (call, path) => (reserveSize() === wholeSize ? FAULTS['the old disk is full'](from)(call, path) : null)
+  }
+  const { client, to } = await moved({ faultOf })
+  t.strictSame(await placesOf(client, 't'), [to])
 })
 
-await t.test('a topic can be deleted and created again while its moved log waits', async (t) => {
-  const { cluster, heal } = await moved({ failing: 'rename' })
-  await (await cluster.connect(1)).request('DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 100 })
-  heal()
-  await cluster.simulation.run(10_000)
-  await cluster.create('t', [[2]])
-  await cluster.fill('t')
-  t.equal(await cluster.count(), RECORD_COUNT)
+await t.test('a topic can be deleted and created again while its failed move has left two logs', async (t) => {
+  for (const metadataVersion of [0, 14]) {
+    const { cluster, heal, crash } = await moved({ faultOf: FAULTS['the rename fails'], metadataVersion })
+    await (await cluster.connect(1)).request('DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 100 })
+    heal()
+    await cluster.simulation.run(10_000)
+    await cluster.create('t', [[2]])
+    await cluster.fill('t')
+    crash()
+    await cluster.up(2)
+    t.equal(await cluster.count(), RECORD_COUNT)
+  }
 })
 
 await t.test('a start without the new disk waits for it', async (t) => {
@@ -76,13 +120,13 @@ await t.test('a start without the new disk waits for it', async (t) => {
   t.equal(await cluster.count(), RECORD_COUNT + 1)
 })
 
-await t.test('a log that has left a failed disk stays closed if the metadata records no directories', async (t) => {
-  const { cluster, client, heal, crash } = await moved({ failing: 'rename', metadataVersion: 14 })
-  heal()
-  await cluster.simulation.run(15_000)
-  t.equal((await client.produce('t', batch('late'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
+await t.test('the operator chooses between two logs if the metadata records no directories', async (t) => {
+  const { cluster, from, crash } = await moved({ faultOf: FAULTS['the rename fails'], metadataVersion: 14 })
   crash()
   await cluster.up(2)
+  t.equal((await (await cluster.connect(2)).produce('t', batch('late'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
+  t.match(cluster.logLines(2).join(), /two log directories, and the metadata names none/)
+  await cluster.restartSwapped(2, `${from}/t-0`)
   t.equal(await cluster.count(), RECORD_COUNT)
 })
 
