@@ -36,7 +36,7 @@ import { pointBudget } from './state/tables.ts'
 const UPLOAD_LIMIT = { minMs: 5000, maxMs: 600_000 }
 const MAX_NAMED_PROBLEMS = 3
 const POLL_MS = 100
-/** A topic can also be restored from a bucket that the keeper cannot write. */
+/** How long the restore of a topic waits for a new keeper that fails to write. */
 const MAX_FAILING_MS = 30_000
 
 /** The time between two cuts. */
@@ -68,8 +68,8 @@ export class BucketKeeper {
   /** Since this node's markers have followed each other without a break. */
   #term: Term | null = null
   #marker: string | null = null
-  /** The catalog's leader epoch at the start of the last round that has succeeded. */
-  #roundEpoch: number | null = null
+  /** The catalog's leader epoch in which this node last wrote the list of points, or had no need to. */
+  #settledEpoch: number | null = null
   #requests: PromiseWithResolvers<RestorePoint> | null = null
   /** The requests include one to begin anew in an empty bucket. */
   #isStartingOver = false
@@ -144,12 +144,14 @@ export class BucketKeeper {
     return promise
   }
 
-  /** Drops no point while `work` runs. Rejects with NotOwner if this node is not the keeper. */
+  /** Drops no point while `work` runs. Rejects with BackupError, or with NotOwner if this node is not the keeper. */
   async holdingPoints<Result>(work: () => Promise<Result>): Promise<Result> {
     // Until this keeper has written a point, a late write of its predecessor can shorten the list of points.
-    for (let waitedMs = 0; this.#roundEpoch !== this.#epoch; waitedMs += POLL_MS) {
+    for (let waitedMs = 0; this.#settledEpoch !== this.#epoch; waitedMs += POLL_MS) {
       if (!this.#task.isActive) throw deposed()
-      if (this.problem !== null && waitedMs >= MAX_FAILING_MS) break
+      if (this.problem !== null && waitedMs >= MAX_FAILING_MS) {
+        throw new BackupError(`a restore must wait until the cluster has written a restore point: ${this.problem}`)
+      }
       await sleep(this.#context.host.timers, POLL_MS)
     }
     return await this.#holds.holding(work)
@@ -203,8 +205,8 @@ export class BucketKeeper {
     this.#isStartingOver = false
     try {
       if (startsOver) await this.#startOver()
-      const delayMs = await this.#round(requests)
-      this.#roundEpoch = epoch
+      const delayMs = await this.#round(requests, epoch)
+      this.#settledEpoch = epoch
       this.problem = this.#lastingProblem
       return delayMs
     } catch (error) {
@@ -230,7 +232,7 @@ export class BucketKeeper {
     })
   }
 
-  async #round(requests: PromiseWithResolvers<RestorePoint> | null): Promise<number> {
+  async #round(requests: PromiseWithResolvers<RestorePoint> | null, epoch: number | null): Promise<number> {
     const { host, config, catalog, metadata } = this.#context
     await catalog.sync()
     if (!this.#task.isActive) throw deposed()
@@ -248,6 +250,8 @@ export class BucketKeeper {
       // A controller of 0.4 refuses this, which only keeps more points.
       await limitInherited(this.#context, this.#client, writer.points).catch((error) => this.#task.report(error))
       await this.#save(term, isBackup, requests !== null)
+      // The deletions below may fail for good, which must not prevent a restore.
+      this.#settledEpoch = epoch
       requests?.resolve(writer.points.at(-1)!)
       this.#hasDeletionsLeft = true
       await this.deletions.sweep(OWNER_PREFIX, (key) => isOutdatedMarker(key, this.#marker!))

@@ -9,9 +9,10 @@ import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { topicConfigRow } from '../../config/log-configs.ts'
 import { isFixedConfig } from '../../controller/derived-topics.ts'
+import { topicNotes } from '../../metadata/controller-notes.ts'
 import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import { RESOURCE } from '../../metadata/image.ts'
-import { CHANGE_FILL, EPOCH_GAP, type NewFill } from '../../metadata/restore-progress.ts'
+import { CHANGE_FILL, EPOCH_GAP, isUnfinished, type NewFill } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
 import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
@@ -57,6 +58,11 @@ export async function createFromPoint(
 function checkNames({ config, metadata }: TieringContext, { topic, name }: TopicRestore): void {
   const advice = 'choose another name with --as'
   if (isInternalTopic(topic)) throw new BackupError(`${topic} is internal, and is restored only with its cluster`)
+  // A request whose response was lost meets its own topic when it is repeated.
+  if (isUnfinished(topicNotes(metadata.image.configs, name))) {
+    const next = `see milena backups progress, or ${advice}`
+    throw new BackupError(`a restore has already created the topic ${name}, which is never overwritten; ${next}`)
+  }
   if (metadata.image.topics.byName(name) !== undefined) {
     throw new BackupError(`the topic ${name} exists, and is never overwritten; ${advice}`)
   }

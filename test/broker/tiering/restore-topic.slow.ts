@@ -3,6 +3,7 @@
 import t from 'tap'
 import { SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
 import { startReassignments } from '../../../client/admin/reassignments.ts'
+import { StoreError } from '../../../host/object-store.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -167,6 +168,20 @@ t.test('a restore begins again if a new keeper has dropped the point that it cho
   const { point } = await beginRestore(cluster, 'copy')
   t.ok(dropped)
   t.not(point.id, dropped)
+  await untilServed(cluster)
+  t.strictSame(await recordsOf(cluster, 'copy'), THREE)
+})
+
+t.test('a restore is refused until a new keeper has written the list of points', async (t) => {
+  const cluster = await backedUp()
+  const { write } = SnapshotStore.prototype
+  SnapshotStore.prototype.write = () => Promise.reject(new StoreError('failed', 'access denied'))
+  cluster.nodes.node(1).crash()
+  await cluster.restart(1, BACKUP)
+  await t.rejects(beginRestore(cluster, 'copy'), /until the cluster has written a restore point: .*access denied/)
+  SnapshotStore.prototype.write = write
+  await beginRestore(cluster, 'copy')
+  await t.rejects(beginRestore(cluster, 'copy'), /a restore has already created the topic copy/)
   await untilServed(cluster)
   t.strictSame(await recordsOf(cluster, 'copy'), THREE)
 })
