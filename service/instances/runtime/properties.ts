@@ -42,6 +42,8 @@ const LOOPBACK: Hosts = { bound: '127.0.0.1', advertised: '127.0.0.1' }
 const CLIENT = 'listener.name.client.'
 const INTERNAL = 'listener.name.internal.'
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
+/** An instance on etcd has these in common with its nodes. */
+const CLUSTER_PROPERTIES = ['broker.session.timeout.ms', 'milena.lone.start.wait', 'milena.lone.start.wait.all']
 const MEBIBYTE = 1024 * 1024
 const MAX_REPLICAS = 3
 /** Enough for about 70,000 ACLs. A hundred full instances fit in etcd's default quota of 2 GiB. */
@@ -222,7 +224,7 @@ function etcdProperties({ config }: ServicePort, { etcdName }: Instance): Proper
   if (etcdName === null) return {}
   if (!config.staticValues.get('milena.etcd.endpoints')) throw new Error("the instance's etcd is not configured")
   const isShared = (name: string) =>
-    (name.startsWith('milena.etcd.') && name !== 'milena.etcd.restore.offset') || name === 'broker.session.timeout.ms'
+    (name.startsWith('milena.etcd.') && name !== 'milena.etcd.restore.offset') || CLUSTER_PROPERTIES.includes(name)
   const shared = [...config.staticValues].filter(([name]) => isShared(name))
   return { ...Object.fromEntries(shared), 'milena.cluster.name': etcdName }
 }

@@ -5,7 +5,7 @@ import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
 import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
-import { eventually } from '../../harness/until.ts'
+import { eventually, retried } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import { BRISK_METRICS } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
@@ -22,7 +22,12 @@ export async function cluster(report: Report): Promise<void> {
     await Service.start({
       command: milenaCommand(ROOT),
       // A busy machine must not get a node fenced that is only slow.
-      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000', BRISK_METRICS],
+      properties: [
+        `milena.etcd.endpoints=${etcd.endpoints}`,
+        'broker.session.timeout.ms=9000',
+        'milena.lone.start.wait.all=true',
+        BRISK_METRICS,
+      ],
       nodes: RACKS.map((rack, index) => [`node.id=${index + 1}`, `broker.rack=${rack}`]),
     }),
   )
@@ -32,10 +37,10 @@ export async function cluster(report: Report): Promise<void> {
   const { instance_id: id } = await api.create({ ...order, disk_encrypted_enable: true })
   const path = `/instances/${id}`
   const ca: string = await api.ok('GET', `${path}/certificate`)
-  const kafka = async () => {
+  const kafka = async (username = 'root', config = {}) => {
     const brokers: string[] = (await api.ok('GET', path)).kafka_private_connect_address.split(',')
-    const sasl = { mechanism: 'plain', username: 'root', password: PASSWORD } as const
-    return kafkaOf({ connect_address: '', port: 0 }, { brokers, ssl: { ca }, sasl })
+    const sasl = { mechanism: 'plain', username, password: PASSWORD } as const
+    return kafkaOf({ connect_address: '', port: 0 }, { brokers, ssl: { ca }, sasl, ...config })
   }
   const replicaCounts = async () => {
     const { topics } = await connected((await kafka()).admin(), (one) => one.fetchTopicMetadata({ topics: ['orders'] }))
@@ -144,6 +149,19 @@ export async function cluster(report: Report): Promise<void> {
     assert.match((await api.status(id, 'ERROR')).status_reason, /node 2: the node is down/)
     await eventually('a record', async () => (await produce(await kafka(), 'orders', ['second'])) === undefined, OFTEN)
     assert.deepEqual([...new Set(await consume(await kafka(), 'orders'))], ['first', 'second'])
+  })
+
+  await report.check('brokers that start without the third admit users only after the confirmation', async () => {
+    const describe = async (user: string) =>
+      await connected((await kafka(user, { retry: { retries: 2 } })).admin(), (one) => one.describeCluster())
+    await api.ok('POST', `${path}/users`, { user_name: 'other', user_passwd: PASSWORD })
+    await eventually('the new user', () => describe('other'))
+    const killed = [nodes[0]!, nodes[2]!].flatMap((node) => node.brokerPids(id))
+    for (const pid of killed) process.kill(pid, 'SIGKILL')
+    await eventually('both brokers', async () => (await describe('root')).brokers.length === 2)
+    await assert.rejects(describe('other'))
+    await retried(() => api.ok('POST', `/milena/v1/backups/instances/${id}/confirmation`))
+    await eventually('the user', () => describe('other'))
   })
 
   await report.check('a deletion empties etcd, and the node that was down cleans up when it returns', async () => {
