@@ -13,6 +13,8 @@
 // leader epoch, which no epoch check would detect.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { hasProducerId, viewOf } from '../../protocol/records/batch.ts'
+import { RECORDS } from '../../protocol/records/layout.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import { type AppendOrigin, isClient } from '../../storage/log/append-validator.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
@@ -27,7 +29,6 @@ import {
 } from './isr.ts'
 import { OffsetQueue } from './offset-queue.ts'
 import type { IsrProposer, Replica } from './role.ts'
-import { lacksSequences, SequenceRepair } from './sequence-repair.ts'
 
 export const ACKS_ALL = -1
 const BELOW_ALL_OFFSETS = -1
@@ -48,7 +49,6 @@ export type IsrView = Pick<
 export class Leader implements LogListener, IsrProposer {
   readonly #replica: Replica
   readonly #isr: Isr
-  readonly #sequenceRepair: SequenceRepair | null
   #epoch: number
   #hasResigned = false
   #handOver: HandOver | null = null
@@ -72,8 +72,6 @@ export class Leader implements LogListener, IsrProposer {
     this.#replica = replica
     this.#epoch = assignment.leaderEpoch
     this.#isr = new Isr(broker.nodeId, assignment, log.logEndOffset, broker.clock.monotonic())
-    const awaitsRepair = assignment.replicas.length > 1 && lacksSequences(log)
-    this.#sequenceRepair = awaitsRepair ? new SequenceRepair(broker.clock) : null
     this.#visibleOnceWritten = isRecovered || !log.config.flushOnAcksAll ? log.logEndOffset : 0
     if (this.#visibleOnceWritten < log.logEndOffset) log.requestSync()
   }
@@ -160,9 +158,11 @@ export class Leader implements LogListener, IsrProposer {
       const needed = `min.insync.replicas is ${log.config.minInsyncReplicas}`
       return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `in-sync replicas: ${this.#isr.members.length}; ${needed}`)
     }
-    if (this.#sequenceRepair?.holdsBack(log, records) && isClient(origin)) {
+    // Without another replica the damaged batches never return, so a retry of one is its only copy.
+    const awaitsRepair = this.#isr.replicas.length > 1 && log.lacksSequences && isClient(origin)
+    if (awaitsRepair && records.length >= RECORDS && hasProducerId(viewOf(records), 0)) {
       log.producers.refused(records)
-      return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, 'the leader waits for a replica to repair its log')
+      return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, 'the leader waits for the repair of its log; see milena doctor')
     }
     const result = log.append(records, this.#epoch, origin)
     if (result.errorCode !== ErrorCode.NONE) return result

@@ -17,8 +17,10 @@ import { type AppendResult, appendError } from './append-result.ts'
 const RETRY_AFTER_MS = 100
 
 export interface GatedLog {
-  /** Rolls offsets, producer state and epochs back to writtenEndOffset. Throws if a file operation fails. */
+  /** Rolls offsets and epochs back to writtenEndOffset. Throws if a file operation fails. */
   rollBackUnwritten(): void
+  /** Follows that. It may have to write deferred bytes, but needs no fsync, so it can be retried on a full disk. */
+  rollBackProducers(): void
   /** Rolls back the offsets alone, which needs no file. Appends are rejected until the full rollback follows. */
   hideUnwritten(): void
   /** The log has gone offline. */
@@ -85,13 +87,17 @@ export class AppendGate {
 
   #rollBack(): void {
     this.#refuseUntilMs = this.#clock.monotonic() + RETRY_AFTER_MS
+    let mayWaitForSpace = false
     try {
       this.#log.rollBackUnwritten()
+      mayWaitForSpace = true
+      this.#log.rollBackProducers()
       this.#rollbackFailure = null
     } catch (error) {
       this.#rollbackFailure = error instanceof Error ? error : new Error(String(error))
       this.#log.hideUnwritten()
-      if (error instanceof DiskError && error.reason === 'exhausted') return
+      const reason = error instanceof DiskError ? error.reason : null
+      if (reason === 'exhausted' || (reason === 'full' && mayWaitForSpace)) return
       this.fault = this.#rollbackFailure
       this.#log.onOffline(this.fault)
     }

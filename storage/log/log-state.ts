@@ -4,7 +4,6 @@
 // A failed write rolls the log back to writtenEndOffset, with its producer state and leader epochs, before
 // listener.onFailed. A failed fsync takes the log offline, because the contents of the disk are then unknown.
 
-import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
@@ -21,6 +20,7 @@ import { IDLE_LISTENER, type LogListener, type LogOptions } from './log-options.
 import { LogWrites, type WrittenLog } from './log-writes.ts'
 import { PartitionProducers } from './partition-producers.ts'
 import type { LoadedLog, RecoveryReport } from './recovery.ts'
+import { hasRecoveredDamage } from './skipped-batches.ts'
 import { TruncationRun } from './truncation-run.ts'
 import { VisibleRange } from './visible-range.ts'
 
@@ -45,6 +45,8 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   listener: LogListener = IDLE_LISTENER
   /** The files are released, so reads have ended as well as appends. */
   isClosed = false
+  /** Recovery has derived the producer state without some damaged batches, and no repair has completed it. */
+  hasSkippedBatches: boolean
   /** The truncation that is under way in the thread pool. */
   truncation: TruncationRun | null = null
   /** Counts the truncations. The rollback of a failed write is none. */
@@ -73,6 +75,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.gate = new AppendGate(environment.host.clock, this, this.#reserve)
     this.writes = new LogWrites(environment.writer, this.local, this)
     this.producers = new PartitionProducers(environment, this.local, loaded, this.range.highWatermark)
+    this.hasSkippedBatches = hasRecoveredDamage(this)
   }
 
   get isOffline(): boolean {
@@ -147,13 +150,10 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   rollBackUnwritten(): void {
     this.local.rollBackUnwritten()
     this.range.truncated()
-    try {
-      this.producers.writeFailed(this.range.highWatermark)
-    } catch (error) {
-      if (!(error instanceof DiskError && error.reason === 'full')) throw error
-      // The replay of the producers first writes the deferred bytes. Unlike a failed fsync, that can be retried.
-      throw new DiskError('exhausted', this.local.directory, 'the rollback waits for disk space')
-    }
+  }
+
+  rollBackProducers(): void {
+    this.producers.writeFailed(this.range.highWatermark)
   }
 
   hideUnwritten(): void {

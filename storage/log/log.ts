@@ -41,6 +41,7 @@ import { loadLog, type RecoveryReport } from './recovery.ts'
 import { type RemoteTier, searchBothTiers } from './remote-tier.ts'
 import type { RetentionLimit } from './retention.ts'
 import { knownDamage, type SegmentDamage } from './segment-patch.ts'
+import { lacksSequences } from './skipped-batches.ts'
 import { findByTimestamp, findMaxTimestamp, type OffsetAndTimestamp } from './time-search.ts'
 
 export class Log {
@@ -475,6 +476,11 @@ export class Log {
   /** What the scrub, reads and the recovery have found, in offset order. */
   get damage(): SegmentDamage[] {
     return knownDamage(this.#state)
+  }
+
+  /** The log cannot recognise the retries of some damaged batches. */
+  get lacksSequences(): boolean {
+    return lacksSequences(this.#state)
   }
 
   get integrity(): LogIntegrity {

@@ -11,6 +11,7 @@ import type { Segment } from '../segment/segment.ts'
 import { segmentAfter } from '../segment/segment-search.ts'
 import type { LogState } from './log-state.ts'
 import { rescan } from './segment-repair.ts'
+import { hasRecoveredDamage } from './skipped-batches.ts'
 
 /** Returns false if the segment has left the log. Throws DiskError. */
 export function* replayFrom(log: LogState, first: Segment): Coroutine<boolean> {
@@ -26,9 +27,12 @@ export function* replayFrom(log: LogState, first: Segment): Coroutine<boolean> {
     const next = segmentAfter(local.segments, segment)
     if (next === undefined) {
       if (!log.isOffline) log.producers.replace(producers)
+      log.hasSkippedBatches &&= hasRecoveredDamage(log)
       return true
     }
-    const stored = snapshots.at(next.baseOffset)
+    // The snapshots since a recovery also lack the sequence numbers of the batches that it has skipped.
+    const isIncomplete = log.hasSkippedBatches && next.baseOffset > log.recoveryReport!.fromOffset
+    const stored = isIncomplete ? null : snapshots.at(next.baseOffset)
     if (stored !== null && openTransactions(stored) === openTransactions(producers)) return true
     snapshots.removeAt([next.baseOffset])
     snapshots.write(producers, next.baseOffset)

@@ -2,10 +2,6 @@
 // 2 leads at first.
 
 import t from 'tap'
-import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
-import { operatorCall } from '../../../client/admin/operator-call.ts'
-import { WireClient } from '../../../client/connection/wire-client.ts'
-import { DropDamage } from '../../../protocol/messages/cluster/recovery-calls.ts'
 import { checkpointText } from '../../../storage/checkpoint.ts'
 import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
@@ -24,6 +20,7 @@ import {
   stop,
   UNCLEAN,
 } from './compacted.ts'
+import { dropDamage } from './dropped-damage.ts'
 import { Replicated } from './replicated.ts'
 
 const WAIT = 'milena.replica.recovery.wait.ms'
@@ -170,16 +167,6 @@ await t.test('a copy from the start waits for disk space', async (t) => {
   delete cluster.node(3).disk.options.capacity
   t.strictSame((await settled(cluster))[1], [...KEYS, 'filler'])
 })
-
-/** Resolves to the replica from which each damaged range of the leader was taken. */
-async function dropDamage(cluster: Replicated) {
-  await loadOperatorCalls()
-  const { leaderId } = await cluster.state()
-  const client = new WireClient(cluster.clientHost, { bootstrap: [{ host: 'node1', port: 9092 }] })
-  const call = (acceptedPlan: string | null) =>
-    cluster.simulation.complete(operatorCall(client, leaderId, DropDamage, { topic: 't', partition: 0, acceptedPlan }))
-  return (await call((await call(null)).plan)).ranges.map(({ sourceId }) => sourceId)
-}
 
 await t.test('a follower that has missed a tombstone brings no key back to its damaged leader', async (t) => {
   const cluster = await withCompactedLeader('early')

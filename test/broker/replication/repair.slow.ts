@@ -4,6 +4,7 @@ import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
+import { dropDamage } from './dropped-damage.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'
@@ -69,8 +70,9 @@ await t.test('damage that recovery finds is replaced without a read', async (t) 
   t.strictSame(cluster.node(3).disk.bytes(SEGMENT), cluster.node(2).disk.bytes(SEGMENT))
 })
 
-for (const isRepaired of [true, false]) {
-  await t.test(`the retry of a batch that recovery has skipped waits; repaired: ${isRepaired}`, async (t) => {
+for (const end of ['patch', 'rewrite', 'drop']) {
+  await t.test(`the retry of a batch that recovery has skipped waits for the ${end}`, async (t) => {
+    const isRepaired = end !== 'drop'
     const cluster = await filled({}, { 'log.flush.offset.checkpoint.interval.ms': '500', 'milena.journal.size': '0' })
     const timestamp = cluster.node(2).wallClockMs()
     const send = async (value: string, producer = {}) =>
@@ -81,14 +83,16 @@ for (const isRepaired of [true, false]) {
     await cluster.simulation.run(1000)
     await stop(cluster, 3)
     cluster.takeDown(2, 'kill')
-    damage(cluster, 2, 'retried')
+    if (end === 'rewrite') shorten(cluster, 2, 'retried')
+    else damage(cluster, 2, 'retried')
     await cluster.startAll([2])
     for (let count = 0; count < 400 && (await send('plain')).errorCode !== ErrorCode.NONE; count++) {
       await cluster.simulation.run(1000)
     }
+    await cluster.simulation.run(60_000)
     t.equal((await retry()).errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
-    if (isRepaired) await cluster.startAll([3])
-    await cluster.simulation.run(isRepaired ? 5000 : 30_000)
+    await (isRepaired ? cluster.startAll([3]) : dropDamage(cluster))
+    await cluster.simulation.run(5000)
     t.has(await retry(), { errorCode: ErrorCode.NONE, ...(isRepaired && { baseOffset }) })
   })
 }
