@@ -122,7 +122,7 @@ export class StagedLogs {
 
   /**
    * Returns the partition's new log. `noteMoved` records the move durably in the directory of `source`. Throws
-   * DiskError: the old log is then still in use, or it is offline and the next start finds one of the two.
+   * DiskError: the old log is then still in use, or its directory is offline and the next start finds one of the two.
    */
   move(source: StagedLogs, old: Log, staged: Log, noteMoved: () => void): Log {
     const name = partitionDirectoryName(old.topic, old.partition)
@@ -147,7 +147,7 @@ export class StagedLogs {
       if (!partitions.has(name)) throw error
       const installed = partitions.get(name)
       installed?.abandon()
-      if (source.#state.fault === null) this.#uninstall(name, old, staged.directory)
+      if (source.#state.fault === null) this.#uninstall(source, name, old, staged.directory)
       else if (installed) {
         // The next start may take either log, so the copy stays as it is.
         state.visits.remove(installed)
@@ -158,7 +158,7 @@ export class StagedLogs {
   }
 
   /** The old log may take further records only if no start can find the copy in its place. */
-  #uninstall(name: string, old: Log, future: string): void {
+  #uninstall(source: StagedLogs, name: string, old: Log, future: string): void {
     const state = this.#state
     const { disk } = state.environment.host
     state.forget(old.topic, old.partition)
@@ -167,7 +167,8 @@ export class StagedLogs {
       state.names.release(name)
       disk.syncDirectory(state.path)
     })
-    if (failure !== null) old.goOffline(failure)
+    // The controller elects other leaders for a failed directory, but not for a single log.
+    if (failure !== null) source.#state.goOffline(failure)
   }
 
   /** Throws DiskError: the log is then untouched, or this directory is offline. */
