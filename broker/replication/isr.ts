@@ -140,6 +140,12 @@ export class Isr {
     return this.#assignment.isr
   }
 
+  /** Those that a reassignment is adding do not count. */
+  get hasOtherReplicas(): boolean {
+    const { replicas, addingReplicas } = this.#assignment
+    return replicas.some((id) => id !== this.#leaderId && !addingReplicas?.includes(id))
+  }
+
   get replicas(): readonly number[] {
     return this.#assignment.replicas
   }

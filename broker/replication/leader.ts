@@ -159,7 +159,7 @@ export class Leader implements LogListener, IsrProposer {
       return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `in-sync replicas: ${this.#isr.members.length}; ${needed}`)
     }
     // Without another replica the damaged batches never return, so a retry of one is its only copy.
-    const awaitsRepair = this.#isr.replicas.length > 1 && log.lacksSequences && isClient(origin)
+    const awaitsRepair = log.lacksSequences && this.#isr.hasOtherReplicas && isClient(origin)
     if (awaitsRepair && records.length >= RECORDS && hasProducerId(viewOf(records), 0)) {
       log.producers.refused(records)
       return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, 'the leader waits for the repair of its log; see milena doctor')

@@ -97,6 +97,20 @@ for (const end of ['patch', 'rewrite', 'drop']) {
   })
 }
 
+await t.test('producers do not wait for a repair from a replica that is only being added', async (t) => {
+  const cluster = await filled({}, { 'log.flush.offset.checkpoint.interval.ms': '500', 'milena.journal.size': '0' })
+  await cluster.reassign([2])
+  await cluster.simulation.run(1000)
+  cluster.takeDown(2, 'kill')
+  damage(cluster, 2, 'value 1')
+  await cluster.startAll([2])
+  await cluster.reassign([2, 3])
+  await cluster.simulation.run(5000)
+  t.equal(await fetchError(cluster, 2, 1), ErrorCode.CORRUPT_MESSAGE)
+  const batch = batchOf(['new'], { producerId: 7n, producerEpoch: 0, baseSequence: 0 })
+  t.equal((await (await cluster.connect(2)).produce('t', batch)).errorCode, ErrorCode.NONE)
+})
+
 /** The batches no longer fit their place, as after a compaction: one of them has lost a byte. */
 function shorten(cluster: Replicated, id: number, text: string): void {
   const bytes = Buffer.from(cluster.node(id).disk.bytes(SEGMENT))
