@@ -183,6 +183,7 @@ export class ThreeNodes {
         'process.roles=broker,controller',
         `listeners=${this.#listeners(id)},CONTROLLER://${controllerOf(id)}`,
         'controller.listener.names=CONTROLLER',
+        'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
         `controller.quorum.voters=${NODE_IDS.map((other) => `${other}@${controllerOf(other)}`).join(',')}`,
         `log.dirs=${join(this.root, `node${id}`)}`,
         ...settings,
