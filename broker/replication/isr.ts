@@ -140,7 +140,7 @@ export class Isr {
     return this.#assignment.isr
   }
 
-  /** Those that a reassignment is adding do not count. */
+  /** Whether the partition has replicas besides the leader and those that a reassignment is adding. */
   get hasOtherReplicas(): boolean {
     const { replicas, addingReplicas } = this.#assignment
     return replicas.some((id) => id !== this.#leaderId && !addingReplicas?.includes(id))

@@ -141,7 +141,7 @@ export class StagedLogs {
       if (log.logStartOffset > log.segments[0]!.baseOffset) checkpoints.logStartOffsets.write([log])
       // Recovery takes a gap in the last segment for damage, unless the checkpoints cover it.
       if (log.integrity.mayHaveGaps) for (const checkpoint of checkpoints.all) checkpoint.write([log])
-      source.#giveUp(name, old, noteMoved)
+      source.#commitMove(name, old, noteMoved)
       return log
     } catch (error) {
       if (!partitions.has(name)) throw error
@@ -171,8 +171,8 @@ export class StagedLogs {
     if (failure !== null) source.#state.goOffline(failure)
   }
 
-  /** Throws DiskError: the log is then untouched, or this directory is offline. */
-  #giveUp(name: string, old: Log, noteMoved: () => void): void {
+  /** Records the move and deletes the old log. After a DiskError, the log is intact or this directory is offline. */
+  #commitMove(name: string, old: Log, noteMoved: () => void): void {
     const state = this.#state
     // A log must be able to leave a full disk, so the note may spend the reserve.
     const note = () => state.environment.space.spendOn(state.path, 'checkpoint', noteMoved)

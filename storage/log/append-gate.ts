@@ -19,7 +19,7 @@ const RETRY_AFTER_MS = 100
 export interface GatedLog {
   /** Rolls offsets and epochs back to writtenEndOffset. Throws if a file operation fails. */
   rollBackUnwritten(): void
-  /** Follows that. It may have to write deferred bytes, but needs no fsync, so it can be retried on a full disk. */
+  /** Rolls the producer state back after `rollBackUnwritten`. It needs no fsync, so a full disk allows a retry. */
   rollBackProducers(): void
   /** Rolls back the offsets alone, which needs no file. Appends are rejected until the full rollback follows. */
   hideUnwritten(): void

@@ -21,7 +21,7 @@ export function hasRecoveredDamage({ recoveryReport: report, local, range }: Ope
   )
 }
 
-/** A repair removes the damage before it has replayed the producers. */
+/** Whether the producer state is incomplete. A running repair counts, as it clears the damage before its replay. */
 export function lacksSequences(log: OpenLog): boolean {
   return log.hasSkippedBatches && (log.local.restoring !== null || hasRecoveredDamage(log))
 }

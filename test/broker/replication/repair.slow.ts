@@ -70,9 +70,9 @@ await t.test('damage that recovery finds is replaced without a read', async (t) 
   t.strictSame(cluster.node(3).disk.bytes(SEGMENT), cluster.node(2).disk.bytes(SEGMENT))
 })
 
-for (const end of ['patch', 'rewrite', 'drop']) {
+for (const end of ['patch', 'rewrite', 'drop', 'reassignment']) {
   await t.test(`the retry of a batch that recovery has skipped waits for the ${end}`, async (t) => {
-    const isRepaired = end !== 'drop'
+    const isRepaired = end === 'patch' || end === 'rewrite'
     const cluster = await filled({}, { 'log.flush.offset.checkpoint.interval.ms': '500', 'milena.journal.size': '0' })
     const timestamp = cluster.node(2).wallClockMs()
     const send = async (value: string, producer = {}) =>
@@ -91,7 +91,8 @@ for (const end of ['patch', 'rewrite', 'drop']) {
     }
     await cluster.simulation.run(60_000)
     t.equal((await retry()).errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
-    await (isRepaired ? cluster.startAll([3]) : dropDamage(cluster))
+    if (isRepaired) await cluster.startAll([3])
+    else await (end === 'drop' ? dropDamage(cluster) : cluster.reassign([2]))
     await cluster.simulation.run(5000)
     t.has(await retry(), { errorCode: ErrorCode.NONE, ...(isRepaired && { baseOffset }) })
   })
