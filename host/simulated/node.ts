@@ -194,8 +194,13 @@ export class SimulatedHost implements Host, Process {
 
   dispatch(run: () => void): void {
     if (!this.isAlive) return
-    if (this.isPaused) this.#overdue.push(run)
-    else run()
+    try {
+      if (this.isPaused) this.#overdue.push(run)
+      else run()
+    } catch (error) {
+      // A process that is ended in the middle of a disk call unwinds with an error, which must not affect the others.
+      if (this.isAlive) throw error
+    }
   }
 
   resume(): void {
