@@ -1,6 +1,8 @@
 // The directory tree of a simulated disk. Each directory has its entries as the running system sees them, and those
-// that are sure to survive a crash. A change of entries is pending until the directory is synced. A crash keeps a
-// random prefix of each directory's pending operations, as a journaling file system does.
+// that are sure to survive a crash. A change of entries is pending until the directory is synced.
+//
+// In a crash, pending operations on different names survive independently of each other. Operations on one name keep
+// their order, and a rename, which has two names, takes effect wholly or not at all.
 
 import type { DiskOptions } from './disk-options.ts'
 import type { FileContent } from './file.ts'
@@ -8,16 +10,22 @@ import type { SeededRandom } from './random.ts'
 
 export type Node = FileContent | Directory
 
+type Entry = readonly [directory: Directory, name: string]
+
 interface Operation {
   readonly apply: () => void
-  /** A rename between directories has two, and takes effect in both or in neither. */
-  readonly directories: readonly Directory[]
+  readonly entries: readonly Entry[]
+  /** For each of its names, the operation that was the last pending one when this one was made. */
+  earlier: readonly Operation[]
+  state: 'pending' | 'durable' | 'lost'
 }
 
 export class Directory {
   #entries = new Map<string, Node>()
   #durableEntries = new Map<string, Node>()
-  #pending: Operation[] = []
+  /** In the order in which they were made. A rename between directories is pending in both. */
+  readonly #pending = new Set<Operation>()
+  readonly #lastPending = new Map<string, Operation>()
   readonly #options: DiskOptions
 
   constructor(options: DiskOptions) {
@@ -38,13 +46,13 @@ export class Directory {
 
   set(name: string, node: Node): void {
     this.#entries.set(name, node)
-    this.#pending.push({ apply: () => this.#durableEntries.set(name, node), directories: [this] })
+    Directory.#begin([[this, name]], () => this.#durableEntries.set(name, node))
   }
 
   delete(given: string): void {
     const name = this.#stored(given)
     this.#entries.delete(name)
-    this.#pending.push({ apply: () => this.#durableEntries.delete(name), directories: [this] })
+    Directory.#begin([[this, name]], () => this.#durableEntries.delete(name))
   }
 
   move(givenFrom: string, target: Directory, givenTo: string): void {
@@ -53,25 +61,25 @@ export class Directory {
     if (node === undefined) throw new Error(`no entry ${from} to move`)
     this.#entries.delete(from)
     target.#entries.set(to, node)
-    const operation: Operation = {
-      apply: () => {
-        this.#durableEntries.delete(from)
-        target.#durableEntries.set(to, node)
-      },
-      directories: target === this ? [this] : [this, target],
-    }
-    for (const directory of operation.directories) directory.#pending.push(operation)
+    const entries: Entry[] = [
+      [this, from],
+      [target, to],
+    ]
+    Directory.#begin(entries, () => {
+      this.#durableEntries.delete(from)
+      target.#durableEntries.set(to, node)
+    })
   }
 
   sync(): void {
-    while (this.#pending.length > 0) this.#applyFirst()
+    this.beginSync()()
   }
 
   /** Returns a function that makes the current entries durable. */
   beginSync(): () => void {
-    const last = this.#pending.at(-1)
+    const covered = [...this.#pending]
     return () => {
-      while (last !== undefined && this.#pending.includes(last)) this.#applyFirst()
+      for (const operation of covered) Directory.#settle(operation, () => true)
     }
   }
 
@@ -79,17 +87,12 @@ export class Directory {
   crash(random: SeededRandom, seen = new Set<Node>()): void {
     if (seen.has(this)) return
     seen.add(this)
-    const kept = random.pick([0, this.#pending.length, random.below(this.#pending.length + 1)])
-    for (let count = 0; count < kept && this.#pending.length > 0; count++) this.#applyFirst()
-    for (const operation of this.#pending) {
-      for (const other of operation.directories) {
-        // A lost rename is lost in its other directory too, along with all later operations there.
-        if (other === this) continue
-        const index = other.#pending.indexOf(operation)
-        if (index >= 0) other.#pending.length = index
-      }
+    const pending = [...this.#pending]
+    const keptCount = random.pick([0, 0, pending.length, random.below(pending.length + 1)])
+    const laterSurvival = random.pick([0, 0.5, 0.5, 0.8])
+    for (const [index, operation] of pending.entries()) {
+      Directory.#settle(operation, () => index < keptCount || random.chance(laterSurvival))
     }
-    this.#pending = []
     this.#entries = new Map(this.#durableEntries)
     for (const node of this.#entries.values()) {
       if (node instanceof Directory) node.crash(random, seen)
@@ -106,15 +109,31 @@ export class Directory {
     return [...this.#entries.keys()].find((other) => other.toLowerCase() === name.toLowerCase()) ?? name
   }
 
-  #applyFirst(): void {
-    const operation = this.#pending[0]!
-    for (const directory of operation.directories) {
-      // Earlier operations of the other directory become durable first.
-      while (directory !== this && directory.#pending[0] !== operation && directory.#pending.includes(operation)) {
-        directory.#applyFirst()
-      }
+  #key(name: string): string {
+    return this.#options.ignoresCase ? name.toLowerCase() : name
+  }
+
+  static #begin(entries: readonly Entry[], apply: () => void): void {
+    const earlier = entries.flatMap(([directory, name]) => directory.#lastPending.get(directory.#key(name)) ?? [])
+    const operation: Operation = { apply, entries, earlier, state: 'pending' }
+    for (const [directory, name] of entries) {
+      directory.#pending.add(operation)
+      directory.#lastPending.set(directory.#key(name), operation)
     }
-    operation.apply()
-    for (const directory of operation.directories) directory.#pending.shift()
+  }
+
+  /** Makes the operation durable or loses it, after the earlier ones on its names. It is lost if one of those is. */
+  static #settle(operation: Operation, survives: () => boolean): void {
+    if (operation.state !== 'pending') return
+    for (const earlier of operation.earlier) Directory.#settle(earlier, survives)
+    const isDurable = operation.earlier.every(({ state }) => state === 'durable') && survives()
+    if (isDurable) operation.apply()
+    operation.state = isDurable ? 'durable' : 'lost'
+    operation.earlier = []
+    for (const [directory, name] of operation.entries) {
+      const key = directory.#key(name)
+      directory.#pending.delete(operation)
+      if (directory.#lastPending.get(key) === operation) directory.#lastPending.delete(key)
+    }
   }
 }

@@ -270,7 +270,7 @@ t.test('after a crash', async (t) => {
     t.ok(lost > 0, 'and the rest is lost at times')
   })
 
-  t.test('names that were not synced may be lost, in order, and their files with them', async (t) => {
+  t.test('operations on one name survive in their order, and a rename wholly or not at all', async (t) => {
     const seen = new Set<string>()
     for (let seed = first; seed < first + 100; seed++) {
       const disk = new SimulatedDisk(new SeededRandom(seed))
@@ -290,6 +290,37 @@ t.test('after a crash', async (t) => {
       seen.add(names.map(({ name }) => `${name}=${text(disk.bytes(`/${name}`))}`).join(' '))
     }
     t.same([...seen].sort(), ['fresh=fresh old=old', 'old=fresh', 'old=old'])
+  })
+
+  t.test('operations on different names survive independently', async (t) => {
+    const seen = new Set<string>()
+    for (let seed = first; seed < first + 300; seed++) {
+      const disk = new SimulatedDisk(new SeededRandom(seed))
+      const session = disk.session(() => {})
+      for (const path of ['/a', '/b']) session.open(path, 'write').close()
+      session.syncDirectory('/')
+      session.rename('/a', '/c')
+      session.remove('/b')
+      disk.crash()
+      seen.add(disk.names('/').join(''))
+    }
+    t.strictSame([...seen].sort(), ['a', 'ab', 'bc', 'c'])
+  })
+
+  t.test('a sync of one directory covers a rename into it, and nothing else of the other', async (t) => {
+    const seen = new Set<string>()
+    for (let seed = first; seed < first + 100; seed++) {
+      const disk = new SimulatedDisk(new SeededRandom(seed))
+      const session = disk.session(() => {})
+      for (const path of ['/from', '/to']) session.makeDirectory(path)
+      session.syncDirectory('/')
+      for (const path of ['/from/other', '/from/moved']) session.open(path, 'write').close()
+      session.rename('/from/moved', '/to/moved')
+      session.syncDirectory('/to')
+      disk.crash()
+      seen.add(`${disk.names('/from')}|${disk.names('/to')}`)
+    }
+    t.strictSame([...seen].sort(), ['other|moved', '|moved'])
   })
 
   t.test('a sync of a directory covers the names there were when it began, not later ones', async (t) => {

@@ -45,13 +45,18 @@ for (const [platform, disk] of Object.entries({ macOS: MACOS, Windows: WINDOWS }
     const world = await SimulatedBroker.start(t, QUICK_CLEANUP, disk)
     let client = await world.connect()
     await fill(client, [...TWINS, ...AWKWARD])
-    const directories = () => world.node.disk.names('/data').filter((name) => /^(\d\+)?orders/i.test(name))
+    let strays: string[] = []
+    const directories = () =>
+      world.node.disk.names('/data').filter((name) => /^(\d\+)?orders/i.test(name) && !strays.includes(name))
     t.same(directories(), ['1+orders-0', '2+ORDERS-0', 'Orders-0'])
     // Only a disk with an fsync of directories is sure to get through a power failure.
     if (disk === MACOS) world.node.crash()
     await world.restart()
     client = await world.connect()
     await checkFilled(t, client, [...TWINS, ...AWKWARD], 'after a crash')
+    // A power failure may keep a segment and lose its topic id. The journal then fills a new folder.
+    strays = world.node.disk.names('/data').filter((name) => name.endsWith('-stray'))
+    for (const name of strays) t.notOk(world.node.disk.names(`/data/${name}`).includes('partition.metadata'), name)
 
     // Folders that the journal has made again may have other numbers.
     const freed = directories().find((name) => name.endsWith('Orders-0'))
@@ -63,7 +68,8 @@ for (const [platform, disk] of Object.entries({ macOS: MACOS, Windows: WINDOWS }
     await world.stop()
     await world.restart()
     await checkFilled(t, await world.connect(), [...TWINS, 'oRDERS'], 'after deletions and a stop')
-    t.notMatch(world.logLines(), /ERROR|set aside|stays on disk/)
+    t.notMatch(world.logLines(), /ERROR|stays on disk/)
+    t.equal(world.logLines().split('set aside').length - 1, strays.length)
     t.equal(/may not survive a power failure/.test(world.logLines()), disk === WINDOWS)
   })
 
