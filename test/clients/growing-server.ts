@@ -10,7 +10,7 @@ import { startGuideSite } from './cluster/guide-site.ts'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from './cluster/network.ts'
 import { expect } from './harness.ts'
 
-const earlier = await buildRelease('latest')
+const earlier = await buildRelease('fourth')
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 
 const site = await startGuideSite('growing-server', ['a.test', 'b.test', 'c.test', 'd.test'], earlier)

@@ -21,7 +21,7 @@ const HOSTS = [1, 2, 3, 4, 5].map(mq)
 const MOVED = 'mq3.example.net'
 const LAST_HOSTS = [mq(5), MOVED, mq(4)]
 
-const earlier = await buildRelease('latest')
+const earlier = await buildRelease('fourth')
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 
 const { cwd, servers, bash, follow, step, end } = await startGuideSite('routine-jobs', HOSTS, earlier)

@@ -1,7 +1,7 @@
 // A bucket that the latest release has written: this checkout restores from it, and goes on with it after an upgrade.
-// With --third, the release is 0.3, whose snapshots have format 1.
+// With --third, the release is 0.3, whose snapshots have format 1. With --fourth it is 0.4, which has no packs.
 //
-//   node --conditions=milena-source test/release/bucket.ts [--third]
+//   node --conditions=milena-source test/release/bucket.ts [--third | --fourth]
 
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ import { runAndExit } from '../clients/mirror/case.ts'
 import { type Side, sideAt } from '../clients/mirror/clusters.ts'
 import { recordsOf } from '../clients/mirror/contents.ts'
 import { eventually } from '../harness/until.ts'
-import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
+import { build, buildRelease, CURRENT, flaggedRelease, serve, stop } from './builds.ts'
 import { checkMixedBackup } from './mixed-backup.ts'
 import { checkMixedMirror } from './mixed-mirror.ts'
 
@@ -26,7 +26,7 @@ const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'mi
 const RESTORE = 'milena.remote.restore=true'
 
 await runAndExit('released bucket', async ({ root, step }) => {
-  const release = process.argv.includes('--third') ? 'third' : 'latest'
+  const release = flaggedRelease()
   const [released] = await Promise.all([buildRelease(release), build(CURRENT)])
   mkdirSync(join(root, 'bucket'))
   writeFileSync(join(root, 'key'), Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
@@ -96,6 +96,8 @@ await runAndExit('released bucket', async ({ root, step }) => {
     })
   }
   await step('a restore has the records of both releases', () => restore('late'))
-  if (release === 'latest') await step('a backup goes on in a mixed cluster', () => checkMixedBackup(root, released))
-  if (release === 'latest') await step('so does a mirror', () => checkMixedMirror(root, released))
+  if (release === 'third') return // It has neither backups nor mirrors.
+  const isFourth = release === 'fourth'
+  await step('a backup goes on in a mixed cluster', () => checkMixedBackup(root, released, isFourth))
+  await step('so does a mirror', () => checkMixedMirror(root, released, isFourth))
 })

@@ -13,7 +13,8 @@ const RELEASES = {
   first: 'b6b70f591475dc25128cc93b090db89faeaf1331',
   second: '898b9a1e308ed229322b30f420336f248c915e85',
   third: 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542',
-  latest: '76336c245c74d31978df4476cc407e4a28598314',
+  fourth: '76336c245c74d31978df4476cc407e4a28598314',
+  latest: '22333f4b95a4e305ede3dc7cad03c2728c4bda94',
 }
 
 export const CURRENT = join(import.meta.dirname, '..', '..')
@@ -48,6 +49,12 @@ export async function buildChosenReleases(): Promise<[name: string, checkout: st
   const unknown = names.find((name) => !Object.hasOwn(RELEASES, name))
   if (unknown !== undefined) throw new Error(`no release is named ${unknown}; choose from ${Object.keys(RELEASES)}`)
   return await Promise.all(names.map(async (name) => [name, await buildRelease(name as keyof typeof RELEASES)]))
+}
+
+/** The release that a flag such as --third names; the latest without such a flag. */
+export function flaggedRelease(): keyof typeof RELEASES {
+  const names = Object.keys(RELEASES) as (keyof typeof RELEASES)[]
+  return names.find((name) => process.argv.includes(`--${name}`)) ?? 'latest'
 }
 
 export async function build(checkout: string): Promise<void> {

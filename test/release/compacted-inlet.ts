@@ -1,4 +1,4 @@
-// The latest release follows, opens, leads and restores an inlet that this checkout has compacted, and a view with it.
+// Release 0.4 follows, opens, leads and restores an inlet that this checkout has compacted, and a view with it.
 //
 //   node --conditions=milena-source test/release/compacted-inlet.ts
 
@@ -21,7 +21,7 @@ const INLET = 'jobs.delayed'
 /** By then the release has usually taken over. */
 const LATER_MS = 45_000
 
-const [released] = await Promise.all([buildRelease('latest'), build(CURRENT)])
+const [released] = await Promise.all([buildRelease('fourth'), build(CURRENT)])
 const root = mkdtempSync(join(tmpdir(), 'milena-inlet-'))
 mkdirSync(join(root, 'bucket'))
 const port = await reservePorts(5)

@@ -1,7 +1,8 @@
 // The latest release serves a node's data after this checkout has written it, and refuses what it would damage. This
 // is the rule of "Going back" in docs/guides/backup-and-upgrade.md. rolling.ts and bucket.ts go back with clusters.
+// With --fourth, the release is 0.4, which lacks some properties, packs and the holds after a recovery.
 //
-//   node --conditions=milena-source test/release/downgrade.ts [WORDS OF A CHECK]
+//   node --conditions=milena-source test/release/downgrade.ts [--fourth] [WORDS OF A CHECK]
 
 import assert from 'node:assert/strict'
 import { existsSync, globSync, mkdirSync, mkdtempSync } from 'node:fs'
@@ -14,13 +15,15 @@ import { expect, run } from '../clients/harness.ts'
 import { runAndExit } from '../clients/mirror/case.ts'
 import { assertServed, type Served } from '../clients/served.ts'
 import { until } from '../harness/until.ts'
-import { build, buildRelease, CURRENT, commandOf } from './builds.ts'
+import { build, buildRelease, CURRENT, commandOf, flaggedRelease } from './builds.ts'
 import type { Client } from './client.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
 import { ENDINGS, type Ending, withBroker } from './turns.ts'
 import { assertWritten, read, resume, type Sessions, write } from './workload.ts'
 
-const [released] = await Promise.all([buildRelease('latest'), build(CURRENT)])
+const isFourth = flaggedRelease() === 'fourth'
+const [filter = ''] = process.argv.slice(2).filter((word) => !word.startsWith('--'))
+const [released] = await Promise.all([buildRelease(flaggedRelease()), build(CURRENT)])
 const milena = (...words: string[]) => run(process.execPath, [commandOf(CURRENT), ...words])
 
 interface Written {
@@ -58,20 +61,21 @@ function assertRefused(data: string, settings: string[], reason: RegExp): Promis
 async function afterEnding(data: string, { signal, afterwards }: Ending): Promise<void> {
   const written = await withBroker(CURRENT, data, signal, writeAll)
   afterwards?.(data)
-  await assertRefused(data, ['milena.lone.start.wait=true'], /Unknown configuration milena\.lone\.start\.wait/)
-  await goBackAndForth(data, written)
+  const settings = ['milena.lone.start.wait=true']
+  if (isFourth) await assertRefused(data, settings, /Unknown configuration milena\.lone\.start\.wait/)
+  await goBackAndForth(data, written, isFourth ? [] : settings)
 }
 
-/** Before the confirmation, the release would compact, and delete the data keys and offsets of unknown topics. */
+/** Before the confirmation, release 0.4 would compact, and delete the data keys and offsets of unknown topics. */
 async function afterRecovery(data: string, settings: string[] = []): Promise<void> {
   const written = await withBroker(CURRENT, data, 'SIGTERM', writeAll, settings)
   await milena('metadata', 'recover', '--from', 'log', `log.dirs=${data}`, ...settings)
-  await assertRefused(data, settings, /milena\.unfinished\.restore/)
+  if (isFourth) await assertRefused(data, settings, /milena\.unfinished\.restore/)
   const confirm = async (client: Client, bootstrap: string) => {
     assertServed(await read(client), written.state)
     expect(await milena('metadata', 'confirm', '-b', bootstrap), /Confirmed the restore/)
   }
-  await withBroker(CURRENT, data, 'SIGTERM', confirm, settings)
+  await withBroker(isFourth ? CURRENT : released, data, 'SIGTERM', confirm, settings)
   await goBackAndForth(data, written, settings)
 }
 
@@ -99,7 +103,7 @@ async function afterErasure(data: string): Promise<void> {
   })
 }
 
-/** The instance has a backup of its own, which the release does not know. */
+/** The instance has a backup of its own, which release 0.4 does not know. */
 async function withService(root: string, data: string): Promise<void> {
   const port = await reservePorts(1)
   const [address, bucket] = [`127.0.0.1:${port}`, join(root, 'bucket')]
@@ -114,23 +118,26 @@ async function withService(root: string, data: string): Promise<void> {
   }
   const written = await withBroker(CURRENT, data, 'SIGTERM', fill, settings)
   const point = newestPoint()
-  written.forget('tags_fixed')
+  if (isFourth) written.forget('tags_fixed')
   const check = async (_: Client, bootstrap: string) => {
     await written.check(address, bootstrap)
     await written.resume(address, bootstrap)
+    if (!isFourth) await until("the release's point of the instance", () => newestPoint() > point)
   }
-  // The release cannot read the packed restore points, and therefore deletes no records from the bucket.
-  await withBroker(released, data, 'SIGTERM', check, settings, /maintenance has failed error="incorrect header check"/)
-  assert.equal(newestPoint(), point)
-  await withBroker(CURRENT, data, 'SIGTERM', () => until('its next point', () => newestPoint() > point), settings)
+  // Release 0.4 cannot read the packed restore points, and therefore deletes no records from the bucket.
+  const expectedError = isFourth ? /maintenance has failed error="incorrect header check"/ : undefined
+  await withBroker(released, data, 'SIGTERM', check, settings, expectedError)
+  const last = newestPoint()
+  if (isFourth) assert.equal(last, point)
+  await withBroker(CURRENT, data, 'SIGTERM', () => until('its next point', () => newestPoint() > last), settings)
 }
 
 await runAndExit('downgrade', async ({ root, report }) => {
   const check = (name: string, body: (data: string) => Promise<void>) =>
-    name.includes(process.argv[2] ?? '') && report.check(name, () => body(mkdtempSync(join(root, 'data-'))))
+    name.includes(filter) && report.check(name, () => body(mkdtempSync(join(root, 'data-'))))
   for (const ending of ENDINGS) await check(`after ${ending.name}`, (data) => afterEnding(data, ending))
   await check('after deleted records were erased', afterErasure)
-  await check('after a recovery of the metadata, but not before its confirmation', afterRecovery)
+  await check('after a recovery of the metadata', afterRecovery)
   await check('the same on etcd', async (data) => {
     const etcd = await RealEtcd.start()
     const topics = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic']

@@ -1,6 +1,6 @@
-// A backup of the latest release goes on while its two nodes are upgraded and rolled back, one at a time. Every
-// combination takes a complete point, and this checkout rehearses each of those in the end. The release restores
-// the last one, and refuses a packed one.
+// A backup of a release goes on while its two nodes are upgraded and rolled back, one at a time. Every combination
+// takes a complete point, and this checkout rehearses each of those in the end. The release restores the last one, and
+// one that this checkout has packed. Release 0.4 refuses the packed one, and cannot restore a single topic.
 
 import assert from 'node:assert/strict'
 import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
@@ -28,7 +28,7 @@ export function takePoint(client: KafkaClient): Promise<string> {
 }
 
 /** `root` has the master key in its file `key`. */
-export async function checkMixedBackup(root: string, released: string): Promise<void> {
+export async function checkMixedBackup(root: string, released: string, isFourth: boolean): Promise<void> {
   const bucket = join(root, 'mixed-bucket')
   mkdirSync(bucket)
   const port = await reservePorts(3)
@@ -50,7 +50,8 @@ export async function checkMixedBackup(root: string, released: string): Promise<
   const start = (index: number, checkout: string) =>
     serve(checkout, ['--data', `mixed-${index}`, `node.id=${index + 1}`, ...roles[index]!, ...common], root)
   const nodes = [await start(0, released), await start(1, released)]
-  const { client } = sideAt(`127.0.0.1:${port}`)
+  const side = sideAt(`127.0.0.1:${port}`)
+  const { client } = side
   await createTopic(client, { name: 'orders', partitions: 2, replicationFactor: 1 })
   const written: string[] = []
   const points = new Map<string, string[]>()
@@ -70,17 +71,23 @@ export async function checkMixedBackup(root: string, released: string): Promise<
     nodes[index] = await start(index, checkout)
     await save()
   }
+  const bringBack = (name: string) =>
+    restoreTopic(client, { topic: 'orders', name, point: null, acceptsGaps: false, validateOnly: false })
   await save()
+  if (!isFourth) await bringBack('begun')
   await replace(1, CURRENT)
-  assert.ok(!existsSync(join(bucket, 'v1/packs')), 'nothing is packed beside a node of the release')
+  assert.equal(existsSync(join(bucket, 'v1/packs')), !isFourth, 'packs are written unless a node runs 0.4')
   await replace(0, CURRENT)
   assert.ok(existsSync(join(bucket, 'v1/packs')), 'the upgraded cluster packs')
   const packedId = [...points.keys()].at(-1)!
-  await restoreTopic(client, { topic: 'orders', name: 'back', point: null, acceptsGaps: false, validateOnly: false })
+  await bringBack('back')
   await stop(nodes[1]!)
-  await assert.rejects(start(1, released), /milena\.unfinished\.restore/)
-  nodes[1] = await start(1, CURRENT)
+  if (isFourth) await assert.rejects(start(1, released), /milena\.unfinished\.restore/)
+  nodes[1] = await start(1, isFourth ? CURRENT : released)
   await eventually('the download', async () => (await callBackups(client, 'progress')).topics.length === 0)
+  const valuesOf = async (topic: string) => (await recordsOf(side, topic)).map(({ payload }) => payload).sort()
+  assert.deepEqual(await valuesOf('back'), written)
+  if (!isFourth) assert.deepEqual(await valuesOf('begun'), written.slice(0, 2))
   await callBackups(client, 'confirm')
   const hasSnapshot = async () => globSync(join(root, 'mixed-0/__cluster_metadata-0/*[1-9]*-*.checkpoint')).length > 0
   await eventually('a snapshot, from which Kafka could start', hasSnapshot)
@@ -91,18 +98,19 @@ export async function checkMixedBackup(root: string, released: string): Promise<
     const place = ['--data', mkdtempSync(join(root, 'restored-')), '--listen', '127.0.0.1:0']
     return serve(checkout, [...place, ...common, `${mode}=true`, `milena.remote.restore.point=${id}`], root)
   }
-  const objects = () => readdirSync(bucket, { recursive: true }).sort()
-  const before = objects()
-  await assert.rejects(restore(released, packedId, 'milena.remote.restore'), /incorrect header check/)
-  assert.deepEqual(objects(), before, 'a refused restore leaves the bucket alone')
   const rehearse = async (checkout: string, [id, values]: [string, string[]]): Promise<void> => {
     const node = await restore(checkout, id, 'milena.remote.read.only')
-    const side = sideAt(`127.0.0.1:${node.port}`)
-    assert.equal((await groupOffsets(side.client, GROUP))[0]?.offset, BigInt(values.length / 2))
-    const records = await recordsOf(side, 'orders')
+    const restored = sideAt(`127.0.0.1:${node.port}`)
+    assert.equal((await groupOffsets(restored.client, GROUP))[0]?.offset, BigInt(values.length / 2))
+    const records = await recordsOf(restored, 'orders')
     assert.deepEqual(records.map(({ payload }) => payload).sort(), values, `point ${id}`)
     await stop(node)
   }
   for (const point of points) await rehearse(CURRENT, point)
   await rehearse(released, [...points].at(-1)!)
+  if (!isFourth) return await rehearse(released, [packedId, points.get(packedId)!])
+  const objects = () => readdirSync(bucket, { recursive: true }).sort()
+  const before = objects()
+  await assert.rejects(restore(released, packedId, 'milena.remote.restore'), /incorrect header check/)
+  assert.deepEqual(objects(), before, 'a refused restore leaves the bucket alone')
 }

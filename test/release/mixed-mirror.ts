@@ -1,8 +1,10 @@
-// A mirror of the latest release goes on while its two nodes are upgraded, and after one is rolled back.
+// A mirror of a release goes on while its two nodes are upgraded, and after one is rolled back. Release 0.4 neither
+// lists groups nor copies quotas, so those settings then wait for the upgrade.
 
 import assert from 'node:assert/strict'
 import { groupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { callMirrors, promoteMirror } from '../../client/admin/mirrors.ts'
+import { alterQuotas, listQuotas } from '../../client/admin/quotas.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { produceRecords } from '../../client/records/producer.ts'
 import { reservePorts } from '../clients/brokers.ts'
@@ -11,9 +13,10 @@ import { eventually } from '../harness/until.ts'
 import { CURRENT, serve, stop } from './builds.ts'
 
 const GROUP = { id: 'billing', type: 'classic' } as const
+const QUOTA = { producer_byte_rate: 1_000_000 }
 const FEW = 'offsets.topic.num.partitions=2'
 
-export async function checkMixedMirror(root: string, released: string): Promise<void> {
+export async function checkMixedMirror(root: string, released: string, isFourth: boolean): Promise<void> {
   const port = await reservePorts(4)
   const [first, second, controller, address] = [0, 1, 2, 3].map((index) => `127.0.0.1:${port + index}`)
   const roles = [
@@ -38,14 +41,27 @@ export async function checkMixedMirror(root: string, released: string): Promise<
     await eventually('the records are copied', async () => (await callMirrors(here, 'describe', { name })).lag === 0)
     await callMirrors(here, 'update', { name, settings: { throttle: null } })
   }
+  const hasGroup = async () => (await callMirrors(here, 'describe', { name })).groups?.length === 1
+  const copyExtras = async (): Promise<void> => {
+    await alterQuotas(there, { user: 'billing' }, QUOTA)
+    await callMirrors(here, 'update', { name, settings: { groups: [GROUP.id], copiesQuotas: true } })
+    await eventually('the group is listed', hasGroup)
+    await eventually('the quota is copied', async () => (await listQuotas(here)).length === 1)
+  }
+  if (!isFourth) {
+    await replace(1, released)
+    await copyExtras()
+  }
   await replace(0, CURRENT)
-  await assert.rejects(promoteMirror(here, { name }, [GROUP.id]), /upgrade all nodes first|the settings of a mirror/)
+  if (isFourth) {
+    await assert.rejects(promoteMirror(here, { name }, [GROUP.id]), /upgrade all nodes first|the settings of a mirror/)
+  }
   await replace(1, CURRENT)
-  await callMirrors(here, 'update', { name, settings: { groups: [GROUP.id], copiesQuotas: true } })
-  await eventually(
-    'the group is listed',
-    async () => (await callMirrors(here, 'describe', { name })).groups?.length === 1,
-  )
+  if (isFourth) await copyExtras()
+  await eventually('the group is still listed', hasGroup)
+  // A mirror removes only a quota that its catalog entries list as copied.
+  await alterQuotas(there, { user: 'billing' }, { producer_byte_rate: null })
+  await eventually('the quota is removed', async () => (await listQuotas(here)).length === 0)
   await replace(0, released)
   await promoteMirror(here, { name })
   await eventually('the promotion', async () => (await callMirrors(here, 'describe', { name })).state === 'promoted')

@@ -1,10 +1,11 @@
 // Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
-// With --second, the nodes begin as release 0.2, which lacks those features, and with --third as 0.3.
-// With --back, the nodes then return to the latest release in the same way, and have backups throughout.
+// With --second, the nodes begin as release 0.2, which lacks those features, with --third as 0.3, and with --fourth
+// as 0.4.
+// With --back, the nodes then return to that release in the same way, and have backups throughout.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second | --third | --back]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second | --third | --fourth] [--back]
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -22,7 +23,7 @@ import { filesWith } from '../clients/cluster/secure.ts'
 import { activeController, etcdMembers, MilenaNode, untilInSync } from '../clients/cluster/servers.ts'
 import { Report, refuse } from '../clients/harness.ts'
 import { sideAt } from '../clients/mirror/clusters.ts'
-import { buildRelease, CURRENT, commandOf } from './builds.ts'
+import { buildRelease, CURRENT, commandOf, flaggedRelease } from './builds.ts'
 import { JobLoad } from './job-load.ts'
 import { takePoint } from './mixed-backup.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
@@ -33,12 +34,12 @@ const { values } = parseArgs({
     jobs: { type: 'boolean' },
     second: { type: 'boolean' },
     third: { type: 'boolean' },
+    fourth: { type: 'boolean' },
     back: { type: 'boolean' },
   },
 })
 const report = new Report('rolling-upgrade')
-const releaseName = values.second ? 'second' : values.third ? 'third' : 'latest'
-const [release] = await Promise.all([buildRelease(releaseName), buildClients()])
+const [release] = await Promise.all([buildRelease(flaggedRelease()), buildClients()])
 const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
 const bucket = join(root, 'bucket')
 mkdirSync(bucket)

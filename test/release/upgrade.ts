@@ -1,6 +1,6 @@
 // A data directory of each release opens with the current code, however the release's process ended.
 //
-//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [third] [latest]
+//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [third] [fourth] [latest]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -12,6 +12,7 @@ import { Report } from '../clients/harness.ts'
 import { assertServed } from '../clients/served.ts'
 import { build, buildChosenReleases, CURRENT, serve } from './builds.ts'
 import type { Client } from './client.ts'
+import { OPERATOR_DATA } from './operator-data.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
 import { ENDINGS, type Ending, withBroker } from './turns.ts'
 import { assertWritten, read, resume, write } from './workload.ts'
@@ -25,6 +26,10 @@ try {
     await report.check(`${name}: into a cluster on etcd, after kill -9`, () => importIntoEtcd(release))
     if (name === 'first') continue // It has no service.
     await report.check(`${name}: the service's data, after kill -9`, () => upgradeService(release))
+    if (['second', 'third', 'fourth'].includes(name)) continue // They lack these commands.
+    for (const [what, check] of Object.entries(OPERATOR_DATA)) {
+      await report.check(`${name}: ${what}`, () => check(release, mkdtempSync(join(folder, 'case-'))))
+    }
   }
 } finally {
   rmSync(folder, { recursive: true, force: true })
