@@ -3,19 +3,25 @@
 results="$(mktemp -d)"
 trap 'rm -rf "$results"' EXIT
 step_limit_seconds=900 # a hung step fails instead of blocking the run
+deadline_seconds=$((24 * 3600)) # no step runs beyond this time from the start
 selected_steps='' # a regular expression; a step whose name does not match is skipped
 max_jobs=2
 TIMEFORMAT='%U %S'
 
 # step NAME COMMAND…: prints the command's output when it has ended, so that concurrent steps do not interleave.
 step() {
-  local name="$1" started=$SECONDS output code wall cpu
+  local name="$1" started=$SECONDS output code wall cpu limit=$((deadline_seconds - SECONDS))
   shift
   [[ $name =~ $selected_steps ]] || return 0
+  if ((limit <= 0)); then
+    printf 'FAILED step: %s\n    The run had no time left for it.\n' "$name" >>"$results/failed"
+    return
+  fi
+  ((limit < step_limit_seconds)) || limit=$step_limit_seconds
   output="$(mktemp "$results/XXXXXX.log")"
   printf '\n== %s\n' "$name" >"$output"
   # In a subshell, because `time` counts every child that its shell reaps meanwhile. It does not count orphans.
-  (time timeout -k 30 "$step_limit_seconds" "$@" </dev/null >>"$output" 2>&1) 2>"$output.cpu"
+  (time timeout -k 30 "$limit" "$@" </dev/null >>"$output" 2>&1) 2>"$output.cpu"
   code=$?
   wall=$((SECONDS - started))
   cpu="$(awk '{ seconds = $1 + $2 } END { printf "%.0f", seconds }' "$output.cpu")"
@@ -43,6 +49,7 @@ queue() {
 
 # Installs what the client suites need beyond Node, Go, Java, Maven and Python.
 install_clients() {
+  local selected_steps=''
   command -v kcat >/dev/null ||
     step 'kcat package' sh -c 'apt-get -qq update && apt-get -qq install -y --no-install-recommends kcat >/dev/null'
   command -v curl >/dev/null ||

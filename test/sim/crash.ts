@@ -3,11 +3,14 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 1000             seeds 1 to 1000, of logs and of brokers
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
+//   … --seconds 600                              new seeds for that long, unless --from or --seeds says otherwise
+//   … --bail                                     no more seeds of a kind after one has failed
 //   … --kind log|compaction|swap|broker|txn|cluster|backup|recovery|combined     without it, the first six
 //   … --only share,rot,blackout                  only these workloads and faults of the last four kinds
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
+import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { runBackup } from './backup/campaign.ts'
 import { runBrokerCrash } from './broker-crash.ts'
@@ -22,8 +25,10 @@ import { runTransactionCrash } from './transaction-crash.ts'
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: 'string', default: '100' },
-    from: { type: 'string', default: '1' },
+    seeds: { type: 'string' },
+    from: { type: 'string' },
+    seconds: { type: 'string' },
+    bail: { type: 'boolean', default: false },
     seed: { type: 'string' },
     kind: { type: 'string' },
     only: { type: 'string' },
@@ -52,13 +57,18 @@ const kinds: Record<string, Run> = {
   recovery: (seed, onLog) => runRecovery(seed, only, onLog),
   combined: (seed, onLog) => runCombined(seed, { only, onLog, meetings }),
 }
-const first = Number(values.seed ?? values.from)
-const seedCount = values.seed === undefined ? Number(values.seeds) : 1
+const isTimed = values.seconds !== undefined
+const first = Number(values.seed ?? values.from ?? (isTimed ? randomInt(1, 1e9) : 1))
+const seedCount = values.seed === undefined ? Number(values.seeds ?? (isTimed ? Infinity : 100)) : 1
+const chosen = values.kind === undefined ? defaultKinds : [values.kind]
+const budgetOfKindMs = (1000 * Number(values.seconds ?? Infinity)) / chosen.length
 if (values.kind !== undefined && !Object.hasOwn(kinds, values.kind)) {
   throw new Error(`--kind ${values.kind}: one of ${Object.keys(kinds).join(', ')}`)
 }
 if (faults !== values.faults) throw new Error(`--faults ${values.faults}: all or logs`)
 if (!Number.isSafeInteger(first) || !(seedCount > 0)) throw new Error('--seed, --seeds and --from are whole numbers')
+if (!(budgetOfKindMs >= 0)) throw new Error('--seconds is a number')
+let passed = 0
 let failed = 0
 
 /** A promise that nobody handles ends a real broker: the run has failed too. */
@@ -72,12 +82,17 @@ function orUnhandled<T>(run: Promise<T>): Promise<T> {
   return Promise.race([run, unhandled])
 }
 
-for (const [kind, run] of Object.entries(kinds)) {
-  if (values.kind === undefined ? !defaultKinds.includes(kind) : values.kind !== kind) continue
+for (const kind of chosen) {
+  // A run that is killed must still say which seeds it had.
+  if (isTimed) print(`${kind}: seeds from ${first}`)
+  const run = kinds[kind]!
   const start = performance.now()
   const sums: Record<string, number> = {}
   let failedOfKind = 0
-  for (let seed = first; seed < first + seedCount; seed++) {
+  let count = 0
+  const isOver = () => performance.now() - start >= budgetOfKindMs || (values.bail && failedOfKind > 0)
+  do {
+    const seed = first + count++
     try {
       const report = await orUnhandled(run(seed, values.seed === undefined ? undefined : print))
       if (values.verbose) print(`${kind}, seed ${seed}: ok ${JSON.stringify(report)}`)
@@ -85,17 +100,19 @@ for (const [kind, run] of Object.entries(kinds)) {
     } catch (error) {
       failedOfKind++
       const text = error instanceof Error && failedOfKind <= maxShown ? error.stack : String(error).split('\n')[0]
-      print(`${kind}, seed ${seed}: ${text}`)
+      print(`FAILED ${kind}, seed ${seed}: ${text}`)
     }
-  }
+  } while (count < seedCount && !isOver())
+  passed += count - failedOfKind
   failed += failedOfKind
   const totals = Object.entries(sums).map(([name, value]) => `${value} ${name}`)
   const seconds = ((performance.now() - start) / 1000).toFixed(1)
-  print(`${kind}: ${seedCount} seeds from ${first}, ${failedOfKind} failed; ${totals.join(', ')}; ${seconds} s`)
+  print(`${kind}: ${count} seeds from ${first}, ${failedOfKind} failed; ${totals.join(', ')}; ${seconds} s`)
 }
 if (values.kind === 'combined' && seedCount > 1 && only.length === 0) {
   print(meetings.table())
   for (const pair of meetings.missing()) print(`combined: ${pair} never met`)
   failed += meetings.missing().length
 }
+print(`seeds: ${passed} passed, ${failed} failed`)
 process.exitCode = failed > 0 ? 1 : 0

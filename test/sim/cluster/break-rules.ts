@@ -2,10 +2,14 @@
 // pass with the rule intact. A module hook changes the source as it loads, so no file is written. A rule that names
 // a test file must make that fail instead.
 //
-//   node --conditions=milena-source test/sim/cluster/break-rules.ts [--seeds 3000] [words of a rule …]
+//   node --conditions=milena-source test/sim/cluster/break-rules.ts [--seeds 3000] [--seconds N] [words of a rule …]
+//
+// With --seconds, the rules come in a random order, and those for which the time does not suffice are left out.
 
 import { spawnSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
 import { registerHooks } from 'node:module'
+import { setImmediate } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { MUTATIONS, type Mutation, mutate } from './mutations.ts'
@@ -86,16 +90,29 @@ if (testedRule !== undefined) {
   breakOnLoad(testedRule)
   await import(`../../../${testedRule.test}`)
 } else if (isMainThread) {
-  const options = { seeds: { type: 'string', default: '3000' } } as const
+  const options = { seeds: { type: 'string', default: '3000' }, seconds: { type: 'string' } } as const
   const { values, positionals } = parseArgs({ options, allowPositionals: true })
   const counts = { passed: 0, failed: 0 }
-  for (const [rule, mutation] of Object.entries(MUTATIONS)) {
-    if (positionals.length > 0 && !positionals.some((words) => rule.includes(words))) continue
+  const isNamed = (rule: string) => positionals.length === 0 || positionals.some((words) => rule.includes(words))
+  const waiting = Object.keys(MUTATIONS).filter(isNamed)
+  const finish = () => {
+    if (waiting.length > 0) process.stdout.write(`there was no time for ${waiting.length} rules\n`)
+    process.stdout.write(`broken-rules: ${counts.passed} passed, ${counts.failed} failed\n`)
+    process.exit(counts.failed > 0 || counts.passed + waiting.length === 0 ? 1 : 0)
+  }
+  if (values.seconds !== undefined) setTimeout(finish, 1000 * Number(values.seconds))
+  while (waiting.length > 0) {
+    const index = values.seconds === undefined ? 0 : randomInt(waiting.length)
+    const rule = waiting[index]!
+    const mutation = MUTATIONS[rule]!
+    process.stdout.write(`${rule}\n`)
     const { isCaught, text } =
       mutation.test === undefined ? await verdictOn(mutation, Number(values.seeds)) : verdictOfTest(rule)
     counts[isCaught ? 'passed' : 'failed']++
-    process.stdout.write(`${rule}\n  ${text}\n`)
+    waiting.splice(index, 1)
+    process.stdout.write(`  ${text}\n`)
+    // The timer cannot fire between rules whose tests block this thread.
+    await setImmediate()
   }
-  process.stdout.write(`broken-rules: ${counts.passed} passed, ${counts.failed} failed\n`)
-  process.exitCode = counts.failed > 0 || counts.passed === 0 ? 1 : 0
+  finish()
 } else parentPort!.postMessage(await firstFailure(workerData))

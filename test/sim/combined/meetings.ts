@@ -2,8 +2,8 @@
 
 import { FEATURE_NAMES, type Feature } from './features.ts'
 
-/** The rarest pair is drawn in one run of 16, so chance alone keeps it out of this many in one series of 600. */
-export const RUNS_FOR_ALL_PAIRS = 100
+/** The rarest pair is drawn in one run of 16, so chance alone keeps it out of this many in one series of 16,000. */
+export const RUNS_FOR_ALL_PAIRS = 150
 
 export class Meetings {
   readonly #runs: (readonly Feature[])[] = []
