@@ -4,12 +4,14 @@
 //   npm test                            every *.test.ts, and the *.slow.ts in HIGH_RISK
 //   npm test -- test/host               only these files or folders, *.slow.ts included, without types and lint
 //   npm test -- --remaining test/host   only those of them that `npm test` leaves out
+//   npm test -- --changed [REVISION]    what the work since that revision can affect; by default, the unpushed work
+//   npm test -- --changed --bail        stops at the first failure; the nearest and the quick tests come first
 //   SEED=7 npm test -- test/host/…      replays a random test
 //   JOBS=1 npm test                     runs one file at a time
 //
 // Tools are started by the Node that runs this file, from their JavaScript: no shell, no npm, the same on every system.
 
-import { spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
@@ -17,7 +19,10 @@ import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { SEED_COUNTS } from './changed/areas.ts'
+import { changedFiles, select } from './changed/selection.ts'
 import { type Counts, report } from './report.ts'
+import { files as sourceFiles } from './tidy/source-files.ts'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const modules = join(root, 'node_modules')
@@ -69,13 +74,32 @@ const TESTS_ON_WINDOWS = [
   'test/platforms/disks.test.ts',
 ]
 
+type Job = () => Promise<Counts>
+
+interface Plan {
+  readonly jobs: readonly Job[]
+  readonly filter: string
+}
+
+const flag = { type: 'boolean', default: false } as const
+const { values, positionals } = parseArgs({
+  options: { remaining: flag, changed: flag, bail: flag },
+  allowPositionals: true,
+})
+
+/** The running processes that --bail ends at once. The others may have servers and files, so they finish. */
+const killable = new Set<ChildProcess>()
+let hasBailed = false
+
 const print = (line: string) => process.stdout.write(`${line}\n`)
+const secondsSince = (startMs: number) => ((performance.now() - startMs) / 1000).toFixed(1)
 
 /** Silent when it succeeds. */
 async function check(name: string, script: string, args: readonly string[]): Promise<boolean> {
   const child = spawn(process.execPath, [join(modules, script), ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
-  print(code === 0 ? `ok ${name}` : `FAILED ${name}\n${stdout}${stderr}`)
+  if (code === 0) print(`ok ${name}`)
+  else printFailure(`FAILED ${name}\n${stdout}${stderr}`)
   return code === 0
 }
 
@@ -102,23 +126,27 @@ function testFiles(names: readonly string[], kinds: string): string[] {
   return [...new Set(found)].sort()
 }
 
-/** The files of each process, by its name. Those likely to take long come first, so that none runs alone at the end. */
-function processesOf(files: readonly string[]): [name: string, files: string[]][] {
-  const processes = Map.groupBy(files, (file) => {
-    const folders = file.endsWith('.test.ts') ? SHARING_FOLDERS : SHARING_SLOW_FOLDERS
-    const folder = folders.find((one) => file.startsWith(`${one}/`))
-    const source = readFileSync(file, 'utf8')
-    return folder === undefined || NEEDS_OWN_PROCESS.some((sign) => sign.test(source)) ? file : folder
-  })
-  const isLong = (name: string) => Number(!name.endsWith('.test.ts'))
-  return [...processes].sort(([left], [right]) => isLong(right) - isLong(left))
+const isSlow = (file: string) => !file.endsWith('.test.ts')
+
+function sharedFolderOf(file: string): string | undefined {
+  const source = readFileSync(file, 'utf8')
+  if (NEEDS_OWN_PROCESS.some((sign) => sign.test(source))) return undefined
+  return (isSlow(file) ? SHARING_SLOW_FOLDERS : SHARING_FOLDERS).find((folder) => file.startsWith(`${folder}/`))
 }
 
-/** Not through tap's runner, whose module hooks cost each file a third of a second. */
-async function runProcess(name: string, files: readonly string[]): Promise<Counts> {
-  const startMs = performance.now()
-  const script = files.length === 1 ? files : ['test/run-together.ts', ...files]
-  const child = spawn(process.execPath, [...NODE_OPTIONS, ...script], {
+/** Those likely to take long come first, so that none runs alone at the end. With --bail, the order is kept. */
+function jobsOf(files: readonly string[]): Job[] {
+  const processes = [...Map.groupBy(files, (file) => sharedFolderOf(file) ?? file)]
+  if (!values.bail) processes.sort(([left], [right]) => Number(isSlow(right)) - Number(isSlow(left)))
+  return processes.map(
+    ([name, together]) =>
+      () =>
+        runFiles(name, together),
+  )
+}
+
+function startNode(args: readonly string[], mayBeKilled: boolean) {
+  const child = spawn(process.execPath, args, {
     env: {
       // Without the cache, each test file spends over a second on stripping the types of the same modules.
       NODE_COMPILE_CACHE: join(modules, '.cache', 'milena-tests'),
@@ -130,23 +158,64 @@ async function runProcess(name: string, files: readonly string[]): Promise<Count
   // For a file that blocks its event loop, or does not end.
   const silence = setTimeout(() => child.kill('SIGKILL'), (FILE_LIMIT_SECONDS + 30) * 1000)
   child.stdout.on('data', () => silence.refresh())
-  const [counts, [code, signal]] = await Promise.all([report(name, child.stdout, print), once(child, 'close')])
-  clearTimeout(silence)
+  if (mayBeKilled) killable.add(child)
+  child.on('close', () => {
+    clearTimeout(silence)
+    killable.delete(child)
+  })
+  return child
+}
+
+function printFailure(line: string): void {
+  print(line)
+  if (!values.bail) return
+  hasBailed = true
+  for (const child of killable) child.kill('SIGKILL')
+}
+
+/** Not through tap's runner, whose module hooks cost each file a third of a second. */
+async function runFiles(name: string, files: readonly string[]): Promise<Counts> {
+  const startMs = performance.now()
+  const script = files.length === 1 ? files : ['test/run-together.ts', ...files]
+  const child = startNode([...NODE_OPTIONS, ...script], name !== files[0])
+  let hasFailed = false
+  const onFailure = (line: string) => {
+    hasFailed ||= !(hasBailed && child.killed)
+    if (hasFailed) printFailure(line)
+  }
+  const [counts, [code, signal]] = await Promise.all([report(name, child.stdout, onFailure), once(child, 'close')])
+  if (hasBailed && child.killed) return { ...counts, failed: Number(hasFailed) }
   if (counts.failed > 0) return counts
   if (code === 0 && counts.passed > 0) {
-    print(`ok ${name}  ${counts.passed} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
+    print(`ok ${name}  ${counts.passed} in ${secondsSince(startMs)} s`)
     return counts
   }
-  print(`FAILED ${name}: ${code === 0 ? 'it has no tests' : `it ended with ${signal ?? `exit code ${code}`}`}`)
+  printFailure(`FAILED ${name}: ${code === 0 ? 'it has no tests' : `it ended with ${signal ?? `exit code ${code}`}`}`)
   return { ...counts, failed: 1 }
 }
 
-async function runFiles(files: readonly string[]): Promise<Counts> {
+/** Runs the first seeds of a campaign as areas.ts names it, or those from SEED on. */
+async function runCampaign(campaign: string): Promise<Counts> {
+  const startMs = performance.now()
+  const [kind = '', only] = campaign.split(' ')
+  const seeds = SEED_COUNTS[kind]!
+  const args = ['test/sim/crash.ts', '--kind', kind, '--from', process.env['SEED'] ?? '1', '--seeds', String(seeds)]
+  if (only !== undefined) args.push('--only', only)
+  const child = startNode(['--conditions=milena-source', ...args, '--bail'], true)
+  const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'close')])
+  if (hasBailed && child.killed) return { passed: 0, failed: 0, skipped: 0 }
+  if (code === 0) print(`ok campaign ${campaign}  ${seeds} in ${secondsSince(startMs)} s`)
+  else printFailure(`FAILED ${args.join(' ')}\n${output}`)
+  return { passed: code === 0 ? seeds : 0, failed: Number(code !== 0), skipped: 0 }
+}
+
+async function runJobs(jobs: readonly Job[]): Promise<Counts> {
   const total = { passed: 0, failed: 0, skipped: 0 }
-  const waiting = processesOf(files).values()
+  const waiting = jobs.values()
   const work = async (): Promise<void> => {
-    for (const [name, together] of waiting) {
-      const { passed, failed, skipped } = await runProcess(name, together)
+    for (const job of waiting) {
+      if (hasBailed) return
+      const { passed, failed, skipped } = await job()
       total.passed += passed
       total.failed += failed
       total.skipped += skipped
@@ -156,13 +225,35 @@ async function runFiles(files: readonly string[]): Promise<Counts> {
   return total
 }
 
+/** The jobs for `--changed`, and the filter for the steps of .ci/run that the change can also affect. */
+function planOfChange(revision: string | undefined): Plan {
+  const changed = changedFiles(revision)
+  const testCode = sourceFiles(['ts']).filter(({ path }) => path.startsWith('test/'))
+  const { nearest, others, campaigns, steps } = select(changed, testCode)
+  const files = [...nearest, ...others]
+  print(`${changed.length} changed files select ${files.length} test files and ${campaigns.length} campaigns`)
+  const seeds = campaigns.map((campaign) => () => runCampaign(campaign))
+  const quick = [nearest, others].map((some) => some.filter((file) => !isSlow(file)))
+  const jobs = values.bail
+    ? [...quick.flatMap(jobsOf), ...seeds, ...jobsOf(files.filter(isSlow))]
+    : [...seeds, ...jobsOf(files)]
+  return { jobs, filter: steps.join('|') }
+}
+
+function planOfNames(names: readonly string[]): Plan {
+  const isPartial = names.length === 0 && process.platform === 'win32'
+  if (isPartial) print('Windows runs only a part of the tests; use WSL 2 for all of them')
+  const usual = isPartial ? testFiles(TESTS_ON_WINDOWS, 'test') : [...HIGH_RISK, ...testFiles(['test'], 'test')]
+  const named = testFiles(names, '{test,slow}').filter((file) => !(values.remaining && usual.includes(file)))
+  return { jobs: jobsOf(names.length === 0 ? usual : named), filter: '' }
+}
+
 process.chdir(root)
 const start = performance.now()
-const options = { remaining: { type: 'boolean', default: false } } as const
-const { values, positionals: names } = parseArgs({ options, allowPositionals: true })
-if (values.remaining && names.length === 0) names.push('test')
+if (values.remaining && positionals.length === 0) positionals.push('test')
+if (values.changed && (values.remaining || positionals.length > 1)) throw new Error('--changed takes only a revision')
 let failed = 0
-if (names.length === 0) {
+if (positionals.length === 0 && !values.changed) {
   // With several threads, the type checker works out the common types in each of them.
   const results = await Promise.all([
     check('types', 'typescript/bin/tsc', ['--singleThreaded']),
@@ -171,20 +262,13 @@ if (names.length === 0) {
   ])
   failed += results.filter((isOk) => !isOk).length
 }
-const isPartial = names.length === 0 && process.platform === 'win32'
-if (isPartial) print('Windows runs only a part of the tests; use WSL 2 for all of them')
-const usualFiles = isPartial ? testFiles(TESTS_ON_WINDOWS, 'test') : [...HIGH_RISK, ...testFiles(['test'], 'test')]
-const namedFiles = testFiles(names, '{test,slow}').filter((file) => !(values.remaining && usualFiles.includes(file)))
-const files = names.length === 0 ? usualFiles : namedFiles
-let passed = 0
-if (files.length > 0) {
-  buildTapPlugins()
-  const counts = await runFiles(files)
-  passed = counts.passed
-  failed += counts.failed
-  if (counts.skipped > 0) print(`${counts.skipped} skipped`)
-}
+const { jobs, filter } = values.changed ? planOfChange(positionals[0]) : planOfNames(positionals)
+if (jobs.length > 0) buildTapPlugins()
+const { passed, ...counts } = await runJobs(jobs)
+failed += counts.failed
+if (counts.skipped > 0) print(`${counts.skipped} skipped`)
+if (filter !== '') print(`the change can also affect: .ci/run '${filter}'`)
 if (passed === 0) print('no test has passed')
-print(`in ${((performance.now() - start) / 1000).toFixed(0)} s`)
+print(`in ${secondsSince(start)} s`)
 print(`${passed} passed, ${failed} failed`)
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0
