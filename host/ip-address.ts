@@ -1,15 +1,17 @@
 // IP addresses as bytes, and CIDR blocks.
 
-import { canonicalAddress } from './network.ts'
+import { canonicalAddress, shortIpv6 } from './network.ts'
 
 const IPV4 = /^\d+\.\d+\.\d+\.\d+$/
 export const IPV6_GROUPS = 8
+/** The length of ::ffff:0:0/96, the prefix of IPv4-mapped addresses. */
+const MAPPED_PREFIX_BITS = 96
 
 /** A host that is no IP address, as on the simulated network, becomes 0.0.0.0. */
 export function encodeAddress(host: string): Uint8Array {
   if (IPV4.test(host)) return Uint8Array.from(host.split('.'), Number)
-  if (!host.includes(':')) return new Uint8Array(4)
-  const halves = canonicalAddress(host.replace(/%.*/, '')).split('::')
+  const halves = shortIpv6(host.replace(/%.*/, ''))?.split('::')
+  if (halves === undefined) return new Uint8Array(4)
   const [head = [], tail = []] = halves.map((half) => (half === '' ? [] : half.split(':')))
   const groups = [...head, ...Array.from({ length: IPV6_GROUPS - head.length - tail.length }, () => '0'), ...tail]
   return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex')
@@ -20,10 +22,14 @@ export interface CidrBlock {
   readonly prefixBits: number
 }
 
+/** A block of IPv4-mapped addresses becomes the IPv4 block, because clients have that form. */
 export function parseCidr(text: string): CidrBlock | null {
   const [, host = '', bits = ''] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? []
   const address = parseAddress(host)
-  return address === null || Number(bits) > 8 * address.length ? null : { address, prefixBits: Number(bits) }
+  const prefixBits = Number(bits)
+  if (address === null || prefixBits > 8 * address.length) return null
+  if (prefixBits < MAPPED_PREFIX_BITS || !IPV4.test(canonicalAddress(host))) return { address, prefixBits }
+  return { address: address.subarray(MAPPED_PREFIX_BITS / 8), prefixBits: prefixBits - MAPPED_PREFIX_BITS }
 }
 
 export function parseAddress(text: string): Uint8Array | null {
@@ -42,4 +48,4 @@ export function contains({ address: network, prefixBits }: CidrBlock, address: U
 }
 
 /** Takes a name or an address, without brackets. */
-export const isLoopback = (host: string): boolean => /^(127\.[\d.]+|localhost|::1)$/.test(host)
+export const isLoopback = (host: string): boolean => /^(127\.[\d.]+|localhost|::1)$/.test(canonicalAddress(host))

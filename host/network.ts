@@ -94,11 +94,24 @@ export interface Connection {
 
 export const formatAddress = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`
 
-/** An address in the form of `Connection.remote`. An IPv6 address can be written in many ways. */
+/**
+ * The one form in which sockets, ACLs, quotas and logs have an address. IPv6 is shortened and keeps its zone. An
+ * IPv4-mapped address, as which a listener on all addresses sees an IPv4 client, becomes IPv4, as it does in Java.
+ * Text that is no IPv6 address stays as it is.
+ */
 export function canonicalAddress(address: string): string {
   if (!address.includes(':')) return address
-  return URL.parse(`http://[${address}]`)?.hostname.slice(1, -1) ?? address
+  const [, bare = '', zone = ''] = /^([\da-f:.]+)(%.+)?$/i.exec(address.replace(/^\[(.*)\]$/, '$1')) ?? []
+  const short = shortIpv6(bare)
+  if (short === null) return address
+  const mapped = /^::ffff:(\w+):(\w+)$/.exec(short)?.slice(1)
+  if (mapped === undefined) return short + zone
+  return Buffer.from(mapped.map((group) => group.padStart(4, '0')).join(''), 'hex').join('.')
 }
+
+/** In lower case, with hexadecimal groups and the longest run of zeros left out. null if it is no IPv6 address. */
+export const shortIpv6 = (address: string): string | null =>
+  URL.parse(`http://[${address}]`)?.hostname.slice(1, -1) ?? null
 
 export class NetworkError extends Error {
   readonly code: string

@@ -4,12 +4,19 @@ import { contains, parseAddress, parseCidr } from '../../host/ip-address.ts'
 import { canonicalAddress } from '../../host/network.ts'
 import { WILDCARD } from '../../protocol/acl.ts'
 
-/** `clientHost` is in canonical form, whereas Kafka's tools write IPv6 addresses in full. */
+/**
+ * Any spelling of an address matches; Kafka's tools write IPv6 in full. `clientHost` need not come from a socket: a user
+ * may ask about it, or an earlier release may have stored it with a job.
+ */
 export function matchesHost(pattern: string, clientHost: string): boolean {
   if (pattern === WILDCARD || pattern === clientHost) return true
-  if (!pattern.includes('/')) return pattern.includes(':') && canonicalAddress(pattern) === withoutZone(clientHost)
+  const client = canonicalAddress(clientHost)
+  if (!pattern.includes('/')) {
+    const named = canonicalAddress(pattern)
+    return named === client || named === withoutZone(client)
+  }
   const block = parseCidr(pattern)
-  const address = parseAddress(withoutZone(clientHost))
+  const address = parseAddress(withoutZone(client))
   return block !== null && address !== null && contains(block, address)
 }
 

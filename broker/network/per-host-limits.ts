@@ -2,7 +2,7 @@
 // names are resolved in the background. A name that does not resolve is looked up again after a minute.
 
 import type { Host } from '../../host/host.ts'
-import type { NetworkError } from '../../host/network.ts'
+import { canonicalAddress, type NetworkError } from '../../host/network.ts'
 import { parsePairs } from './listeners.ts'
 
 const RETRY_LOOKUP_MS = 60_000
@@ -19,7 +19,7 @@ export class PerHostLimits {
   constructor(listed: string, host: Pick<Host, 'clock' | 'network' | 'logger'>) {
     this.listed = listed
     this.#host = host
-    this.#counts = new Map(Array.from(parsePairs(listed), ([name, count]) => [name, Number(count)]))
+    this.#counts = new Map(Array.from(parsePairs(listed), ([name, count]) => [canonicalAddress(name), Number(count)]))
     this.#unresolved = new Set(this.#counts.keys())
     this.#lookUp()
   }

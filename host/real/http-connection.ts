@@ -8,6 +8,7 @@ import type { Timer } from '../host.ts'
 import { bodySize, type HttpResponse, type HttpService, parseTarget, textResponse } from '../http.ts'
 import type { Address } from '../network.ts'
 import { RealHttpRequest, type RequestOwner } from './http-request.ts'
+import { addressOf } from './socket-facts.ts'
 import { realClock, realTimers } from './time.ts'
 
 /** Node parses pipelined requests without a limit while the first has no response. */
@@ -42,7 +43,7 @@ export class HttpConnection implements RequestOwner {
 
   /** `socket` is the TCP socket, also under TLS. */
   constructor(socket: Socket, owner: ConnectionOwner) {
-    this.peer = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }
+    this.peer = addressOf(socket.remoteAddress, socket.remotePort)
     this.usesTls = owner.usesTls
     this.client = owner.service.clientAt?.(this.peer.host) ?? this.peer.host
     this.#socket = socket

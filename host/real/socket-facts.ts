@@ -1,14 +1,14 @@
 // What node:net reports about a socket, in the terms of host/network.ts.
 
 import { types } from 'node:util'
-import { type Address, NetworkError } from '../network.ts'
+import { type Address, canonicalAddress, NetworkError } from '../network.ts'
 
 export function networkError(error: unknown): NetworkError {
   if (!types.isNativeError(error)) return new NetworkError('UNKNOWN', String(error))
   return new NetworkError('code' in error ? String(error.code) : 'UNKNOWN', error.message)
 }
 
-/** A dual-stack listener shows IPv4 peers as ::ffff:127.0.0.1; logs and quotas know them by their IPv4 address. */
+/** Every address of a socket enters the program here, so that ACLs, quotas and logs see one form of it. */
 export function addressOf(host: string | undefined, port: number | undefined): Address {
-  return { host: (host ?? '').replace(/^::ffff:/, ''), port: port ?? 0 }
+  return { host: canonicalAddress(host ?? ''), port: port ?? 0 }
 }

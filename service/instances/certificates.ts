@@ -5,7 +5,7 @@ import { generateKeyPair, X509Certificate } from 'node:crypto'
 import { createRequire } from 'node:module'
 import type Forge from 'node-forge'
 import type { Host } from '../../host/host.ts'
-import { canonicalAddress } from '../../host/network.ts'
+import { shortIpv6 } from '../../host/network.ts'
 
 /** Both in PEM. */
 export interface Issued {
@@ -66,7 +66,7 @@ function alternativeName(name: string): object {
   if (/^\d+(\.\d+){3}$/.test(name)) return { type: ALTERNATIVE_NAME.ip, ip: name }
   if (!name.includes(':')) return { type: ALTERNATIVE_NAME.dns, value: name }
   // node-forge reads only the hexadecimal groups of an IPv6 address: no zone, and no dotted part.
-  return { type: ALTERNATIVE_NAME.ip, ip: canonicalAddress(name.replace(/%.*/, '')) }
+  return { type: ALTERNATIVE_NAME.ip, ip: shortIpv6(name.replace(/%.*/, '')) ?? name }
 }
 
 /** node-forge encodes a name as a PrintableString without checking it, and Go's TLS refuses other characters. */

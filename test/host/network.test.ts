@@ -508,5 +508,10 @@ t.test('simulated network', async (t) => {
 
 t.test('an address is written in one way, as sockets show it', async (t) => {
   t.equal(canonicalAddress('2001:DB8:0:0:0:0:0:5'), '2001:db8::5')
-  for (const one of ['::1', '10.0.0.1', 'fe80::1%eth0']) t.equal(canonicalAddress(one), one)
+  t.equal(canonicalAddress('[0:0:0:0:0:0:0:1]'), '::1')
+  t.equal(canonicalAddress('FE80:0:0:0:0:0:0:1%eth0'), 'fe80::1%eth0')
+  for (const one of ['::ffff:10.0.0.1', '::FFFF:a00:1', '0:0:0:0:0:ffff:a00:1'])
+    t.equal(canonicalAddress(one), '10.0.0.1')
+  const unchanged = ['::1', '10.0.0.1', 'fe80::1%eth0', '::ffff:1', '::ffff:0:a00:1', 'name', ':::', '::1]:80/[']
+  for (const one of unchanged) t.equal(canonicalAddress(one), one)
 })

@@ -216,7 +216,7 @@ t.test('failed logins are limited by address, also when they arrive together', a
   t.equal(checkedCount(), 10, 'five more in a minute')
   await nodes.simulation.run(60_000)
   t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.6.6.6')), '201')
-  t.strictSame(['1:2:3:4:5:6:7:8', '1::8', '::ffff:1.2.3.4'].map(networkOf), ['1:2:3:4', '1:0:0:0', '::ffff:1.2.3.4'])
+  t.strictSame(['1:2:3:4:5:6:7:8', '1::8', '1.2.3.4'].map(networkOf), ['1:2:3:4', '1:0:0:0', '1.2.3.4'])
 })
 
 t.test('the right password gets its turn at an address from which somebody keeps guessing', async (t) => {

@@ -61,6 +61,23 @@ t.test('a connection carries requests in order, with bounded bodies, until it is
   t.strictSame(await ask(requests.join('')), ['/a 3', 'too-large', 'too-large', '/chunked 1000', '/c 0'])
 })
 
+t.test('a listener on all addresses gives an IPv4 client its IPv4 address, with and without TLS', async (t) => {
+  const limits = { maxConnections: 4, maxHeaderSize: 1024, requestTimeoutMs: NEVER_MS, responseTimeoutMs: NEVER_MS }
+  const seen: string[] = []
+  const clientAt = (address: string) => String(seen.push(address))
+  const handle = ({ peer, local }: HttpRequest) => textResponse(200, `<${peer.host}><${local.host}>`)
+  const tls: TlsServerOptions = { ...clientOptions(authority, authority.issue('CN=node')), clientAuth: 'none' }
+  for (const options of [undefined, () => tls]) {
+    const listener = await realHttp.listen({ host: '', port: 0 }, { limits, handle, clientAt, onDropped() {} }, options)
+    t.teardown(() => listener.close())
+    const to = { host: '127.0.0.1', port: listener.address.port }
+    const socket = options ? connectTls({ ...to, ca: [...tls.trusted!] }) : connect(to)
+    socket.write(get('/'))
+    t.strictSame(bodiesOf(await text(socket)), ['127.0.0.1', '127.0.0.1'])
+  }
+  t.strictSame(seen, ['127.0.0.1', '127.0.0.1'])
+})
+
 t.test('a body is asked for only if it will be read', async (t) => {
   const { send } = await serve(t)
   const first = async (size: number) => String(await once(send(post('/a', size, 'Expect: 100-continue\r\n')), 'data'))

@@ -4,6 +4,7 @@ import type { Server, ServerOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HttpService } from '../../http.ts'
 import type { TlsServerOptions } from '../../tls.ts'
+import { addressOf } from '../socket-facts.ts'
 import { realTimers } from '../time.ts'
 import { contextOptions } from './context.ts'
 import { HelloQueue, readHello } from './hello-queue.ts'
@@ -19,11 +20,12 @@ function scheduleHandshakes(server: Server, service: HttpService): void {
   const listeners = server.listeners('connection')
   let hellos: HelloQueue | null = null
   server.removeAllListeners('connection').on('connection', (transport: Socket) => {
-    const { localPort = 0, remoteAddress = '' } = transport
+    const { localPort = 0 } = transport
+    const peer = addressOf(transport.remoteAddress, transport.remotePort)
     transport.on('error', () => transport.destroy())
     readHello(transport, (putBack) => {
       hellos ??= new HelloQueue(realTimers.scheduler, localPort)
-      const isQueued = hellos.add(remoteAddress, () => {
+      const isQueued = hellos.add(peer.host, () => {
         if (!transport.readable) return
         putBack()
         for (const listener of listeners) listener.call(server, transport)

@@ -90,6 +90,17 @@ t.test('a decision names its reason and its ACL, and only super users pass befor
 t.test('a host matches in any spelling, and by CIDR block', async (t) => {
   const cases = [
     ['0:0:0:0:0:0:0:1', '::1', true],
+    ['2001:DB8::A', '2001:db8:0:0:0:0:0:a', true],
+    ['::ffff:10.0.0.1', '10.0.0.1', true],
+    ['10.0.0.1', '::ffff:10.0.0.1', true],
+    ['10.0.0.0/8', '::ffff:10.0.0.1', true],
+    ['::ffff:10.0.0.0/104', '10.1.2.3', true],
+    ['::ffff:10.0.0.0/104', '11.1.2.3', false],
+    ['::/0', '10.0.0.1', false],
+    ['::10.0.0.1', '10.0.0.1', false],
+    ['fe80::1', 'fe80::1%eth0', true],
+    ['fe80:0:0:0:0:0:0:1%eth0', 'fe80::1%eth0', true],
+    ['fe80::1%eth0', 'fe80::1%eth1', false],
     ['2001:db8::/32', '2001:db8:1::5', true],
     ['2001:db8::/32', '2001:db9::5', false],
     ['fe80::/10', 'fe80::1%eth0', true],

@@ -115,6 +115,8 @@ t.test('client addresses survive the Envelope', async (t) => {
     hosts.map((host) => decodeAddress(encodeAddress(host))),
     hosts,
   )
+  // A node of release 0.5 forwards the address of an HTTP client in this form.
+  t.equal(decodeAddress(encodeAddress('::ffff:10.0.0.1')), '10.0.0.1')
 })
 
 t.test('DescribeQuorum lists the other brokers as observers', async (t) => {

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { PerHostLimits } from '../../../../broker/network/per-host-limits.ts'
 import { Bounds } from '../../../../broker/network/quotas/bounds.ts'
 import { ConnectionRates } from '../../../../broker/network/quotas/connection-rates.ts'
 import { imageOfQuotas } from './image-of-quotas.ts'
@@ -47,6 +48,14 @@ t.test('an IPv6 address is bounded however it was written', async (t) => {
   rates.bounds = Bounds.of(imageOfQuotas([[{ ip: '2001:DB8:0:0:0:0:0:1' }, key, 1]]), key)
   const refused = Array.from({ length: 11 }, () => rates.admit('2001:db8::1', 'PLAINTEXT').isRefused)
   t.equal(refused.at(-1), true)
+})
+
+t.test('an IPv4-mapped address names the IPv4 client, in a quota and in a limit of connections', async (t) => {
+  const key = 'connection_creation_rate'
+  t.equal(Bounds.of(imageOfQuotas([[{ ip: '::ffff:10.0.0.1' }, key, 1]]), key)!.findAddress('10.0.0.1')?.limit, 1)
+  const host = { clock: { monotonic: () => 0 }, network: { addressesOf: async () => [] } }
+  const { counts } = new PerHostLimits('::ffff:10.0.0.1:5,[0:0:0:0:0:0:0:1]:6', host)
+  t.strictSame(Object.fromEntries(counts), { '10.0.0.1': 5, '::1': 6 })
 })
 
 t.test('a listener has a rate of its own beside that of the broker', async (t) => {
