@@ -5,6 +5,7 @@
 import type { StartBrokerProcess } from './broker-process.ts'
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
+import type { Inspection } from './inspection.ts'
 import type { SlabPool } from './memory/slab.ts'
 import type { Histogram } from './metrics/histogram.ts'
 import type { Network } from './network.ts'
@@ -46,7 +47,7 @@ export interface Host {
   /** The background jobs that keep failing. Only the host of a broker's parts has it. */
   readonly failures?: Failures
   /** Runs assertions that are too costly for production, and must change nothing. Only a simulated host has it. */
-  readonly verify?: (check: () => void) => void
+  readonly verify?: (check: (inspection: Inspection) => void) => void
   /** Absent where open files have no limit. */
   readonly descriptors?: FileDescriptors
   /** The resource usage of the process; absent on a simulated host. */

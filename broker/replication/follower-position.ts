@@ -12,6 +12,7 @@ export interface Position {
 
 /** Throws DiskError. */
 export function positionOf(follower: Follower): Position {
+  follower.verifyFetchOffset()
   const { fetchOffset, logStartOffset, lastFetchedEpoch } = follower
   return { follower, fetchOffset, logStartOffset, lastFetchedEpoch }
 }

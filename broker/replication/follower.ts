@@ -153,6 +153,11 @@ export class Follower implements LogListener {
 
   // Responses
 
+  /** To be called whenever a new fetch offset is about to be sent. */
+  verifyFetchOffset(): void {
+    this.#replica.broker.rules?.onFetch(this.#replica, this.leaderEpoch, this.isCopying ? null : this.fetchOffset)
+  }
+
   /** To be called before each fetch, once the follower is settled. Throws DiskError. */
   prepare(): Step | null {
     // A further fetch could bring the replica into the ISR while only the copy has the records.

@@ -136,6 +136,10 @@ export class Isr {
     this.#trackReplicas(nowMs)
   }
 
+  get assignment(): Assignment {
+    return this.#assignment
+  }
+
   get members(): readonly number[] {
     return this.#assignment.isr
   }

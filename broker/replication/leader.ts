@@ -140,8 +140,10 @@ export class Leader implements LogListener, IsrProposer {
   update(assignment: Assignment | null): void {
     const { log, broker } = this.#replica
     if (assignment !== null) {
+      const former = this.#isr.assignment
       this.#isr.update(assignment, log.logEndOffset, broker.clock.monotonic())
       this.#epoch = assignment.leaderEpoch
+      if (this.#isr.assignment === assignment) this.#verifyAssignment(former)
     }
     // Nobody calls `checkLag` for a sole replica.
     if (this.#isr.followers.length === 0) this.#endHandOver()
@@ -226,8 +228,10 @@ export class Leader implements LogListener, IsrProposer {
   }
 
   whenCommitted(endOffset: number, waiter: OffsetWaiter): void {
-    if (this.committedOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
-    else {
+    if (this.committedOffset >= endOffset) {
+      this.#replica.broker.rules?.onAcknowledged(this.#replica, endOffset)
+      waiter.onOffset(ErrorCode.NONE)
+    } else {
       this.#awaitingCommit ??= new OffsetQueue()
       this.#awaitingCommit.push(endOffset, waiter)
       const { config, durableEndOffset } = this.#replica.log
@@ -317,7 +321,9 @@ export class Leader implements LogListener, IsrProposer {
   }
 
   onProposalAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
+    const former = this.#isr.assignment
     this.#isr.onAccepted(proposal, isr, partitionEpoch)
+    this.#verifyAssignment(former)
     this.#advance()
   }
 
@@ -365,12 +371,19 @@ export class Leader implements LogListener, IsrProposer {
 
   #advance(): void {
     if (this.#hasResigned) return
-    const { log } = this.#replica
+    const { log, broker } = this.#replica
+    const { highWatermark } = log
     const own = Math.max(log.durableEndOffset, Math.min(log.undeferredEndOffset, this.#visibleOnceWritten))
     const replicated = this.#isr.replicatedOffset(own, log.config.minInsyncReplicas)
     this.#replica.raiseHighWatermark(Math.min(replicated, this.#heldOffset ?? replicated))
+    if (log.highWatermark > highWatermark) broker.rules?.onCommitted(this.#replica, this.#isr.assignment)
+    broker.rules?.onAcknowledged(this.#replica, this.committedOffset)
     complete(this.#awaitingCommit, this.committedOffset)
     if (this.#awaitingCommit?.isBare) this.#awaitingCommit = null
+  }
+
+  #verifyAssignment(former: Assignment): void {
+    this.#replica.broker.rules?.onAssignment(this.#replica, this.#isr.assignment, former, this.#isr.epochStartOffset)
   }
 
   #failAbove(endOffset: number, errorCode: number): void {

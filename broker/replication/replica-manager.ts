@@ -13,6 +13,7 @@ import type { MetadataDelta } from '../metadata/delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import { ActivePartitions } from './active-partitions.ts'
+import { CommitRules } from './commit-rules.ts'
 import { Deadlines } from './deadlines.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
@@ -103,6 +104,7 @@ export class ReplicaManager {
       clock: host.clock,
       logger: host.logger,
       copies: options.copies,
+      rules: host.verify && new CommitRules(host.verify, nodeId),
       eligibleEpoch: (brokerId, isr, minInsyncReplicas) => {
         const broker = metadata.image.brokers.get(brokerId)
         if (broker === undefined || broker.fenced || broker.inControlledShutdown) return null

@@ -3,6 +3,7 @@
 import type { Clock, Logger } from '../../host/host.ts'
 import type { EpochEntry } from '../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
+import type { CommitRules } from './commit-rules.ts'
 import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { EpochEnd } from './epoch-history.ts'
 import type { IsrProposal } from './isr.ts'
@@ -82,6 +83,8 @@ export interface ReplicaContext {
   readonly clock: Clock
   readonly logger: Logger
   readonly copies: LogCopies
+  /** Only in the simulation. */
+  readonly rules: CommitRules | undefined
   /** The broker's current epoch, or null if it may not join this ISR. */
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
   readonly earlierProducersAt: EarlierProducersAt

@@ -36,6 +36,11 @@ export class Directory {
     return this.#entries.get(this.#stored(name))
   }
 
+  /** Whether the entry is sure to survive a crash as it is. */
+  isDurable(name: string): boolean {
+    return !this.#lastPending.has(this.#key(name))
+  }
+
   names(): string[] {
     return [...this.#entries.keys()].sort()
   }

@@ -6,7 +6,7 @@
 // a synced file, and open files can be neither renamed nor removed (as on Windows).
 
 import type { Disk, DiskErrorReason } from '../disk.ts'
-import { Directory } from './directory.ts'
+import { Directory, type Node } from './directory.ts'
 import { type DiskOperation, type DiskOptions, diskError, type Medium, type Schedule } from './disk-options.ts'
 import { DiskSession, find } from './disk-session.ts'
 import { FileContent } from './file.ts'
@@ -18,6 +18,7 @@ export class SimulatedDisk implements Medium {
   readonly random: SeededRandom
   readonly directWriteCounts = { plain: 0, durable: 0 }
   readonly #root: Directory
+  readonly #unlinkedPaths = new Set<string>()
   #session: DiskSession | null = null
   #usedSize = 0
 
@@ -65,6 +66,7 @@ export class SimulatedDisk implements Medium {
     if (!(directory instanceof Directory)) throw diskError('missing', path)
     const content = this.file(path)
     content.hasLostName = true
+    this.#unlinkedPaths.add(path)
     if (--content.linkCount === 0) this.grow(-content.allocatedSize)
     directory.delete(path.slice(separator + 1))
     directory.sync()
@@ -82,6 +84,18 @@ export class SimulatedDisk implements Medium {
     const bytes = new Uint8Array(content.size)
     content.read(bytes, 0)
     return bytes
+  }
+
+  /** As Inspection.isDurable. */
+  isDurable(path: string, position: number, end: number): boolean {
+    if (this.#unlinkedPaths.has(path)) return true
+    let node: Node | undefined = this.#root
+    for (const name of path.split('/').filter((one) => one !== '')) {
+      if (!(node instanceof Directory)) return true
+      if (!node.isDurable(name)) return false
+      node = node.get(name)
+    }
+    return !(node instanceof FileContent) || node.isDurable(position, end)
   }
 
   file(path: string): FileContent {

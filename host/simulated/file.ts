@@ -176,6 +176,17 @@ export class FileContent {
     this.#syncing.clear()
   }
 
+  /** Whether the range is sure to survive a crash as it is. */
+  isDurable(position: number, end: number): boolean {
+    if (end > this.#durableSize) return false
+    for (let index = Math.floor(position / pageSize); index * pageSize < end; index++) {
+      const [from, to] = [Math.max(0, position - index * pageSize), end - index * pageSize]
+      const part = (pages: Map<number, Page>) => (pages.get(index)?.bytes ?? zeroPage).subarray(from, to)
+      if (Buffer.compare(part(this.#pages), part(this.#durablePages)) !== 0) return false
+    }
+    return true
+  }
+
   flipBit(position: number, bit: number): void {
     for (const pages of [this.#pages, this.#durablePages]) {
       const index = Math.floor(position / pageSize)

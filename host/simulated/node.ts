@@ -1,6 +1,7 @@
 // A simulated machine, and the process that runs on it.
 
 import type { Boot, Clock, Host, Random, Timers } from '../host.ts'
+import type { Inspection } from '../inspection.ts'
 import { SlabPool } from '../memory/slab.ts'
 import type { ObjectStore } from '../object-store.ts'
 import { afterMicrotasks } from '../scheduling/microtask.ts'
@@ -10,6 +11,7 @@ import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
 import type { Process } from './endpoint.ts'
 import { SimulatedHttp } from './http.ts'
+import { inspectionOf } from './inspection.ts'
 import { SimulatedLogger } from './logger.ts'
 import type { SimulatedFabric } from './network.ts'
 import type { SimulatedBucket } from './object-store.ts'
@@ -143,6 +145,7 @@ export class SimulatedHost implements Host, Process {
   readonly slabs = new SlabPool({ poisons: true })
   readonly offload: Host['offload'] = async (_inPool, atOnce) => atOnce()
   readonly logger: SimulatedLogger
+  readonly #inspection: Inspection
   readonly #time: VirtualTime
   /** The callbacks that became due during a pause. */
   readonly #overdue: (() => void)[] = []
@@ -151,6 +154,7 @@ export class SimulatedHost implements Host, Process {
     this.#time = time
     this.random = random
     this.logger = node.logger
+    this.#inspection = inspectionOf(node.disk, time)
     this.clock = { now: () => node.wallClockMs(), monotonic: () => time.nowMs }
     this.boot = () => node.boot
     const whileAlive = (run: () => void) => () => this.dispatch(run)
@@ -182,9 +186,9 @@ export class SimulatedHost implements Host, Process {
   }
 
   /** A failure ends the simulation, because the caller might only log it. */
-  readonly verify = (check: () => void): void => {
+  readonly verify = (check: (inspection: Inspection) => void): void => {
     try {
-      if (this.#time.verifies && this.isAlive) check()
+      if (this.#time.verifies && this.isAlive) check(this.#inspection)
     } catch (error) {
       this.#time.endOfTurn(() => {
         throw error

@@ -33,6 +33,7 @@ import type { JournalRecord } from './journal/journal-record.ts'
 import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journal/journaled-log.ts'
 import { chooseSync } from './sync-choice.ts'
 import { syncOfDirectory, syncOfPath } from './sync-files.ts'
+import { expectSynced } from './sync-rules.ts'
 import { SyncRun } from './sync-run.ts'
 import { Unsynced } from './unsynced.ts'
 
@@ -410,6 +411,7 @@ export class LogSync implements Syncable, JournaledLog {
     }
     const run = new SyncRun(writtenEndOffset, this.#environment, covered, sidePaths, () => ended(this))
     this.#run = run
+    if (this.#environment.host.verify) run.check = expectSynced(this.#log, this.#fileEndOffset)
     // Recovery will not scan a rolled segment again, so it cannot rebuild that segment's leader epochs.
     const hasEnded = segments.some((segment) => segment !== writing)
     if (isFirst || hasEnded) this.#addEpochs(run, hasEnded)
@@ -435,6 +437,7 @@ export class LogSync implements Syncable, JournaledLog {
     const { error } = run
     if (error?.reason === 'exhausted') this.#retry(error)
     this.#run = null
+    if (error === null && run.check !== null && !this.#isAbandoned) this.#environment.host.verify?.(run.check)
     if (error?.reason !== 'exhausted') this.#completed(run.endOffset, error)
   }
 

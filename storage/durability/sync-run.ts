@@ -9,12 +9,15 @@ import { type DiskSpace, isDiskFailure } from '../limits/disk-space.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { DirectorySyncs } from './commit/directory-syncs.ts'
+import type { SyncCheck } from './sync-rules.ts'
 import type { Unsynced } from './unsynced.ts'
 
 export class SyncRun {
   /** The offset up to which the log is durable if the run succeeds. */
   endOffset: number
   error: DiskError | null = null
+  /** Only in the simulation: what must hold if the run succeeds. */
+  check: SyncCheck | null = null
   readonly covered: Unsynced
   readonly sidePaths: readonly string[]
   readonly #disk: Disk
@@ -46,6 +49,7 @@ export class SyncRun {
   /** The log was truncated during the run. Records appended from `offset` on are not covered by it. */
   cap(offset: number): void {
     if (offset < this.endOffset) this.endOffset = offset
+    this.check = null
   }
 
   /** Closes the index files before they are renamed or removed. Their fsyncs still complete. */

@@ -14,6 +14,8 @@ export interface CoordinatorPartition {
   readonly leaderEpoch: number
   readonly logStartOffset: number
   readonly logEndOffset: number
+  /** Only for assertions. */
+  readonly committedOffset?: number
   /** Largest batch that the log takes, in bytes. */
   readonly maxBatchSize: number
   /** As in AppendLimit. Appends still succeed, so that state can be removed. */

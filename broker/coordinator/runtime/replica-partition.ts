@@ -22,6 +22,10 @@ export class ReplicaPartition implements CoordinatorPartition {
     return this.#partition.log.logEndOffset
   }
 
+  get committedOffset(): number {
+    return this.#partition.committedOffset
+  }
+
   get maxBatchSize(): number {
     const { maxMessageBytes, segmentBytes } = this.#partition.log.config
     return Math.min(maxMessageBytes, segmentBytes)

@@ -201,7 +201,9 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
 
   #runCommitted(): void {
     while (this.#afterCommit.length > 0 && this.#afterCommit[0]!.endOffset <= this.#committedOffset) {
-      this.#afterCommit.shift()!.run()
+      const { endOffset, run } = this.#afterCommit.shift()!
+      this.#verifyCommitted(endOffset)
+      run()
     }
   }
 
@@ -222,14 +224,24 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     const replies = this.#sent
     this.#sent = []
     if (this.#committedOffset >= this.#endOffset) {
-      this.#deliver(replies)
+      this.#deliver({ endOffset: this.#endOffset, replies })
       return
     }
     this.#waiting.push({ endOffset: this.#endOffset, since: this.#options.host.clock.monotonic(), replies })
     if (this.#waiting.length === 1) this.#watchCommit()
   }
 
-  #deliver(replies: readonly OpenReply[]): void {
+  /** No response or later step may reveal a record that a crash could still lose. */
+  #verifyCommitted(endOffset: number): void {
+    const { host, partition, name } = this.#options
+    host.verify?.(() => {
+      if (endOffset <= (partition.committedOffset ?? endOffset)) return
+      throw new Error(`assertion: ${name} acts on offset ${endOffset}, and has committed ${partition.committedOffset}`)
+    })
+  }
+
+  #deliver({ endOffset, replies }: Omit<Waiting, 'since'>): void {
+    this.#verifyCommitted(endOffset)
     for (const reply of replies) {
       // A reply that timed out has already been failed.
       if (this.#open.delete(reply)) reply.deliver()
@@ -245,7 +257,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     }
     this.#committedOffset = Math.max(this.#committedOffset, endOffset)
     while (this.#waiting.length > 0 && this.#waiting[0]!.endOffset <= this.#committedOffset) {
-      this.#deliver(this.#waiting.shift()!.replies)
+      this.#deliver(this.#waiting.shift()!)
     }
     this.#watchCommit()
     if (this.#afterCommit.length > 0) this.#options.host.timers.endOfTurn(() => this.#runCommitted())

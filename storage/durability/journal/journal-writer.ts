@@ -5,6 +5,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
 import { syncOfPath } from '../sync-files.ts'
+import { expectJournaled } from '../sync-rules.ts'
 import type { JournalFile } from './journal-file.ts'
 import type { JournalFiles } from './journal-files.ts'
 import { SECTOR_SIZE } from './journal-layout.ts'
@@ -117,6 +118,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#inFlight.push(slot)
     this.#preallocation.resumeIfNeeded()
     const file = this.#files.current
+    const { position } = file
     slot.occupy(file)
     try {
       if (!file.writeDirectly(slot.record, slot.writtenDirectly)) this.#writeBuffered(slot, file)
@@ -124,6 +126,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
       if (!(error instanceof DiskError)) throw error
       this.#onWritten(slot, file, error)
     }
+    if (this.#environment.host.verify) slot.check = expectJournaled(file.path, position, file.position)
     this.schedule()
   }
 
@@ -156,6 +159,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     slot.logs = []
     if (error !== null && isWritten) this.#journal.onSyncFailed(error)
     else if (error !== null) this.#backOff(error)
+    else if (logs.length > 0 && this.#journal.state !== 'off') this.#environment.host.verify?.(slot.check!)
     for (const log of logs) {
       if (error === null) log.onJournaled()
       else log.onEntryFailed()

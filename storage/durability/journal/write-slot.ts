@@ -7,6 +7,7 @@
 
 import type { DirectIo, DiskError } from '../../../host/disk.ts'
 import type { Syncable } from '../commit/group-commit.ts'
+import type { SyncCheck } from '../sync-rules.ts'
 import type { JournalFile } from './journal-file.ts'
 import { JournalRecord } from './journal-record.ts'
 
@@ -26,6 +27,8 @@ export class WriteSlot<Log> implements Syncable {
   error: DiskError | null = null
   /** The write succeeded, so `error` comes from the fsync. */
   isWritten = false
+  /** Only in the simulation: what must hold if the record succeeds. */
+  check: SyncCheck | null = null
   /** Selects the file handle for this slot's fsyncs. */
   readonly #index: number
   readonly #owner: WriteSlotOwner<Log>

@@ -178,6 +178,8 @@ await t.test('KAFKA-13141, KAFKA-8400: a fetch that diverges or fails acknowledg
   const { simulation, client } = await afterFailover()
   await client.produce('t', batchOf(['new']), { acks: 1 })
   await simulation.run(100)
+  // The test fetches in the name of broker 4, whose log lacks the record.
+  simulation.verifies = false
   const highWatermarkAfter = async (fetchOffset: bigint, lastFetchedEpoch: number, currentLeaderEpoch = 1) => {
     const partitions = [{ partition: 0, fetchOffset, lastFetchedEpoch, currentLeaderEpoch, partitionMaxBytes: 1000 }]
     const limits = { maxWaitMs: 0, minBytes: 0, isolationLevel: 0, forgottenTopicsData: [], rackId: '' }

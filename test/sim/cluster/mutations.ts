@@ -37,6 +37,20 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['records'],
     faults: ['blackout'],
   },
+  'a former leader acknowledges only what it has fsynced': {
+    file: 'broker/replication/replica-fetcher.ts',
+    original: 'if (!follower.isSettled) {',
+    broken: 'if (false) {',
+    workloads: ['records'],
+    faults: ['preferredElection', 'slowDisk', 'pause'],
+  },
+  'the name of a new segment is durable before its records are': {
+    file: 'storage/durability/sync-run.ts',
+    original: 'if (this.error === null && this.covered.directoryCount > 0) this.#syncDirectories()',
+    broken: 'if (false) this.#syncDirectories()',
+    workloads: ['records'],
+    faults: ['outage'],
+  },
   'an old retry is a duplicate': {
     file: 'storage/producers/producer-entry.ts',
     original: 'return distance < entry.storedCount &&',

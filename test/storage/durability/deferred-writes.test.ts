@@ -148,6 +148,8 @@ t.test('an append to a truncated file is not deferred, but fails', async (t) => 
 
 t.test('a truncated file can be rolled and fsynced, which its repair needs', async (t) => {
   const { simulation, node, log } = await setUp()
+  // No fsync can make the bytes durable that the test takes away.
+  simulation.verifies = false
   node.disk.file(segmentPath).truncate(10)
   await simulation.run(200)
   runBlocking(log.integrity.check(log.segments[0]).step())

@@ -1,0 +1,45 @@
+// Assertions for the simulation (Host.verify): what a log or the journal calls durable is on the medium, under a name
+// that is there too. docs/internals/safety-rules.md lists all such rules.
+
+import type { Inspection } from '../../host/inspection.ts'
+import { JOURNAL_MARKER, join, LOG_SUFFIX, PARTITION_METADATA, parentOf } from '../file-names.ts'
+import type { Segment } from '../segment/segment.ts'
+import { SECTOR_SIZE } from './journal/journal-layout.ts'
+
+interface SegmentedLog {
+  readonly directory: string
+  readonly topicId: string | null
+  readonly segments: readonly Segment[]
+}
+
+export type SyncCheck = (inspection: Inspection) => void
+
+/** To be called when an fsync of the log's own files begins. The result is for its success, unless it was capped. */
+export function expectSynced(log: SegmentedLog, fromOffset: number): SyncCheck | null {
+  // A start removes an unfinished copy, so its names become durable only when it is complete.
+  if (log.directory.endsWith('-delete')) return null
+  const first = log.segments.findLastIndex(({ baseOffset }) => baseOffset <= fromOffset)
+  const sizes = log.segments.slice(Math.max(0, first)).map((segment) => ({ segment, size: segment.writtenSize }))
+  return (inspection) => {
+    for (const { segment, size } of sizes) {
+      if (size === 0 || segment.isReleased) continue
+      requireDurable(inspection, segment.path(LOG_SUFFIX), Math.max(0, size - SECTOR_SIZE), size)
+      if (log.topicId !== null) requireDurable(inspection, join(log.directory, PARTITION_METADATA))
+    }
+  }
+}
+
+/** For a record between these positions of one of the journal's files. */
+export function expectJournaled(path: string, position: number, end: number): SyncCheck {
+  return (inspection) => {
+    requireDurable(inspection, path, position, end)
+    requireDurable(inspection, path, 0, SECTOR_SIZE)
+    requireDurable(inspection, join(parentOf(path), JOURNAL_MARKER))
+  }
+}
+
+function requireDurable(inspection: Inspection, path: string, position = 0, end = 0): void {
+  if (inspection.isDurable(path, position, end)) return
+  const what = end === 0 ? path : `${path} from ${position} to ${end}`
+  throw new Error(`assertion: records count as durable, although a power failure could lose ${what}`)
+}
