@@ -1,8 +1,9 @@
 // A simulated handle for direct writes. It fails the run on a write that Linux would refuse as misaligned.
 
 import type { DirectFile, DirectIo, DirectMode, DiskCallback, DiskError } from '../disk.ts'
-import type { FileSession } from './disk-options.ts'
+import type { FileSession, PoolCall } from './disk-options.ts'
 import type { FileContent } from './file.ts'
+import type { Medium } from './medium.ts'
 
 const alignedMemory = new WeakSet<ArrayBufferLike>()
 
@@ -18,6 +19,7 @@ export function simulatedDirectIo(blockSize: number): DirectIo {
 interface Target {
   readonly path: string
   readonly session: FileSession
+  readonly medium: Medium
   readonly content: FileContent
   readonly blockSize: number
   write(bytes: Uint8Array, position: number): DiskError | null
@@ -27,15 +29,18 @@ interface Target {
 export class SimulatedDirectFile implements DirectFile {
   readonly #target: Target
   readonly #mode: DirectMode
+  readonly #call: PoolCall
   #isClosed = false
 
   constructor(target: Target, mode: DirectMode) {
     this.#target = target
     this.#mode = mode
+    this.#call = mode === 'durable' ? 'sync' : 'write'
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     const error = this.#write(this.#checked(chunks, position), position)
+    this.#target.session.block(this.#call, this.#target.medium)
     if (error !== null) throw error
   }
 
@@ -48,7 +53,7 @@ export class SimulatedDirectFile implements DirectFile {
       content.writesInFlight.delete(write)
       this.#interrupt(bytes, position, hasLostPower)
     })
-    session.later(this.#mode === 'durable' ? 'sync' : 'write', () => {
+    session.later(this.#call, this.#target.medium, () => {
       untrack()
       content.writesInFlight.delete(write)
       if (!bytes.equals(Buffer.concat(chunks))) throw new Error(`${path}: the memory of a direct write was reused`)
@@ -69,7 +74,7 @@ export class SimulatedDirectFile implements DirectFile {
     if (position % blockSize !== 0 || !chunks.every(isAligned)) throw new Error(`${path}: a direct write is misaligned`)
     const bytes = Buffer.concat(chunks)
     content.checkUnmixed(path, { isDirect: true, position, end: position + bytes.length })
-    session.disk.directWriteCounts[this.#mode]++
+    session.directWriteCounts[this.#mode]++
     return bytes
   }
 
@@ -84,8 +89,8 @@ export class SimulatedDirectFile implements DirectFile {
 
   /** Some blocks are written. A power failure may also destroy all of the next one, if the write changes it. */
   #interrupt(bytes: Buffer, position: number, hasLostPower: boolean): void {
-    const { session, content, blockSize } = this.#target
-    const { random } = session.disk
+    const { medium, content, blockSize } = this.#target
+    const { random } = medium
     const size = random.pick([0, bytes.length, blockSize * random.below(bytes.length / blockSize)])
     if (size > 0) this.#target.write(bytes.subarray(0, size), position)
     if (!hasLostPower || size === bytes.length) return

@@ -45,8 +45,8 @@ export class Directory {
     return [...this.#entries.keys()].sort()
   }
 
-  nodes(): IterableIterator<Node> {
-    return this.#entries.values()
+  entries(): IterableIterator<[string, Node]> {
+    return this.#entries.entries()
   }
 
   set(name: string, node: Node): void {

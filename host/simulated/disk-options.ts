@@ -2,20 +2,29 @@
 
 import { type DirectIo, type DirectMode, DiskError, type DiskErrorReason } from '../disk.ts'
 import type { FileContent } from './file.ts'
-import type { SeededRandom } from './random.ts'
+import type { Medium } from './medium.ts'
 
 /** The bounds in milliseconds between which the duration of a call is drawn. */
 export type Latency = readonly [number, number]
 
 export type PoolCall = 'read' | 'write' | 'sync'
 
+/** `cache` is a blocking read or write through the page cache. */
+export type DiskCall = PoolCall | 'cache'
+
+/** A call that hangs tries this often whether the disk responds again. */
+export const HUNG_RETRY_MS = 250
+
 export interface DiskOptions {
   /** The capacity in bytes; unlimited by default. */
   capacity?: number
   /** No file or directory can be created. */
   isOutOfInodes?: boolean
-  /** Fsyncs in the thread pool, or all calls there, do not complete while this is set. */
-  hangs?: 'sync' | 'all'
+  /**
+   * These calls do not complete while this is set: fsyncs, also every call in the thread pool, or also blocking reads
+   * and writes. A blocking call that hangs stops its process.
+   */
+  hangs?: 'sync' | 'pool' | 'all'
   /** As the usual file systems of macOS and Windows: a name keeps its case, and is found in any other. */
   ignoresCase?: boolean
   /**
@@ -25,33 +34,30 @@ export interface DiskOptions {
   hasWindowsRules?: boolean
   /** The block size of direct writes, a power of two. Without it there are none. A process reads it at its start. */
   directBlockSize?: number | undefined
+  /** Of a read in the thread pool. */
   readLatencyMs?: Latency
+  /** Of a write in the thread pool, or a direct one. */
   writeLatencyMs?: Latency
+  /** Of every fsync, blocking or not. */
   syncLatencyMs?: Latency
+  /** Of a blocking read or write through the page cache. */
+  cacheLatencyMs?: Latency
 }
 
 export type DiskOperation = 'open' | 'read' | 'write' | 'sync' | 'truncate' | 'rename' | 'remove' | 'makeDirectory'
 
-/** The medium, which outlives the processes that use it (disk.ts). */
-export interface Medium {
-  readonly options: DiskOptions
-  readonly random: SeededRandom
-  /** Injects I/O errors: the operation fails with the reason returned. A failed write may be partial. */
-  readonly fault: ((operation: DiskOperation, path: string) => DiskErrorReason | null) | null
-  readonly directWriteCounts: Record<DirectMode, number>
-  freeSize(): number
-  grow(size: number): void
-}
-
 /** The process that has a file open, and its disk (disk-session.ts). */
 export interface FileSession {
-  readonly disk: Medium
   readonly direct: DirectIo | undefined
+  readonly directWriteCounts: Record<DirectMode, number>
+  mediumOf(path: string): Medium
   /** Throws the error that `fault` injects for this operation, or a plain Error if the process has ended. */
   check(operation: DiskOperation | null, path: string): void
   /** As check, for calls with a callback. */
   attempt(operation: DiskOperation, path: string): DiskError | null
-  later(call: PoolCall, run: () => void): void
+  later(call: PoolCall, medium: Medium, run: () => void): void
+  /** Keeps the process busy for the time of a blocking call. */
+  block(call: DiskCall, medium: Medium): void
   /** `interrupt` is called when the process ends before the write is done. */
   track(interrupt: (hasLostPower: boolean) => void): () => void
   /** Counts a handle of the file, until the result is called. */
@@ -60,6 +66,12 @@ export interface FileSession {
 
 /** Runs `run` after a delay, unless the process that asked has ended by then. */
 export type Schedule = (delayMs: number, run: () => void) => void
+
+/** The thread that makes blocking calls (event-loop.ts). */
+export interface Blocker {
+  block(durationMs: number): void
+  hangWhile(isHanging: () => boolean): void
+}
 
 const messages: Readonly<Record<DiskErrorReason, string>> = {
   missing: 'no such file or directory',

@@ -1,58 +1,60 @@
 // One simulated process's view of the disk.
 
-import type { DirectIo, DirectoryEntry, Disk, DiskCallback, DiskError, DiskFile, DiskLock, Space } from '../disk.ts'
+import {
+  type DirectIo,
+  type DirectMode,
+  type DirectoryEntry,
+  type Disk,
+  type DiskCallback,
+  DiskError,
+  type DiskFile,
+  type DiskLock,
+  type Space,
+} from '../disk.ts'
 import { simulatedDirectIo } from './direct-file.ts'
 import { Directory, type Node } from './directory.ts'
 import {
   attempted,
+  type Blocker,
+  type DiskCall,
   type DiskOperation,
+  type DiskOptions,
   diskError,
   type FileSession,
-  type Medium,
+  HUNG_RETRY_MS,
   type PoolCall,
   type Schedule,
 } from './disk-options.ts'
 import { FileContent } from './file.ts'
+import type { Medium } from './medium.ts'
 import { OpenFile } from './open-file.ts'
+import { find, parts } from './paths.ts'
 
-const HUNG_RETRY_MS = 250
 const INVALID_ON_WINDOWS = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|.{256}/i
 
-/** `./data/a`, `/data/a` and `C:\data\a` are the same: a simulated process works in the root of the only drive. */
-function parts(path: string): string[] {
-  const names: string[] = []
-  for (const name of path.replace(/^[A-Za-z]:/, '').split(/[/\\]/)) {
-    if (name === '..') names.pop()
-    else if (name !== '' && name !== '.') names.push(name)
-  }
-  return names
-}
-
-export function find(root: Directory, path: string): Node | undefined {
-  let node: Node | undefined = root
-  for (const name of parts(path)) {
-    if (!(node instanceof Directory)) return undefined
-    node = node.get(name)
-  }
-  return node
-}
+/** What a session needs of its disk (disk.ts). */
+type Media = Pick<FileSession, 'mediumOf' | 'directWriteCounts'> & { readonly options: DiskOptions }
 
 export class DiskSession implements Disk, FileSession {
   readonly direct: DirectIo | undefined
-  readonly #disk: Medium
+  readonly directWriteCounts: Record<DirectMode, number>
+  readonly #disk: Media
   readonly #root: Directory
   readonly #schedule: Schedule
+  readonly #blocker: Blocker | undefined
   readonly #locks = new Set<string>()
   readonly #openCounts = new Map<FileContent, number>()
   readonly #writesUnderWay = new Set<(hasLostPower: boolean) => void>()
   #hasEnded = false
 
-  constructor(disk: Medium, root: Directory, schedule: Schedule) {
+  constructor(disk: Media, root: Directory, schedule: Schedule, blocker: Blocker | undefined) {
     const { directBlockSize } = disk.options
     this.direct = directBlockSize === undefined ? undefined : simulatedDirectIo(directBlockSize)
+    this.directWriteCounts = disk.directWriteCounts
     this.#disk = disk
     this.#root = root
     this.#schedule = schedule
+    this.#blocker = blocker
   }
 
   /** Ends the session. Each write in flight is applied fully, partly or not at all. */
@@ -68,7 +70,7 @@ export class DiskSession implements Disk, FileSession {
     if (node !== undefined) return new OpenFile(path, this, node, mode)
     const { directory, name } = this.#parent(path)
     if (mode === 'read') throw diskError('missing', path)
-    if (this.#disk.options.isOutOfInodes) throw diskError('full', path)
+    if (this.mediumOf(path).options.isOutOfInodes) throw diskError('full', path)
     const content = new FileContent()
     directory.set(name, content)
     return new OpenFile(path, this, content, mode)
@@ -86,7 +88,7 @@ export class DiskSession implements Disk, FileSession {
       let child = directory.get(name)
       if (child instanceof FileContent) throw diskError('exists', path)
       if (child === undefined) {
-        if (this.#disk.options.isOutOfInodes) throw diskError('full', path)
+        if (this.mediumOf(path).options.isOutOfInodes) throw diskError('full', path)
         this.#checkName(path, name)
         child = new Directory(this.#disk.options)
         directory.set(name, child)
@@ -114,6 +116,7 @@ export class DiskSession implements Disk, FileSession {
     const target = this.#parent(to)
     const node = source.directory.get(source.name)
     if (node === undefined) throw diskError('missing', from)
+    this.#checkOneMedium(from, to)
     const replaced = target.directory.get(target.name)
     this.#checkNotOpen(from, node)
     if (replaced === node) return
@@ -123,7 +126,7 @@ export class DiskSession implements Disk, FileSession {
       if (replaced instanceof Directory) {
         if (this.#disk.options.hasWindowsRules) throw diskError('denied', to)
         if (replaced.names().length > 0) throw diskError('exists', to)
-      } else if (--replaced.linkCount === 0) this.#disk.grow(-replaced.allocatedSize)
+      } else if (--replaced.linkCount === 0) this.mediumOf(to).grow(-replaced.allocatedSize)
     }
     source.directory.move(source.name, target.directory, target.name)
   }
@@ -134,6 +137,7 @@ export class DiskSession implements Disk, FileSession {
     if (!(node instanceof FileContent)) throw diskError(node === undefined ? 'missing' : 'denied', from)
     const { directory, name } = this.#parent(to)
     if (directory.get(name) !== undefined) throw diskError('exists', to)
+    this.#checkOneMedium(from, to)
     node.linkCount++
     directory.set(name, node)
   }
@@ -146,11 +150,11 @@ export class DiskSession implements Disk, FileSession {
     this.#checkNotOpen(path, node)
     const { directory, name } = this.#parent(path)
     directory.delete(name)
-    if (--node.linkCount === 0) this.#disk.grow(-node.allocatedSize)
+    if (--node.linkCount === 0) this.mediumOf(path).grow(-node.allocatedSize)
   }
 
   removeLater(path: string, done: DiskCallback): void {
-    this.later('write', () => done(attempted(() => this.remove(path))))
+    this.later('write', this.mediumOf(path), () => done(attempted(() => this.remove(path))))
   }
 
   removeDirectory(path: string): void {
@@ -172,12 +176,13 @@ export class DiskSession implements Disk, FileSession {
     this.check('sync', path)
     if (this.#disk.options.hasWindowsRules) throw diskError('denied', path)
     this.#directory(path).sync()
+    this.block('sync', this.mediumOf(path))
   }
 
   syncDirectoryLater(path: string, done: DiskCallback): void {
     const node = find(this.#root, path)
     const complete = node instanceof Directory ? node.beginSync() : null
-    this.later('sync', () => {
+    this.later('sync', this.mediumOf(path), () => {
       if (this.#disk.options.hasWindowsRules) return done(diskError('denied', path))
       const error = complete === null ? diskError('missing', path) : this.attempt('sync', path)
       if (error === null) complete?.()
@@ -187,8 +192,9 @@ export class DiskSession implements Disk, FileSession {
 
   space(path: string): Space {
     this.check(null, path)
-    const { capacity = Number.MAX_SAFE_INTEGER, isOutOfInodes = false } = this.#disk.options
-    return { freeSize: this.#disk.freeSize(), totalSize: capacity, isOutOfInodes }
+    const medium = this.mediumOf(path)
+    const { capacity = Number.MAX_SAFE_INTEGER, isOutOfInodes = false } = medium.options
+    return { freeSize: medium.freeSize(), totalSize: capacity, isOutOfInodes }
   }
 
   lock(path: string): DiskLock {
@@ -202,7 +208,7 @@ export class DiskSession implements Disk, FileSession {
 
   check(operation: DiskOperation | null, path: string): void {
     if (this.#hasEnded) throw new Error(`${path}: used by a process that has ended`)
-    const reason = operation === null ? null : (this.#disk.fault?.(operation, path) ?? null)
+    const reason = operation === null ? null : this.mediumOf(path).injectedError(operation, path)
     if (reason !== null) throw diskError(reason, path)
   }
 
@@ -210,20 +216,18 @@ export class DiskSession implements Disk, FileSession {
     return attempted(() => this.check(operation, path))
   }
 
-  later(call: PoolCall, run: () => void): void {
-    const { options, random } = this.#disk
-    const [low, high] = options[`${call}LatencyMs`] ?? [0, 0]
-    this.#schedule(low + (high - low) * random.fraction(), () => this.#complete(call, run))
+  later(call: PoolCall, medium: Medium, run: () => void): void {
+    const complete = (): void => (medium.isHanging(call) ? this.#schedule(HUNG_RETRY_MS, complete) : run())
+    this.#schedule(medium.drawLatencyMs(call), complete)
   }
 
-  #complete(call: PoolCall, run: () => void): void {
-    const { hangs } = this.#disk.options
-    if (hangs === 'all' || hangs === call) this.#schedule(HUNG_RETRY_MS, () => this.#complete(call, run))
-    else run()
+  block(call: DiskCall, medium: Medium): void {
+    this.#blocker?.block(medium.drawLatencyMs(call))
+    if (medium.isHanging(call)) this.#blocker?.hangWhile(() => medium.isHanging(call))
   }
 
-  get disk(): Medium {
-    return this.#disk
+  mediumOf(path: string): Medium {
+    return this.#disk.mediumOf(path)
   }
 
   track(interrupt: (hasLostPower: boolean) => void): () => void {
@@ -252,6 +256,11 @@ export class DiskSession implements Disk, FileSession {
     if (name === undefined) throw diskError('denied', path)
     this.#checkName(path, name)
     return { directory: this.#directory(names.join('/')), name }
+  }
+
+  #checkOneMedium(from: string, to: string): void {
+    if (this.mediumOf(from) !== this.mediumOf(to))
+      throw new DiskError('failed', from, 'cross-device link not permitted')
   }
 
   #checkName(path: string, name: string): void {

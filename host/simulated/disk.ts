@@ -5,34 +5,57 @@
 // real ones, so that code that works here works there. Anything unsynced may be lost, including the directory entry of
 // a synced file, and open files can be neither renamed nor removed (as on Windows).
 
-import type { Disk, DiskErrorReason } from '../disk.ts'
+import type { Disk } from '../disk.ts'
 import { Directory, type Node } from './directory.ts'
-import { type DiskOperation, type DiskOptions, diskError, type Medium, type Schedule } from './disk-options.ts'
-import { DiskSession, find } from './disk-session.ts'
+import { type Blocker, type DiskOptions, diskError, type Schedule } from './disk-options.ts'
+import { DiskSession } from './disk-session.ts'
 import { FileContent } from './file.ts'
+import { Medium } from './medium.ts'
+import { find, parts } from './paths.ts'
 import type { SeededRandom } from './random.ts'
 
-export class SimulatedDisk implements Medium {
-  fault: ((operation: DiskOperation, path: string) => DiskErrorReason | null) | null = null
-  readonly options: DiskOptions
-  readonly random: SeededRandom
+export class SimulatedDisk extends Medium {
   readonly directWriteCounts = { plain: 0, durable: 0 }
   readonly #root: Directory
   readonly #unlinkedPaths = new Set<string>()
+  /** By their paths without a leading slash. */
+  readonly #mounted = new Map<string, Medium>()
   #session: DiskSession | null = null
-  #usedSize = 0
 
   constructor(random: SeededRandom, options: DiskOptions = {}) {
-    this.random = random
-    this.options = options
+    super(random, options)
     this.#root = new Directory(options)
   }
 
-  /** Starts a session for a new process, and ends the previous session. */
-  session(schedule: Schedule): Disk {
+  /** Starts a session for a new process, and ends the previous session. Without `blocker`, blocking takes no time. */
+  session(schedule: Schedule, blocker?: Blocker): Disk {
     this.kill()
-    this.#session = new DiskSession(this, this.#root, schedule)
+    this.#session = new DiskSession(this, this.#root, schedule, blocker)
     return this.#session
+  }
+
+  /** The medium that holds everything below `path`. The first call creates it, and no file there may be open then. */
+  mount(path: string): Medium {
+    const key = parts(path).join('/')
+    if (!this.#mounted.has(key)) {
+      this.#mounted.set(key, new Medium(this.random, {}, this))
+      this.#recount()
+    }
+    return this.#mounted.get(key)!
+  }
+
+  /** The disk itself, and the media that are mounted on it. */
+  get media(): Medium[] {
+    return [this, ...this.#mounted.values()]
+  }
+
+  mediumOf(path: string): Medium {
+    if (this.#mounted.size === 0) return this
+    for (const names = parts(path); names.length > 0; names.pop()) {
+      const medium = this.#mounted.get(names.join('/'))
+      if (medium !== undefined) return medium
+    }
+    return this
   }
 
   /** The process ends at once (kill -9); what it wrote stays, synced or not. */
@@ -46,7 +69,7 @@ export class SimulatedDisk implements Medium {
     this.#session?.end(true)
     this.#session = null
     this.#root.crash(this.random)
-    this.#usedSize = usedSize(this.#root)
+    this.#recount()
   }
 
   /** Damages the medium: the bit stays flipped, synced or not. */
@@ -67,7 +90,7 @@ export class SimulatedDisk implements Medium {
     const content = this.file(path)
     content.hasLostName = true
     this.#unlinkedPaths.add(path)
-    if (--content.linkCount === 0) this.grow(-content.allocatedSize)
+    if (--content.linkCount === 0) this.mediumOf(path).grow(-content.allocatedSize)
     directory.delete(path.slice(separator + 1))
     directory.sync()
   }
@@ -104,30 +127,23 @@ export class SimulatedDisk implements Medium {
     return node
   }
 
-  get usedSize(): number {
-    return this.#usedSize
-  }
-
-  freeSize(): number {
-    return Math.max(0, (this.options.capacity ?? Number.MAX_SAFE_INTEGER) - this.#usedSize)
-  }
-
-  grow(size: number): void {
-    this.#usedSize += size
-  }
-}
-
-/** Also counts the names of each file again. */
-function usedSize(directory: Directory, seen = new Set<FileContent>()): number {
-  let size = 0
-  for (const node of directory.nodes()) {
-    if (node instanceof Directory) size += usedSize(node, seen)
-    else if (seen.has(node)) node.linkCount++
-    else {
-      seen.add(node)
-      node.linkCount = 1
-      size += node.allocatedSize
+  /** Counts the used space of each medium, and the names of each file. */
+  #recount(): void {
+    // The disk comes last, because the others add their changes to it.
+    for (const medium of this.media.reverse()) medium.grow(-medium.usedSize)
+    const seen = new Set<FileContent>()
+    const count = (directory: Directory, path: string): void => {
+      const medium = this.mediumOf(path)
+      for (const [name, node] of directory.entries()) {
+        if (node instanceof Directory) count(node, `${path}/${name}`)
+        else if (seen.has(node)) node.linkCount++
+        else {
+          seen.add(node)
+          node.linkCount = 1
+          medium.grow(node.allocatedSize)
+        }
+      }
     }
+    count(this.#root, '')
   }
-  return size
 }

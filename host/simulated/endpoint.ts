@@ -26,9 +26,13 @@ type Sent = Uint8Array | 'end'
 export interface Process {
   /** False once the process has ended; none of its callbacks run after that. */
   readonly isAlive: boolean
-  /** The operating system still receives and accepts for a paused process. */
-  readonly isPaused: boolean
-  /** Runs a callback of the process: at once, when a pause ends, or never if the process has ended. */
+  /** The process is paused or in a blocking call. The operating system still receives and accepts for it. */
+  readonly isSuspended: boolean
+  /** A blocking call of the process hangs, so whatever it has sent since has not left. */
+  readonly isHung: boolean
+  /** Blocking calls have put the process this far ahead of the simulation (event-loop.ts). */
+  readonly aheadMs: number
+  /** Runs a callback of the process: at once, when it is no longer suspended, or never if the process has ended. */
   dispatch(run: () => void): void
 }
 
@@ -153,7 +157,7 @@ export class Endpoint implements Connection {
     if (this.#received.length > 0) {
       // Closing with unread input makes the operating system send a reset.
       const { peer } = this
-      this.#wire.time.schedule(this.remainingDelayMs + this.#wire.drawLatency(), () => {
+      this.#wire.time.schedule(this.host.aheadMs + this.remainingDelayMs + this.#wire.drawLatency(), () => {
         peer.fail('ECONNRESET', 'connection reset by peer')
       })
     } else if (!this.#endIsSent) this.#transmit('end')
@@ -241,12 +245,13 @@ export class Endpoint implements Connection {
 
   #transmit(sent: Sent): void {
     this.#inTransit.push(sent)
-    this.#scheduleArrival()
+    if (this.host.isHung) this.host.dispatch(() => this.#scheduleArrival())
+    else this.#scheduleArrival()
   }
 
   #scheduleArrival(): void {
     const { time } = this.#wire
-    const arrivalMs = Math.max(this.#lastArrivalMs, time.nowMs + this.#wire.drawLatency())
+    const arrivalMs = Math.max(this.#lastArrivalMs, time.nowMs + this.host.aheadMs + this.#wire.drawLatency())
     this.#lastArrivalMs = arrivalMs
     time.schedule(arrivalMs - time.nowMs, () => {
       if (this.#wire.isCut(this.local.host, this.remote.host)) {
@@ -264,7 +269,7 @@ export class Endpoint implements Connection {
       return
     }
     this.#received.push(sent)
-    if (this.host.isPaused) this.#deliverLater()
+    if (this.host.isSuspended) this.#deliverLater()
     else this.#deliver()
   }
 

@@ -187,7 +187,7 @@ export class SimulatedFabric implements Wire {
       }
       const attempt = (retryMs: number, leftMs: number) => {
         if (this.canConnect(nodeName, target, address.port)) {
-          this.time.schedule(this.drawLatency(), arrive)
+          this.time.schedule(host.aheadMs + this.drawLatency(), arrive)
         } else if (retryMs < leftMs) this.time.schedule(retryMs, () => attempt(2 * retryMs, leftMs - retryMs))
         else this.time.schedule(leftMs, () => fail('ETIMEDOUT', 'no answer from'))
       }

@@ -9,7 +9,7 @@ import { Scheduler } from '../scheduling/scheduler.ts'
 import { windowsDisk } from '../windows-disk.ts'
 import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
-import type { Process } from './endpoint.ts'
+import { SimulatedLoop } from './event-loop.ts'
 import { SimulatedHttp } from './http.ts'
 import { inspectionOf } from './inspection.ts'
 import { SimulatedLogger } from './logger.ts'
@@ -32,7 +32,12 @@ export interface NodeOptions {
 const startOfTimeMs = 1_767_225_600_000
 
 /** About as fast as a small SSD, where an fsync is far slower than other calls. */
-const defaultDisk: DiskOptions = { readLatencyMs: [0.02, 0.3], writeLatencyMs: [0.01, 0.1], syncLatencyMs: [0.3, 3] }
+const defaultDisk: DiskOptions = {
+  readLatencyMs: [0.02, 0.3],
+  writeLatencyMs: [0.01, 0.1],
+  syncLatencyMs: [0.3, 3],
+  cacheLatencyMs: [0.001, 0.01],
+}
 
 export class SimulatedNode {
   readonly name: string
@@ -41,6 +46,8 @@ export class SimulatedNode {
   readonly bucket: SimulatedBucket | undefined
   /** A change takes effect at once, which simulates a clock step. */
   clockSkewMs: number
+  /** The longest time for which disk calls have blocked one turn of any process. A test may reset it. */
+  longestStallMs = 0
   #host: SimulatedHost
   #bootCount = 0
   readonly #time: VirtualTime
@@ -56,8 +63,8 @@ export class SimulatedNode {
     this.#random = random
     this.disk = new SimulatedDisk(random.fork(), { ...defaultDisk, ...options.disk })
     this.logger = new SimulatedLogger(() => this.wallClockMs())
-    this.#host = this.#boot()
     for (const directory of options.directories ?? ['/data']) this.#makeDurably(directory)
+    this.#host = this.#boot()
   }
 
   /** The process that runs now (after a crash: the one that has ended, until the restart). */
@@ -71,13 +78,13 @@ export class SimulatedNode {
   }
 
   wallClockMs(): number {
-    return Math.floor(startOfTimeMs + this.#time.nowMs + this.clockSkewMs)
+    return Math.floor(startOfTimeMs + this.#host.nowMs + this.clockSkewMs)
   }
 
   /** All machines count their uptime from the start of the simulation. */
   get boot(): Boot {
     const id = `${Buffer.from(this.name).toString('hex')}-${this.#bootCount}`.padStart(36, '0').slice(-36)
-    return { id, uptimeMs: this.#time.nowMs }
+    return { id, uptimeMs: this.#host.nowMs }
   }
 
   /** Power fails: of what was not synced anything may be lost; peers hear nothing for a while. */
@@ -95,7 +102,7 @@ export class SimulatedNode {
 
   /** SIGSTOP: the process runs nothing until `resume`, while its clocks, disk and connections go on. */
   pause(): void {
-    this.#host.isPaused = true
+    this.#host.pause()
   }
 
   get isPaused(): boolean {
@@ -124,16 +131,14 @@ export class SimulatedNode {
 
   #makeDurably(path: string): void {
     const names = path.split('/').filter((name) => name !== '')
-    this.#host.disk.makeDirectory(path)
-    for (let depth = 0; depth < names.length; depth++) {
-      this.#host.disk.syncDirectory(`/${names.slice(0, depth).join('/')}`)
-    }
+    const disk = this.disk.session(() => {})
+    disk.makeDirectory(path)
+    if (this.disk.options.hasWindowsRules) return
+    for (let depth = 0; depth < names.length; depth++) disk.syncDirectory(`/${names.slice(0, depth).join('/')}`)
   }
 }
 
-export class SimulatedHost implements Host, Process {
-  isAlive = true
-  isPaused = false
+export class SimulatedHost extends SimulatedLoop implements Host {
   readonly clock: Clock
   readonly boot: () => Boot
   readonly timers: Timers
@@ -147,15 +152,16 @@ export class SimulatedHost implements Host, Process {
   readonly logger: SimulatedLogger
   readonly #inspection: Inspection
   readonly #time: VirtualTime
-  /** The callbacks that became due during a pause. */
-  readonly #overdue: (() => void)[] = []
 
   constructor(node: SimulatedNode, time: VirtualTime, network: SimulatedFabric, random: SeededRandom) {
+    super(time, (durationMs) => {
+      node.longestStallMs = Math.max(node.longestStallMs, durationMs)
+    })
     this.#time = time
     this.random = random
     this.logger = node.logger
     this.#inspection = inspectionOf(node.disk, time)
-    this.clock = { now: () => node.wallClockMs(), monotonic: () => time.nowMs }
+    this.clock = { now: () => node.wallClockMs(), monotonic: () => this.nowMs }
     this.boot = () => node.boot
     const whileAlive = (run: () => void) => () => this.dispatch(run)
     this.timers = {
@@ -164,22 +170,24 @@ export class SimulatedHost implements Host, Process {
         const unlessCancelled = () => {
           if (event.run !== null) run()
         }
-        const event = time.schedule(Math.max(0, Math.ceil(delayMs)), whileAlive(unlessCancelled))
+        const event = this.schedule(Math.max(0, Math.ceil(delayMs)), whileAlive(unlessCancelled))
         return {
           cancel: () => {
             event.run = null
           },
         }
       },
-      endOfTurn: (run) => time.endOfTurn(whileAlive(run)),
+      endOfTurn: (run) => this.endOfTurn(run),
       scheduler: new Scheduler({
         monotonic: () => this.clock.monotonic(),
         endOfTurn: (run) => this.timers.endOfTurn(run),
         afterMicrotasks: (run) => afterMicrotasks(whileAlive(run)),
       }),
     }
-    const disk = node.disk.session((delayMs, run) => time.schedule(delayMs, whileAlive(run)))
-    this.disk = node.disk.options.hasWindowsRules ? windowsDisk(disk, this.timers, () => {}) : disk
+    const disk = node.disk.session((delayMs, run) => this.schedule(delayMs, whileAlive(run)), this)
+    this.disk = node.disk.options.hasWindowsRules
+      ? windowsDisk(disk, this.timers, (durationMs) => this.block(durationMs))
+      : disk
     this.network = network.session(this, node.name)
     this.http = new SimulatedHttp(this.network)
     if (node.bucket !== undefined) this.bucket = node.bucket.session(this.timers)
@@ -194,21 +202,5 @@ export class SimulatedHost implements Host, Process {
         throw error
       })
     }
-  }
-
-  dispatch(run: () => void): void {
-    if (!this.isAlive) return
-    try {
-      if (this.isPaused) this.#overdue.push(run)
-      else run()
-    } catch (error) {
-      // A process that is ended in the middle of a disk call unwinds with an error, which must not affect the others.
-      if (this.isAlive) throw error
-    }
-  }
-
-  resume(): void {
-    this.isPaused = false
-    for (const run of this.#overdue.splice(0)) this.#time.schedule(0, () => this.dispatch(run))
   }
 }

@@ -4,11 +4,13 @@ import type { DirectFile, DirectMode, DiskCallback, DiskError, DiskFile } from '
 import { SimulatedDirectFile } from './direct-file.ts'
 import { attempted, diskError, type FileSession, type PoolCall } from './disk-options.ts'
 import type { FileContent, SyncSnapshot, WriteRange } from './file.ts'
+import type { Medium } from './medium.ts'
 
 export class OpenFile implements DiskFile {
   readonly path: string
   readonly isLinked: boolean
   readonly #session: FileSession
+  readonly #medium: Medium
   readonly #content: FileContent
   readonly #onClose: () => void
   readonly #mode: 'read' | 'write'
@@ -21,6 +23,7 @@ export class OpenFile implements DiskFile {
     this.path = path
     this.isLinked = content.linkCount > 1
     this.#session = session
+    this.#medium = session.mediumOf(path)
     this.#content = content
     this.#mode = mode
     this.#onClose = session.opened(content)
@@ -38,6 +41,7 @@ export class OpenFile implements DiskFile {
   readSync(target: Uint8Array, position: number): number {
     this.#checkOpen()
     this.#session.check('read', this.path)
+    this.#session.block('cache', this.#medium)
     const error = this.#sectorError(position, target.length)
     if (error !== null) throw error
     return this.#content.read(target, position)
@@ -60,12 +64,13 @@ export class OpenFile implements DiskFile {
     this.#checkOpen()
     this.#checkedRange(chunks, position)
     const error = this.#write(concatenate(chunks), position)
+    this.#session.block('cache', this.#medium)
     if (error !== null) throw error
   }
 
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
     this.#checkOpen()
-    const { random } = this.#session.disk
+    const { random } = this.#medium
     const write = this.#checkedRange(chunks, position)
     this.#content.writesInFlight.add(write)
     const untrack = this.#session.track(() => {
@@ -89,12 +94,13 @@ export class OpenFile implements DiskFile {
 
   openDirect(mode: DirectMode): DirectFile | null {
     this.#checkOpen()
-    const [path, session, content] = [this.path, this.#session, this.#content]
+    const [path, session, medium, content] = [this.path, this.#session, this.#medium, this.#content]
     if (session.direct === undefined) return null
     session.check('open', path)
     const { blockSize } = session.direct
     const write = (bytes: Uint8Array, position: number) => this.#write(bytes, position)
-    return new SimulatedDirectFile({ path, session, content, blockSize, write, close: session.opened(content) }, mode)
+    const close = session.opened(content)
+    return new SimulatedDirectFile({ path, session, medium, content, blockSize, write, close }, mode)
   }
 
   sync(done: DiskCallback): void {
@@ -108,12 +114,13 @@ export class OpenFile implements DiskFile {
   syncSync(): void {
     this.#checkOpen()
     const error = this.#endSync(this.#content.beginSync())
+    this.#session.block('sync', this.#medium)
     if (error !== null) throw error
   }
 
   /** A sync that failed on another handle is reported on this one too, once, by its next sync to complete. */
   #endSync(snapshot: SyncSnapshot): DiskError | null {
-    if (this.#mode === 'read' && this.#session.disk.options.hasWindowsRules) return diskError('denied', this.path)
+    if (this.#mode === 'read' && this.#medium.options.hasWindowsRules) return diskError('denied', this.path)
     const error = this.#session.attempt('sync', this.path)
     if (error === null) this.#content.completeSync(snapshot)
     else this.#content.failSync()
@@ -128,7 +135,7 @@ export class OpenFile implements DiskFile {
     this.#content.checkUnmixed(this.path, { isDirect: false, position: size, end: Number.POSITIVE_INFINITY })
     const before = this.#content.allocatedSize
     this.#content.truncate(size)
-    this.#session.disk.grow(this.#content.allocatedSize - before)
+    this.#medium.grow(this.#content.allocatedSize - before)
   }
 
   truncateLater(size: number, done: DiskCallback): void {
@@ -144,9 +151,9 @@ export class OpenFile implements DiskFile {
 
   /** A real file stays open until its calls in the thread pool have ended. That makes a difference only on Windows. */
   #later(call: PoolCall, run: () => void): void {
-    const staysOpen = this.#session.disk.options.hasWindowsRules
+    const staysOpen = this.#medium.options.hasWindowsRules
     if (staysOpen) this.#pooledCount++
-    this.#session.later(call, () => {
+    this.#session.later(call, this.#medium, () => {
       if (staysOpen && --this.#pooledCount === 0 && this.#isClosed) this.#onClose()
       run()
     })
@@ -154,14 +161,14 @@ export class OpenFile implements DiskFile {
 
   /** A failed write is partial: it stops where the disk is full, or at a random position. */
   #write(bytes: Uint8Array, position: number): DiskError | null {
-    const { disk } = this.#session
+    const medium = this.#medium
     let error = this.#session.attempt('write', this.path)
-    const size = error === null ? bytes.length : disk.random.below(bytes.length + 1)
-    const fittingSize = this.#content.fittingSize(position, size, disk.freeSize())
+    const size = error === null ? bytes.length : medium.random.below(bytes.length + 1)
+    const fittingSize = this.#content.fittingSize(position, size, medium.freeSize())
     if (fittingSize < size) error ??= diskError('full', this.path)
     const before = this.#content.allocatedSize
     this.#content.write(bytes.subarray(0, fittingSize), position)
-    disk.grow(this.#content.allocatedSize - before)
+    medium.grow(this.#content.allocatedSize - before)
     return error
   }
 

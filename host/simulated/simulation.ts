@@ -38,6 +38,7 @@ export class Simulation implements VirtualTime {
   readonly network: SimulatedFabric
   readonly bucket: SimulatedBucket
   nowMs = 0
+  turn = 0
   /** False turns Host.verify off, whose scans would distort a count of work. */
   verifies = true
   /** A storm of events hardly moves the virtual time, so no limit of time would end it. */
@@ -128,7 +129,10 @@ export class Simulation implements VirtualTime {
       this.#queue.take()
       if (event.run === null) continue
       this.nowMs = Math.max(this.nowMs, event.timeMs)
-      if (isNewTurn) turnEndMs = this.nowMs + maxTurnMs * this.#turnRandom.fraction()
+      if (isNewTurn) {
+        turnEndMs = this.nowMs + maxTurnMs * this.#turnRandom.fraction()
+        this.turn++
+      }
       if (++this.#eventCount > this.maxEventCount) throw new Error(`simulation with seed ${this.seed}: too many events`)
       event.run()
       await settle()
@@ -141,6 +145,7 @@ export class Simulation implements VirtualTime {
     this.#endOfTurn = []
     for (const run of callbacks) run()
     if (callbacks.length > 0) await settle()
+    this.turn++
   }
 }
 

@@ -12,6 +12,8 @@ export interface VirtualTime {
   readonly verifies: boolean
   /** Virtual milliseconds since the start. */
   readonly nowMs: number
+  /** Counts the event-loop iterations. */
+  readonly turn: number
   schedule(delayMs: number, run: () => void): SimulatedEvent
   /** Runs after the last event of the current event-loop iteration. */
   endOfTurn(run: () => void): void

@@ -22,6 +22,12 @@ const PROPERTIES: Properties = {
   'group.initial.rebalance.delay.ms': '0',
 }
 
+/** Each of several log directories is a medium of its own, which `node.disk.mount(path)` returns. */
+export function mountLogDirectories(node: SimulatedNode, properties: Readonly<Record<string, unknown>>): void {
+  const paths = String(properties['log.dirs']).split(',').filter(Boolean)
+  if (paths.length > 1) for (const path of paths) node.disk.mount(path)
+}
+
 export class SimulatedBroker {
   readonly simulation: Simulation
   readonly node: SimulatedNode
@@ -39,6 +45,7 @@ export class SimulatedBroker {
     const simulation = simulate(seed)
     const node = simulation.node('broker', { disk })
     const all = { ...PROPERTIES, ...properties }
+    mountLogDirectories(node, all)
     // The broker copies its host, and a test may replace the machine's thread pool after the start.
     const host: Host = { ...node.host, offload: (inPool, runBlocking) => node.host.offload(inPool, runBlocking) }
     const broker = await simulation.complete(Broker.start({ host, properties: all }))

@@ -9,7 +9,7 @@ import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { EtcdModel } from '../broker/controller/backends/etcd/model.ts'
 import { seed } from '../host/implementations.ts'
-import { Client } from './broker.ts'
+import { Client, mountLogDirectories } from './broker.ts'
 
 type Properties = Readonly<Record<string, PropertyValue>>
 
@@ -65,7 +65,9 @@ export class SimulatedCluster {
   launch(id: number, properties: Properties = {}, signal?: AbortSignal): Promise<Broker> {
     const host = this.#started.has(id) ? this.node(id).restart() : this.node(id).host
     this.#started.add(id)
-    return Broker.start({ host, signal, properties: { ...this.propertiesOf(id), ...properties } })
+    const all = { ...this.propertiesOf(id), ...properties }
+    mountLogDirectories(this.node(id), all)
+    return Broker.start({ host, signal, properties: all })
   }
 
   propertiesOf(id: number): Properties {

@@ -11,6 +11,7 @@ import type { Address } from '../../host/network.ts'
 import type { LogEvent } from '../../host/simulated/logger.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { SimulatedCluster } from '../harness/cluster.ts'
+import { unhindered } from './stopped-disk.ts'
 
 export type Outage = 'crash' | 'kill' | 'stop'
 
@@ -136,11 +137,10 @@ export class FaultyCluster extends SimulatedCluster {
     const node = this.node(id)
     const { disk } = node.restart()
     // An injected fault is meant for the broker alone.
-    const { fault } = node.disk
-    node.disk.fault = null
-    removeContents(disk, '/data')
-    disk.syncDirectory('/data')
-    node.disk.fault = fault
+    unhindered(node, () => {
+      removeContents(disk, '/data')
+      disk.syncDirectory('/data')
+    })
   }
 
   async runUntil(isDone: () => boolean, limitMs = 60_000): Promise<void> {

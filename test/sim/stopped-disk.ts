@@ -67,16 +67,25 @@ export class StoppedDisk {
   }
 
   #unhindered<Result>(run: (disk: Disk) => Result): Result {
-    const { disk } = this.#node
-    const { fault, options } = disk
+    return unhindered(this.#node, () => run(this.#disk))
+  }
+}
+
+/** Lifts the injected errors and the limits of space of all media while `run` runs. */
+export function unhindered<Result>({ disk }: SimulatedNode, run: () => Result): Result {
+  const restores = disk.media.map((medium) => {
+    const { fault, options } = medium
     const { capacity } = options
-    disk.fault = null
+    medium.fault = null
     delete options.capacity
-    try {
-      return run(this.#disk)
-    } finally {
-      disk.fault = fault
+    return () => {
+      medium.fault = fault
       if (capacity !== undefined) options.capacity = capacity
     }
+  })
+  try {
+    return run()
+  } finally {
+    for (const restore of restores) restore()
   }
 }

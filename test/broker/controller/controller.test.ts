@@ -339,7 +339,7 @@ t.test('when the log cannot be written the response is an error and the state wh
   await t.rejects(complete(send('CreateTopics', createTopicsRequest(topicOf('b')))), NotCommitted)
   t.same(names(running), ['a'])
   machine.node.disk.fault = null
-  await machine.simulation.run(100) // so long a log refuses after a write that failed
+  await machine.simulation.run(101) // A log refuses writes for 100 ms after one has failed.
   const { topics } = await complete(send('CreateTopics', createTopicsRequest(topicOf('b'), topicOf('c'))))
   t.match(topics, [{ errorCode: ErrorCode.NONE }, { errorCode: ErrorCode.NONE }])
   await seen()

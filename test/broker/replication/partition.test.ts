@@ -189,7 +189,7 @@ t.test('a failed write refuses what waits for it, and the partition goes on', as
   node.disk.fault = (operation) => (operation === 'write' ? 'full' : null)
   const codes: number[] = []
   whenCommitted(append(1, -1), (errorCode) => codes.push(errorCode))
-  await simulation.run(100)
+  await simulation.run(101) // A log refuses writes for 100 ms after one has failed.
   t.same(codes, [ErrorCode.KAFKA_STORAGE_ERROR])
   t.equal(partition.log.logEndOffset, 1)
   node.disk.fault = null

@@ -9,7 +9,8 @@ t.test('a listing skips the markers that were deleted long ago, and still finds 
   const { bucket } = cluster
   const markers = () => [...bucket.objects.keys()].filter((key) => key.startsWith(OWNER_PREFIX))
   const markerAt = (sequence: number) => `${OWNER_PREFIX}${String(sequence).padStart(16, '0')}-ff`
-  await cluster.until(() => markers().some((key) => key > markerAt(120)))
+  // The rare search for orphans lists from the start, so the listings are watched well before its first round.
+  await cluster.until(() => markers().some((key) => key > markerAt(60)))
   const store = cluster.nodes.node(1).host.bucket
   const calls = t.capture(store, 'list', store.list)
   await cluster.tier(1)

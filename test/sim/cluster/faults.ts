@@ -125,10 +125,11 @@ export const slowDisk: Fault = ({ cluster, random }) => {
   const disks = ids.map((id) => cluster.node(id).disk.options)
   const latencyMs = random.pick([30, 300, 1500])
   cluster.note(`an fsync on nodes ${ids} takes up to ${latencyMs} ms`)
-  for (const options of disks) options.syncLatencyMs = [1, latencyMs]
+  const slow = { syncLatencyMs: [1, latencyMs], cacheLatencyMs: [0.001, random.pick([0.01, latencyMs / 100])] }
+  for (const options of disks) Object.assign(options, slow)
   return () => {
     cluster.note(`nodes ${ids} fsync fast`)
-    for (const options of disks) options.syncLatencyMs = [0.3, 3]
+    for (const options of disks) Object.assign(options, { syncLatencyMs: [0.3, 3], cacheLatencyMs: [0.001, 0.01] })
   }
 }
 

@@ -121,13 +121,15 @@ export class Liveness {
 
   #failsAfterRestart(id: number): boolean {
     const cluster = this.#cluster
-    return cluster.stateOf(id) === 'running' && this.#hasRestarted(id) && cluster.node(id).disk.fault !== null
+    const isFailing = cluster.node(id).disk.media.some(({ fault }) => fault !== null)
+    return cluster.stateOf(id) === 'running' && this.#hasRestarted(id) && isFailing
   }
 
   #isWell(id: number): boolean {
     const { isPaused, disk } = this.#cluster.node(id)
-    const { capacity, hangs, syncLatencyMs = [0, 0] } = disk.options
-    const isDiskWell = capacity === undefined && hangs === undefined && disk.fault === null && syncLatencyMs[1] <= 300
+    const isDiskWell = disk.media.every(({ fault, options: { capacity, hangs, syncLatencyMs = [0, 0] } }) => {
+      return capacity === undefined && hangs === undefined && fault === null && syncLatencyMs[1] <= 300
+    })
     return this.#cluster.stateOf(id) === 'running' && !isPaused && isDiskWell
   }
 

@@ -2,10 +2,10 @@
 
 import type { Fault } from './faults.ts'
 
-/** On one node or on all, fsyncs or all calls in the thread pool do not return until the fault ends. */
+/** On one node or on all, fsyncs or more calls do not return until the fault ends. */
 export const hungDisk: Fault = ({ cluster, random }) => {
   const ids = random.chance(0.15) ? cluster.nodeIds : [random.pick(cluster.nodeIds)]
-  const hangs = random.pick(['sync', 'sync', 'all'] as const)
+  const hangs = random.pick(['sync', 'sync', 'pool', 'all'] as const)
   cluster.note(`the disks of nodes ${ids} hang: ${hangs}`)
   for (const id of ids) cluster.node(id).disk.options.hangs = hangs
   return () => {

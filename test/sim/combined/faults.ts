@@ -3,6 +3,7 @@
 import { crashedMerge } from '../backup/merges.ts'
 import { type Choices, FAULTS, FAULTS_WITH_ETCD, narrowed } from '../cluster/campaign.ts'
 import type { Fault } from '../cluster/faults.ts'
+import { sickMedium } from '../cluster/sick-medium.ts'
 import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
 import { refusedTopics } from '../tiered/bucket-faults.ts'
 import { faultsWithBucket } from '../tiered/setting.ts'
@@ -17,12 +18,12 @@ const DISK_ERRORS = /input\/output error|its log cannot be loaded yet.*KAFKA_STO
 /** The disk without the metadata fails every call. A broker uses a failed directory again only after a restart. */
 const failedDisk: Fault = ({ cluster, random }) => {
   const id = random.pick(cluster.nodeIds)
-  const { disk } = cluster.node(id)
+  const medium = cluster.node(id).disk.mount(SEVERAL_DISKS[1]!)
   cluster.note(`the second disk of node ${id} fails`)
   cluster.expectErrors(id, DISK_ERRORS)
-  disk.fault = (_call, path) => (path.startsWith(SEVERAL_DISKS[1]!) ? 'failed' : null)
+  medium.fault = () => 'failed'
   return () => {
-    disk.fault = null
+    medium.fault = null
     cluster.takeDown(id, 'crash')
   }
 }
@@ -34,6 +35,7 @@ export const FAULT_ROWS = {
   refusedTopics,
   crashedMerge,
   failedDisk,
+  sickMedium,
   uncleanElection,
   separation: null,
   sourceFault: null,
@@ -47,7 +49,7 @@ export function drawFaults(stage: CombinedStage, mirror: Mirror | null, only: re
     ...(stage.startStream === startUnclean ? { uncleanElection: [30, uncleanElection] } : ofCluster),
     ...(hasBucket(has) && faultsWithBucket(has.etcd)),
     ...(has.backups && { refusedTopics: [4, refusedTopics], crashedMerge: [8, crashedMerge] }),
-    ...(has.severalDisks && { failedDisk: [6, failedDisk] }),
+    ...(has.severalDisks && { failedDisk: [6, failedDisk], sickMedium: [8, sickMedium] }),
     ...mirror?.faults,
   }
   const isNamed = only.some((name) => name in COMMANDS)

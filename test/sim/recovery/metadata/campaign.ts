@@ -4,6 +4,7 @@
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { brokerProperties, type Choices, draw, narrowed } from '../../cluster/campaign.ts'
 import { BurstPace } from '../../cluster/pace.ts'
+import { sickMedium } from '../../cluster/sick-medium.ts'
 import { SEVERAL_DISKS } from '../../cluster/stored-logs.ts'
 import { withCluster } from '../../faulty-cluster.ts'
 import { AuditedCluster, EXPLAINED } from '../audited-cluster.ts'
@@ -13,15 +14,16 @@ import { CHANGES } from './changes.ts'
 import { COMPLICATIONS_WITH_BACKUP, CONTROLLER_LOSSES, ETCD_LOSSES, type Snapshot, STATES } from './losses.ts'
 import { loseMetadata } from './lost-metadata.ts'
 import { knownAudits, OPERATORS } from './operator.ts'
-import type { Run } from './run.ts'
+import { pass, type Run } from './run.ts'
 import { Workload } from './workload.ts'
 
 const DISKS: Choices<number> = { oneDisk: [2, 1], twoDisks: [1, 2] }
+const MEDIA: Choices<boolean> = { soundMedia: [1, false], sickMedium: [1, true] }
 const ROUNDS: Choices<number> = { once: [3, 1], twice: [1, 2] }
 const INCIDENTS: Choices<typeof loseMetadata> = { lostMetadata: [3, loseMetadata], absentDisk: [1, absentDisk] }
 
 export const METADATA_ROWS = {
-  ...{ metadata: null, ...DISKS, ...ROUNDS, ...INCIDENTS, ...CHANGES, ...STATES },
+  ...{ metadata: null, ...DISKS, ...MEDIA, ...ROUNDS, ...INCIDENTS, ...CHANGES, ...STATES },
   ...{ ...ETCD_LOSSES, ...CONTROLLER_LOSSES, ...COMPLICATIONS_WITH_BACKUP, ...OPERATORS },
 }
 
@@ -70,6 +72,11 @@ async function play(run: Run): Promise<void> {
   await workload.start()
   for (let left = run.draw(ROUNDS); left > 0; left--) {
     await commitMore(run, workload.lasting)
+    if (run.directories.length > 1 && run.draw(MEDIA)) {
+      const end = sickMedium(run)
+      await pass(run, run.random.pick([0, 1000]))
+      end()
+    }
     await run.draw(INCIDENTS)(run, snapshots)
   }
   const logs = await converge(run, workload.lasting, workload.writers)
