@@ -1,7 +1,7 @@
 // Takes work away from brokers that run but cannot commit (metadata/broker-health.ts). Unlike a fenced broker, such a
 // broker keeps whatever no healthy one can take over, so a cluster whose disks are all full still serves reads.
 //
-// A leadership moves only to a healthy broker, and so it cannot circle among unhealthy ones.
+// A leadership moves only to a healthy broker, or from one that cannot commit to a slow one. So it cannot circle.
 
 import {
   hasEnoughHealthy,
@@ -10,6 +10,7 @@ import {
   isHealthy,
   LINK_BITS,
   recordedBits,
+  SLOW_BIT,
 } from '../metadata/broker-health.ts'
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
 import { brokerRecord } from '../metadata/image-records.ts'
@@ -77,7 +78,9 @@ function reliefOf(state: ControllerState, ref: PartitionRef): Change | null {
   const candidates = candidatesOf(state, ref)
   // A broken link counts only where enough replicas remain without it. Too few may all be at its other end.
   const ignoredBits = hasEnoughHealthy(image, candidates, minimum) ? 0 : LINK_BITS
-  const healthy = candidates.filter((id) => isHealthy(image, id, ignoredBits))
+  const hasSuccessor = candidates.some((id) => isr.includes(id) && isHealthy(image, id, ignoredBits))
+  const takesSlow = !hasSuccessor && hasFault(image.brokers.get(leader), ignoredBits | SLOW_BIT)
+  const healthy = candidates.filter((id) => isHealthy(image, id, ignoredBits | (takesSlow ? SLOW_BIT : 0)))
   const successors = healthy.filter((id) => isr.includes(id))
   const givesWay = hasFault(image.brokers.get(leader), ignoredBits)
   if (successors.length > 0) {

@@ -1,4 +1,4 @@
-// The faults that keep a running broker from committing, and how the cluster learns of them.
+// The faults that keep a running broker from committing at the pace of the others, and how the cluster learns of them.
 //
 //   broker ── heartbeat with a tagged field ──▶ controller ── amended registration ──▶ the image of every node
 //
@@ -8,7 +8,10 @@
 import type { RequestOf } from '../../protocol/apis.ts'
 import type { BrokerImage, FeatureRange, MetadataImage } from './image.ts'
 
-/** The bits are stored in the metadata log, and the names are label values of a metric. */
+/**
+ * The bits are stored in the metadata log, and the names are label values of a metric. Every release treats an unknown
+ * bit as a fault, but reads only the first byte of them from a heartbeat.
+ */
 export const FAULTS = {
   disk_full: { bit: 1, text: 'its disk is full' },
   disk_hung: { bit: 2, text: 'a write or an fsync does not return' },
@@ -17,6 +20,7 @@ export const FAULTS = {
   key_unavailable: { bit: 16, text: 'it cannot get an encryption key that other brokers can' },
   link_broken: { bit: 32, text: 'it cannot reach a broker that other brokers can' },
   links_broken: { bit: 64, text: 'it cannot reach several nodes that other brokers can' },
+  disk_slow: { bit: 128, text: 'its disk is far slower than those of the other nodes' },
 } as const
 
 export type Fault = keyof typeof FAULTS
@@ -25,6 +29,9 @@ export const FAULT_NAMES = Object.keys(FAULTS) as readonly Fault[]
 
 /** These faults may be the other end's just as well, and the broker still commits with the replicas that it reaches. */
 export const LINK_BITS = FAULTS.link_broken.bit | FAULTS.links_broken.bit
+
+/** A broker with only this fault still commits, and so it stands in for one that cannot. */
+export const SLOW_BIT = FAULTS.disk_slow.bit
 
 const HEALTH_FEATURE = 'milena.health'
 /** Far above the tags that Kafka assigns, which count from 0. Its controllers skip a tag that they do not know. */

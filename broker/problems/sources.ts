@@ -13,7 +13,7 @@ import type { Tiering } from '../tiering/tiering.ts'
 
 export interface ProblemSources extends MetricSources {
   readonly clusterClock: ClusterClock
-  readonly health: Pick<Health, 'faults' | 'problems'>
+  readonly health: Pick<Health, 'faults' | 'problems' | 'slowDirectories'>
   readonly tiering: (TieringStatus & Pick<Tiering, 'backups' | 'restores'>) | null
   /** One line for each setting that cannot work with the current number of brokers. */
   readonly settingProblems: () => readonly string[]

@@ -48,7 +48,7 @@ const conditions = {
     ...NOT_READY,
     alerts: ['MilenaBrokerUnhealthy'],
     title: 'Brokers are unhealthy',
-    meaning: 'They cannot commit, so healthy replicas lead in their place.',
+    meaning: 'They cannot commit, or only slowly, so healthy replicas lead in their place.',
     remedy: 'Repair the disk, the network or the master key. The broker then rejoins by itself.',
     manual: 'internals/replication.md#unhealthy-brokers',
     hasPlainDetail: false,

@@ -1,4 +1,4 @@
-// Log directories that have failed, in whole or in part, or are filling up.
+// Log directories that have failed, in whole or in part, are slow, or are filling up.
 
 import { check, nodeSubject } from '../condition.ts'
 import { trends } from '../trend.ts'
@@ -32,6 +32,14 @@ export const disks = check({
       manual: 'internals/durability.md#the-journal',
       hasPlainDetail: true,
     },
+    disk_slow: {
+      severity: 'warning',
+      title: 'Disks are slow',
+      meaning: 'Writes with `acks=all` wait for their fsyncs, unless other replicas can do without them.',
+      remedy: "Read the kernel's log, and check the volume's limits of IOPS and throughput. Replace a degraded disk.",
+      manual: 'guides/troubleshoot.md#slow-disk',
+      hasPlainDetail: true,
+    },
     disk_full: {
       ...FILLING,
       alerts: ['MilenaDiskAlmostFull'],
@@ -59,11 +67,12 @@ export const disks = check({
       remedy: 'Make space on the disk, or export and delete what `milena set-aside list` shows.',
     },
   },
-  start({ host, nodeId, replicas }) {
+  start({ host, nodeId, replicas, health }) {
     const subject = nodeSubject(nodeId)
     const growthOf = trends(host.clock, 6 * HOUR_MS)
     return function* () {
       for (const part of replicas.placement.offlinePaths) yield { name: 'log_dir_offline', subject, part }
+      for (const [part, detail] of health.slowDirectories) yield { name: 'disk_slow', subject, part, detail }
       if (replicas.copies.waitingForSpaceCount > 0) yield { name: 'copies_without_space', subject }
       for (const { path, isOffline, journal } of replicas.directories) {
         if (isOffline) continue

@@ -2,7 +2,7 @@
 // fault that is. A minority of a partition's replicas is dropped from its ISR, long before replica.lag.time.max.ms. If
 // they are the majority, the fault is this broker's, because they could commit without it.
 
-import { isHealthy, LINK_BITS } from '../../metadata/broker-health.ts'
+import { isHealthy, LINK_BITS, SLOW_BIT } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Leader } from '../leader.ts'
 import type { Partition } from '../partition.ts'
@@ -31,7 +31,7 @@ export function checkFollowers(round: FollowerRound): Set<number> {
   const cutOff = new Set<number>()
   for (const [partition, stalled] of Map.groupBy(findStalled(round), ({ partition }) => partition)) {
     const ids = stalled.map(({ brokerId }) => brokerId)
-    const healthy = ids.filter((id) => isHealthy(round.image, id, LINK_BITS))
+    const healthy = ids.filter((id) => isHealthy(round.image, id, LINK_BITS | SLOW_BIT))
     if (couldTakeOver(round.image, partition, healthy)) for (const id of healthy) cutOff.add(id)
     else if (round.dropsFollowers) dropAwaited(partition.leader!, partition, ids)
   }

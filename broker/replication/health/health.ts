@@ -1,13 +1,15 @@
 // Checks twice a second whether this broker can commit, and reports its faults in the heartbeats. The controller then
-// moves its partitions (controller/unhealthy-brokers.ts). A single node has nobody to hand over to, and checks nothing.
+// moves its partitions (controller/unhealthy-brokers.ts). A single node has nobody to hand over to, and only watches
+// the speed of its disks, for the list of problems.
 
 import type { Host, Timer } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import type { Starvation } from '../../../host/scheduling/starvation.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
+import type { GroupCommit } from '../../../storage/durability/commit/group-commit.ts'
 import type { DiskSpace } from '../../../storage/limits/disk-space.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { bitsOf, FAULTS, type Fault, recordedBits } from '../../metadata/broker-health.ts'
+import { bitsOf, FAULTS, type Fault, recordedBits, SLOW_BIT } from '../../metadata/broker-health.ts'
 import type { BrokerLifecycle } from '../../metadata/broker-lifecycle.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -22,6 +24,7 @@ import { checkFollowers } from './follower-watch.ts'
 import { LinkWatch } from './link-watch.ts'
 import { PathChecks } from './path-checks.ts'
 import { nextSelfFencing, type SelfFencing } from './self-fencing.ts'
+import { SlowDisks } from './slow-disks.ts'
 import { StallTimer } from './stall-timer.ts'
 
 const ROUND_MS = 500
@@ -44,7 +47,7 @@ export interface HealthOptions {
   readonly replicas: ReplicaManager
   readonly space: DiskSpace
   readonly starvation: Starvation
-  readonly commits: { readonly startedCount: number }
+  readonly commits: Pick<GroupCommit, 'startedCount' | 'observer'>
   readonly keys: { readonly problem: string | null }
 }
 
@@ -52,6 +55,7 @@ export class Health {
   readonly #options: HealthOptions
   readonly #stalls = new StallTimer()
   readonly #disks: DiskWatch
+  readonly #slowDisks: SlowDisks
   readonly #paths: PathChecks
   readonly #links: LinkWatch
   readonly #relay: Relay
@@ -70,11 +74,12 @@ export class Health {
     const { host, metadata, commits, replicas, space } = options
     this.#options = options
     this.#disks = new DiskWatch({ disk: host.disk, commits, replicas, space, stalls: this.#stalls })
+    this.#slowDisks = new SlowDisks(options)
     this.#paths = new PathChecks({ ...options, slowdown: () => options.starvation.slowdown })
     this.#links = new LinkWatch({ ...options, paths: this.#paths })
     this.#relay = new Relay(options)
     options.router.relay = this.#relay
-    this.#busy = new BusyFollowers({ ...options, isHealthy: () => this.#faults.size === 0 })
+    this.#busy = new BusyFollowers({ ...options, isHealthy: () => (bitsOf(this.#faults.keys()) & ~SLOW_BIT) === 0 })
     const startInCluster = ({ brokers }: MetadataImage) => {
       if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
       this.#timer = every(host.timers, ROUND_MS, () => this.#check())
@@ -93,8 +98,15 @@ export class Health {
     return Array.from(this.#faults, ([fault, { detail }]) => `unhealthy: ${FAULTS[fault].text}: ${detail}`)
   }
 
+  /** For each directory whose fsyncs stay slow, a text that says how slow. Only some of them are a fault. */
+  get slowDirectories(): Map<string, string> {
+    const texts = Array.from(this.#slowDisks.directories, ([path, ms]) => [path, fsyncText(path, ms)] as const)
+    return new Map(texts)
+  }
+
   stop(): void {
     this.#isStopped = true
+    this.#slowDisks.stop()
     this.#timer?.cancel()
   }
 
@@ -127,6 +139,9 @@ export class Health {
     const limitRounds = Math.ceil(limitMs / ROUND_MS)
     this.#stalls.beginRound(limitRounds)
     const found = new Map(this.#disks.faults(image, nowMs))
+    if (this.#slowDisks.isLagging) {
+      found.set('disk_slow', [...this.slowDirectories.values()].join(', ') || 'it has only just recovered')
+    }
     if (keys.problem !== null) found.set('key_unavailable', keys.problem)
     const { cutOff } = this.#paths
     const silentBeforeMs = nowMs - config.get('replica.fetch.wait.max.ms') - ROUND_MS
@@ -159,10 +174,12 @@ export class Health {
     const faultBits = bitsOf(this.#faults.keys())
     const controller = image.brokers.get(channel.controllerId)
     const ignoresFaults = channel.isKafka || (controller !== undefined && recordedBits(controller) === undefined)
-    if (faultBits === 0) this.#selfFencing = 'undecided'
+    // A fenced broker cannot stand in when another one fails, which is too high a price for quicker writes.
+    const fencingBits = faultBits & ~SLOW_BIT
+    if (fencingBits === 0) this.#selfFencing = 'undecided'
     else if (ignoresFaults || this.#selfFencing === 'fenced') {
       const minIsrOf = (topic: string) => config.logConfigFor(topic).minInsyncReplicas
-      this.#selfFencing = nextSelfFencing(this.#selfFencing, image, config.nodeId, minIsrOf, faultBits)
+      this.#selfFencing = nextSelfFencing(this.#selfFencing, image, config.nodeId, minIsrOf, fencingBits)
     }
     const wantsFence = this.#selfFencing === 'fenced'
     const before = lifecycle.health
@@ -170,6 +187,8 @@ export class Health {
     if (before.faultBits !== faultBits || before.wantsFence !== wantsFence) lifecycle.report()
   }
 }
+
+const fsyncText = (path: string, ms: number): string => `an fsync in ${path} takes ${Math.round(ms)} ms`
 
 function listOf(brokerIds: Iterable<number>): string {
   const ids = [...brokerIds].sort((a, b) => a - b)

@@ -30,7 +30,14 @@ export interface Syncable {
   finishSync(): void
 }
 
+/** Is told when an awaited sync starts, and when any sync is over. */
+export interface SyncObserver {
+  onSyncStarted(sync: Syncable): void
+  onSyncEnded(sync: Syncable): void
+}
+
 export class GroupCommit {
+  observer: SyncObserver | null = null
   readonly #timers: Timers
   readonly #maxConcurrent: number
   #write: (() => void) | null = null
@@ -102,7 +109,11 @@ export class GroupCommit {
     this.#write = null
     let index = 0
     try {
-      while (index < ended.length) ended[index++]!.finishSync()
+      while (index < ended.length) {
+        const log = ended[index++]!
+        this.observer?.onSyncEnded(log)
+        log.finishSync()
+      }
       write?.()
     } finally {
       // A bug in one log's listener must not stop the syncs of all others.
@@ -189,11 +200,15 @@ export class GroupCommit {
 
   #start(log: Syncable, ended: (log: Syncable) => void): void {
     this.startedCount++
-    if (log.isAwaited) this.awaitedCount++
+    if (log.isAwaited) {
+      this.awaitedCount++
+      this.observer?.onSyncStarted(log)
+    }
     try {
       log.startSync(ended)
     } catch (error) {
       // A bug in one log must not stop the syncs of other logs.
+      this.observer?.onSyncEnded(log)
       if (ended === this.#onEnded) this.#running--
       else if (ended === this.#onBackgroundEnded) this.#runningBackground--
       this.#schedule()

@@ -137,6 +137,7 @@ t.test('lasting trends are problems until they end', async (t) => {
         placement: { offlinePaths: [] },
         copies: {},
       },
+      health: { slowDirectories: new Map() },
       certificates: new Map([['SSL', () => expiryMs]]),
       logins: {
         get counts() {
