@@ -1,22 +1,15 @@
-// Renames the files of a segment that has replaced others in memory, so that a crash at any moment leaves either the
-// old segments or the new one, complete. The names are Kafka's, so either broker can finish the swap (swap-files.ts).
-//
-//                                the new segment   the old segments                  a crash leaves
-//      written and fsynced       00.log.cleaned    00.log          40.log            the old segments
-//   1  renamed, directory fsync  00.log.swap       00.log          40.log            the new one
-//   2  renamed, directory fsync  00.log.swap       00.log.deleted  40.log.deleted    the new one
-//   3  renamed, directory fsync  00.log            00.log.deleted  40.log.deleted    the new one
-//   4  the same for its indexes, which a start would take for the old ones beside a .log.swap
+// Renames the files of a segment that has replaced others in memory, step by step (swap-steps.ts).
 //
 // No other work meets a swap that is half done: truncation and retention wait for it (LocalLog.swapEndOffset). A swap
 // waits for disk space and file descriptors. Any other error takes its log offline until the next start.
 
 import { awaitIo, DiskError, type DiskErrorReason } from '../../host/disk.ts'
 import { retry } from '../../host/scheduling/retry.ts'
-import { LOG_SUFFIX, parentOf, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../file-names.ts'
+import { DELETED_SUFFIX, join, parentOf, SEGMENT_SUFFIXES, segmentFileName } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
-import { markSegmentDeleted } from '../segment/segment-files.ts'
+import { markDeleted } from '../segment/segment-files.ts'
 import type { LogState } from './log-state.ts'
+import { nextSwapStep, type Rename, type Swap } from './swap-steps.ts'
 
 const RETRY = { firstMs: 5, maxMs: 1000 }
 
@@ -25,20 +18,20 @@ const isEnding = ({ isOffline, gate }: LogState): boolean => isOffline || gate.i
 
 /** Resolves to false if the log has been closed or has gone offline meanwhile. */
 export async function completeSwap(log: LogState, replacement: Segment, old: readonly Segment[]): Promise<boolean> {
-  const { environment, local, producers } = log
+  const { local, producers } = log
   const released = Promise.all(old.map((segment) => new Promise<void>((resolve) => segment.release(resolve))))
-  const rename = (suffixes: readonly string[], nameSuffix: string): void => {
-    for (const suffix of suffixes) replacement.renameFile(suffix, nameSuffix)
-  }
+  const files = new SwappedFiles(log, replacement, old)
   try {
-    await step(log, () => rename(SEGMENT_SUFFIXES, SWAP_SUFFIX))
-    await released
-    await step(log, () => {
-      producers.merged(old)
-      for (const segment of old) markSegmentDeleted(environment, segment, log.config.fileDeleteDelayMs)
-    })
-    await step(log, () => rename([LOG_SUFFIX], ''))
-    await step(log, () => rename(SEGMENT_SUFFIXES, ''))
+    while (!isEnding(log)) {
+      const renames = files.nextStep()
+      if (renames.length === 0) break
+      const discardsOld = renames.some(([, to]) => to.endsWith(DELETED_SUFFIX))
+      if (discardsOld) await released
+      await step(log, () => {
+        if (discardsOld) producers.merged(old)
+        for (const [from, to] of renames) files.rename(from, to)
+      })
+    }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     log.onFilesUnknown(error)
@@ -47,6 +40,48 @@ export async function completeSwap(log: LogState, replacement: Segment, old: rea
   local.swapEndOffset = 0
   return true
 }
+
+/** The names of the files that take part. A folder may have thousands of others, so it is not listed. */
+class SwappedFiles implements Swap {
+  readonly isDecided = true
+  readonly #log: LogState
+  readonly #replacement: Segment
+  /** The old segments, by the names of their files that are left. A segment need not have all of its files. */
+  readonly #old: Map<string, Segment>
+
+  constructor(log: LogState, replacement: Segment, old: readonly Segment[]) {
+    this.#log = log
+    this.#replacement = replacement
+    this.#old = new Map(old.flatMap((segment) => namesOf(segment).map((name) => [name, segment])))
+  }
+
+  replaces(): boolean {
+    return true
+  }
+
+  nextStep(): Rename[] {
+    return nextSwapStep([...namesOf(this.#replacement), ...this.#old.keys()], this)
+  }
+
+  /** Does nothing if the file has been renamed already. Throws DiskError. */
+  rename(from: string, to: string): void {
+    const { environment, local, config } = this.#log
+    const segment = this.#old.get(from)
+    if (segment !== undefined) {
+      // A reader that has just read the records may still ask for their aborted transactions.
+      void segment.indexes.transactions.readableEntries
+      markDeleted(environment, join(local.directory, from), config.fileDeleteDelayMs)
+      this.#old.delete(from)
+      return
+    }
+    const suffix = SEGMENT_SUFFIXES[namesOf(this.#replacement).indexOf(from)]
+    if (suffix === undefined) return
+    this.#replacement.renameFile(suffix, to.slice(segmentFileName(this.#replacement.baseOffset, suffix).length))
+  }
+}
+
+const namesOf = (segment: Segment): string[] =>
+  SEGMENT_SUFFIXES.map((suffix) => segment.path(suffix).slice(segment.directory.length + 1))
 
 /** Makes a change, which must be safe to repeat, and then fsyncs the folder. */
 async function step(log: LogState, change: () => void): Promise<void> {

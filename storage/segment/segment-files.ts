@@ -84,7 +84,7 @@ export function deleteSegment(
 }
 
 /** Renames the files of a released segment to .deleted. Throws DiskError. */
-export function markSegmentDeleted(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
+function markSegmentDeleted(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
   // A reader that has just read the records may still ask for their aborted transactions.
   void segment.indexes.transactions.readableEntries
   for (const suffix of SEGMENT_SUFFIXES) markDeleted(environment, segment.path(suffix), delayMs)
@@ -95,7 +95,8 @@ export function markLogFileDeleted(environment: StorageEnvironment, segment: Seg
   markDeleted(environment, segment.path(LOG_SUFFIX), delayMs)
 }
 
-function markDeleted({ host, removals }: StorageEnvironment, original: string, delayMs: number): void {
+/** Does nothing if the file does not exist. Throws DiskError. */
+export function markDeleted({ host, removals }: StorageEnvironment, original: string, delayMs: number): void {
   if (!host.disk.exists(original)) return
   const path = original + DELETED_SUFFIX
   host.disk.rename(original, path)

@@ -1,12 +1,13 @@
+import { strict as assert } from 'node:assert'
 import t from 'tap'
-import { DiskError } from '../../../host/disk.ts'
 import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
-import { readFile, writeFile } from '../../../storage/checkpoint.ts'
+import { writeFile } from '../../../storage/checkpoint.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { CLEANED_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../../../storage/file-names.ts'
 import { completeSwaps } from '../../../storage/log/swap-files.ts'
+import { atEveryCall, type Trial } from '../../sim/every-call.ts'
 
 t.test('a compaction that was interrupted is completed or forgotten', async (t) => {
   const batch = (offset: number): Uint8Array =>
@@ -51,43 +52,26 @@ t.test('a compaction that was interrupted is completed or forgotten', async (t) 
   }
 })
 
-/** Whether `act` ends although every operation of the disk fails from the one with this number on. */
-function survives(node, point: number, act: () => void): boolean {
-  let count = 0
-  node.disk.fault = () => (count++ >= point ? 'failed' : null)
-  try {
-    act()
-    return true
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error
-    return false
-  } finally {
-    node.disk.fault = null
-  }
-}
-
-/** The first `swapCount` files of the replacement have been renamed to .swap. */
-function interruptTwice(swapCount: number, inStart: number) {
-  const node = simulate(1).node('a')
-  const { disk } = node.host
-  const environment = createStorageEnvironment(node.host)
-  const start = () => runBlocking(completeSwaps(environment, '/data/t-0'))
-  const base = '/data/t-0/00000000000000000000'
-  disk.makeDirectory('/data/t-0')
-  writeFile(disk, `${base}.log`, 'old')
-  for (const [at, suffix] of SEGMENT_SUFFIXES.entries()) {
-    writeFile(disk, base + suffix + (at < swapCount ? SWAP_SUFFIX : CLEANED_SUFFIX), 'new')
-  }
-  const hasStarted = survives(node, inStart, start)
-  const texts = start().names.map((name) => Buffer.from(readFile(disk, `/data/t-0/${name}`, 3)!).toString())
-  return { hasStarted, left: texts.join() }
-}
-
 t.test('no segment gets the indexes of another, wherever a swap and the next start end', async (t) => {
-  for (let swapCount = 0; swapCount <= SEGMENT_SUFFIXES.length; swapCount++) {
-    const runs = Array.from({ length: 24 }, (_, point) => interruptTwice(swapCount, point))
-    const expected = swapCount === SEGMENT_SUFFIXES.length ? 'new,new,new,new' : 'old'
-    t.strictSame([...new Set(runs.map(({ left }) => left))], [expected])
-    t.ok(runs.at(-1)!.hasStarted, 'all points are tried')
+  const base = '/data/t-0/00000000000000000000'
+  // Each bit says whether one file of the replacement has been renamed to .swap.
+  for (const renamed of [0b0000, 0b0001, 0b0111, 0b1010, 0b1110, 0b1111]) {
+    const prepare = async (seed: number): Promise<Trial> => {
+      const simulation = simulate(seed)
+      const node = simulation.node('a', { directories: ['/data/t-0'] })
+      const { disk } = node.host
+      for (const [at, suffix] of SEGMENT_SUFFIXES.entries()) {
+        if (at < 2) writeFile(disk, base + suffix, 'old', true)
+        writeFile(disk, base + suffix + (renamed & (1 << at) ? SWAP_SUFFIX : CLEANED_SUFFIX), 'new', true)
+      }
+      disk.syncDirectory('/data/t-0')
+      const start = async () => runBlocking(completeSwaps(createStorageEnvironment(node.restart()), '/data/t-0'))
+      const check = () => {
+        const texts = node.disk.names('/data/t-0').map((name) => Buffer.from(node.disk.bytes(`/data/t-0/${name}`)))
+        assert.equal(texts.join(), renamed === 0b1111 ? 'new,new,new,new' : 'old,old')
+      }
+      return { simulation, node, operate: start, recover: start, check }
+    }
+    await t.resolves(atEveryCall({ name: `swap${renamed}`, prepare }, { maxDoubleCases: 100 }))
   }
 })
