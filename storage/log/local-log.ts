@@ -36,7 +36,6 @@ import { findTruncationPoint } from '../segment/truncation-point.ts'
 import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
-import { markStart } from './missing-start.ts'
 import { writeTopicId } from './partition-metadata.ts'
 import type { LoadedLog } from './recovery.ts'
 import { SegmentList } from './segment-list.ts'
@@ -465,7 +464,6 @@ export class LocalLog implements SyncedLog {
     this.#beginTruncation()
     this.#makeDirectory()
     this.#pendingSegments = NO_SEGMENTS
-    if (offset > this.segments[0]!.baseOffset && this.size > 0) markStart(this.#environment, this.segments[0]!, offset)
     this.sync.recordsRemoved(this.logEndOffset)
     removeSegmentFiles(this.#environment, this.segments)
     this.segments = [newSegment(this.#environment, this.directory, offset)]

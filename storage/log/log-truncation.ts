@@ -11,6 +11,8 @@ import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
+import { markStart } from './missing-start.ts'
+import { marked } from './truncation-mark.ts'
 
 /** `beforeRemoval` is called whenever records are about to be removed. */
 export function* truncatingTo(log: LogState, wantedOffset: number, beforeRemoval: () => void = () => {}): Coroutine {
@@ -44,7 +46,7 @@ function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Cor
     yield* lowerRecoveryPoint(log)
     if (fromOffset < log.range.highWatermark && log.directoryListener) yield log.directoryListener.lowerHighWatermark()
     yield* local.sync.cancelJournalEntries(fromOffset)
-    yield* removal
+    yield* marked(log.environment.host.disk, local.directory, removal)
   } finally {
     local.sync.truncatingFrom = Number.POSITIVE_INFINITY
   }
@@ -76,6 +78,12 @@ function* shortening(log: LogState, offset: number, beforeRemoval: () => void): 
 function* restarting(log: LogState, offset: number, beforeRemoval: () => void, producers?: Uint8Array): Coroutine {
   const { local, environment } = log
   const isNew = !local.hasDirectory
+  if (!isNew && offset > local.segments[0]!.baseOffset && local.size > 0) {
+    // Without a durable mark, a start would take the segments that are gone for lost.
+    local.sync.releaseFiles()
+    markStart(environment, local.segments[0]!, offset)
+    yield syncOfDirectory(environment.host.disk, local.directory)
+  }
   removeRecords(log, beforeRemoval, () => {
     local.startAnewAt(offset)
     log.range.restartAt(offset)

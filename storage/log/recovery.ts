@@ -51,6 +51,7 @@ import { keepMissingStart } from './missing-start.ts'
 import { readTopicId } from './partition-metadata.ts'
 import { keepEnd, keepUnreplayed, type RecoveredLog } from './recovery-set-aside.ts'
 import { completeSwaps } from './swap-files.ts'
+import { marked, syncIfMarked } from './truncation-mark.ts'
 
 const INTERNAL_PREFIX = '__'
 /** The internal topic that is not truncated at damage: the batches behind it may hold the only keys to other topics. */
@@ -180,14 +181,21 @@ function* settleEpochs(
     }
     const later = segments.slice(segments.indexOf(damaged.segment) + 1)
     yield* keepEnd(options, damaged.segment, { position: damaged.position, offset: damaged.startOffset }, later)
-    yield* removeSegments(environment, later)
-    yield* damaged.segment.truncateFile(damaged.position)
+    yield* truncate(options, damaged.segment, damaged.position, later)
     const reason = `the batch at offset ${damaged.startOffset} has the damaged leader epoch ${damaged.epoch}`
     environment.host.logger.warn('log recovered', { log: directory, reason })
     return reason
   } finally {
     if (!isInUse) for (const segment of segments) segment.abandon()
   }
+}
+
+function truncate({ environment, directory }: LoadOptions, last: Segment, size: number, later: readonly Segment[]) {
+  function* removal(): Coroutine {
+    yield* removeSegments(environment, later)
+    yield* last.truncateFile(size)
+  }
+  return marked(environment.host.disk, directory, removal())
 }
 
 function* load(options: LoadOptions): Coroutine<LoadedSegments> {
@@ -197,6 +205,7 @@ function* load(options: LoadOptions): Coroutine<LoadedSegments> {
     return beginsInJournal(options) ? yield* recreateFromJournal(options, false) : withoutDirectory(options)
   const removeLater = options.cleanShutdown ? undefined : options.removeOnceRecovered
   const { names, replaced } = yield* completeSwaps(environment, directory, removeLater)
+  yield* syncIfMarked(disk, directory, names)
   // After a crash partition.metadata may be empty.
   const hasTopicId = options.isTopicIdSound ?? readTopicId(disk, directory) !== null
   snapshots.found(names)
@@ -305,8 +314,10 @@ function removeOrphanIndexes(names: readonly string[], bases: readonly number[],
     const pathOf = (suffix: string): string => join(directory, segmentFileName(base, suffix))
     const isExpired = base < logStartOffset && (bases.find((other) => other > base) ?? base) <= logStartOffset
     const mayBeCompacted = !cleanShutdown && config.cleanupPolicy.includes('compact')
+    // A crash in a roll or a truncation leaves such an index beyond the recovery point.
+    const level = !cleanShutdown && base >= options.recoveryPoint ? 'warn' : 'error'
     if (!isExpired && !mayBeCompacted)
-      environment.host.logger.error('a segment is missing', { path: pathOf(LOG_SUFFIX) })
+      environment.host.logger[level]('a segment is missing', { path: pathOf(LOG_SUFFIX) })
     // The transaction index stays: it describes records in earlier segments, should the .log file be restored.
     for (const suffix of [TIME_INDEX_SUFFIX, OFFSET_INDEX_SUFFIX]) environment.host.disk.remove(pathOf(suffix))
   }
@@ -426,8 +437,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   yield* keepUnreplayed(options, journaled.left)
   if (reason !== null) {
     yield* keepEnd(options, last, { position, offset: next }, removed, journaled.batches)
-    yield* last.truncateFile(position)
-    yield* removeSegments(environment, removed)
+    yield* truncate(options, last, position, removed)
     snapshots.truncateTo(next)
   }
   const replayed = replay(kept, options, producers, next, journaled)
