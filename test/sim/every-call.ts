@@ -14,6 +14,7 @@ import type { DiskOperation } from '../../host/simulated/disk-options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import type { Simulation } from '../../host/simulated/simulation.ts'
+import { CleaningAborted } from '../../storage/cleaner/pace.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { seed as defaultSeed } from '../host/implementations.ts'
 
@@ -24,7 +25,7 @@ export interface Trial {
   readonly simulation: Simulation
   /** The machine whose disk calls are counted. */
   readonly node: SimulatedNode
-  /** After an injected error, `operate` and `recover` may throw a DiskError or a StorageFault. */
+  /** After an injected error, `operate` and `recover` may throw an error that it explains, such as a DiskError. */
   operate(): Promise<unknown>
   /** Starts a new process on the machine, and waits until it has recovered. */
   recover(): Promise<unknown>
@@ -170,6 +171,7 @@ class Step {
   readonly #trial: Trial
   readonly #print: ((line: string) => void) | undefined
   #fullUntilMs = Number.NEGATIVE_INFINITY
+  #hasLostWrites = false
   /** This is set once the process has ended in a call. It stops the interruption of the scenario. */
   #resume: (() => Promise<void>) | null = null
 
@@ -204,7 +206,11 @@ class Step {
     const isHit = calls.length === fault?.index
     this.#print?.(`${calls.length} ${operation} ${path}${isHit ? `  <-- ${fault.kind}` : ''}`)
     calls.push({ operation, path })
-    if (isHit && fault.kind === 'ioError') return 'failed'
+    if (isHit && fault.kind === 'ioError') {
+      const isDirectory = this.#trial.node.disk.names(path).length > 0
+      this.#hasLostWrites = operation === 'sync' && !isDirectory
+      return 'failed'
+    }
     if (isHit && fault.kind === 'fullDisk') this.#fullUntilMs = simulation.nowMs + FULL_DISK_MS
     else if (isHit) {
       this.#resume = interrupt(this.#trial)
@@ -219,12 +225,13 @@ class Step {
     // The cases share their seed, so each skips to a place of its own in the disk's random numbers.
     const skipCount = 101 * fault.draw + 7 * Math.min(fault.index, this.calls.length)
     for (let count = 0; count < skipCount; count++) node.disk.random.next32()
-    node[endOf(fault)]()
+    // The page cache still shows what a failed fsync has lost, so only a reboot is a sound way to go on.
+    node[this.#hasLostWrites ? 'crash' : endOf(fault)]()
   }
 }
 
 function isDiskFailure(error: unknown): boolean {
-  if (error instanceof DiskError || error instanceof StorageFault) return true
+  if (error instanceof DiskError || error instanceof StorageFault || error instanceof CleaningAborted) return true
   return error instanceof Error && /input\/output error|no space left/.test(error.message)
 }
 

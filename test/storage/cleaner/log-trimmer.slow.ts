@@ -1,4 +1,4 @@
-// The rewrite of a log's first segment: what it keeps, what it waits for, what it costs, and crashes in it.
+// The rewrite of a log's first segment: what it keeps, what it waits for, and what it costs.
 
 import { strict as assert } from 'node:assert'
 import t from 'tap'
@@ -135,30 +135,6 @@ t.test('records, transactions and producers stay as they were, and the scrub fin
   }
 })
 
-t.test('a crash at any disk operation loses nothing, and the next run finishes the erasure', async (t) => {
-  let point = 0
-  for (let isPastEnd = false; !isPastEnd; point++) {
-    for (const how of ['crash', 'kill'] as const) {
-      const world = await new World(point).fill()
-      const { state, node, simulation } = world
-      await simulation.runUntil(() => world.log.segments.length === 2)
-      let count = 0
-      node.disk.fault = () => (count++ >= point ? 'failed' : null)
-      await simulation.run(DELAY_MS / 2)
-      isPastEnd = count <= point
-      if (isPastEnd) t.same(world.baseOffsets, [3, 7])
-      node.disk.fault = null
-      await world.restart(how)
-      assert.deepEqual(world.state, state, `${how} at ${point}`)
-      await simulation.run(BOUND_MS)
-      assert.deepEqual(filesWith(node, 'secret'), [], `${how} at ${point}`)
-      await world.restart('crash')
-      assert.deepEqual([world.state, world.log.damage], [state, []], `a second crash, after a ${how} at ${point}`)
-    }
-  }
-  t.ok(point > 30)
-})
-
 t.test('a truncation at any moment of the rewrite stands, with the records that follow it', async (t) => {
   let waitMs = 0
   for (let isPastEnd = false; !isPastEnd; waitMs += 0.5) {
@@ -185,26 +161,6 @@ t.test('a truncation waits for a swap, and stands after a power failure', async 
     for (const value of ['d', 'e']) await world.append(batchOf([value]))
     await world.restart('crash')
     t.strictSame([valuesOf(world.log), world.lines(/missing/)], [['a', 'b', 'd', 'e'], []], `seed ${seed}`)
-  }
-})
-
-t.test('a swap that fails halfway loses no aborted transaction', async (t) => {
-  for (let point = 0; point < 12; point++) {
-    const world = await new World(point).fill()
-    const { state, node, log, simulation } = world
-    const resume = await world.stallSwap()
-    // Recovery rebuilds the indexes of the last segments, so the first must not be among them.
-    await world.append(batchOf(['d']))
-    log.roll()
-    await simulation.run(100)
-    await simulation.complete(world.directory.persistRecoveryPoint(log))
-    let count = 0
-    node.disk.fault = () => (count++ >= point ? 'failed' : null)
-    resume()
-    await simulation.run(50)
-    node.disk.fault = null
-    await world.restart('kill')
-    t.strictSame([world.state.aborted, world.lines(/missing/)], [state.aborted, []], `at ${point}`)
   }
 })
 

@@ -1,8 +1,10 @@
 // The records of a deleted partition leave the journal, and no other partition loses an acknowledged record by it.
 
+import { strict as assert } from 'node:assert'
 import t, { type Test } from 'tap'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { JOURNAL_FILES } from '../../../../storage/durability/journal/journal-layout.ts'
+import { atEveryCall, type Trial } from '../../../sim/every-call.ts'
 import { append, losePower, open, valuesOf } from './journaled-logs.ts'
 
 const SECRET = 'a record of the deleted partition'
@@ -22,21 +24,26 @@ async function setUp(t: Test, seed: number, options: Parameters<typeof open>[1] 
   const appendToAll = () => {
     for (const log of logs) append(log, `${log.logEndOffset}`)
   }
-  const holdsSecret = () => JOURNAL_FILES.some((name) => Buffer.from(node.disk.bytes(`/data/${name}`)).includes(SECRET))
+  const holdsSecret = () =>
+    JOURNAL_FILES.some(
+      (name) =>
+        node.disk.names('/data').includes(name) && Buffer.from(node.disk.bytes(`/data/${name}`)).includes(SECRET),
+    )
   appendToAll()
   append(deleted, SECRET)
   await simulation.run(20)
   const isJournaled = logs.every((log) => log.durableEndOffset === 1 && log.recoveryPoint === 0)
   if (!isJournaled || !holdsSecret()) t.fail(`seed ${seed}: the records are not in the journal alone`)
   opened.directory.deleteLog(deleted)
-  /** Opens the directory again, and returns the values of the three partitions. */
-  const reopen = async () => {
+  const reopenLogs = async () => {
     const next = open(node, options)
-    const values = logs.map(({ partition }) => valuesOf(next.log(partition)))
+    const again = logs.map(({ partition }) => next.log(partition))
     await simulation.complete(next.directory.whenRecovered())
-    return values
+    return again
   }
-  return { simulation, node, logs, appendToAll, holdsSecret, reopen, ...opened }
+  /** Opens the directory again, and returns the values of the three partitions. */
+  const reopen = async () => (await reopenLogs()).map(valuesOf)
+  return { simulation, node, logs, appendToAll, holdsSecret, reopen, reopenLogs, ...opened }
 }
 
 t.test('the bytes are gone after the delay, for good, and the journal is used again', async (t) => {
@@ -91,40 +98,30 @@ t.test('the journal is kept while a partition cannot fsync its own file', async 
   t.notOk(holdsSecret(), 'the next start erases')
 })
 
-t.test('a crash at any disk operation of an erasure loses nothing, and the next start finishes it', async (t) => {
-  const crashedAt = new Set<string>()
-  let isPastEnd = false
-  for (let point = 0; point < 1000 && !isPastEnd && t.passing(); point++) {
-    for (const how of ['power loss', 'crash', 'kill'] as const) {
-      const { simulation, node, logs, appendToAll, holdsSecret, reopen } = await setUp(t, 5)
-      await simulation.run(DELAY_MS - 5)
-      // From the crash point on, no operation reaches the disk.
-      let count = 0
-      node.disk.fault = (operation, path) => {
-        if (count === point && path.includes('journal')) crashedAt.add(operation)
-        return count++ >= point ? 'failed' : null
-      }
-      for (let step = 0; step < 110 && count <= point; step++) {
-        if (step % 30 === 3) appendToAll()
+t.test('a fault at any disk call of an erasure loses nothing, and the next start finishes it', async (t) => {
+  const prepare = async (seed: number): Promise<Trial> => {
+    const { simulation, node, logs, appendToAll, holdsSecret, reopenLogs } = await setUp(t, seed)
+    await simulation.run(DELAY_MS - 5)
+    let found = logs
+    const operate = async () => {
+      for (let step = 0; step < 110; step++) {
+        if (step % 30 === 3 && logs.every((log) => !log.isOffline && log.writeFailure === null)) appendToAll()
         await simulation.run(1)
       }
-      isPastEnd = count <= point
-      if (isPastEnd) t.notOk(holdsSecret(), 'the last crash point lies after the erasure')
-      const acknowledged = logs.map((log) => log.durableEndOffset)
-      node.disk.fault = null
-      if (how === 'power loss') losePower(node)
-      else {
-        node[how]()
-        node.restart()
-      }
-      const where = `seed 5, ${how} at operation ${point}`
-      for (const [partition, values] of (await reopen()).entries()) {
-        const isWhole = values.length >= acknowledged[partition]! && values.every((value, at) => value === `${at}`)
-        if (!isWhole) t.fail(`${where}: partition ${partition} has [${values}] of ${acknowledged[partition]} records`)
-      }
-      if (holdsSecret()) t.fail(`${where}: the deleted record is still in the journal`)
     }
+    const recover = async () => {
+      node.restart()
+      found = await reopenLogs()
+    }
+    const check = async () => {
+      for (const [partition, values] of found.map(valuesOf).entries()) {
+        assert.ok(values.length >= logs[partition]!.durableEndOffset, `partition ${partition} has only [${values}]`)
+        assert.deepEqual(values, [...values.keys()].map(String))
+      }
+      assert.ok(!holdsSecret(), 'the deleted record is still in the journal')
+    }
+    return { simulation, node, operate, recover, check }
   }
-  t.ok(isPastEnd)
-  for (const operation of ['write', 'sync', 'truncate']) t.ok(crashedAt.has(operation), operation)
+  const { calls } = await atEveryCall({ name: 'erasure', prepare }, { draws: 2, maxDoubleCases: 100 })
+  t.ok(calls > 30)
 })
