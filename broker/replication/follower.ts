@@ -83,6 +83,11 @@ export class Follower implements LogListener {
     return this.#hasEnded
   }
 
+  /** A response with batches would block the event loop until the replica has moved to another log directory. */
+  get isPaused(): boolean {
+    return this.#replica.pause !== null
+  }
+
   /** The log to which the leader's batches are appended. */
   get #log(): Log {
     return this.#copy?.filler.log ?? this.#replica.log
@@ -171,6 +176,9 @@ export class Follower implements LogListener {
   /** Throws DiskError. */
   take(response: SourceResponse): Step | null {
     const { errorCode, divergence, logStartOffset, highWatermark, batches } = response
+    if (batches.length > 0) this.#replica.pause?.end()
+    // A failure of the move may have taken the log's directory offline.
+    if (batches.length > 0 && this.#hasEnded) return null
     if (errorCode === ErrorCode.CORRUPT_MESSAGE && this.#comparison !== null) this.#comparison.skipDamage()
     else if (errorCode !== ErrorCode.NONE) return { kind: 'source error', errorCode, reason: errorName(errorCode) }
     else if (divergence !== null) return this.#takeDivergence(divergence)

@@ -101,13 +101,13 @@ export class LogCopies {
       if (finished === null) return false
       const { log, original } = copy
       const partition = this.#partitionOf(original)
-      const { staged } = placement.requireDirectory(original)
+      const { swap } = placement.requireDirectory(original)
       log.updateHighWatermark(finished.highWatermark)
       copy.adoptEpochs(finished.epochs)
       // The copy may be less compacted than the original.
       if (original.cleanedOffset !== null) log.cleanedOffset = log.logStartOffset
       placement.moves.restart(partition)
-      const replacement = staged.replace(original, log, { replicatedEpoch: partition.leaderEpoch })
+      const replacement = swap.replace(original, log, { replicatedEpoch: partition.leaderEpoch })
       this.#running.delete(copy)
       partition.replaceLog(replacement)
       return true

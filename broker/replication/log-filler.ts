@@ -59,9 +59,7 @@ export class LogFiller implements LogListener {
   append(batches: Uint8Array): void {
     this.check()
     const { log, original } = this
-    if (log.logEndOffset < original.logStartOffset) {
-      this.#startAt(Math.min(original.logStartOffset, firstOffsetOf(batches) ?? original.logStartOffset))
-    }
+    if (log.logEndOffset < original.logStartOffset) this.#startAt(this.#startOffsetFor(batches))
     if (log.logEndOffset < this.gaplessEndOffset && endOfGaps(batches, log.logEndOffset) !== NO_GAP) {
       this.fail('a copy from two replicas could bring deleted keys back; see milena topics drop-damage')
     }
@@ -99,6 +97,12 @@ export class LogFiller implements LogListener {
       const [errorCode, slices, size, nextOffset] = await new Promise<[number, Uint8Array[], number, number]>((done) =>
         this.original.readStored(this.nextOffset, maxSize, endOffset, true, (...result) => done(result)),
       )
+      try {
+        if (size > 0) await this.skipDeleted(slices[0])
+      } catch (error) {
+        releaseAll(slices)
+        throw error
+      }
       this.#appendRead(errorCode, slices)
       if (nextOffset === STALE_READ) continue
       await this.synced()
@@ -106,12 +110,20 @@ export class LogFiller implements LogListener {
     }
   }
 
+  /** Restarts a copy that ends below the original's start. An append would do that too, but on the event loop. */
+  async skipDeleted(nextBatches?: Uint8Array): Promise<void> {
+    const { log, original } = this
+    this.check()
+    if (log.logEndOffset >= original.logStartOffset) return
+    const offset = this.#startOffsetFor(nextBatches)
+    await log.restartLater(offset, () => {}, original.producers.snapshotBelow(offset))
+  }
+
   /** Copies the rest of the original within this call. Returns false if that is too much. */
   appendRest(): boolean {
     const { log, original } = this
     const { logEndOffset } = original
     this.check()
-    // A log that was never written has no directory, and the copy needs one to rename.
     if (original.logStartOffset === logEndOffset) this.#startAt(logEndOffset)
     for (let size = 0; log.logEndOffset < logEndOffset && size < MAX_REST_SIZE; size += PIECE_SIZE) {
       let read: [number, Uint8Array[]] = [ErrorCode.NONE, []]
@@ -157,7 +169,13 @@ export class LogFiller implements LogListener {
     this.fail(error.message)
   }
 
+  #startOffsetFor(batches: Uint8Array | undefined): number {
+    const { logStartOffset } = this.original
+    return Math.min(logStartOffset, (batches && firstOffsetOf(batches)) ?? logStartOffset)
+  }
+
   #startAt(offset: number): void {
+    if (this.log.size === 0 && this.log.logEndOffset === offset) return
     this.log.truncateFullyAndStartAt(offset, this.original.producers.snapshotBelow(offset))
   }
 

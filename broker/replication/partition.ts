@@ -4,6 +4,7 @@
 //   metadata ────┼──▶ Follower (follower.ts)    copies the leader's log
 //                └──▶ no role                   the partition has no leader, or this replica is closed
 
+import { queueMicrotask } from '../../host/scheduling/microtask.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
@@ -16,6 +17,7 @@ import type { PartitionImage } from '../metadata/image.ts'
 import { Follower } from './follower.ts'
 import type { Assignment } from './isr.ts'
 import { ACKS_ALL, Leader, type OffsetWaiter } from './leader.ts'
+import type { AppendPause } from './log-dirs/replica-move.ts'
 import { OffsetQueue } from './offset-queue.ts'
 import type { DescribeLeader, Replica, ReplicaContext } from './role.ts'
 import { type PartitionWatcher, Watchers } from './watchers.ts'
@@ -45,6 +47,7 @@ class LocalReplica implements Replica {
   readonly index: number
   readonly broker: ReplicaContext
   log: Log
+  pause: AppendPause | null = null
   isInSync = false
   isPartialCopy = false
   /** Bytes appended since the start, and how many of them are visible: a fetch's minimum size counts the difference. */
@@ -138,6 +141,15 @@ export class Partition implements LogListener {
 
   get log(): ReadableLog {
     return this.#replica.log
+  }
+
+  /** Set at the end of a move between log directories. An append ends it, so `log` may be another one afterwards. */
+  get pause(): AppendPause | null {
+    return this.#replica.pause
+  }
+
+  set pause(pause: AppendPause | null) {
+    this.#replica.pause = pause
   }
 
   /** Set by broker/tiering/ while this broker leads a tiered partition. */
@@ -249,6 +261,7 @@ export class Partition implements LogListener {
 
   /** Validates, assigns offsets and queues the write; the log owns `records` from now on. Errors are values. */
   appendAsLeader(records: Uint8Array, origin: AppendOrigin, requiredAcks: number = ACKS_ALL): AppendResult {
+    this.#replica.pause?.end()
     if (this.#leader === null) {
       return appendError(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${this.topic}-${this.index} is not led by this broker`)
     }
@@ -320,8 +333,13 @@ export class Partition implements LogListener {
     log.listener = this
     this.#replica.log = log
     this.#replica.wake()
-    this.#leader?.update(null)
-    this.onWritten()
+    const notify = (): void => {
+      this.#leader?.update(null)
+      this.onWritten()
+    }
+    // An append may be ending the pause, and those who wait for earlier records must not run within it.
+    if (this.pause === null) notify()
+    else queueMicrotask(notify)
   }
 
   watch(watcher: PartitionWatcher, isFollower = false): void {

@@ -294,6 +294,10 @@ export class ReplicaFetcher {
     const { follower } = fetched
     const { epoch, endOffset } = data.divergingEpoch
     const batches = data.records ?? NO_BATCHES
+    if (batches.length > 0 && follower.isPaused) {
+      this.#delay(fetched)
+      return
+    }
     const highWatermark = Number(data.highWatermark)
     const step = follower.take({
       errorCode: data.errorCode,

@@ -401,6 +401,7 @@ export class ReplicaManager {
 
   #closeAndReopen(partition: Partition): void {
     this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    this.placement.moves.cancel(partition)
     this.placement.markUnopened(partition.topicId, partition.index)
     this.#reopenLater(0)
   }

@@ -8,6 +8,7 @@ import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { EpochEnd } from './epoch-history.ts'
 import type { IsrProposal } from './isr.ts'
 import type { LogCopies } from './log-copy.ts'
+import type { AppendPause } from './log-dirs/replica-move.ts'
 import type { IsUploaded } from './uploaded-records.ts'
 import type { Watchers } from './watchers.ts'
 
@@ -18,6 +19,8 @@ export interface Replica {
   readonly index: number
   /** Replaced when the replica moves to another log directory, or by a copy. */
   readonly log: Log
+  /** An append has to wait for this, or to end it before it reads `log`. */
+  readonly pause: AppendPause | null
   readonly broker: ReplicaContext
   /** The partition has a leader, in whose ISR this replica is. */
   readonly isInSync: boolean
@@ -94,7 +97,7 @@ export interface ReplicaContext {
   setAside(log: Log, offset: number): Promise<void>
   /** Sends the proposal to the controller until it is decided. */
   submit(proposer: IsrProposer): void
-  /** A copy of the log that is being made in another log directory is void from here on. */
+  /** A copy of the log that is being made in another log directory is void from here on. Throws DiskError. */
   beforeTruncation(replica: Replica): void
   onDamaged(replica: Replica): void
 }

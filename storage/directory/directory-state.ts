@@ -1,7 +1,8 @@
 // What the parts of a log directory share: the registry of its logs, its checkpoints and journal, and whether it has
 // failed. Only the files of this folder see it; everybody else goes through `LogDirectory`.
 
-import { DiskError } from '../../host/disk.ts'
+import { asDiskError, DiskError } from '../../host/disk.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { partitionDirectoryName } from '../file-names.ts'
@@ -27,6 +28,8 @@ export class DirectoryState {
   isClosed = false
   readonly #onOffline: (error: DiskError) => void
   #fault: DiskError | null = null
+  /** What waits for the directory fsync at the end of this turn; null if none is scheduled. */
+  #afterSync: (() => void)[] | null = null
 
   constructor(
     environment: StorageEnvironment,
@@ -96,6 +99,47 @@ export class DirectoryState {
       this.reportFailure(operation, error)
       return error
     }
+  }
+
+  /** As `attempt`, but throws the error. The steps are repeated if the reserve can free space for them. */
+  *attempting(operation: string, steps: () => Coroutine): Coroutine {
+    const freeSpaceFor = this.environment.space.spender(this.path, 'checkpoint')
+    while (this.#fault === null) {
+      try {
+        return yield* steps()
+      } catch (error) {
+        if (freeSpaceFor(error)) continue
+        this.reportFailure(operation, asDiskError(error))
+        throw error
+      }
+    }
+    throw this.#fault
+  }
+
+  /** For a step that can be neither undone nor left half done. Throws DiskError, and the directory is then offline. */
+  orGoOffline<Result>(run: () => Result): Result {
+    try {
+      if (this.#fault === null) return run()
+    } catch (error) {
+      this.goOffline(asDiskError(error))
+    }
+    throw this.#fault
+  }
+
+  /** One fsync in the thread pool covers all renames of a turn. `onSynced` is not called if it fails. */
+  syncAfterTurn(onSynced: () => void = () => {}): void {
+    const { disk, timers } = this.environment.host
+    if (this.#afterSync !== null) return void this.#afterSync.push(onSynced)
+    const waiting = [onSynced]
+    this.#afterSync = waiting
+    timers.endOfTurn(() => {
+      this.#afterSync = null
+      if (this.isClosed) return
+      disk.syncDirectoryLater(this.path, (error) => {
+        if (error === null) for (const run of waiting) run()
+        else if (!this.isClosed) this.reportFailure('directory fsync', error)
+      })
+    })
   }
 
   /** A full disk or a lack of file descriptors is transient. Any other error takes the directory offline. */

@@ -1,6 +1,7 @@
 // The four offset checkpoints of a log directory, and what they know of a log that is about to be opened.
 
 import type { Host } from '../../host/host.ts'
+import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import {
   CLEANER_OFFSET_CHECKPOINT,
   join,
@@ -142,9 +143,30 @@ export class LogCheckpoints {
     for (const each of this.all) each.retain(hasDirectory)
   }
 
-  /** Throws DiskError. */
-  purge(name: string): void {
-    for (const each of this.all) each.purge(name)
+  /** Lists the fsynced copy of a log that is about to move here. Fails with DiskError. */
+  adopt(log: Log): IoWait {
+    for (const each of this.all) each.update(log)
+    this.recoveryPoints.set(log.topic, log.partition, log.logEndOffset)
+    return {
+      inLoop: () => {
+        for (const each of this.all) each.write([])
+      },
+      inPool: (done) => {
+        const written = Promise.all(this.all.map((each) => each.persist([])))
+        void written.then((errors) => done(errors.find((error) => error !== null) ?? null))
+      },
+    }
+  }
+
+  /** For a partition that has no log here, but may have had the copy of a move. */
+  dropLines(topic: string, partition: number): void {
+    for (const each of this.all) if (each.has(topic, partition)) each.forget(topic, partition)
+  }
+
+  /** A new log must inherit no line, not even after a crash. Throws DiskError. */
+  purge(topic: string, partition: number): void {
+    this.dropLines(topic, partition)
+    for (const each of this.all) each.purge(partitionDirectoryName(topic, partition))
   }
 
   forget(topic: string, partition: number): void {

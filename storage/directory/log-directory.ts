@@ -35,6 +35,7 @@ import { startTimers } from './directory-timers.ts'
 import { intervalsOf, type LogDirectoryOptions } from './log-directory-options.ts'
 import type { LogList } from './log-list.ts'
 import { type KnownLog, LogOpener } from './log-opener.ts'
+import { LogSwap } from './log-swap.ts'
 import type { MetaProperties } from './meta-properties.ts'
 import { PartitionDirectories } from './partition-directories.ts'
 import { StagedLogs } from './staged-logs.ts'
@@ -43,6 +44,7 @@ export class LogDirectory {
   readonly path: string
   readonly properties: MetaProperties
   readonly staged: StagedLogs
+  readonly swap: LogSwap
   readonly wasCleanShutdown: boolean
   /** The broker epoch at the last clean shutdown, or -1. The broker sends it when it registers (KIP-966). */
   readonly previousBrokerEpoch: number
@@ -81,7 +83,7 @@ export class LogDirectory {
       state = new DirectoryState(environment, path, names, this.wasCleanShutdown, onOffline)
       this.#state = state
       this.#directories = new PartitionDirectories(this.#state, () => this.#checkpointWriter.dropDeletedEndOffsets())
-      this.staged = new StagedLogs(state, this)
+      this.staged = new StagedLogs(state)
       this.#directories.scan(this.staged)
       if (this.wasCleanShutdown) removeCleanShutdown(host.disk, path)
     } catch (error) {
@@ -96,6 +98,7 @@ export class LogDirectory {
     this.#retention = retention
     this.#checkpointWriter = checkpointWriter
     this.#opener = opener
+    this.swap = new LogSwap(this.#state, this.#directories, this.staged, opener)
     this.#timers = startTimers(this.#state, intervalsOf(options), { checkpointWriter, opener, retention })
   }
 
@@ -113,6 +116,11 @@ export class LogDirectory {
 
   get isClosed(): boolean {
     return this.#state.isClosed
+  }
+
+  /** For a failure of the disk that the directory has not seen itself. */
+  goOffline(error: DiskError): void {
+    this.#state.goOffline(error)
   }
 
   /** After an unclean shutdown, a new log may exist only in the journal. */

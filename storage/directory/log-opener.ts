@@ -69,7 +69,7 @@ export class LogOpener {
     const isTopicIdSound = partitions.has(name) && this.#checkTopicId(topic, topicId, partition)
     // The check may have marked the directory stray, and dropped its checkpoint lines.
     const isOnDisk = partitions.has(name)
-    if (!isOnDisk) checkpoints.purge(name)
+    if (!isOnDisk) checkpoints.purge(topic, partition)
     const checkpointed = checkpoints.of(topic, partition)
     const log = yield* Log.opening({
       environment,

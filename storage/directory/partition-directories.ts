@@ -28,7 +28,6 @@ export class PartitionDirectories {
   readonly #dropDeletedEndOffsets: () => Promise<void>
   /** The names of the stray logs that have returned. They may have been set aside without a recovery. */
   readonly returned = new Set<string>()
-  #isSyncScheduled = false
 
   constructor(state: DirectoryState, dropDeletedEndOffsets: () => Promise<void>) {
     this.#state = state
@@ -38,6 +37,8 @@ export class PartitionDirectories {
   /** Registers the partitions and future logs on disk, and resumes the removal of deleted partitions. */
   scan(staged: StagedLogs): void {
     const { environment, path, names, partitions, checkpoints, wasCleanShutdown } = this.#state
+    // After a kill, a power failure could still undo the renames that this start is about to rely on.
+    if (!wasCleanShutdown) environment.host.disk.syncDirectory(path)
     const deleted = new Set<string>()
     const copies = new Map<string, PartitionDirectoryName>()
     for (const entry of environment.host.disk.list(path)) {
@@ -58,7 +59,10 @@ export class PartitionDirectories {
     for (const [name, parsed] of copies) staged.found(join(path, name), parsed)
     // A crash may come between the deletion of a log and that of its checkpoint lines.
     const wasDeleted = (name: string): boolean => !wasCleanShutdown && deleted.has(name)
-    checkpoints.retain((name) => partitions.has(name), wasDeleted)
+    // The lines of a move's copy are written before it gets its name.
+    const hasCopy = (parsed: PartitionDirectoryName | null) =>
+      !!parsed && staged.hasLeftover(parsed.topic, parsed.partition)
+    checkpoints.retain((name) => partitions.has(name) || hasCopy(parsePartitionDirectory(name)), wasDeleted)
   }
 
   unopened(): PartitionDirectoryName[] {
@@ -117,10 +121,16 @@ export class PartitionDirectories {
       return
     }
     state.partitions.set(name, null)
-    state.attempt(`deletion of ${name}`, () => {
-      const path = this.#rename(log.topic, log.partition, 'delete')
-      this.#removeLater(path, log.config.fileDeleteDelayMs)
-    })
+    state.attempt(`deletion of ${name}`, () =>
+      this.deleteFolder(log.topic, log.partition, log.config.fileDeleteDelayMs),
+    )
+  }
+
+  /** For a log that is not open. It may spend the reserve, so that a full disk can be freed. Throws DiskError. */
+  deleteFolder(topic: string, partition: number, delayMs: number): void {
+    const { environment, path } = this.#state
+    const renamed = environment.space.spendOn(path, 'checkpoint', () => this.#rename(topic, partition, 'delete'))
+    this.#removeLater(renamed, delayMs)
   }
 
   markStray(topic: string, partition: number, mayReturn: boolean): void {
@@ -225,23 +235,9 @@ export class PartitionDirectories {
     disk.rename(state.names.pathOf(name), path)
     state.forget(topic, partition)
     state.names.release(name)
-    this.#scheduleSync()
+    // If a crash undoes the rename, the partition becomes stray.
+    state.syncAfterTurn()
     return path
-  }
-
-  /** One directory fsync covers all renames of a turn. If a crash undoes them, the partitions become stray. */
-  #scheduleSync(): void {
-    if (this.#isSyncScheduled) return
-    this.#isSyncScheduled = true
-    const state = this.#state
-    const { disk, timers } = state.environment.host
-    timers.endOfTurn(() => {
-      this.#isSyncScheduled = false
-      if (state.isClosed) return
-      disk.syncDirectoryLater(state.path, (error) => {
-        if (error !== null && !state.isClosed) state.reportFailure('directory fsync', error)
-      })
-    })
   }
 
   #removeLater(path: string, delayMs: number): void {

@@ -1,9 +1,10 @@
 // The clean shutdown of one log, in two phases, so that the fsyncs of thousands of logs can run in the thread pool
 // between them.
 
-import { runBlocking } from '../../host/scheduling/coroutines.ts'
-import { syncFile } from '../durability/sync-files.ts'
-import { LOG_SUFFIX, parentOf } from '../file-names.ts'
+import { DiskError } from '../../host/disk.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { syncOfAll } from '../durability/sync-files.ts'
+import { join, LOG_SUFFIX, PARTITION_METADATA, parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
 
 /** What the first phase leaves for the second. */
@@ -45,16 +46,16 @@ function commit({ local, epochs }: LogState, { directories, hasEpochCheckpoint }
   return hasEpochCheckpoint ? [...directories, local.directory] : directories
 }
 
-/** Runs both phases and their fsyncs on the event loop. */
-export function closeNow(log: LogState): void {
+/** Runs both phases and their fsyncs. */
+export function* closing(log: LogState): Coroutine {
   const { disk } = log.environment.host
   const prepared = prepareClose(log)
-  for (const path of prepared?.paths ?? []) syncFile(disk, path)
-  for (const directory of finishClose(log, prepared)) disk.syncDirectory(directory)
+  yield syncOfAll(disk, prepared?.paths ?? [], [])
+  yield syncOfAll(disk, [], finishClose(log, prepared))
 }
 
 /** A start must not replay the entries of a log into the one that has replaced it. */
-export function leaveJournal(log: LogState): void {
+export function* leavingJournal(log: LogState): Coroutine {
   const { local, environment } = log
   const { disk } = environment.host
   log.truncation?.finish()
@@ -64,11 +65,18 @@ export function leaveJournal(log: LogState): void {
   local.write()
   if (!local.hasDirectory) return
   const first = local.segments.findLastIndex(({ baseOffset }) => baseOffset <= local.sync.recoveryPoint)
-  for (const segment of local.segments.slice(Math.max(0, first))) {
-    if (disk.exists(segment.path(LOG_SUFFIX))) runBlocking(segment.syncFile())
+  try {
+    for (const segment of local.segments.slice(Math.max(0, first))) {
+      if (local.segments.includes(segment) && disk.exists(segment.path(LOG_SUFFIX))) yield* segment.syncFile()
+    }
+  } catch (error) {
+    // The log's own next fsync would not report the lost write again.
+    if (error instanceof DiskError && error.reason !== 'exhausted') log.onFilesUnknown(error)
+    throw error
   }
-  for (const directory of [local.directory, parentOf(local.directory)]) disk.syncDirectory(directory)
-  runBlocking(local.sync.cancelJournalEntries(0))
+  const topicIds = [join(local.directory, PARTITION_METADATA)].filter((path) => disk.exists(path))
+  yield syncOfAll(disk, topicIds, [local.directory, parentOf(local.directory)])
+  yield* local.sync.cancelJournalEntries(0)
 }
 
 export function abandon(log: LogState): void {

@@ -4,6 +4,7 @@
 // A failed write rolls the log back to writtenEndOffset, with its producer state and leader epochs, before
 // listener.onFailed. A failed fsync takes the log offline, because the contents of the disk are then unknown.
 
+import { BackgroundRun } from '../../host/scheduling/background-run.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
@@ -21,7 +22,6 @@ import { LogWrites, type WrittenLog } from './log-writes.ts'
 import { PartitionProducers } from './partition-producers.ts'
 import type { LoadedLog, RecoveryReport } from './recovery.ts'
 import { hasRecoveredDamage } from './skipped-batches.ts'
-import { TruncationRun } from './truncation-run.ts'
 import { VisibleRange } from './visible-range.ts'
 
 /** A deferred write cannot be refused any more, so the disk must be far from full. */
@@ -48,7 +48,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   /** Recovery has derived the producer state without some damaged batches, and no repair has completed it. */
   hasSkippedBatches: boolean
   /** The truncation that is under way in the thread pool. */
-  truncation: TruncationRun | null = null
+  truncation: BackgroundRun | null = null
   /** Counts the truncations. The rollback of a failed write is none. */
   truncationCount = 0
   /** The segment that compaction or a repair is writing, which is not yet a part of the log. */
@@ -196,7 +196,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
         if (error === null) resolve()
         else reject(error)
       }
-      this.truncation = new TruncationRun(steps, onEnded, onError)
+      this.truncation = new BackgroundRun(steps, onEnded, onError)
       this.truncation.start()
     })
   }

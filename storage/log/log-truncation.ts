@@ -4,7 +4,7 @@
 //   lower recovery point ──▶ cancel journal entries ──▶ remove later segments ──▶ shorten the last ──▶ write the epochs
 //
 // Each step is durable before the next begins, and nothing is appended until the last has ended. Between two steps the
-// log is consistent and can be read. The steps throw DiskError; truncation-run.ts runs them without blocking.
+// log is consistent and can be read. The steps throw DiskError; a BackgroundRun runs them without blocking.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'

@@ -27,7 +27,7 @@ import { readInClear, withKeys } from './clear-read.ts'
 import { type Hold, heldFrom, holdsOf } from './holds.ts'
 import type { LocalLog } from './local-log.ts'
 import { appendAsFollower, appendAsLeader, isRetry, roll } from './log-append.ts'
-import { abandon, closeNow, finishClose, leaveJournal, type PreparedClose, prepareClose } from './log-close.ts'
+import { abandon, closing, finishClose, leavingJournal, type PreparedClose, prepareClose } from './log-close.ts'
 import type { LogConfig } from './log-config.ts'
 import { LogIntegrity } from './log-integrity.ts'
 import type { LogListener, LogOptions } from './log-options.ts'
@@ -37,7 +37,7 @@ import { LogState } from './log-state.ts'
 import { deleteRecordsBefore, restartingAt, truncatingTo } from './log-truncation.ts'
 import { endOfSourceEpoch } from './mirrored-log.ts'
 import type { PartitionProducers } from './partition-producers.ts'
-import { loadLog, type RecoveryReport } from './recovery.ts'
+import { type LoadedLog, loadLog, type RecoveryReport } from './recovery.ts'
 import { type RemoteTier, searchBothTiers } from './remote-tier.ts'
 import type { RetentionLimit } from './retention.ts'
 import { knownDamage, type SegmentDamage } from './segment-patch.ts'
@@ -73,9 +73,12 @@ export class Log {
       spendsReserve === 'metadata' ? 'metadata' : 'segment',
     )
     for (;;) {
+      let loaded: LoadedLog | undefined
       try {
-        return new Log(new LogState(options, yield* loadLog(options)))
+        loaded = yield* loadLog(options)
+        return new Log(new LogState(options, loaded))
       } catch (error) {
+        for (const segment of loaded?.segments ?? []) segment.abandon()
         if (!freeSpaceFor(error)) throw error
       }
     }
@@ -559,12 +562,17 @@ export class Log {
 
   /** Writes and fsyncs everything on the event loop, so that the next start needs no recovery. */
   close(): void {
-    closeNow(this.#state)
+    runBlocking(this.closing())
   }
 
-  /** Fsyncs the log's own files and cancels its journal entries, on the event loop. Throws DiskError. */
-  leaveJournal(): void {
-    leaveJournal(this.#state)
+  /** As `close`, as a coroutine. */
+  closing(): Coroutine {
+    return closing(this.#state)
+  }
+
+  /** Fsyncs the log's own files and cancels its journal entries. Appends must wait meanwhile. Throws DiskError. */
+  leavingJournal(): Coroutine {
+    return leavingJournal(this.#state)
   }
 
   /** First phase of a close. Returns the files to fsync before the second phase. */

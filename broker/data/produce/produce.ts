@@ -159,7 +159,7 @@ export abstract class Produce extends DelayedProduce {
   }
 
   #pauseOf(partition: Partition): Promise<void> | null {
-    return this.acks === 1 ? (partition.leader?.pause ?? null) : null
+    return (this.acks === 1 ? partition.leader?.pause : null) ?? partition.pause?.ended ?? null
   }
 
   #convertAndAppend(partition: Partition, messages: Uint8Array, produced: ProducedPartition): void {

@@ -6,7 +6,7 @@
 //   batch 3   small: validated at once              append
 //
 // Small batches are validated at once, unless their request has already used up its turn: then in slices. A batch for
-// an encrypted topic also waits here while the topic's keys are loaded, and so does one that a hand-over has paused.
+// an encrypted topic also waits here while the topic's keys are loaded, and so does one for a paused partition.
 
 import type { Host } from '../../../host/host.ts'
 import { release, retain } from '../../../host/memory/slab.ts'

@@ -104,6 +104,7 @@ export class MirrorCopiers {
   /** Returns whether the partition has to be looked at again, because a failed write would remove its markers. */
   #abortIn(partition: Partition): boolean {
     const { clock, logger } = this.#context.host
+    partition.pause?.end()
     const { log, topic, index } = partition
     for (const open of openAtSource(log)) {
       const { errorCode, errorMessage } = partition.appendAsLeader(abortMarker(log, open, clock.now()), 'coordinator')

@@ -180,6 +180,7 @@ export class Fetcher {
     const batches = parts
       .flatMap(checkedBatches)
       .filter((one) => one.endOffset > offset && one.baseOffset < highWatermark)
+    if (copy.partition.pause !== null) await copy.partition.pause.ended
     if (!isCurrent(asked)) return
     if (isFirst && batches.length === 0 && offset < highWatermark) {
       throw new CorruptBatch(`no whole batch lies between there and the source's end, ${highWatermark}`)

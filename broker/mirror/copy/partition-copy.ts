@@ -227,6 +227,7 @@ export class PartitionCopy {
   }
 
   #copy(offset: number, fetched: Fetched, batches: readonly SourceBatch[]): void {
+    this.partition.pause?.end()
     const { log } = this.partition
     const { logEndOffset } = log
     const highWatermark = Number(fetched.highWatermark)

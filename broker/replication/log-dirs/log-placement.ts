@@ -113,15 +113,19 @@ export class LogPlacement {
   *openLog(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
     const key = keyOf(topic.id, index)
     if (this.#offline.has(key)) return undefined
+    const { moved } = this.missing
+    moved.finish(topic.name, topic.id, index)
     const directory = this.#directoryFor(topic, index)
     if (directory !== undefined) {
       try {
-        if (directory.directoryId === this.#assignedDirectory(topic, index))
+        // Metadata that has missed a move may name a directory to which the log has only begun to move back.
+        if (directory.directoryId === this.#assignedDirectory(topic, index) && !moved.has(topic.id, index))
           directory.staged.promoteLeftover(topic.name, index)
         const isFromStart = !this.#hasStarted || this.#unopened.has(key)
         if (isFromStart) yield* directory.takingBack(topic.name, topic.id, index, config)
         if (!this.#hasStarted) this.missing.examine(topic, index, directory)
         if (!this.missing.admits(topic, index)) return undefined
+        moved.withdraw(topic.id, index)
         for (const { setAside } of this.directories) setAside.supersede(topic.id, index)
         this.#assign(topic, index, directory)
         const state = topic.partitions[index]!
@@ -129,8 +133,7 @@ export class LogPlacement {
         const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)
         yield* this.incomplete.onOpened(directory, log, state)
         this.#unopened.delete(key)
-        if (!log.hasDirectory || !this.#assignments.isPending(topic.id, index))
-          this.missing.moved.delete(topic.id, index)
+        if (!log.hasDirectory || !this.#assignments.isPending(topic.id, index)) moved.delete(topic.id, index)
         return log
       } catch (error) {
         if (!(error instanceof DiskError)) throw error

@@ -3,15 +3,19 @@
 //   old directory  topic-0                                    ──────────────┐ copied as long as it grows
 //   new directory  topic-0.<hex>-future  ◀── what is written ◀──────────────┘
 //
-// Then, in one turn, the rest is copied and the logs are swapped (storage/directory/staged-logs.ts). The controller
-// learns of the move only later, so the new log takes records only once the old directory has durably given up its own.
-// Compaction is paused meanwhile: a copy that has a record but missed its tombstone would resurrect it. Source:
-// ReplicaAlterLogDirsThread, LogManager.
+// Then appends pause, the rest is copied, and a note in the old directory decides the move (moved-logs.ts). From there
+// it only goes forward, if need be at the next start (storage/directory/log-swap.ts). The controller learns of it
+// afterwards. Compaction waits meanwhile: a copy that has a record but missed its tombstone would resurrect it.
+// Source: ReplicaAlterLogDirsThread, LogManager.
 
-import { DiskError } from '../../../host/disk.ts'
+import { asDiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
+import { BackgroundRun } from '../../../host/scheduling/background-run.ts'
+import { type Coroutine, TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import type { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import { isDiskFailure } from '../../../storage/limits/disk-space.ts'
 import type { Hold } from '../../../storage/log/holds.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { LogFiller } from '../log-filler.ts'
@@ -22,6 +26,13 @@ const PAUSE_MS = 1
 /** The polling interval when the copy has caught up with what is written. */
 const IDLE_MS = 5
 
+/** Nothing may be appended to a log while the fsyncs of its swap are in the thread pool. */
+export interface AppendPause {
+  readonly ended: Promise<void>
+  /** For an append that cannot wait: completes the swap on the event loop. */
+  end(): void
+}
+
 /** A partition as a move needs it. */
 export interface MovableReplica {
   readonly topic: string
@@ -29,6 +40,7 @@ export interface MovableReplica {
   readonly index: number
   readonly log: Pick<Log, 'directory' | 'logEndOffset'>
   readonly isClosed: boolean
+  pause: AppendPause | null
   hold(hold: Hold): () => void
   replaceLog(log: Log): void
 }
@@ -41,140 +53,160 @@ export interface CopyPace {
   readonly pauseMs: number
 }
 
+/** What all moves of a broker share. */
+export interface MoveContext {
+  readonly host: Host
+  readonly pace: CopyPace
+  readonly movedLogs: MovedLogs
+  /** Admits one swap at a time. */
+  readonly swaps: Semaphore
+  /** The log lies in the target from now on, even if that directory has failed. */
+  onMoved(move: ReplicaMove): void
+  /** `reason`: why the move has failed, or null. */
+  onEnded(move: ReplicaMove, reason: string | null): void
+}
+
 export class ReplicaMove {
   readonly partition: MovableReplica
   readonly target: LogDirectory
   readonly source: LogDirectory
-  readonly #host: Host
-  readonly #release: () => void
+  readonly #context: MoveContext
+  readonly #budget: TimeBudget
   readonly #log: Log
-  readonly #future: Log
-  readonly #filler: LogFiller
-  readonly #pace: CopyPace
-  readonly #movedLogs: MovedLogs
-  readonly #onEnd: (move: ReplicaMove, reason: string | null) => void
+  readonly #path: string
+  /** null while the move waits for others. */
+  #filler: LogFiller | null = null
+  #release: (() => void) | null = null
+  #isStarted = false
   #isOver = false
 
-  /** `onEnd` receives why the move was abandoned, or null if the log has moved. Throws DiskError. */
-  constructor(
-    host: Host,
-    partition: MovableReplica,
-    log: Log,
-    source: LogDirectory,
-    target: LogDirectory,
-    pace: CopyPace,
-    movedLogs: MovedLogs,
-    onEnd: (move: ReplicaMove, reason: string | null) => void,
-  ) {
-    this.#host = host
+  constructor(context: MoveContext, partition: MovableReplica, log: Log, source: LogDirectory, target: LogDirectory) {
+    this.#context = context
     this.partition = partition
     this.source = source
     this.target = target
-    this.#pace = pace
-    this.#movedLogs = movedLogs
-    this.#onEnd = onEnd
     this.#log = log
-    this.#future = target.staged.open(log)
-    this.#filler = new LogFiller(this.#future, log)
-    // Compaction would remove tombstones and markers that the copy needs.
-    this.#release = partition.hold({ reason: 'move', rewriting: 0 })
+    this.#path = target.staged.pathFor(log)
+    this.#budget = new TimeBudget(context.host, 'background', 'moving logs')
+    // The folder makes the next start resume a move that is still waiting.
+    this.#schedule(() => context.host.disk.makeDirectory(this.#path))
   }
 
   /** How far the copy is behind, in offsets. */
   get offsetLag(): number {
-    return Math.max(0, this.#log.logEndOffset - this.#future.logEndOffset)
+    return Math.max(0, this.#log.logEndOffset - (this.#filler?.log.logEndOffset ?? 0))
   }
 
   get size(): number {
-    return this.#future.size
+    return this.#filler?.log.size ?? 0
   }
 
+  /** Begins to copy, unless it has. */
   start(): void {
-    this.#run().catch((error: unknown) => {
-      if (!(error instanceof DiskError)) throw error
-      this.cancel(error.message)
-    })
-  }
-
-  isOf(directory: LogDirectory): boolean {
-    return directory === this.source || directory === this.target
+    if (!this.#isStarted) this.#schedule(() => this.#run())
+    this.#isStarted = true
   }
 
   /** For shutdown. The partial copy stays on disk, which makes the next start restart the move. */
   stop(): void {
+    this.partition.pause?.end()
     this.#isOver = true
-    this.#filler.fail('the broker stops')
-    this.#future.abandon()
+    this.#filler?.fail('the broker stops')
+    this.#filler?.log.abandon()
   }
 
-  /** Deletes the copy. The log stays where it is. */
+  /** Deletes the copy, and the log stays where it is. A move whose swap has begun ends by itself instead. */
   cancel(reason: string): void {
-    if (!this.#isOver) this.#giveUp(reason)
+    if (!this.#isOver && this.partition.pause === null) this.#end(reason)
+  }
+
+  #schedule(step: () => void | Promise<void>): void {
+    void this.#budget
+      .next()
+      .then(() => (this.#isOver ? undefined : step()))
+      .catch((error: unknown) => this.cancel(asDiskError(error).message))
   }
 
   async #run(): Promise<void> {
-    await sleep(this.#host.timers, PAUSE_MS)
+    const { host, swaps } = this.#context
+    const log = this.#log
+    const filler = new LogFiller(this.target.staged.open(log, {}, this.#path), log)
+    this.#filler = filler
+    // Compaction would remove tombstones and markers that the copy needs.
+    this.#release = this.partition.hold({ reason: 'move', rewriting: 0 })
     while (!this.#isOver) {
       // Under a steady load the copy never reaches the present end.
-      const endOffset = this.#log.writtenEndOffset
-      while (this.#filler.nextOffset < endOffset) await this.#copyPiece()
-      if (this.#isOver || this.#finish()) return
-      await sleep(this.#host.timers, IDLE_MS)
+      const endOffset = log.writtenEndOffset
+      while (filler.nextOffset < endOffset) await this.#copyPiece(filler)
+      if (log.logStartOffset === log.logEndOffset) await filler.skipDeleted()
+      await swaps.run(() => this.#swap(filler))
+      if (!this.#isOver) await sleep(host.timers, IDLE_MS)
     }
   }
 
-  async #copyPiece(): Promise<void> {
-    while (!this.#isOver && this.#pace.pauseMs > 0) await sleep(this.#host.timers, this.#pace.pauseMs)
+  async #copyPiece(filler: LogFiller): Promise<void> {
+    const { host, pace } = this.#context
+    while (!this.#isOver && pace.pauseMs > 0) await sleep(host.timers, pace.pauseMs)
     // The chunk is charged before it is read, so that other waiting moves do not all proceed at once.
-    const { pieceSize } = this.#pace
-    this.#pace.copied(pieceSize)
-    const size = await this.#filler.appendPiece(this.#log.writtenEndOffset, pieceSize)
-    this.#pace.copied(size - pieceSize)
-    await sleep(this.#host.timers, size === 0 ? IDLE_MS : PAUSE_MS)
+    const { pieceSize } = pace
+    pace.copied(pieceSize)
+    const size = await filler.appendPiece(this.#log.writtenEndOffset, pieceSize)
+    pace.copied(size - pieceSize)
+    await sleep(host.timers, size === 0 ? IDLE_MS : PAUSE_MS)
   }
 
-  /** Completes the move synchronously. False if too much has been appended meanwhile. */
-  #finish(): boolean {
-    const { partition, source, target } = this
-    const log = this.#log
-    if (partition.isClosed || log.isOffline) {
-      this.cancel('the partition is no longer on this broker')
-      return true
-    }
-    if (!this.#filler.appendRest()) return false
-    this.#filler.adoptEpochs(log.integrity.epochs)
-    const noteMoved = () =>
-      this.#movedLogs.addDurably(partition.topicId, partition.index, log.logEndOffset, source.path)
-    // A directory that fails must not discard the copy in the middle of the swap.
-    this.#isOver = true
-    let moved: Log
-    try {
-      moved = target.staged.move(source.staged, log, this.#future, noteMoved)
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      this.#giveUp(error.message)
-      return true
-    }
-    this.#release()
-    partition.replaceLog(moved)
-    this.#onEnd(this, null)
-    const fields = { topic: partition.topic, partition: partition.index, from: source.path, to: target.path }
-    this.#host.logger.info('a log has moved', fields)
-    return true
-  }
-
-  #giveUp(reason: string): void {
-    this.#isOver = true
-    this.#release()
-    this.#filler.fail(reason)
-    this.target.staged.discard(this.#future)
-    const { topic, index } = this.partition
-    this.#host.logger.warn('a move between log directories has stopped', {
-      topic,
-      partition: index,
-      to: this.target.path,
-      reason,
+  /** Leaves the move running if too much has been appended meanwhile. */
+  async #swap(filler: LogFiller): Promise<void> {
+    const { partition } = this
+    await this.#budget.next()
+    this.#log.finishTruncation()
+    if (partition.isClosed) this.cancel('the partition is no longer on this broker')
+    if (this.#isOver || !filler.appendRest()) return
+    filler.adoptEpochs(this.#log.integrity.epochs)
+    let resume = (): void => {}
+    const ended = new Promise<void>((resolve) => {
+      resume = resolve
     })
-    this.#onEnd(this, reason)
+    const onEnded = (error: unknown): void => {
+      partition.pause = null
+      resume()
+      this.#end(error === null ? null : asDiskError(error).message)
+    }
+    const run = new BackgroundRun(this.#swapping(filler.log), onEnded, (error) => this.#onLateError(error))
+    partition.pause = { ended, end: () => run.finish() }
+    run.start()
+    await ended
+  }
+
+  *#swapping(copy: Log): Coroutine {
+    const { partition, source, target } = this
+    const { movedLogs } = this.#context
+    const note = movedLogs.noteOf(copy, source, target)
+    partition.replaceLog(yield* target.swap.moving(source.swap, this.#log, copy, note))
+    movedLogs.settle(partition.topicId, partition.index)
+  }
+
+  /** The swap has repeated this fsync on the event loop, and may have relied on it. */
+  #onLateError(error: Error): void {
+    if (!isDiskFailure(error)) return
+    for (const one of [this.source, this.target]) if (`${error.path}/`.startsWith(`${one.path}/`)) one.goOffline(error)
+  }
+
+  #end(reason: string | null): void {
+    const { host, movedLogs, onMoved, onEnded } = this.#context
+    const { partition, source, target } = this
+    const { topic, topicId, index } = partition
+    const fields = { topic, partition: index, from: source.path, to: target.path }
+    const isDecided = reason === null || movedLogs.isDecided(topicId, index)
+    this.#isOver = true
+    this.#release?.()
+    if (reason === null) host.logger.info('a log has moved', fields)
+    else host.logger.warn('a move between log directories has stopped', { ...fields, reason })
+    if (!isDecided) {
+      this.#filler?.fail(reason)
+      if (this.#filler === null) target.staged.remove(this.#path)
+      else target.staged.discard(this.#filler.log)
+    } else if (!source.isOffline) onMoved(this)
+    onEnded(this, reason)
   }
 }

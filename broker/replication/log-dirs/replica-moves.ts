@@ -1,13 +1,17 @@
-// The running moves of partitions between log directories (KIP-113), and the preferred directories of partitions that
-// do not exist here yet. A partition has at most one move; a new request replaces the old one.
+// The moves of partitions between log directories (KIP-113), and the preferred directories of partitions that do not
+// exist here yet. A partition has at most one move; a new request replaces the old one. The oldest few moves run, and
+// the others wait.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { MovedLogs } from './moved-logs.ts'
-import { type MovableReplica, ReplicaMove } from './replica-move.ts'
+import { type MovableReplica, type MoveContext, ReplicaMove } from './replica-move.ts'
 
+/** Enough to keep both disks busy. Each running move holds a piece in memory, and delays its log's compaction. */
+const MAX_RUNNING = 4
 const MAX_PAUSE_MS = 1000
 /** The most bytes copied in one step. A throttled move copies at most one second's worth. */
 const PIECE_SIZE = 1024 * 1024
@@ -21,8 +25,7 @@ export class ReplicaMoves {
   readonly failures = new Map<MovableReplica, string>()
   readonly #host: Host
   readonly #directories: readonly LogDirectory[]
-  readonly #movedLogs: MovedLogs
-  readonly #onMoved: OnMoved
+  readonly #context: MoveContext
   readonly #bytesPerSecond: () => number
   /** The bytes copied ahead of the rate limit, and when that was computed. */
   #owed = { size: 0, at: 0 }
@@ -40,8 +43,18 @@ export class ReplicaMoves {
     this.#host = host
     this.#bytesPerSecond = bytesPerSecond
     this.#directories = directories
-    this.#movedLogs = movedLogs
-    this.#onMoved = onMoved
+    this.#context = {
+      host,
+      pace: this,
+      movedLogs,
+      swaps: new Semaphore(1),
+      onMoved: ({ partition, target }) => onMoved(partition.topicId, partition.index, target.directoryId),
+      onEnded: ({ partition }, reason) => {
+        this.#moves.delete(partition)
+        if (reason !== null) this.failures.set(partition, reason)
+        this.#startOldest()
+      },
+    }
   }
 
   values(): IterableIterator<ReplicaMove> {
@@ -85,6 +98,7 @@ export class ReplicaMoves {
 
   /** Returns an error code. If the log is already in `target`, a move to another directory is cancelled. */
   begin(partition: MovableReplica, target: LogDirectory): number {
+    if (this.#moves.get(partition)?.target !== target) partition.pause?.end()
     const source = this.#directories.find(
       (directory) => directory.log(partition.topic, partition.index) === partition.log,
     )
@@ -93,26 +107,17 @@ export class ReplicaMoves {
     if (this.#moves.get(partition)?.target === target) return ErrorCode.NONE
     this.cancel(partition)
     if (source === target) return ErrorCode.NONE
-    try {
-      const move = new ReplicaMove(this.#host, partition, log, source, target, this, this.#movedLogs, this.#ended)
-      this.#moves.set(partition, move)
-      move.start()
-      return ErrorCode.NONE
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      this.#host.logger.error('a move between log directories cannot start', {
-        path: target.path,
-        error: error.message,
-      })
-      this.failures.set(partition, error.message)
-      return ErrorCode.KAFKA_STORAGE_ERROR
-    }
+    this.#moves.set(partition, new ReplicaMove(this.#context, partition, log, source, target))
+    this.#startOldest()
+    return ErrorCode.NONE
   }
 
-  readonly #ended = (move: ReplicaMove, reason: string | null): void => {
-    if (this.#moves.get(move.partition) === move) this.#moves.delete(move.partition)
-    if (reason === null) this.#onMoved(move.partition.topicId, move.partition.index, move.target.directoryId)
-    else this.failures.set(move.partition, reason)
+  #startOldest(): void {
+    let count = 0
+    for (const move of this.#moves.values()) {
+      if (++count > MAX_RUNNING) return
+      move.start()
+    }
   }
 
   /** Restarts the moves that were running before the last shutdown. */
@@ -125,10 +130,11 @@ export class ReplicaMoves {
     }
   }
 
-  /** The partition's log is about to be truncated, so its copy restarts afterwards. */
+  /** The partition's log is about to be truncated, so its copy restarts afterwards. Throws DiskError. */
   restart(partition: MovableReplica): void {
     const move = this.#moves.get(partition)
     if (move === undefined) return
+    if (partition.pause !== null) throw new DiskError('exhausted', partition.log.directory, 'the log is being moved')
     this.cancel(partition, 'the log was truncated; the move restarts')
     this.#host.timers.endOfTurn(() => {
       if (!partition.isClosed && !this.#isStopped && !this.#moves.has(partition)) this.begin(partition, move.target)
@@ -136,13 +142,14 @@ export class ReplicaMoves {
   }
 
   cancel(partition: MovableReplica, reason = 'a later request replaced or cancelled the move'): void {
+    partition.pause?.end()
     this.#moves.get(partition)?.cancel(reason)
     this.failures.delete(partition)
   }
 
   directoryFailed(directory: LogDirectory): void {
     for (const move of [...this.#moves.values()]) {
-      if (move.isOf(directory)) move.cancel(`${directory.path} has failed`)
+      if (directory === move.source || directory === move.target) move.cancel(`${directory.path} has failed`)
     }
   }
 

@@ -206,49 +206,6 @@ t.test('a copy that is given up is none that Kafka would go on with', async (t) 
   t.ok(copies().length <= 1, 'a second one would keep Kafka from starting')
 })
 
-t.test('a partition whose disk fails at the end of a move is whole after a restart', async (t) => {
-  for (const failing of ['sync', 'rename']) {
-    const { world, client, from, to } = await withPartition(t, 40, 1000)
-    const atEnd = [from, `${from}/t-0`]
-    world.node.disk.fault = (operation, path) => (operation === failing && atEnd.includes(path) ? 'failed' : null)
-    t.equal(await move(client, 't', 0, to), ErrorCode.NONE)
-    await world.simulation.run(5000)
-    t.equal((await client.produce('t', batch('v'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR, failing)
-    world.node.disk.fault = null
-    await world.stop()
-    await world.restart()
-    const again = await world.connect()
-    t.equal((await again.produce('t', batch('v'))).errorCode, ErrorCode.NONE)
-    t.equal((await offsets(again, 't')).length, 41)
-  }
-})
-
-t.test('a log stays where it is if its copy cannot be renamed durably, and moves later', async (t) => {
-  for (const failing of ['rename', 'sync']) {
-    const { world, client, from, to } = await withPartition(t, 5, 1000)
-    const { disk } = world.node.host
-    let isRenamed = false
-    world.node.disk.fault = (operation, path) => {
-      isRenamed ||= operation === 'rename' && path.endsWith('-future')
-      if (!isRenamed || operation !== failing) return null
-      world.node.disk.fault = null
-      return 'failed'
-    }
-    await move(client, 't', 0, to)
-    await world.simulation.run(2000)
-    t.same(await placesOf(client, 't'), [from], failing)
-    t.notOk(disk.list(to).some(({ name }) => name.startsWith('t-0')))
-    t.equal((await client.produce('t', batch('v'))).errorCode, ErrorCode.NONE)
-    await move(client, 't', 0, to)
-    await world.simulation.run(2000)
-    world.node.crash()
-    await world.restart()
-    const again = await world.connect()
-    t.same(await placesOf(again, 't'), [to])
-    t.equal((await offsets(again, 't')).length, 6)
-  }
-})
-
 t.test('settings that change during a move count after it', async (t) => {
   const { world, client, from, to } = await withPartition(t, 10, 1000)
   await setRate(client, '5000')

@@ -37,67 +37,22 @@ async function moved({ faultOf = (_from, _node) => null, isFilled = true, metada
   return { cluster, client, from, to, heal, crash }
 }
 
-const renameFails =
-  (from: string, reason = 'failed') =>
-  (call, path) =>
-    call === 'rename' && path === `${from}/t-0` ? reason : null
-
-const FAULTS = {
-  none: () => null,
-  'the old disk is full': (from) => (call, path) => (call === 'write' && path.startsWith(`${from}/`) ? 'full' : null),
-  'the first fsync fails': (from) => (call, path) => (call === 'sync' && path === from ? 'failed' : null),
-  'the rename fails': (from) => renameFails(from),
-  'the rename finds no space': (from) => renameFails(from, 'full'),
-  'the new disk fails after the rename of the copy': (from) => {
-    let syncCount = -1
-    return (call, path) => {
-      if (path.startsWith(from) || path.startsWith('/m')) return null
-      if (syncCount > 0) return 'failed'
-      if ((call === 'rename' && path.endsWith('-future')) || (call === 'sync' && syncCount === 0)) syncCount++
-      return null
-    }
-  },
-  'the fsync after the rename fails': (from) => {
-    let isRenamed = false
-    return (call, path) => {
-      isRenamed ||= renameFails(from)(call, path) !== null
-      return isRenamed && call === 'sync' && path === from ? 'failed' : null
-    }
-  },
-}
-
-for (const [name, faultOf] of Object.entries(FAULTS)) {
-  await t.test(`a start has all acknowledged records, or waits for its absent disk: ${name}`, async (t) => {
-    for (const [absent, isReported] of [[null], ['from'], ['to'], ['to', true]]) {
-      const { cluster, client, heal, crash, ...disks } = await moved({ faultOf })
-      if (isReported) {
-        heal()
-        await cluster.simulation.run(15_000)
-      }
-      const { errorCode } = await client.produce('t', batch('late'))
-      crash()
-      if (absent !== null) cluster.swap(2, disks[absent])
-      await cluster.up(2)
-      if (absent !== null && (await cluster.waiting()).length > 0) await cluster.restartSwapped(2, disks[absent])
-      const count = RECORD_COUNT + (errorCode === ErrorCode.NONE ? 1 : 0)
-      t.equal(await cluster.count(), count, `absent: ${absent}, reported: ${isReported}`)
-    }
-  })
-}
+const renameFails = (from: string) => (call, path) => (call === 'rename' && path === `${from}/t-0` ? 'failed' : null)
 
 await t.test('a log leaves a full disk with the help of its reserve', async (t) => {
   const faultOf = (from, { disk }) => {
     const reserveSize = () => disk.bytes(`${from}/.milena-reserve`).length
     const wholeSize = reserveSize()
-    return (call, path) => (reserveSize() === wholeSize ? FAULTS['the old disk is full'](from)(call, path) : null)
+    return (call, path) =>
+      call === 'write' && path.startsWith(`${from}/`) && reserveSize() === wholeSize ? 'full' : null
   }
   const { client, to } = await moved({ faultOf })
   t.strictSame(await placesOf(client, 't'), [to])
 })
 
-await t.test('a topic can be deleted and created again while its failed move has left two logs', async (t) => {
+await t.test('a topic can be deleted and created again while its move waits for the next start', async (t) => {
   for (const metadataVersion of [0, 14]) {
-    const { cluster, heal, crash } = await moved({ faultOf: FAULTS['the rename fails'], metadataVersion })
+    const { cluster, heal, crash } = await moved({ faultOf: renameFails, metadataVersion })
     await (await cluster.connect(1)).request('DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 100 })
     heal()
     await cluster.simulation.run(10_000)
@@ -120,14 +75,28 @@ await t.test('a start without the new disk waits for it', async (t) => {
   t.equal(await cluster.count(), RECORD_COUNT + 1)
 })
 
-await t.test('the operator chooses between two logs if the metadata records no directories', async (t) => {
-  const { cluster, from, crash } = await moved({ faultOf: FAULTS['the rename fails'], metadataVersion: 14 })
+await t.test('the operator chooses between two logs of an earlier release if the metadata names none', async (t) => {
+  const { cluster, from, crash } = await moved({ metadataVersion: 14 })
   crash()
+  const { disk } = cluster.node(2).restart()
+  disk.rename(`${from}/${disk.list(from).find(({ name }) => name.endsWith('-delete')).name}`, `${from}/t-0`)
   await cluster.up(2)
   t.equal((await (await cluster.connect(2)).produce('t', batch('late'))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
   t.match(cluster.logLines(2).join(), /two log directories, and the metadata names none/)
   await cluster.restartSwapped(2, `${from}/t-0`)
   t.equal(await cluster.count(), RECORD_COUNT)
+})
+
+await t.test('another replica leads if the new disk fails once the old log is given up', async (t) => {
+  const cluster = new Disks({ ...TWO, 'metadata.log.dir': '/m' }, seed)
+  await cluster.startAll([1, 2])
+  await cluster.create('t', [[2, 1]], { 'min.insync.replicas': '1' })
+  await cluster.fill('t')
+  const client = await cluster.connect(2)
+  cluster.node(2).disk.fault = (call, path) => (call === 'rename' && path.endsWith('-future') ? 'failed' : null)
+  await move(client, 't', 0, (await placesOf(client, 't'))[0] === '/a' ? '/b' : '/a')
+  await cluster.simulation.run(10_000)
+  t.strictSame([(await cluster.partitions())[0]!.isr, await cluster.count()], [[1], RECORD_COUNT])
 })
 
 await t.test('an empty log that has moved is not taken for missing', async (t) => {

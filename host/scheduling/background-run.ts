@@ -1,10 +1,10 @@
-// Runs the steps of a truncation with their fsyncs in the thread pool. Whoever needs the log before they have ended,
-// such as a new leader or a close, finishes them on the event loop, beginning with the fsync in flight. So for its
-// callers a truncation takes effect as a whole, and each of its waits must be safe to run twice.
+// Runs a coroutine with its I/O in the thread pool. Whoever cannot wait for its end finishes it on the event loop,
+// beginning with the I/O in flight. So for such a caller the steps take effect as a whole, and each of their waits must
+// be safe to run twice.
 
-import type { Coroutine, IoWait } from '../../host/scheduling/coroutines.ts'
+import type { Coroutine, IoWait } from './coroutines.ts'
 
-export class TruncationRun {
+export class BackgroundRun {
   readonly #steps: Coroutine
   readonly #onEnded: (error: unknown) => void
   readonly #onLateError: (error: Error) => void
@@ -31,7 +31,7 @@ export class TruncationRun {
     while (wait !== null) wait = this.#next(errorOf(wait.inLoop))
   }
 
-  /** The log's files are gone. */
+  /** Only the `finally` blocks of the steps run. */
   cancel(): void {
     if (this.#wait === null) return
     this.#wait = null
