@@ -9,7 +9,7 @@ import type { Properties } from '../../broker/config/properties.ts'
 import type { Host } from '../../host/host.ts'
 import type { Http } from '../../host/http.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
-import { simulate } from '../../host/simulated/simulation.ts'
+import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { seed } from '../host/implementations.ts'
 import { Client } from './broker.ts'
 
@@ -18,11 +18,15 @@ export const WITH_KEY = { 'milena.encryption.key.file': KEY_PATH }
 export const masterKey = (fill: number): string => Buffer.alloc(32, fill).toString('base64')
 
 export class Nodes {
-  readonly simulation = simulate(seed)
+  readonly simulation: Simulation
   /** Replaces the outgoing HTTP requests of nodes that start from now on. */
   sendHttp: Http['send'] | null = null
   readonly #launched = new Set<number>()
   readonly #running = new Map<number, { host: Host; hooks: ShutdownHook[]; services: Services; client: LocalClient }>()
+
+  constructor(simulationSeed = seed) {
+    this.simulation = simulate(simulationSeed)
+  }
 
   /** Every node has `masterKey(1)` at KEY_PATH, whether or not `properties` name it. */
   static async start(count: number, properties: Properties = WITH_KEY): Promise<Nodes> {

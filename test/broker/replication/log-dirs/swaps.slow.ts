@@ -1,0 +1,17 @@
+import t from 'tap'
+import { atEveryCall } from '../../../sim/every-call.ts'
+import { SWAPS } from './swap-scenarios.ts'
+
+/** A case takes about 40 ms. SWAP_CASES=1000 covers each kind of fault at every call. */
+const maxSingleCases = Number(process.env['SWAP_CASES'] ?? 60)
+
+for (const scenario of SWAPS) {
+  await t.test(`no fault in a swap or its recovery loses a record, or leaves two logs: ${scenario.name}`, async (t) => {
+    const { calls, cases } = await atEveryCall(scenario, {
+      draws: 1,
+      maxSingleCases,
+      maxDoubleCases: maxSingleCases / 3,
+    })
+    t.pass(`${cases} cases for ${calls} calls`)
+  })
+}
