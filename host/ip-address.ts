@@ -17,6 +17,12 @@ export function encodeAddress(host: string): Uint8Array {
   return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex')
 }
 
+/** As Java writes an IPv6 address: all eight groups, without leading zeros. */
+export function fullIpv6(host: string): string {
+  const bytes = Buffer.from(encodeAddress(host))
+  return Array.from({ length: IPV6_GROUPS }, (_, group) => bytes.readUInt16BE(2 * group).toString(16)).join(':')
+}
+
 export interface CidrBlock {
   readonly address: Uint8Array
   readonly prefixBits: number

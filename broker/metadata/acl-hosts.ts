@@ -5,8 +5,8 @@ import { canonicalAddress } from '../../host/network.ts'
 import { WILDCARD } from '../../protocol/acl.ts'
 
 /**
- * Any spelling of an address matches; Kafka's tools write IPv6 in full. `clientHost` need not come from a socket: a user
- * may ask about it, or an earlier release may have stored it with a job.
+ * Any spelling of an address matches; Kafka's tools write IPv6 in full. `clientHost` need not come from a socket: a
+ * user may ask about it, or an earlier release may have stored it with a job.
  */
 export function matchesHost(pattern: string, clientHost: string): boolean {
   if (pattern === WILDCARD || pattern === clientHost) return true

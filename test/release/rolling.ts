@@ -5,7 +5,7 @@
 // as 0.4.
 // With --back, the nodes then return to that release in the same way, and have backups throughout.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second | --third | --fourth] [--back]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|--third|--fourth] [--back]
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'

@@ -3,6 +3,7 @@
 
 import { createRequire } from 'node:module'
 import type { RE2JS } from 're2js'
+import { fullIpv6 } from '../../../host/ip-address.ts'
 import { programSize } from '../regex-size.ts'
 import type { ClientAttributes, Subscription } from './subscription.ts'
 
@@ -66,7 +67,11 @@ export class Matcher {
     return match.every((pattern) => {
       if (pattern === null) return false
       const compiled = this.#compile(pattern.expression)
-      return typeof compiled !== 'string' && compiled.matches(client[pattern.attribute])
+      if (typeof compiled === 'string') return false
+      const value = client[pattern.attribute]
+      // A pattern that was written for Kafka expects an IPv6 address in full.
+      const isIpv6 = pattern.attribute === 'client_source_address' && value.includes(':')
+      return compiled.matches(value) || (isIpv6 && compiled.matches(fullIpv6(value)))
     })
   }
 

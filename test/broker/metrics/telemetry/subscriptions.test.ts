@@ -76,3 +76,14 @@ t.test('a pattern engine that cannot be loaded is reported, and loaded later', a
   canLoad = true
   t.strictSame(requested(), ['*'])
 })
+
+t.test("a pattern matches a client's IPv6 address in the short form and in Kafka's", async (t) => {
+  const matcher = new Matcher()
+  matcher.load()
+  const matches = (expression: string) =>
+    matcher.isMatch(
+      { match: [{ attribute: 'client_source_address', expression }] },
+      { client_source_address: 'fd00::1' },
+    )
+  t.strictSame(['fd00::1', 'fd00:0:0:0:.*', 'fd00:0:0:1:.*'].map(matches), [true, true, false])
+})
