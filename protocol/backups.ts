@@ -149,17 +149,26 @@ export interface RestoreGap {
 }
 
 export interface RestoreProgress {
-  /** Those that are not served yet. */
+  /** Those that are not served yet, and those that take no writes with acks=all until they have more replicas. */
   readonly topics: readonly {
     readonly name: string
     readonly point: string
     readonly size: number
     readonly doneSize: number
     readonly problem: string | null
+    /** Is set once the topic is downloaded. It then has no point and no sizes. */
+    readonly partitionsAwaitingReplicas?: number
   }[]
   /** For the slowest broker, at its speed so far; null while something is waited for. */
   readonly leftMs: number | null
   readonly gaps: readonly RestoreGap[]
+  /** Is set if some topics had more replicas than the cluster has nodes. */
+  readonly shortage?: {
+    readonly nodeCount: number
+    readonly topicCount: number
+    /** How many of those have a min.insync.replicas above `nodeCount`. */
+    readonly belowMinIsrCount: number
+  }
 }
 
 export interface BackupRequest {

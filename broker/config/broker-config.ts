@@ -14,7 +14,7 @@ import { automaticMoves, notesIn } from '../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { isHistory } from '../metadata/history.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
-import { isSetBack, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { isBeingRestored, isSetBack, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { auditLogConfig } from './audit-log-config.ts'
 import {
   type BrokerConfigName,
@@ -171,6 +171,10 @@ export class BrokerConfig {
   /** The controller's own moves, by topic. */
   get automaticMoves(): ReadonlyMap<string, AutomaticMoves> {
     return automaticMoves(this.#configs)
+  }
+
+  isBeingRestored(topic: string): boolean {
+    return isBeingRestored(this.#configs, topic)
   }
 
   /** Whether the log directory takes no new replicas. */

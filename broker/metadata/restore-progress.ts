@@ -5,7 +5,8 @@
 import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
 import type { Fill, Notes } from '../../protocol/controller-notes.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
-import { notesIn } from './controller-notes.ts'
+import { notesIn, topicNotes } from './controller-notes.ts'
+import { delayTargetOf } from './derived-topics.ts'
 import { type ConfigsImage, type MetadataImage, RESOURCE, type TopicImage } from './image.ts'
 
 export const RESTORING = 'milena.remote.restoring'
@@ -28,6 +29,13 @@ export const unconfirmedRestore = (configs: ConfigsImage): string | null =>
 export function isUnconfirmed(configs: ConfigsImage): boolean {
   const marker = unconfirmedRestore(configs)
   return marker === null ? unfinishedTopics(configs).some(([, notes]) => notes.isUnconfirmed) : marker !== REHEARSAL
+}
+
+/** The topic was restored with fewer replicas than it had, and that is not confirmed. An inlet goes with its topic. */
+export function isBeingRestored(configs: ConfigsImage, topic: string): boolean {
+  const notes = topicNotes(configs, delayTargetOf(configs, topic) ?? topic)
+  if (notes.restoredReplicas === undefined) return false
+  return notes.isUnconfirmed === true || (notes.isRestored === true && unconfirmedRestore(configs) !== null)
 }
 
 export const isSetBack = (configs: ConfigsImage): boolean => unconfirmedRestore(configs)?.startsWith(SET_BACK) ?? false

@@ -93,7 +93,12 @@ export class Leader implements LogListener, IsrProposer {
   }
 
   get isBelowMinIsr(): boolean {
-    return this.#isr.isBelowMinimum(this.#replica.log.config.minInsyncReplicas)
+    return this.#isr.isBelowMinimum(this.#replica.log.config.minInsyncReplicas) || this.#awaitsRestoredReplicas
+  }
+
+  get #awaitsRestoredReplicas(): boolean {
+    const { log, broker, topic } = this.#replica
+    return log.config.minInsyncReplicas > 1 && broker.awaitsRestoredReplicas(topic, this.#isr.members)
   }
 
   /**
@@ -375,7 +380,8 @@ export class Leader implements LogListener, IsrProposer {
     const { highWatermark } = log
     const own = Math.max(log.durableEndOffset, Math.min(log.undeferredEndOffset, this.#visibleOnceWritten))
     const replicated = this.#isr.replicatedOffset(own, log.config.minInsyncReplicas)
-    this.#replica.raiseHighWatermark(Math.min(replicated, this.#heldOffset ?? replicated))
+    const heldOffset = this.#awaitsRestoredReplicas ? highWatermark : this.#heldOffset
+    this.#replica.raiseHighWatermark(Math.min(replicated, heldOffset ?? replicated))
     if (log.highWatermark > highWatermark) broker.rules?.onCommitted(this.#replica, this.#isr.assignment)
     broker.rules?.onAcknowledged(this.#replica, this.committedOffset)
     complete(this.#awaitingCommit, this.committedOffset)

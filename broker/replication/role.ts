@@ -90,6 +90,8 @@ export interface ReplicaContext {
   readonly rules: CommitRules | undefined
   /** The broker's current epoch, or null if it may not join this ISR. */
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
+  /** Whether a topic that is being restored needs more in-sync replicas than these, however few it has so far. */
+  awaitsRestoredReplicas(topic: string, isr: readonly number[]): boolean
   readonly earlierProducersAt: EarlierProducersAt
   readonly isUploaded: IsUploaded
   readonly describeLeader: DescribeLeader

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { Broker } from '../../broker/index.ts'
+import { reservePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
 
 const COMMAND = milenaCommand(join(import.meta.dirname, '../..'))
@@ -123,6 +124,25 @@ t.test('one command brings a topic back, and overwrites none', async (t) => {
     /^0 Restored copy with 1 partition .*retention is off/s,
   )
   t.match(await milena('backups confirm', broker), /^0 These topics were restored: copy\..*Confirmed the restore/s)
+})
+
+t.test('a restore on too few nodes says what that means', async (t) => {
+  mkdirSync(join(cwd, 'pair'))
+  const backup = { ...BACKUP, 'milena.remote.url': `file://${join(cwd, 'pair')}` }
+  const controller = `127.0.0.1:${await reservePorts(1)}`
+  {
+    await using first = await start({ ...backup, listeners: `PLAINTEXT://127.0.0.1:0,CONTROLLER://${controller}` })
+    const joining = { 'node.id': 2, 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': controller }
+    await using _second = await start({ ...backup, ...joining })
+    t.match(await milena('topics create orders --replication-factor 2 --config min.insync.replicas=2', first), /^0 /)
+    t.match(await milena('backups take', first), /^0 /)
+  }
+  await using broker = await start({ ...backup, 'milena.remote.restore': 'true' })
+  t.match(
+    await milena('backups progress --wait', broker),
+    /^0 .*has 1 node, which is too few .*In 1 of them, acks=all is acknowledged on 1 node in spite of min/s,
+  )
+  t.match(await milena('produce orders', broker, 'a\n'), /^0 /)
 })
 
 t.test('the hold of an adoption is shown and confirmed, also once the node has no bucket', async (t) => {

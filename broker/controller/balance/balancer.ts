@@ -1,7 +1,7 @@
-// Decides when the controller plans which moves. Rebuilding the replicas of nodes and log directories that stay
-// down comes first, then growth, then the cores of each node, then balance; only the first and the last need
-// milena.auto.balance.enable. A plan is kept until it is carried out or its nodes change, and only the moves in
-// progress are stored, so a new controller simply plans again.
+// Decides when the controller plans which moves. The replicas of a restore come first, because writes wait for them.
+// Then come the rebuilding of nodes and log directories that stay down, growth, the cores of each node, and balance.
+// Only rebuilding and balance need milena.auto.balance.enable. A plan is kept until it is carried out or its nodes
+// change, and only the moves in progress are stored, so a new controller simply plans again.
 
 import type { Host } from '../../../host/host.ts'
 import { hasFault } from '../../metadata/broker-health.ts'
@@ -13,7 +13,7 @@ import { Backlog } from './backlog.ts'
 import { planCores } from './core-plans.ts'
 import { type MoveEvent, reviewMoves, startMoves } from './moves.ts'
 import { NodeWatch } from './node-watch.ts'
-import { type Planning, planBalance, planRepairs } from './plans.ts'
+import { type Planning, planBalance, planRepairs, planRestore } from './plans.ts'
 import { type Peers, SpaceSurvey } from './space.ts'
 
 /** A node must be fit for this long before a repair uses it, so that nodes started together are seen together. */
@@ -25,6 +25,7 @@ export class Balancer {
   readonly #host: Host
   readonly #space: SpaceSurvey
   readonly #nodes = new NodeWatch()
+  readonly #restores = new Backlog()
   readonly #repairs = new Backlog()
   readonly #balancing = new Backlog()
   /** What was last logged of each lasting condition. */
@@ -63,14 +64,17 @@ export class Balancer {
     const gone = isEnabled ? nodes.downFor(delayMs) : []
     const failed = isEnabled ? nodes.failedFor(delayMs) : []
     if (isEnabled) this.#announceNodes(image, gone)
+    const backlogs = [this.#restores, this.#repairs, this.#balancing]
     if (nodes.isMostlyDown || this.#host.clock.monotonic() < this.#pausedUntilMs) {
-      this.#repairs.clear()
-      this.#balancing.clear()
+      for (const backlog of backlogs) backlog.clear()
       return { records: [], response: [] }
     }
     const targets = nodes.fitFor(Math.min(delayMs, REPAIR_SETTLE_MS))
     const space = this.#space
-    if (space.takeRetry()) for (const backlog of [this.#repairs, this.#balancing]) backlog.outdate()
+    if (space.takeRetry()) for (const backlog of backlogs) backlog.outdate()
+    this.#refresh(this.#restores, image, String(targets), () => planRestore(state, targets, space))
+    const restoring = this.#startFrom(this.#restores, state)
+    if (restoring.records.length > 0) return restoring
     this.#refresh(this.#repairs, image, `${targets} ${gone} ${failed}`, function* () {
       const repairs = yield* planRepairs(state, targets, { nodes: gone, directories: failed }, space)
       if (repairs === null || repairs.moves.length > 0) return repairs

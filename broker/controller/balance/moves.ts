@@ -15,6 +15,7 @@ import { automaticMoves, brokerNotes, topicNotes } from '../../metadata/controll
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
+import { isBeingRestored } from '../../metadata/restore-progress.ts'
 import type { Decision } from '../decision.ts'
 import { type ClusterState, changePartition, losesRecords, NO_LEADER, sameList } from '../partition-change.ts'
 import { alterReassignments } from '../reassignments.ts'
@@ -117,7 +118,7 @@ function withdraw(
 
 /**
  * Starts as many of the planned moves as the limit of each receiving node allows, and removes them from `planned`. It
- * also removes those that the cluster has outdated, or for which the space is gone.
+ * also removes those that the cluster has outdated, or for which the space is gone. A restore is not limited.
  */
 export function startMoves(
   state: ClusterState,
@@ -140,13 +141,20 @@ export function startMoves(
       count(addedReplicas(move).filter((id) => !partition.isr.includes(id)))
   }
   const started = new Set<string>()
+  /** The topics whose notes have no room for another move. */
+  const full = new Set<string>()
   for (const move of planned) {
     if (started.size >= MAX_STARTED) break
-    if (addedReplicas(move).some((id) => (receiving.get(id) ?? 0) >= limit)) continue
+    const isOfRestore = move.reason === 'growth' && isBeingRestored(image.configs, move.topic)
+    if (!isOfRestore && addedReplicas(move).some((id) => (receiving.get(id) ?? 0) >= limit)) continue
+    if (full.has(move.topic)) continue
     const together = withInlet(image, move)
     const hasRoom = ({ topic }: PlannedMove) =>
       (notesText(changes.notes.of(RESOURCE.topic, topic)) ?? '').length < MAX_NOTES_SIZE
-    if (!together.every(hasRoom)) break
+    if (!together.every(hasRoom)) {
+      full.add(move.topic)
+      continue
+    }
     planned.delete(move)
     const isDue = (one: PlannedMove) => !started.has(`${one.topic}-${one.partition}`) && isCurrent(image, one)
     if (!isDue(move) || (move.reason === 'balance' && !together.every(isDue))) continue

@@ -8,6 +8,7 @@ import type { MoveReason } from '../../../protocol/controller-notes.ts'
 import { automaticMoves, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
+import { isBeingRestored, isUnconfirmed } from '../../metadata/restore-progress.ts'
 import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
@@ -76,8 +77,16 @@ export function* planRepairs(
 ): Planning {
   const rebuild = yield* planRebuild(state.image, targets, gone, space)
   if (rebuild === null || rebuild.moves.length > 0) return rebuild
-  const growth = yield* planGrowth(state, targets, space)
+  const growth = yield* planGrowth(state, targets, space, shortTopics(state, targets))
   return growth && { ...growth, unplacedCount: rebuild.unplacedCount + growth.unplacedCount }
+}
+
+/** The growth of the topics that are being restored. */
+export function* planRestore(state: ClusterState, targets: readonly number[], space: SpaceSurvey): Planning {
+  const { configs } = state.image
+  if (!isUnconfirmed(configs)) return NO_PLAN
+  const factors = new Map([...shortTopics(state, targets)].filter(([topic]) => isBeingRestored(configs, topic)))
+  return yield* planGrowth(state, targets, space, factors)
 }
 
 /** A draft that gives replicas only to the nodes with the space for them. */
@@ -138,9 +147,13 @@ function* planRebuild(image: MetadataImage, targets: readonly number[], gone: Go
   return { moves, unplacedCount: draft.unplacedCount }
 }
 
-/** Adds the replicas that growth.ts asks for. */
-function* planGrowth(state: ClusterState, targets: readonly number[], space: SpaceSurvey): Planning {
-  const factors = shortTopics(state, targets)
+/** Adds replicas until the topics have these replication factors. */
+function* planGrowth(
+  state: ClusterState,
+  targets: readonly number[],
+  space: SpaceSurvey,
+  factors: ReadonlyMap<string, number>,
+): Planning {
   if (factors.size === 0) return NO_PLAN
   const budget = space.budget(state.image)
   if (budget === null) return null

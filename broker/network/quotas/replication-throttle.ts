@@ -3,7 +3,7 @@
 //
 // A user's throttle (KIP-73) counts all traffic of the replicas that their topics list. Source:
 // ReplicationQuotaManager. The controller's own moves have a separate limit, so that they never change a user's
-// configs. It counts only the traffic of their new replicas.
+// configs. It counts only the traffic of their new replicas, except for those that a restore waits for.
 
 import type { Clock } from '../../../host/host.ts'
 import { getOrCreate } from '../../../host/memory/maps.ts'
@@ -54,7 +54,8 @@ export class ReplicationThrottle {
           config.automaticMoves.size > 0 ? config.get('milena.auto.balance.bytes.per.second') : NO_LIMIT,
         covers: ({ topic, index }, followerId) => {
           const move = config.automaticMoves.get(topic)?.[index]
-          return move !== undefined && !move.from.includes(followerId)
+          if (move === undefined || move.from.includes(followerId)) return false
+          return move.reason !== 'growth' || !config.isBeingRestored(topic)
         },
       },
     ]

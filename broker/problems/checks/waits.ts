@@ -90,7 +90,7 @@ export const copies = check({
       section,
       severity: 'critical',
       title: 'The restore of a topic waits',
-      meaning: 'The topic is not served until its records are downloaded.',
+      meaning: 'The topic is not served until it is downloaded, and refuses `acks=all` until it has enough replicas.',
       remedy: 'Start or add the nodes that it waits for, or act on the error.',
       manual: 'guides/backups.md',
       afterMs: 20_000,

@@ -5,7 +5,8 @@
 //                                    (fill-placement.ts)               (local-fills.ts)       ─▶ the replicas grow
 //
 // No replica leads while the note exists. So clients see all records or none, and a partition can be given to another
-// broker at any time. All state is in the metadata and in the logs, so any node can take over.
+// broker at any time. All state is in the metadata and in the logs, so any node can take over. The restore is finished
+// when the partitions also have enough replicas (replica-progress.ts).
 
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -21,6 +22,7 @@ import { type Placement, placeFills } from './fill-placement.ts'
 import type { FillSources } from './fill-sources.ts'
 import { awaitedNodes, progressOf, type Survey, type SurveyedTopic, sum, surveyFills } from './fill-survey.ts'
 import { forgetGapsOfDeleted, listGaps } from './gaps.ts'
+import { shortageOfNodes, topicsAwaitingReplicas } from './replica-progress.ts'
 
 export const PROGRESS_MS = 10_000
 const POLL_MS = 500
@@ -31,12 +33,12 @@ const MOVES_PER_REQUEST = 1000
 const EXPECTED_NODES = -1
 
 export class FillCoordinator {
-  /** The topics that the last step has found. Empty unless this node leads the catalog. */
-  unfinished: RestoreProgress['topics'] = []
   readonly #context: TieringContext
   readonly #sources: FillSources
   readonly #client: KafkaClient
   readonly #task: LeaderTask
+  /** The topics that the last step has found. */
+  #downloading: RestoreProgress['topics'] = []
   /** Since when each broker has been waited for, on the monotonic clock. */
   #waits = new Map<number, number>()
   /** null while no topic is being filled. */
@@ -52,7 +54,7 @@ export class FillCoordinator {
       step: () => this.#step(),
       onDeposed: () => {
         this.#waits.clear()
-        this.unfinished = []
+        this.#downloading = []
       },
       job: 'coordinating a restore',
       retry: { firstMs: POLL_MS, maxMs: PROGRESS_MS },
@@ -65,15 +67,30 @@ export class FillCoordinator {
     })
   }
 
+  /** Empty unless this node leads the catalog. */
+  get unfinished(): RestoreProgress['topics'] {
+    const { catalog, config, metadata } = this.#context
+    return catalog.isLeader ? [...this.#downloading, ...topicsAwaitingReplicas({ image: metadata.image, config })] : []
+  }
+
   /** On any broker. Of all topics if `only` is null. Rejects with BackupError or CatalogUnavailable. */
   async progress(only: string | null): Promise<RestoreProgress> {
-    const { catalog, metadata } = this.#context
+    const { catalog, config, metadata } = this.#context
     await this.#catchUp()
     if (only !== null && !metadata.image.topics.byName(only)) throw new BackupError(`the topic ${only} does not exist`)
     const survey = await surveyFills(this.#context, this.#sources)
     const { topics, leftMs } = progressOf(survey, (await this.#place(survey, () => false)).unplaced)
     if (catalog.exists) await catalog.sync()
-    return { topics: topics.filter(({ name }) => name === (only ?? name)), leftMs, gaps: listGaps(this.#context, only) }
+    const state = { image: survey.image, config }
+    const downloading = topics.filter(({ name }) => name === (only ?? name))
+    const copying = topicsAwaitingReplicas(state, only)
+    const shortage = shortageOfNodes(state, only)
+    return {
+      topics: [...downloading, ...copying],
+      leftMs: downloading.length === 0 && copying.length > 0 ? null : leftMs,
+      gaps: listGaps(this.#context, only),
+      ...(shortage && { shortage }),
+    }
   }
 
   async #step(): Promise<number | null> {
@@ -83,7 +100,7 @@ export class FillCoordinator {
     const overdue = this.#overdue(survey, isStranded)
     const { moves, unplaced } = await this.#place(survey, (one) => isStranded(one) && overdue.has(one.replicas[0]!))
     const progress = progressOf(survey, unplaced)
-    this.unfinished = progress.topics
+    this.#downloading = progress.topics
     this.#log(progress)
     if (survey.topics.length === 0) return null
     const movesOf = Map.groupBy(moves, ({ topic }) => topic)

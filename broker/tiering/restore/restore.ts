@@ -41,6 +41,7 @@ import { idOf, type KeyWrapper, markerOf, type RestorePoint, SnapshotStore } fro
 import { Download, type DownloadOptions, freeSizeOf, type Job } from './download.ts'
 import { PROGRESS_MS, progressFields } from './fill-coordinator.ts'
 import { sum } from './fill-survey.ts'
+import { shortageOfNodes } from './replica-progress.ts'
 import { writeCatalog } from './restored-catalog.ts'
 import { inheritedSettings, keptTiers, restoredRecords } from './restored-metadata.ts'
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
@@ -244,7 +245,8 @@ export class Restore {
   }
 
   #report({ id, timeMs, completeMs }: RestorePoint, { topics, groups, partitions, schemas, omitted }: Snapshot): void {
-    const { logger } = this.#options.host
+    const { host, config, metadata } = this.#options
+    const { logger } = host
     const empty = topics
       .filter(({ name }) => name !== schemas?.topic && !isInternalTopic(name))
       .filter((topic) =>
@@ -253,8 +255,11 @@ export class Restore {
       .map(({ name }) => name)
     const counts = { point: id, topics: topics.length, groups: groups.length }
     logger.info('restore: the cluster is restored', { ...counts, asOf: new Date(timeMs).toISOString() })
-    if (topicsToFill(this.#options.metadata.image).length > 0) {
+    if (topicsToFill(metadata.image).length > 0) {
       logger.info('restore: start the other nodes now, which download the records; see milena backups progress')
+    }
+    if (shortageOfNodes({ image: metadata.image, config }, null)?.belowMinIsrCount) {
+      logger.warn('restore: until another node joins, one disk acknowledges acks=all in spite of min.insync.replicas')
     }
     if (completeMs !== timeMs) {
       const completeAsOf = completeMs === null ? 'unknown' : new Date(completeMs).toISOString()

@@ -40,7 +40,10 @@ export function registerRestore(backups: Command, context: Context, pointName: (
 
   examples(backups.command('progress'), 'milena backups progress --wait')
     .description('Show the topics that are being restored, the time left, and the records that were left out')
-    .option('--wait', 'Wait until all topics are served, and exit with 1 if the restore is stuck')
+    .option(
+      '--wait',
+      'Wait until all topics are served and have enough replicas, and exit with 1 if the restore is stuck',
+    )
     .action(async ({ wait }: { wait?: true }) => {
       const progress = wait ? await follow(context, null) : await callBackups(await context.kafka(), 'progress')
       context.output.result(snakeCase(progress), () => printProgress(context.output, progress))
@@ -52,18 +55,20 @@ async function restore(context: Context, topic: string, options: RestoreOptions)
   const { point = null, as: name = topic, acceptGaps: acceptsGaps = false, dryRun: validateOnly = false } = options
   const restored = await restoreTopic(await context.kafka(), { topic, name, point, acceptsGaps, validateOnly })
   const isServed = options.wait && !validateOnly
-  const gaps = isServed ? (await follow(context, name)).gaps : []
-  output.result(snakeCase({ ...restored, isServed, gaps }), () => {
+  const progress = isServed ? await follow(context, name) : null
+  const [gaps, shortage] = [progress?.gaps ?? [], progress?.shortage]
+  output.result(snakeCase({ ...restored, isServed, gaps, shortage }), () => {
     const verb = validateOnly ? 'Would restore' : isServed ? 'Restored' : 'Restoring'
     const contents = `${countOf(restored.partitionCount, 'partition')} and ${sizeText(restored.size)}`
     const time = new Date(restored.point.timeMs).toISOString()
     output.line(`${verb} ${name} with ${contents} from point ${restored.point.id} of ${time}.`)
     printGaps(output, gaps)
+    printShortage(output, shortage)
     if (!validateOnly) output.line('Its retention is off until you run milena backups confirm.')
   })
 }
 
-/** Resolves when the topic is served, or all of them. */
+/** Resolves when the topic is served and has enough replicas, or all of them. */
 async function follow(context: Context, topic: string | null): Promise<RestoreProgress> {
   const held = (await context.host()).hold?.()
   return await poll(context, topic).finally(() => held?.cancel())
@@ -73,7 +78,7 @@ async function poll(context: Context, topic: string | null): Promise<RestoreProg
   const [host, client] = [await context.host(), await context.kafka()]
   const pauses = { firstMs: POLL_MS, maxMs: POLL_MS, isRetried: (error: unknown) => error instanceof ClientError }
   // A topic that is served leaves the list, so the largest total stands for the whole.
-  let [size, lastLeftSize, deadlineMs] = [0, -1, 0]
+  let [size, lastLeft, deadlineMs] = [0, '', 0]
   for (; ; await sleep(host.timers, POLL_MS)) {
     const progress = await retry(host, { ...pauses, deadlineMs }, () => callBackups(client, 'progress', { topic }))
     const { topics, leftMs } = progress
@@ -81,34 +86,60 @@ async function poll(context: Context, topic: string | null): Promise<RestoreProg
     const leftSize = topics.reduce((all, one) => all + one.size - one.doneSize, 0)
     size = Math.max(size, leftSize + topics.reduce((all, { doneSize }) => all + doneSize, 0))
     const problem = topics.find((one) => one.problem !== null)?.problem
-    if (!problem || leftSize !== lastLeftSize) deadlineMs = host.clock.monotonic() + PATIENCE_MS
+    const awaiting = countAwaitingReplicas(topics)
+    const left = `${leftSize} ${awaiting}`
+    if (!problem || left !== lastLeft) deadlineMs = host.clock.monotonic() + PATIENCE_MS
     else if (host.clock.monotonic() >= deadlineMs) {
       throw new CommandFailure(`the restore is stuck, and keeps trying: ${problem}`, ExitCode.FAILED)
     }
-    lastLeftSize = leftSize
-    context.output.progress(`${progressBar(size - leftSize, size)}; time left: ${timeLeft(leftMs)}`)
+    lastLeft = left
+    const download = `${progressBar(size - leftSize, size)}; time left: ${timeLeft(leftMs)}`
+    context.output.progress(
+      leftSize > 0 || awaiting === 0 ? download : `copying ${countOf(awaiting, 'partition')} to other nodes`,
+    )
   }
 }
+
+const countAwaitingReplicas = (topics: RestoreProgress['topics']): number =>
+  topics.reduce((all, { partitionsAwaitingReplicas = 0 }) => all + partitionsAwaitingReplicas, 0)
 
 function timeLeft(leftMs: number | null): string {
   if (leftMs === null) return 'unknown'
   return leftMs < 120_000 ? `${Math.ceil(leftMs / 1000)} s` : `${Math.ceil(leftMs / 60_000)} min`
 }
 
-function printProgress(output: Output, { topics, leftMs, gaps }: RestoreProgress): void {
+function printProgress(output: Output, { topics, leftMs, gaps, shortage }: RestoreProgress): void {
   output.table(
     topics,
     [
       ['TOPIC', ({ name }) => name],
-      ['POINT', ({ point }) => point],
-      ['DOWNLOADED', ({ doneSize }) => sizeText(doneSize), 'right'],
-      ['OF', ({ size }) => sizeText(size), 'right'],
+      ['POINT', ({ point }) => point || null],
+      ['DOWNLOADED', ({ point, doneSize }) => (point ? sizeText(doneSize) : 'all'), 'right'],
+      ['OF', ({ point, size }) => (point ? sizeText(size) : null), 'right'],
       ['PROBLEM', ({ problem }) => problem],
     ],
     'No topic is being restored.',
   )
   if (topics.length > 0) output.line(`Time left: ${timeLeft(leftMs)}.`)
+  const awaiting = countAwaitingReplicas(topics)
+  if (awaiting > 0) output.line(`Writes with acks=all wait for the replicas of ${countOf(awaiting, 'partition')}.`)
   printGaps(output, gaps)
+  printShortage(output, shortage)
+}
+
+function printShortage(output: Output, shortage: RestoreProgress['shortage']): void {
+  if (shortage === undefined) return
+  const { nodeCount, topicCount, belowMinIsrCount } = shortage
+  const nodes = countOf(nodeCount, 'node')
+  output.line(`The cluster has ${nodes}, which is too few for the replicas of ${countOf(topicCount, 'topic')}.`)
+  if (belowMinIsrCount === 0) return
+  output.line(
+    `In ${belowMinIsrCount} of them, acks=all is acknowledged on ${nodes} in spite of min.insync.replicas, so losing ` +
+      `${nodeCount === 1 ? 'its disk' : 'their disks'} loses such records.`,
+  )
+  output.line(
+    'If more nodes are to join, start them, and run milena backups progress --wait before you start applications.',
+  )
 }
 
 function printGaps(output: Output, gaps: RestoreProgress['gaps']): void {

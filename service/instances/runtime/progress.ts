@@ -83,15 +83,15 @@ export class Progress {
       return PLACEMENT_RETRY_MS
     }
     if (this.#store.brokersOf(instance).some(({ state }) => state !== 'running')) return null
-    if (instance.brokers.length > 1 && (await this.#isDownloading(entry))) return DOWNLOAD_POLL_MS
+    if (instance.brokers.length > 1 && (await this.#isUnfinished(entry))) return DOWNLOAD_POLL_MS
     // The restored limits may be those of another number of brokers, which an update corrects.
     const restored: Instance = { ...instance, format: INSTANCE_FORMAT, state: 'updating', failure: null }
     await services.catalog.write([put(INSTANCES, this.#id, restored, entry.revision)])
     return null
   }
 
-  /** Several brokers share the download, which goes on after their start. */
-  async #isDownloading({ value: instance, revision }: Entry<Instance>): Promise<boolean> {
+  /** Several brokers share the download and then copy the replicas, both of which go on after their start. */
+  async #isUnfinished({ value: instance, revision }: Entry<Instance>): Promise<boolean> {
     const { topics } = await callBackups(await this.#clients.service(instance), 'progress')
     if (topics.length === 0) return false
     const problem = topics.find((topic) => topic.problem !== null)?.problem

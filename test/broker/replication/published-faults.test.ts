@@ -24,7 +24,14 @@ function replica() {
   const environment = createStorageEnvironment(host)
   const log = Log.open({ environment, directory: '/data/t-0', topic: 't', partition: 0, config: defaultLogConfig })
   const submit = () => {}
-  const context = { nodeId: SELF, clock: host.clock, eligibleEpoch: () => 0n, submit, beforeTruncation: () => {} }
+  const context = {
+    nodeId: SELF,
+    clock: host.clock,
+    eligibleEpoch: () => 0n,
+    awaitsRestoredReplicas: () => false,
+    submit,
+    beforeTruncation: () => {},
+  }
   const peers = { earlierProducersAt: async () => new Uint8Array(0), setAside: async () => {} }
   const partition = new Partition('id', log, { ...context, ...peers, logger: host.logger })
   const elect = (leader: number, leaderEpoch: number) => {

@@ -14,6 +14,7 @@ export function soleReplica(clock: Clock, log: Log, leaderEpoch: number): Partit
     nodeId: NODE,
     clock,
     eligibleEpoch: () => null,
+    awaitsRestoredReplicas: () => false,
     earlierProducersAt: unexpected,
     submit: unexpected,
     beforeTruncation: unexpected,

@@ -7,6 +7,7 @@ import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-
 import { BackupError, type PendingDeletions, type SetBackDeletions } from '../../../../protocol/backups.ts'
 import { heldFrom } from '../../../../storage/log/holds.ts'
 import { keptMs } from '../../../../storage/log/retention.ts'
+import { downloadedTopics, partitionsAwaitingReplicas } from '../../../controller/balance/restored-replicas.ts'
 import { INSTANCE_BACKUPS, isEnding, SAVED_INSTANCES } from '../../../coordinator/catalog/instance-backups.ts'
 import { topicNotes } from '../../../metadata/controller-notes.ts'
 import type { TopicImage } from '../../../metadata/image.ts'
@@ -72,9 +73,12 @@ async function overLimits(services: Services, held: readonly TopicImage[], bucke
   return topics.filter(({ expiredCount, excessSize }) => expiredCount !== 0 || excessSize > 0)
 }
 
-/** Nobody can have checked a topic that is not served yet, so it needs a later confirmation. */
+/** Nobody can have checked a topic that is not served yet, so an unfinished one needs a later confirmation. */
 function heldTopics({ config, metadata: { image } }: Services): TopicImage[] {
-  const isHeld = ({ name }: TopicImage) => config.awaitsConfirmation(name) && !topicNotes(image.configs, name).fill
+  const isHeld = (topic: TopicImage) =>
+    config.awaitsConfirmation(topic.name) &&
+    !topicNotes(image.configs, topic.name).fill &&
+    partitionsAwaitingReplicas({ image, config }, topic).length === 0
   return [...image.topics.values()].filter(isHeld)
 }
 
@@ -85,8 +89,12 @@ function heldInstances({ catalog }: Services): NonNullable<PendingDeletions['ins
     .map(({ key: id }) => ({ id, deletions: catalog.get(INSTANCE_BACKUPS, id)?.value.deletions ?? null }))
 }
 
-function checkConfirmable({ metadata }: Services): void {
-  if (topicsToFill(metadata.image).some(({ fill }) => fill.sourceId === undefined)) {
+function checkConfirmable({ config, metadata }: Services): void {
+  const { image } = metadata
+  const lacksReplicas = (topic: TopicImage) =>
+    topicNotes(image.configs, topic.name).isRestored && partitionsAwaitingReplicas({ image, config }, topic).length > 0
+  const isDownloading = topicsToFill(image).some(({ fill }) => fill.sourceId === undefined)
+  if (isDownloading || downloadedTopics(image).some(lacksReplicas)) {
     throw new BackupError('the restore has not ended; see milena backups progress')
   }
   if (unconfirmedRestore(metadata.image.configs) !== REHEARSAL) return

@@ -1,0 +1,54 @@
+// A restore creates each partition with one replica, and growth.ts adds the others. Until the restore is confirmed,
+// min.insync.replicas is capped by the replicas that a partition is going to get, and not by those that it has. So
+// leaders refuse acks=all meanwhile, and the restore counts as unfinished.
+//
+// The rule reads only the metadata, and therefore holds from the moment at which another node registers. It ends with
+// the confirmation, so that a node which is added much later stops no writes.
+
+import { countNodes } from '../../../protocol/broker-ids.ts'
+import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
+import { isMilena } from '../../metadata/features.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
+import { isBeingRestored, isUnconfirmed } from '../../metadata/restore-progress.ts'
+import type { ClusterState } from '../partition-change.ts'
+import { takesReplicas } from '../placement.ts'
+import { wantedReplication } from './growth.ts'
+
+/** Nodes that are down count, as they do for a new topic. */
+export function countUsableNodes({ brokers, configs }: MetadataImage): number {
+  const usable = [...brokers.values()].filter(
+    (broker) => isMilena(broker) && takesReplicas(broker) && !brokerNotes(configs, broker.id).isDrained,
+  )
+  return countNodes(usable.map(({ id }) => id))
+}
+
+/** The replication factor that the topic regains on enough nodes; 0 unless it is being restored. */
+export function restoredFactor(state: ClusterState, topic: string): number {
+  const { configs } = state.image
+  if (!isBeingRestored(configs, topic)) return 0
+  const { hasChosenReplicas, restoredReplicas = Number.POSITIVE_INFINITY } = topicNotes(configs, topic)
+  return hasChosenReplicas ? 0 : Math.min(restoredReplicas, wantedReplication(state, topic)?.replicas ?? 0)
+}
+
+/** On how many nodes a write with acks=all must be; 0 unless the topic is being restored. */
+export function restoredMinimum(state: ClusterState, topic: string): number {
+  const factor = restoredFactor(state, topic)
+  if (factor === 0) return 0
+  return Math.min(factor, state.config.logConfigFor(topic).minInsyncReplicas, countUsableNodes(state.image))
+}
+
+/** The partitions that have yet to get enough replicas. One whose replicas have only fallen behind does not count. */
+export function partitionsAwaitingReplicas(state: ClusterState, { name, partitions }: TopicImage): PartitionImage[] {
+  const minimum = restoredMinimum(state, name)
+  if (minimum <= 1) return []
+  return partitions.filter(
+    ({ replicas, addingReplicas, isr }) =>
+      countNodes(replicas.filter((id) => isr.includes(id) || !addingReplicas.includes(id))) < minimum,
+  )
+}
+
+/** The topics being restored whose records are downloaded. */
+export function downloadedTopics({ configs, topics }: MetadataImage): TopicImage[] {
+  if (!isUnconfirmed(configs)) return []
+  return [...topics.values()].filter(({ name }) => isBeingRestored(configs, name) && !topicNotes(configs, name).fill)
+}
