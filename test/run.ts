@@ -38,6 +38,9 @@ const NODE_OPTIONS = [
   '--disable-warning=TimeoutNegativeWarning',
 ]
 
+/** A simulation makes much short-lived garbage. These options save about a tenth of its CPU time. */
+const SIMULATION_OPTIONS = ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc']
+
 /** The slow files that `npm test` runs all the same, because what they guard against loses or exposes records. */
 const HIGH_RISK = [
   'test/broker/replication/leader-recovery.slow.ts',
@@ -177,7 +180,8 @@ function printFailure(line: string): void {
 async function runFiles(name: string, files: readonly string[]): Promise<Counts> {
   const startMs = performance.now()
   const script = files.length === 1 ? files : ['test/run-together.ts', ...files]
-  const child = startNode([...NODE_OPTIONS, ...script], name !== files[0])
+  const isSimulated = name !== files[0]
+  const child = startNode([...NODE_OPTIONS, ...(isSimulated ? SIMULATION_OPTIONS : []), ...script], isSimulated)
   let hasFailed = false
   const onFailure = (line: string) => {
     hasFailed ||= !(hasBailed && child.killed)
@@ -201,7 +205,7 @@ async function runCampaign(campaign: string): Promise<Counts> {
   const seeds = SEED_COUNTS[kind]!
   const args = ['test/sim/crash.ts', '--kind', kind, '--from', process.env['SEED'] ?? '1', '--seeds', String(seeds)]
   if (only !== undefined) args.push('--only', only)
-  const child = startNode(['--conditions=milena-source', ...args, '--bail'], true)
+  const child = startNode(['--conditions=milena-source', ...SIMULATION_OPTIONS, ...args, '--bail'], true)
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'close')])
   if (hasBailed && child.killed) return { passed: 0, failed: 0, skipped: 0 }
   if (code === 0) print(`ok campaign ${campaign}  ${seeds} in ${secondsSince(startMs)} s`)

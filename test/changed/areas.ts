@@ -113,7 +113,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   'broker/metrics': { tests: ['broker/metrics', 'deploy', 'system'], steps: ['alert rules', 'released surface'] },
   'broker/mirror': {
-    tests: ['broker/mirror', 'cli/mirrors.slow.ts', 'cli/mirror-promotion.test.ts', 'service/mirrors.slow.ts'],
+    tests: ['broker/mirror', 'cli/mirrors.slow.ts', 'cli/mirror-promotion.slow.ts', 'service/mirrors.slow.ts'],
     campaigns: ['combined mirror'],
     steps: ['command line'],
   },

@@ -1,9 +1,12 @@
-// Runs of the combined campaign that restore a cluster. The cheaper ones are in combined.test.ts.
+// A few runs of the combined campaign. More of them: test/sim/crash.ts --kind combined.
 
 import t from 'tap'
 import { runCombined } from './combined/campaign.ts'
 
+/** The seeds are fixed, because the cost of a run varies tenfold. */
 const RUNS = [
+  [2, 'oldFormats,compaction,encryption,severalDisks,directIo', 'oldMessages'],
+  [4, 'mirror,shareGroups,replicatedSource,forced,faithful,sourceFault', 'copiedOffsets'],
   [1, 'mirror,restore,standby,singleSource,planned,outage', 'copiedOffsets'],
   [3, 'delay,tiering,etcd,trimmedStream,restoredTiers,uncollected,outage,slowBucket', 'restoredRecords'],
 ] as const

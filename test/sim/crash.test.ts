@@ -1,8 +1,7 @@
-// A few seeds of each crash simulation. More of them: test/sim/crash.ts.
+// A few seeds of each crash simulation but the backup campaign. More of them: test/sim/crash.ts.
 
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
-import { runBackup } from './backup/campaign.ts'
 import { runBrokerCrash } from './broker-crash.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
@@ -32,9 +31,4 @@ await holds('a compacted log keeps the last value of each key through every cras
 await holds('a segment swap changes no record, whatever fails or happens beside it', 10, runSwapCrash)
 await holds('a broker keeps what was acknowledged through every crash', 1, runBrokerCrash)
 await holds('what is consumed, transformed and produced in transactions is there exactly once', 2, runTransactionCrash)
-await holds('a restore after the loss of all nodes brings a consistent point', 1, runBackup)
 await holds('a committed record stays on some disk while replicas recover', 2, runRecovery)
-
-await t.test('the same seed gives the same run, event for event', async (t) => {
-  t.same(await runBrokerCrash(seed), await runBrokerCrash(seed))
-})

@@ -46,7 +46,7 @@ export async function limits(report: Report): Promise<void> {
       }
     })
 
-  // A busy machine can only be slower, so the lower bound is checked on simulated time (limits.test.ts).
+  // A busy machine can only be slower, so the lower bound is checked on simulated time (limits.slow.ts).
   await report.check('producers with different client ids share the bandwidth', async () => {
     const size = 4 * MEGABYTE
     const startedAtMs = performance.now()
