@@ -12,6 +12,7 @@ import {
   DEFAULT_DATA,
   type Folder,
   foldersOf,
+  NEW_PLAN,
   nameOf,
   type Plan,
   parsePlace,
@@ -108,5 +109,5 @@ async function init(root: string, nodes: readonly string[], options: Options, co
 function emptyPlan(root: string, { local, data = DEFAULT_DATA }: Options): Plan {
   if (!posix.isAbsolute(data)) throw new UsageError('--data takes an absolute path')
   checkPath(local ? resolve(root) : data)
-  return { data: local ? null : data, waitsForReplicas: true, restrictsProjects: true, nodes: [] }
+  return { data: local ? null : data, ...NEW_PLAN, nodes: [] }
 }

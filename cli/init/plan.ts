@@ -50,6 +50,9 @@ export interface Plan {
   readonly rewrapped?: { readonly version: string; readonly atMs: number }
 }
 
+/** What every new cluster gets. */
+export const NEW_PLAN = { waitsForReplicas: true, restrictsProjects: true }
+
 const LABEL = /^(?!-)[a-z\d-]{1,63}(?<!-)$/
 
 /** Takes `HOST` or `HOST=ZONE`. Throws UsageError. */

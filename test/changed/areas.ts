@@ -150,7 +150,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   'service/registry': { tests: ['service/registry', 'cli/schemas-import.slow.ts'], steps: ['schema registry'] },
   console: { tests: ['console', 'service/console.slow.ts'], steps: ['console'] },
   cli: { tests: ['cli'], steps: ['command line', 'milena cluster', 'manual', 'released surface'] },
-  'cli/init': { tests: ['cli'], campaigns: ['cluster'], steps: ['command line', 'manual'] },
+  'cli/init': { tests: ['cli'], campaigns: ['cluster init'], steps: ['command line', 'manual'] },
   'cli/kubernetes': { tests: ['cli/kubernetes'], steps: ['Helm chart'] },
 
   deploy: { tests: ['deploy'], steps: DEPLOYMENT },

@@ -4,6 +4,7 @@
 import { Broker } from '../../broker/assembly/broker.ts'
 import type { PropertyValue } from '../../broker/assembly/options.ts'
 import { loadBalancer } from '../../broker/controller/balance/upkeep.ts'
+import type { Host } from '../../host/host.ts'
 import type { DiskOptions } from '../../host/simulated/disk-options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
@@ -51,6 +52,10 @@ export class SimulatedCluster {
     if (this.etcd === null) return CONTROLLER_ID
     const leader = JSON.parse(this.etcd.store.get('/milena/default/leader') ?? 'null')
     return leader === null || leader.epoch === 0 ? null : leader.nodeId
+  }
+
+  get clientHost(): Host {
+    return this.simulation.node('client').host
   }
 
   machine(id: number): string {
@@ -102,7 +107,7 @@ export class SimulatedCluster {
   }
 
   async connect(id: number, clientId = 'test', port = 9092): Promise<Client> {
-    const { network } = this.simulation.node('client').host
+    const { network } = this.clientHost
     const connection = await this.simulation.complete(network.connect({ host: this.machine(id), port }))
     return new Client(this.simulation, connection, clientId)
   }

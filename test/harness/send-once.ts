@@ -15,7 +15,7 @@ export async function sendOnce<Name extends ApiName>(
   version: number,
   request: RequestInputOf<Name>,
 ) {
-  const { network, timers } = cluster.simulation.node('client').host
+  const { network, timers } = cluster.clientHost
   try {
     const client = new WireClient(await network.connect({ host: cluster.machine(id), port: 9092 }), 'checker')
     const timer = timers.after(LIMIT_MS, () => client.close())

@@ -28,11 +28,16 @@ interface LogEntry {
   readonly event: LogEvent
 }
 
+/** Some of its records have acks=1 (cluster/mixed-acks.ts). */
+export const MIXED_ACKS_TOPIC = 'mixed-acks'
+
 const NO_SPACE = /no space left|the (disk|database) is full/
 const IO_ERROR = 'input/output error'
 /** The errors that injected faults explain. */
 const EXPLAINED = [
   NO_SPACE,
+  // A power failure may take records with acks=1 that were committed.
+  new RegExp(`log truncated below its high watermark.*${MIXED_ACKS_TOPIC}`),
   // The dead letter topic, or the share coordinator, has been unavailable for a while.
   /dead letters cannot be written.*(STORAGE_ERROR|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // With encryption, the request for the key of the target is the first to meet such an outage.
@@ -73,8 +78,14 @@ export class FaultyCluster extends SimulatedCluster {
     return [...this.nodeIds.map((id) => this.machine(id)), ...(this.etcd?.members ?? [])]
   }
 
-  get clientHost(): Host {
-    return this.simulation.node('client').host
+  /** For producers and consumers, which may have fewer rights than the other clients. */
+  get applicationHost(): Host {
+    return this.clientHost
+  }
+
+  /** The port at which the brokers reach each other. */
+  get peerPort(): number {
+    return 9092
   }
 
   get bootstrap(): Address[] {
@@ -112,6 +123,9 @@ export class FaultyCluster extends SimulatedCluster {
     this.#states.set(id, 'running')
     void broker.failure.then((error) => (this.refusals === null ? this.#fail(error) : this.#onExit(id, error)))
   }
+
+  /** A campaign calls this when it has injected a fault. */
+  onFault(): void {}
 
   /** A node that is starting or stopping is killed instead of being stopped cleanly. */
   takeDown(id: number, outage: Outage): void {

@@ -6,7 +6,6 @@
 import { strict as assert } from 'node:assert'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { masterKey } from '../../harness/nodes.ts'
 import {
   BACKENDS,
   brokerProperties,
@@ -21,7 +20,9 @@ import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import type { Fault, Target } from '../cluster/faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
 import { startQueue } from '../cluster/queue.ts'
-import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
+import { type FaultyCluster, withCluster } from '../faulty-cluster.ts'
+import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
+import { MASTER_KEY } from '../init/settings.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { BucketAudit } from '../tiered/bucket-audit.ts'
 import { flakyBucket, refusedTopics } from '../tiered/bucket-faults.ts'
@@ -57,7 +58,15 @@ const faultsOf = (hasEtcd: boolean): Choices<Fault> => ({
 })
 
 /** The names that `only` may have. */
-export const BACKUP_ROWS = { ...BACKENDS, ...MODES, ...WORKLOADS, ...SAMPLES, ...ENDINGS, ...faultsOf(true) }
+export const BACKUP_ROWS = {
+  ...BACKENDS,
+  ...SET_UPS,
+  ...MODES,
+  ...WORKLOADS,
+  ...SAMPLES,
+  ...ENDINGS,
+  ...faultsOf(true),
+}
 
 /** The new nodes would delete every record at once, if the topics did not keep the lost nodes' setting. */
 const RETENTION = { lost: { 'log.retention.ms': '-1' }, restored: { 'log.retention.ms': '1000' } }
@@ -81,7 +90,8 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
   const [[backend, etcdMembers], [name, start]] = [choose(BACKENDS), choose(WORKLOADS)]
   const [[, sampleCount], [, isCollected]] = [choose(SAMPLES), choose(ENDINGS)]
   const isBackup = choose(MODES)[1] || name === 'queue'
-  const key = random.chance(0.5) ? masterKey(1) : null
+  const isInit = usesInit(seed, only)
+  const key = random.chance(0.5) || isInit ? MASTER_KEY : null
   const keepsPoints = isBackup && random.chance(0.6)
   const common = {
     ...backupProperties(random, isBackup, keepsPoints),
@@ -89,7 +99,7 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
     ...(key !== null && { 'milena.encryption.key': key }),
   }
   const properties = { ...common, ...(etcdMembers > 0 && ETCD_PROPERTIES), ...RETENTION.lost }
-  const cluster = new FaultyCluster(properties, seed, { etcdMembers })
+  const cluster = new CampaignCluster(properties, seed, { etcdMembers, isInit })
   const pace = new BurstPace(cluster.simulation)
   const endSlowCuts = slowCuts(cluster, pace)
   const play = async () => {
@@ -107,7 +117,8 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
       const restored = await restoreAndResume(run, random.chance(0.6) ? 2 * EXPIRY_MS : 0)
       if (isCollected) await collect(run)
       const counts = { deletedObjects: stage.audit.deletionCount, events: cluster.simulation.eventCount }
-      return { [name]: 1, tieringOnly: Number(!isBackup), ...injected, ...rehearsed, ...restored, ...counts }
+      const kind = { [name]: 1, tieringOnly: Number(!isBackup), ...cluster.checkAccess() }
+      return { ...kind, ...injected, ...rehearsed, ...restored, ...counts }
     } finally {
       // What a client has found says more than the timeout that it causes.
       for (const workload of workloads) workload.check()

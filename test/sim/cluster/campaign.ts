@@ -7,7 +7,8 @@ import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
 import { directCounts, diskOfSeed } from '../direct-io.ts'
-import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
+import { type FaultyCluster, withCluster } from '../faulty-cluster.ts'
+import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { absence } from './absence.ts'
 import { balancerProperties, loseNode } from './balancing.ts'
@@ -27,6 +28,7 @@ import {
 } from './etcd-faults.ts'
 import * as faults from './faults.ts'
 import { Liveness } from './liveness.ts'
+import { startMixedAcks } from './mixed-acks.ts'
 import { startOffsets } from './offsets.ts'
 import { BurstPace } from './pace.ts'
 import { ProblemAudit, WATCHES } from './problem-audit.ts'
@@ -50,6 +52,9 @@ export const BACKENDS: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1
 
 /** Whether the controller moves replicas by itself. */
 export const BALANCING: Choices<boolean> = { unbalanced: [7, false], balanced: [1, true] }
+
+/** Whether a producer with acks=1 works beside the workload. */
+export const ACKS: Choices<boolean> = { acksAll: [2, false], mixedAcks: [1, true] }
 
 export const WORKLOADS: Choices<StartWorkload> = {
   records: [9, startRecords],
@@ -103,6 +108,9 @@ export const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
 export interface CampaignOptions {
   readonly backends?: Choices<number> | undefined
   readonly balancing?: Choices<boolean> | undefined
+  readonly acks?: Choices<boolean> | undefined
+  /** May name one of SET_UPS. */
+  readonly setUps?: readonly string[]
   readonly watches?: Choices<number> | undefined
   readonly workloads?: Choices<StartWorkload> | undefined
   readonly faults?: Choices<faults.Fault> | undefined
@@ -121,7 +129,8 @@ export function narrowed<T>(choices: Choices<T>, names: readonly string[]): Choi
 /** Narrows each table of which a row is named. */
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
-    (name) => ![BACKENDS, BALANCING, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some((table) => name in table),
+    (name) =>
+      ![BACKENDS, SET_UPS, BALANCING, ACKS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some((table) => name in table),
   )
   if (unknown.length > 0) throw new Error(`the campaign has no backend, workload or fault named ${unknown}`)
   const needsEtcd = names.some((name) => name in FAULTS_WITH_ETCD && !(name in FAULTS))
@@ -129,6 +138,8 @@ export function onlyRows(names: readonly string[]): CampaignOptions {
   return {
     backends,
     balancing: narrowed(BALANCING, names),
+    acks: narrowed(ACKS, names),
+    setUps: names,
     watches: narrowed(WATCHES, names),
     workloads: narrowed(WORKLOADS, names),
     faults: narrowed(FAULTS_WITH_ETCD, names),
@@ -157,7 +168,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     ...start.properties,
     ...options.properties,
   }
-  const cluster = new FaultyCluster(properties, seed, { etcdMembers })
+  const cluster = new CampaignCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, options.setUps ?? []) })
   cluster.diskOptions = diskOfSeed(seed)
   return withCluster(cluster, options.onLog, async () => {
     const { simulation } = cluster
@@ -169,6 +180,8 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     cluster.note(`${backend}, workload ${name}, replication factor ${replicationFactor}`)
     const workload = await start({ cluster, placement, pace })
     const [, watchMs] = draw(options.watches ?? WATCHES, aside)
+    const [, hasAcksOne] = draw(options.acks ?? ACKS, aside)
+    const mixed = hasAcksOne ? await startMixedAcks({ cluster, placement, pace }, aside.fork()) : null
     const problems = new ProblemAudit({ cluster, pace }, aside, watchMs)
     // Waiting for the checker's writes makes faults last, so the other seeds keep them short and overlapping.
     const liveness = random.chance(0.4) || watchMs > 0 ? await Liveness.start({ cluster, placement, pace }) : null
@@ -180,6 +193,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       const injected = await injectFaults(target, faultChoices, pace, { audit, workload, liveness, problems })
       await retry(cluster, async () => whyNotInSync(cluster))
       if (isBalanced) await loseNode(target)
+      await mixed?.drain()
       await workload.drain().catch((cause: Error) => {
         throw new Error(`finishing the ${name} workload after the last fault: ${cause.message}`, { cause })
       })
@@ -203,12 +217,13 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         newCopies,
         ...directCounts(cluster.nodeIds.map((id) => cluster.node(id))),
       }
-      const verified = workload.verify(logs)
+      const verified = { ...workload.verify(logs), ...mixed?.verify(logs), ...cluster.checkAccess() }
       await problems.checkHealed()
       return { [backend]: 1, ...injected, ...counts, ...verified, ...problems.counts, events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()
+      mixed?.check()
     }
   })
 }
@@ -279,6 +294,7 @@ export async function injectFaults(
     const [name, inject] = random.pick(kinds)
     counts[name] = (counts[name] ?? 0) + 1
     const end = await inject(target)
+    cluster.onFault()
     if (end !== undefined) active.add(end)
     await wait()
     if (random.chance(0.6)) await liveness?.check()

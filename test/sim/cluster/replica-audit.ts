@@ -7,7 +7,7 @@ import type { ResponseOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
-import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
+import { type FaultyCluster, MIXED_ACKS_TOPIC, type PartitionState } from '../faulty-cluster.ts'
 import { fetchedRecords } from '../fetched.ts'
 import { connectTo, type Requester } from '../routing-client.ts'
 import { committedBatches, contentsOf, differenceOf, ServedRecords } from './compacted-log.ts'
@@ -52,7 +52,8 @@ export class ReplicaAudit {
     this.#keptOffset = keptOffset
     for (const partition of partitions) this.#served.set(nameOf(partition), new Map())
     for (const partition of compacted) this.#servedRecords.set(nameOf(partition), new ServedRecords())
-    for (const id of cluster.nodeIds) this.#samples.set(id, this.#readingsOf(partitions))
+    const lasting = partitions.filter(({ topic }) => topic !== MIXED_ACKS_TOPIC)
+    for (const id of cluster.nodeIds) this.#samples.set(id, this.#readingsOf(lasting))
     for (const id of cluster.nodeIds) this.#tails.set(id, new TailSession())
   }
 

@@ -23,7 +23,7 @@ export const firewall: Fault = ({ cluster, random }) => {
   const links = others.filter(() => random.chance(0.85)).map((other) => (isInward ? [other, one] : [one, other]))
   const names = links.map((link) => link.join('>')).join(' ')
   cluster.note(`block ${names}`)
-  const unblocks = links.map(([from, to]) => network.block(from!, { host: to!, port: 9092 }))
+  const unblocks = links.map(([from, to]) => network.block(from!, { host: to!, port: cluster.peerPort }))
   return () => {
     cluster.note(`unblock ${names}`)
     for (const unblock of unblocks) unblock()

@@ -7,7 +7,8 @@ export async function startTransactions(stage: Stage): Promise<Workload> {
   const { cluster, placement, pace } = stage
   await createTopics(stage, { __consumer_offsets: 1, __transaction_state: 1 })
   const random = cluster.simulation.random.fork()
-  const chains = new ChainWorkload(() => cluster.clientHost, cluster.bootstrap, random, true, false, pace)
+  const hostOf = (name: string) => (name === 'creator' ? cluster.clientHost : cluster.applicationHost)
+  const chains = new ChainWorkload(hostOf, cluster.bootstrap, random, true, false, pace)
   await cluster.runUntilSettled(chains.start(placement))
   await cluster.runUntil(() => chains.transactions > 0 || chains.isDone)
   return {

@@ -34,7 +34,7 @@ export interface StartWorkload {
 }
 
 export function clientSetting({ cluster, pace }: Stage, name: string): ClientSetting {
-  return { name, host: cluster.clientHost, broker: cluster.bootstrap, pace }
+  return { name, host: cluster.applicationHost, broker: cluster.bootstrap, pace }
 }
 
 const CLEANUP_POLICIES: Readonly<Record<string, string>> = {

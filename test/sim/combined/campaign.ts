@@ -9,6 +9,7 @@ import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResu
 import { withFrequentMerges } from '../backup/merges.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
 import { slowCuts } from '../backup/slow-cuts.ts'
+import { loseNode } from '../cluster/balancing.ts'
 import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
 import { Liveness } from '../cluster/liveness.ts'
 import { ProblemAudit, WATCHES } from '../cluster/problem-audit.ts'
@@ -60,6 +61,7 @@ const EVIDENCE: Partial<Record<Feature, string>> = {
   tiering: 'manifests',
   mirror: 'copiedOffsets',
   directIo: 'directWrites',
+  balancing: 'automaticMoves',
 }
 
 /** Returns counts of what happened. Throws if a check fails. */
@@ -96,6 +98,8 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
       compactions: cluster.countLogged('log compacted'),
       trims: cluster.countLogged('deleted records erased'),
       directWrites: directWrites + directRecords,
+      automaticMoves: cluster.countLogged('automatic move started'),
+      ...cluster.checkAccess(),
     }
     return { ...survived, ...restored, ...tiers, ...work, manifests, events: cluster.simulation.eventCount }
   } finally {
@@ -145,6 +149,7 @@ async function survive(run: Run): Promise<Counts> {
   // With one batch per fetch on a slow network, several workloads write as fast as a follower can copy.
   const fullLoadMs = run.properties['replica.fetch.max.bytes'] === '1' ? FULL_LOAD_MS : Infinity
   await run.pace.easing(fullLoadMs, () => retry(cluster, () => whyNotInSync(cluster)))
+  if (has.balancing) await run.pace.easing(fullLoadMs, () => loseNode(run))
   await finishing.drain()
   const moved = mirror?.isStandby ? await mirror.awaitCopy() : await mirror?.finish()
   if (has.backups) await awaitCompletePoint(run)

@@ -2,6 +2,7 @@
 
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
+import { balancerProperties } from '../cluster/balancing.ts'
 import { brokerProperties } from '../cluster/campaign.ts'
 import { startCompacted } from '../cluster/compacted.ts'
 import { startQueue } from '../cluster/queue.ts'
@@ -24,6 +25,7 @@ export const FEATURES = {
   directIo: 0.5,
   oldFormats: 0.4,
   etcd: 0.3,
+  balancing: 0.25,
 }
 
 export type Feature = keyof typeof FEATURES
@@ -53,6 +55,7 @@ export function propertiesOf(has: Features, key: string | null, random: SeededRa
     ...brokerProperties(random),
     ...replicationDefaults(3),
     ...(has.compaction && startCompacted.properties),
+    ...(has.balancing && balancerProperties(random)),
     ...(has.queues && startQueue.properties),
     ...(hasBucket(has) && tieringProperties(random)),
     ...(has.backups && { 'milena.backup.enable': 'true', 'remote.log.manager.task.interval.ms': '1000' }),

@@ -1,12 +1,12 @@
 // The cluster of one run of the combined campaign, before it has any topic.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
-import { masterKey } from '../../harness/nodes.ts'
 import type { BackupStage } from '../backup/workload.ts'
-import { type Choices, draw, narrowed } from '../cluster/campaign.ts'
+import { ACKS, type Choices, draw, narrowed } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
-import { FaultyCluster } from '../faulty-cluster.ts'
+import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
+import { MASTER_KEY } from '../init/settings.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { BucketAudit } from '../tiered/bucket-audit.ts'
 import { EXPLAINED, NO_KEYS } from '../tiered/setting.ts'
@@ -32,7 +32,7 @@ const STREAMS: Choices<((stage: TieredStage) => Promise<TieredWorkload>) | null>
   uncleanStream: [2, startUnclean],
 }
 
-export const STAGE_ROWS = { ...SIZES, ...REPLICAS, ...STREAMS }
+export const STAGE_ROWS = { ...SET_UPS, ...ACKS, ...SIZES, ...REPLICAS, ...STREAMS }
 
 export interface CombinedStage extends BackupStage {
   readonly cluster: CombinedCluster
@@ -48,7 +48,7 @@ export interface CombinedStage extends BackupStage {
 }
 
 /** Features and faults each explain errors of their own, so a new pattern adds to the earlier ones. */
-class CombinedCluster extends FaultyCluster {
+class CombinedCluster extends CampaignCluster {
   #patterns: { readonly id: number; readonly pattern: RegExp }[] = []
 
   override expectErrors(id: number, pattern: RegExp): void {
@@ -69,11 +69,16 @@ class CombinedCluster extends FaultyCluster {
 
 export function createStage(seed: number, has: Features, random: SeededRandom, only: readonly string[]): CombinedStage {
   const choose = <T>(choices: Choices<T>): T => draw(narrowed(choices, only) ?? choices, random)[1]
-  const [nodeIds, replicationFactor] = [choose(SIZES), choose(REPLICAS)]
-  const key = needsMasterKey(has) || random.chance(0.3) ? masterKey(1) : null
+  // The balancer needs a spare node.
+  const [nodeIds, replicationFactor] = [has.balancing ? SIZES['fourNodes']![1] : choose(SIZES), choose(REPLICAS)]
+  const isInit = usesInit(seed, only)
+  const key = needsMasterKey(has) || random.chance(0.3) || isInit ? MASTER_KEY : null
   const properties = { ...propertiesOf(has, key, random), 'default.replication.factor': String(replicationFactor) }
   const etcdMembers = has.etcd ? random.pick([1, 3]) : 0
-  const cluster = new CombinedCluster({ ...properties, ...(has.etcd && ETCD_PROPERTIES) }, seed, { etcdMembers })
+  const cluster = new CombinedCluster({ ...properties, ...(has.etcd && ETCD_PROPERTIES) }, seed, {
+    etcdMembers,
+    isInit,
+  })
   const { simulation } = cluster
   simulation.maxEventCount = MAX_EVENTS
   cluster.diskOptions = { directBlockSize: random.pick([4, 8, 64]) }

@@ -8,9 +8,11 @@ import { startArchive } from '../backup/archive.ts'
 import { startPipeline } from '../backup/pipelines.ts'
 import { startJobs } from '../backup/queue.ts'
 import type { BackupWorkload } from '../backup/workload.ts'
-import { retry, WORKLOADS } from '../cluster/campaign.ts'
+import { ACKS, retry, WORKLOADS } from '../cluster/campaign.ts'
+import { startMixedAcks } from '../cluster/mixed-acks.ts'
 import type { Workload } from '../cluster/workload.ts'
 import type { TieredStage, TieredWorkload } from '../tiered/topics.ts'
+import { hasBucket } from './features.ts'
 import { startOldFormats } from './old-formats.ts'
 import type { CombinedStage } from './stage.ts'
 
@@ -26,6 +28,8 @@ export async function startFinishing(stage: CombinedStage): Promise<TieredWorklo
   // A stream reads and checks its own topic.
   const keptOffset = (topic: string) => (topic === partitions[0]!.topic ? Number.POSITIVE_INFINITY : 0)
   if (stream !== null) all.push({ ...stream, keptOffset })
+  // The audit of the bucket assumes that no committed record is lost.
+  if (!hasBucket(has) && stage.choose(ACKS)) all.push(await startMixedAcks(stage, random.fork()))
   // A queue comes last, because the others would go on writing while it waits for its locks.
   const names = [
     stream === null && random.pick(['records', 'trimmed', 'retries', 'offsets']),

@@ -4,7 +4,8 @@ import type { DiskErrorReason } from '../../../host/disk.ts'
 import type { DiskOperation } from '../../../host/simulated/disk-options.ts'
 import { JOURNAL_NAME } from '../../../storage/durability/journal/journal-layout.ts'
 import { LOG_SUFFIX, parentOf } from '../../../storage/file-names.ts'
-import { FaultyCluster, type Outage } from '../faulty-cluster.ts'
+import type { Outage } from '../faulty-cluster.ts'
+import { CampaignCluster } from '../init/campaign-cluster.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { type Check, RecordAudit } from './record-audit.ts'
 import { DIRECTORIES, SEGMENT, StoredRecords } from './stored-records.ts'
@@ -24,7 +25,7 @@ export function mayRemoveRecords(operation: DiskOperation, path: string): boolea
   return ['truncate', 'rename', 'remove'].includes(operation) && (SEGMENT.test(path) || isFolder(path))
 }
 
-export class AuditedCluster extends FaultyCluster {
+export class AuditedCluster extends CampaignCluster {
   readonly audits: RecordAudit[] = []
   readonly diskHooks = new Set<DiskHook>()
   /** The first failure of each check. The run goes on, to show what follows from it. */

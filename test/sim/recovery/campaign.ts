@@ -11,6 +11,7 @@ import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { shuffled } from '../cluster/faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
 import { withCluster } from '../faulty-cluster.ts'
+import { SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { AuditedCluster, EXPLAINED } from './audited-cluster.ts'
 import { commitMore, converge } from './convergence.ts'
 import { armCopyFault, STRIKES } from './copy-faults.ts'
@@ -21,7 +22,7 @@ import { createTopic, type Topic, Writer } from './topics.ts'
 
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
 const REPLICA_ROWS = { replicas: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
-export const RECOVERY_ROWS = { ...BACKENDS, ...REPLICA_ROWS, ...METADATA_ROWS }
+export const RECOVERY_ROWS = { ...BACKENDS, ...SET_UPS, ...REPLICA_ROWS, ...METADATA_ROWS }
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
 export function runRecovery(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
@@ -40,7 +41,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     'replica.fetch.max.bytes': random.pick(['1', '300', '1048576']),
     'log.cleaner.backoff.ms': random.pick(['300', '1000']),
   }
-  const cluster = new AuditedCluster(properties, seed, { etcdMembers })
+  const cluster = new AuditedCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
   const counts: Record<string, number> = { [backend]: 1 }
   return withCluster(cluster, onLog, async () => {
     const { simulation } = cluster
@@ -51,7 +52,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     const topics = [await createTopic(cluster, random, false), await createTopic(cluster, random, true)]
     cluster.audit(topics)
     const pace = new BurstPace(simulation)
-    const setting = { host: cluster.clientHost, broker: cluster.bootstrap, pace }
+    const setting = { host: cluster.applicationHost, broker: cluster.bootstrap, pace }
     const writers = topics.map((topic) => new Writer({ ...setting, name: topic.name }, topic, random.fork()))
     const run: Run = {
       ...{ cluster, random, pace, partitions: [], mayDestroyCopy: false, snapshots: new Map(), active: new Set() },
@@ -67,7 +68,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
       await verify(run, topics, writers)
     })
     const records = topics.reduce((sum, { committed }) => sum + committed.size, 0)
-    return { ...counts, records, events: simulation.eventCount }
+    return { ...counts, ...cluster.checkAccess(), records, events: simulation.eventCount }
   })
 }
 
@@ -96,6 +97,7 @@ async function injectFaults(run: Run, only: readonly string[], waitMs: number): 
   await pace.burst(random.between(50, 300))
   for (let left = random.between(2, 3); left > 0; left--) {
     for (let count = random.between(1, 2); count > 0; count--) await drawCounted(FAULTS)(run)
+    cluster.onFault()
     if (random.chance(0.5)) await pass()
     for (const id of downIds()) if (random.chance(0.35) && claimDestruction(run, id)) drawCounted(DESTRUCTIONS)(run, id)
     for (const end of active) if (random.chance(0.6) && active.delete(end)) end()

@@ -95,11 +95,11 @@ export class Writer extends LastingClient {
   readonly #liveKeys: string[] = []
   #recordCount = 0
 
-  constructor(setting: ClientSetting, topic: Topic, random: SeededRandom) {
+  constructor(setting: ClientSetting, topic: Topic, random: SeededRandom, acksOneChance = random.pick([0, 0.2])) {
     super(setting)
     this.#topic = topic
     this.#random = random
-    this.#acksOneChance = random.pick([0, 0.2])
+    this.#acksOneChance = acksOneChance
   }
 
   protected onConnected(client: Requester): void {

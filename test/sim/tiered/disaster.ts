@@ -19,7 +19,8 @@ const MAX_STARTS = 30
 /** A restore retries for minutes, so its progress is demanded only once the bucket is healthy. */
 const MAX_FLAKY_MS = 30_000
 /** A restore stops at a request that fails, and at a marker that arrives late. The operator starts it again. */
-const REFUSALS = /the restore has failed: .*(responds with 503|no response within|still uses the bucket)/
+const REFUSALS =
+  /the restore has failed: .*(responds with 503|no response within|(still|another cluster) uses the bucket)/
 
 interface Expected extends Pick<Reading, 'values' | 'aborted'> {
   readonly source: TieredPartition

@@ -83,7 +83,9 @@ export class Rereader extends LastingClient {
   readonly #onRecord: (offset: number, value: string) => void
 
   constructor(stage: Stage, source: TieredPartition, onRecord = (_offset: number, _value: string) => {}) {
-    super(clientSetting(stage, `the reader of ${source.topic}-${source.partition}`))
+    // It checks the topics of all workloads, so it is the administrator.
+    const host = stage.cluster.clientHost
+    super({ ...clientSetting(stage, `the reader of ${source.topic}-${source.partition}`), host })
     this.#source = source
     this.#onRecord = onRecord
   }

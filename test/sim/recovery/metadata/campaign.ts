@@ -7,6 +7,7 @@ import { BurstPace } from '../../cluster/pace.ts'
 import { sickMedium } from '../../cluster/sick-medium.ts'
 import { SEVERAL_DISKS } from '../../cluster/stored-logs.ts'
 import { withCluster } from '../../faulty-cluster.ts'
+import { usesInit } from '../../init/campaign-cluster.ts'
 import { AuditedCluster, EXPLAINED } from '../audited-cluster.ts'
 import { commitMore, converge } from '../convergence.ts'
 import { absentDisk } from './absent-disk.ts'
@@ -51,7 +52,7 @@ export function runMetadataLoss(
     'milena.scrub.period.ms': '60000',
     'milena.replica.recovery.wait.ms': random.pick(['-1', '300000']),
   }
-  const cluster = new AuditedCluster(properties, seed, { etcdMembers })
+  const cluster = new AuditedCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
   return withCluster(cluster, onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
@@ -62,7 +63,7 @@ export function runMetadataLoss(
     const run = { cluster, random, pace, workload, directories, draw: drawCounted, count }
     await cluster.judge(workload.writers, () => play(run))
     const records = cluster.audits.reduce((sum, { topic }) => sum + topic.committed.size, 0)
-    return { ...counts, records, events: simulation.eventCount }
+    return { ...counts, ...cluster.checkAccess(), records, events: simulation.eventCount }
   })
 }
 
@@ -77,6 +78,7 @@ async function play(run: Run): Promise<void> {
       await pass(run, run.random.pick([0, 1000]))
       end()
     }
+    run.cluster.onFault()
     await run.draw(INCIDENTS)(run, snapshots)
   }
   const logs = await converge(run, workload.lasting, workload.writers)

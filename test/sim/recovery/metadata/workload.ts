@@ -74,7 +74,7 @@ export class Workload {
   }
 
   #settingOf({ name }: Topic) {
-    return { name, host: this.#cluster.clientHost, broker: this.#cluster.bootstrap, pace: this.#pace }
+    return { name, host: this.#cluster.applicationHost, broker: this.#cluster.bootstrap, pace: this.#pace }
   }
 
   #mayUse(producerId: bigint): boolean {
